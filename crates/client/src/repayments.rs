@@ -199,7 +199,8 @@ impl Client {
     /// back, that is booked apart.
     ///
     /// # Errors
-    /// As [`Self::send_repayment`]; [`Error::Refused`] with `PERMISSION_DENIED` when the caller is no operator.
+    /// As [`Self::send_repayment`]; [`Error::Refused`] with `PERMISSION_DENIED` when the caller is no operator;
+    /// [`Error::Rejected`] with `BANK_MAY_STILL_PAY` for "not paid" before the bank's cut-off.
     pub async fn resolve_repayment(
         &self,
         (id, is_funding): (RepaymentId, bool),

@@ -239,6 +239,12 @@ pub enum Rejection {
         /// Everything that is, as far as its shard knows.
         blockers: Blockers,
     },
+    /// Wait for the cut-off, ask the bank again, and resolve the repayment with a new key.
+    #[error("the bank may still pay until {} ms", .until.0)]
+    BankMayStillPay {
+        /// The bank's cut-off, in log time.
+        until: Time,
+    },
 }
 
 /// Which limit was reached: of all that apply, the one that leaves least.
@@ -369,6 +375,7 @@ impl Rejection {
             Self::PasswordNotSet => "PASSWORD_NOT_SET",
             Self::CodeExpired => "CODE_EXPIRED",
             Self::AccountInUse { .. } => "ACCOUNT_IN_USE",
+            Self::BankMayStillPay { .. } => "BANK_MAY_STILL_PAY",
         }
     }
 }

@@ -157,9 +157,13 @@ fn an_operator_ends_what_a_silent_bank_does_not() {
         sent["repayment"].as_str().unwrap().to_owned()
     };
     let (paid, not_paid) = (send("600.00"), send("50.00"));
+    let give_up = || cluster.run(&format!("repayment resolve {not_paid} --not-paid"));
+    let (code, _, err) = give_up();
+    assert!(code == 3 && err.contains("BANK_MAY_STILL_PAY"), "{err}");
     assert_eq!(cluster.json(&format!("repayment show {paid}"))["state"], "under way");
     let resolved = cluster.json(&format!("repayment resolve {paid} --paid"));
     assert_eq!(resolved["state"], "done");
+    until("the cut-off has passed", || (give_up().0 == 0).then_some(()));
     for _ in 0..2 {
         let resolved = cluster.json(&format!("repayment resolve {not_paid} --not-paid"));
         assert_eq!(resolved["state"], "refunded");

@@ -338,3 +338,21 @@ fn a_payer_closes_his_account_when_his_bank_has_said_what_it_did() {
         assert_eq!(run.ask(close.clone()).0.map(drop), left, "{word:?}");
     }
 }
+
+#[test]
+fn an_operator_cannot_refund_before_the_cut_off() {
+    let mut run = Run::new();
+    let (order, _made) = run.make(&terms(0, 500));
+    run.pay(0, order, 500).0.unwrap();
+    let until = run.world.at.plus_ms(WINDOW_MS.into());
+    let not_paid = Command::Act { order, action: Action::NotPaid(Bank::Cards).encode() };
+    let has = |run: &Run| run.world.ledger.account(&person(0)).unwrap().posted;
+    run.world.at = until.minus_ms(1);
+    assert_eq!(run.ask(not_paid.clone()).0, Err(Rejection::BankMayStillPay { until }));
+    assert_eq!(has(&run), i128::from(OPENING - 500));
+    run.world.at = until;
+    for _ in 0..2 {
+        run.ask(not_paid.clone()).0.unwrap();
+        assert_eq!(has(&run), i128::from(OPENING));
+    }
+}

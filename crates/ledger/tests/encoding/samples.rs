@@ -282,6 +282,7 @@ pub(crate) fn rejections() -> Vec<Rejection> {
         Rejection::AccountInUse {
             blockers: [Blocker::Balance, Blocker::Unclaimed].into_iter().collect(),
         },
+        Rejection::BankMayStillPay { until: Time(1_767_225_600_000) },
     ]
 }
 

@@ -16,7 +16,7 @@ use serde::Serialize;
 use super::balance::freshness;
 use super::invocation::Invocation;
 use super::options::{KeyArg, Reach};
-use super::teller::{Sent, Teller, read_money};
+use super::teller::{Sent, Teller, read_money, told};
 use super::views::{Amount, Done, units};
 use crate::exit::Failure;
 use crate::output::{Paint, Show, time};
@@ -92,7 +92,7 @@ struct ShowOne {
 /// Say what a card's bank has told you
 ///
 /// For a bank that answers no inquiry. If it has not paid, the payer has his money back at once: so it must be certain that it never will.
-/// Until its time to pay is over, only a bank that has declined can say that. What it has said for certain before stays so. Operators only.
+/// Before the bank's cut-off --not-paid is rejected (BANK_MAY_STILL_PAY). What the bank has said for certain before stays so. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment resolve rep_0192000000008400800000000deadb12 --not-paid"
@@ -137,7 +137,8 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         }),
         Command::Resolve(args) => super::block_on(async {
             let client = teller.connect().await?;
-            client.resolve_repayment((args.repayment, args.funding), args.paid).await?;
+            let resolved = client.resolve_repayment((args.repayment, args.funding), args.paid);
+            resolved.await.map_err(|error| told(error, None))?;
             let repayment = client.repayment(args.repayment, Freshness::Linearizable).await?;
             teller.screen().show(&RepaymentView::new(&repayment, &teller))
         }),

@@ -257,13 +257,16 @@ const fn way_out(blocker: Blocker) -> &'static str {
 }
 
 /// A failure in a person's words: the ledger counts minor units, people do not.
-fn told(error: client::Error, currency: Option<Currency>) -> Failure {
+pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure {
     let rejection = error.rejection();
     let failure = Failure::from(error);
     if let Some(Rejection::PasswordLocked { until }) = rejection {
         let until = time(until);
         return failure
             .saying(format!("after too many wrong ones no password is looked at until {until}"));
+    }
+    if let Some(Rejection::BankMayStillPay { until }) = rejection {
+        return failure.saying(format!("the bank may still pay until {}", time(until)));
     }
     if let Some(Rejection::AccountInUse { blockers }) = rejection {
         let ways: Vec<_> = blockers.iter().map(way_out).collect();

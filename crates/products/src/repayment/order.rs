@@ -20,7 +20,7 @@ use ledger::{
     Present, Rejection, Spending, Step, Time, codec,
 };
 
-use crate::bank::{BankPayment, Word};
+use crate::bank::{BankPayment, Fate, Word};
 use crate::event::Happened;
 use crate::repayment::cost::Funding;
 use crate::repayment::course::{Bank, Course, Goal, Move, State};
@@ -106,6 +106,8 @@ pub enum Action {
     Hear(Bank, Word),
     /// The same of a bank that speaks by itself, by its number: it is heard of what it was asked for, and of nothing else.
     HearFrom(u16, Bank, Word),
+    /// An operator says that a bank has not paid. Unlike the bank's own decline, this is accepted only from the cut-off on.
+    NotPaid(Bank),
 }
 
 /// What the ledger keeps of a repayment.
@@ -258,6 +260,7 @@ fn go(order: &Order, occasion: Occasion<'_>, present: Present<'_>) -> Result<Ste
         Occasion::Asked(action) => {
             match codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)? {
                 Action::Hear(side, word) => hear(order, (side, word), now),
+                Action::NotPaid(side) => resolve_not_paid(order, side, now),
                 Action::HearFrom(bank, side, word) => {
                     let terms = Body::of(order).terms;
                     let is_its = terms.card(side).is_some_and(|card| card.bank == bank);
@@ -354,6 +357,17 @@ fn pay(body: Body, (payer, amount): (AccountId, Amount), now: Time) -> Result<St
         ((body.terms.amount, body.terms.fee), body.terms.window_ms(Bank::Cards));
     let (course, _paid) = Course::new(Funding::Wallet, cost, now, window_ms);
     Ok(Body { course: Some(course), ..body }.step(now))
+}
+
+/// Before the cut-off a request in flight may still reach the bank and be paid, whatever the operator was told.
+fn resolve_not_paid(order: &Order, side: Bank, now: Time) -> Result<Step, Rejection> {
+    if let Some(payment) = Body::of(order).course.and_then(|course| course.payment(side))
+        && payment.fate() == Fate::Open
+        && now < payment.cut_off()
+    {
+        return Err(Rejection::BankMayStillPay { until: payment.cut_off() });
+    }
+    hear(order, (side, Word::Declined), now)
 }
 
 /// What a bank says twice, or when it is too late, changes nothing.

@@ -228,17 +228,17 @@ impl ToIntent for v1::ResolveRepaymentRequest {
         let key = key(&self.idempotency_key)?;
         let mut fields = Fields::of(behalf);
         let repayment = fields.repayment("name", &self.name);
-        let word = match v1::BankVerdict::try_from(self.verdict) {
-            Ok(v1::BankVerdict::Paid) => Some(Word::Paid),
-            Ok(v1::BankVerdict::NotPaid) => Some(Word::Declined),
+        let side = if self.is_funding { Bank::Payers } else { Bank::Cards };
+        let action = match v1::BankVerdict::try_from(self.verdict) {
+            Ok(v1::BankVerdict::Paid) => Some(repayment::Action::Hear(side, Word::Paid)),
+            Ok(v1::BankVerdict::NotPaid) => Some(repayment::Action::NotPaid(side)),
             Ok(v1::BankVerdict::Unspecified) | Err(_) => {
                 fields.wrong("verdict", "PAID or NOT_PAID");
                 None
             }
         };
-        let (repayment, word) = fields.done(repayment.zip(word))?;
-        let side = if self.is_funding { Bank::Payers } else { Bank::Cards };
-        let action = repayment::Action::Hear(side, word).encode();
+        let (repayment, action) = fields.done(repayment.zip(action))?;
+        let action = action.encode();
         Ok(intent(key, tenant, Command::Act { order: repayment.order(), action }))
     }
 }

@@ -208,4 +208,5 @@ numbered! {
     54 PasswordNotSet;
     55 CodeExpired;
     56 AccountInUse { blockers };
+    57 BankMayStillPay { until };
 }

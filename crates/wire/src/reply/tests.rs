@@ -101,6 +101,7 @@ fn rejections_keep_their_numbers() {
         "PASSWORD_NOT_SET",
         "CODE_EXPIRED",
         "ACCOUNT_IN_USE",
+        "BANK_MAY_STILL_PAY",
     ];
     let codes: Vec<_> = every_rejection().map(|rejection| rejection.code()).collect();
     assert_eq!(codes, names);
