@@ -49,6 +49,7 @@ mod request;
 mod retry;
 mod session;
 mod tls;
+mod unclaimed;
 mod views;
 
 pub use audit::{Audit, AuditSum};
@@ -80,5 +81,8 @@ pub use repayments::{NewRepayment, Repayment, RepaymentKind, RepaymentStage, Rep
 pub use request::Request;
 pub use session::{Pending, Session};
 pub use tls::Tls;
+pub use unclaimed::Unclaimed;
 pub use views::{Account, Freeze, Hold, JournalKind, Position, Posting};
-pub use wire::convert::{CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, RepaymentId};
+pub use wire::convert::{
+    CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, RepaymentId, UnclaimedId,
+};

@@ -1,4 +1,4 @@
-//! The operator's door: the live audit, and the reading of everything.
+//! The operator's door: the live audit, the reading of everything, and unclaimed money.
 //!
 //! The gateway begins a cut on one shard and then only reads: each shard's part, as it is finished. It decides nothing
 //! and keeps nothing; an audit that nobody waits for any more is let go by the shards themselves.
@@ -70,6 +70,25 @@ impl Admin for AdminDoors {
         let walk = Walk::new((reads, shards), (cut, parts), wanted, deadline);
         Ok(Response::new(walk.pieces(turn)))
     }
+
+    async fn list_unclaimed(
+        &self,
+        call: Request<v1::ListUnclaimedRequest>,
+    ) -> Result<Response<v1::ListUnclaimedResponse>, Status> {
+        self.check(&call)?;
+        let deadline = deadline::of_call(call.metadata());
+        self.reads.unclaimed(call.get_ref(), deadline).await.map(Response::new)
+    }
+
+    async fn release_unclaimed(
+        &self,
+        call: Request<v1::ReleaseUnclaimedRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let grant = self.access.grant_call(call.metadata()).map_err(refused)?;
+        grant.check_operates().map_err(refused)?;
+        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        self.send(intent, deadline::of_call(call.metadata())).await.map(Response::new)
+    }
 }
 
 /// A cut is let go after a while, however long its caller waits.
@@ -101,10 +120,14 @@ impl AdminDoors {
             command: command(books, cut),
         };
         let intent = Intent { request, made: None, payer: None };
+        self.send(intent, deadline).await.map(|_| cut)
+    }
+
+    async fn send(&self, intent: Intent, deadline: Instant) -> Result<v1::Posted, Status> {
         let one = std::iter::once(Ok::<_, Refusal>(intent));
         let finished = self.router.send(deadline, one).await;
         let finished = finished.map_err(|_| status::failure(Failure::OutcomeUnknown, None))?;
-        finished.posted().map(|_| cut)
+        finished.posted()
     }
 
     /// Reads every shard's part, once it is finished.

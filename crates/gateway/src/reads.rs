@@ -22,7 +22,7 @@ use wire::proto::cluster::shard_client::ShardClient;
 use wire::proto::cluster::{
     AccountQuestion, CutPage, CutPageQuestion, CutQuestion, DirectoryPage, DirectoryQuestion,
     EventsQuestion, HoldQuestion, Leader, OrderQuestion, OutcomeQuestion, ReadReply, ReadRequest,
-    StatementQuestion,
+    StatementQuestion, UnclaimedQuestion,
 };
 use wire::proto::v1;
 use wire::status::Said;
@@ -375,6 +375,34 @@ impl Reads {
             None => Err(status::rejection(&Rejection::AccountNotFound, false)),
             Some(_) => read(None),
         }
+    }
+
+    /// A page of unclaimed money, from the first shard that has more. A page token is the last name of the page before.
+    pub(crate) async fn unclaimed(
+        &self,
+        asked: &v1::ListUnclaimedRequest,
+        deadline: Instant,
+    ) -> Result<v1::ListUnclaimedResponse, Status> {
+        let limit = convert::page_size(asked.page_size).map_err(refused)?;
+        let mut after = match asked.page_token.as_str() {
+            "" => 0,
+            name => convert::unclaimed_id("page_token", name).map_err(refused)?.order().to_u128(),
+        };
+        let shards = self.router.shards();
+        for shard in shards.shard(Slot::of(after))..shards.count() {
+            let question = Question::Unclaimed(UnclaimedQuestion { after: sixteen(after), limit });
+            let link = self.link(shards.first_slot(shard));
+            let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
+            let Some(Answer::CutPage(page)) = reply.answer else { return read(None) };
+            let orders = page.rows.iter().map(|row| ledger::codec::get_hot(row).ok());
+            let orders: Vec<Order> = read(orders.collect())?;
+            let unclaimed: Vec<_> = orders.iter().map(convert::unclaimed).collect();
+            if let Some(next_page_token) = unclaimed.last().map(|last| last.name.clone()) {
+                return Ok(v1::ListUnclaimedResponse { unclaimed, next_page_token });
+            }
+            after = 0;
+        }
+        Ok(v1::ListUnclaimedResponse::default())
     }
 
     /// A shard's part of a cut, once it has one.

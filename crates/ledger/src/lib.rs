@@ -61,6 +61,7 @@ mod retention;
 mod slots;
 mod standing;
 mod table;
+pub mod unclaimed;
 mod waiting;
 
 pub use account::{Account, AccountKind, Authority, BALANCE_MAX, FreezeScope, Freezes, Side};

@@ -1,6 +1,7 @@
 //! The orders that have not ended: what falls due of them, in log time, and whose accounts have to stay open for them.
 
 use std::collections::BTreeSet;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use hashbrown::HashMap;
@@ -41,6 +42,8 @@ pub(crate) struct Orders {
     open: Table<Kept>,
     by_deadline: BTreeSet<(Time, OrderId)>,
     awaited: Counts,
+    /// Those that hold unclaimed money, so that listing them scans no others.
+    unclaimed: BTreeSet<OrderId>,
     products: &'static dyn Products,
     digest: u128,
 }
@@ -51,6 +54,7 @@ impl Orders {
             open: Table::new(),
             by_deadline: BTreeSet::new(),
             awaited: Counts::default(),
+            unclaimed: BTreeSet::new(),
             products: &NoProducts,
             digest: 0,
         }
@@ -86,13 +90,21 @@ impl Orders {
         self.open.values().map(|kept| &kept.order)
     }
 
+    pub(crate) fn unclaimed(&self, after: OrderId) -> impl Iterator<Item = &Order> {
+        let ids = self.unclaimed.range((Bound::Excluded(after), Bound::Unbounded));
+        ids.filter_map(|id| self.get(id))
+    }
+
     pub(crate) fn image(&self) -> Vec<Arc<Page<Kept>>> {
         self.open.image()
     }
 
     /// Writes an order that has not ended.
     pub(crate) fn put(&mut self, order: Order) {
-        let Self { open, by_deadline, awaited: counts, products, digest } = self;
+        let Self { open, by_deadline, awaited: counts, unclaimed, products, digest } = self;
+        if order.kind() == AccountKind::Unclaimed {
+            unclaimed.insert(order.id);
+        }
         let awaits = awaited(*products, &order);
         open.change(order.id, |before| {
             let awaited = before.and_then(|before| awaited(*products, &before.order));
@@ -113,6 +125,7 @@ impl Orders {
     /// Takes out an order that ends.
     pub(crate) fn remove(&mut self, id: &OrderId) {
         if let Some(Kept { order, part }) = self.open.remove(id) {
+            self.unclaimed.remove(id);
             self.digest = self.digest.wrapping_sub(part.into());
             change(&mut self.awaited, awaited(self.products, &order), None);
             if let Some(due) = order.due {

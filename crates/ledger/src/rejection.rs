@@ -245,6 +245,9 @@ pub enum Rejection {
         /// The bank's cut-off, in log time.
         until: Time,
     },
+    /// Unfreeze its receiver or lower his balance: the money is offered to him again each day.
+    #[error("the money still waits for its receiver")]
+    UnclaimedStillOwed,
 }
 
 /// Which limit was reached: of all that apply, the one that leaves least.
@@ -376,6 +379,7 @@ impl Rejection {
             Self::CodeExpired => "CODE_EXPIRED",
             Self::AccountInUse { .. } => "ACCOUNT_IN_USE",
             Self::BankMayStillPay { .. } => "BANK_MAY_STILL_PAY",
+            Self::UnclaimedStillOwed => "UNCLAIMED_STILL_OWED",
         }
     }
 }

@@ -38,6 +38,11 @@ impl Run {
         assert!(codes.iter().any(|code| err.contains(code)), "{words}: {err}");
     }
 
+    fn open(&self, flags: &str) -> String {
+        let opened = self.done(&format!("account open --currency CNY {flags}"));
+        opened["account"].as_str().unwrap().to_owned()
+    }
+
     fn balance(&self, of: &str) -> i64 {
         self.done(&format!("balance {of}"))["balance"]["amount"].as_i64().unwrap()
     }
@@ -88,6 +93,7 @@ fn people_pay_by_codes_and_by_cards() {
     by_shown_codes(&run);
     by_cards(&run);
     over_http(&run);
+    unclaimed_money(&run);
     let audit = run.done("audit");
     assert_eq!(audit["discrepancies"], json!([]), "{audit}");
 }
@@ -194,4 +200,26 @@ fn over_http(run: &Run) {
     let (status, said) = run.ask("forged", "/v1/charges:collect", &forged);
     assert_eq!((status, &said["code"]), (400, &json!("INVALID_FIELD")), "{said}");
     assert_eq!(run.balance(lin), 64_700);
+}
+
+/// Offers on several shards come back to a closed account, and the operator pays them to another.
+fn unclaimed_money(run: &Run) {
+    let (gone, heir) = (run.open("--opening 6.00"), run.open(""));
+    let send = |_| run.done(&format!("offer send {gone} {} 1.00 --currency CNY", run.open("")));
+    let offers: Vec<Value> = (0..6).map(send).collect();
+    run.done(&format!("account close {gone}"));
+    for offer in offers {
+        run.done(&format!("offer return {}", offer["offer"].as_str().unwrap()));
+    }
+    let list = || run.done("unclaimed list")["unclaimed"].as_array().cloned();
+    for found in until("all of it is listed", || list().filter(|all| all.len() == 6)) {
+        assert_eq!(found["receiver_account"], gone.as_str());
+        let release = format!("unclaimed release {} {heir}", found["name"].as_str().unwrap());
+        for replayed in [false, true] {
+            assert_eq!(run.done(&format!("{release} --idempotency-key k"))["replayed"], replayed);
+        }
+        assert!(run.cluster.run(&release).2.contains("ORDER_NOT_FOUND"));
+    }
+    until("the money arrives", || (run.balance(&heir) == 600).then_some(()));
+    assert_eq!(list(), Some(Vec::new()));
 }

@@ -1,7 +1,7 @@
 //! Which product an order belongs to.
 
 use ledger::{
-    AccountId, AccountKind, Occasion, Order, OrderId, Present, Products, Rejection, Step,
+    AccountId, AccountKind, Occasion, Order, OrderId, Present, Products, Rejection, Step, unclaimed,
 };
 
 use crate::{customer, endpoint, envelope, merchant, offer, repayment};
@@ -70,6 +70,7 @@ pub fn receivers(order: OrderId, action: &[u8], each: impl FnMut(AccountId)) {
         Some(AccountKind::Offer) => offer::receiver(action).into_iter().for_each(each),
         Some(AccountKind::Charge) => merchant::receivers(action, each),
         Some(AccountKind::Customer) => customer::payee(action).into_iter().for_each(each),
+        Some(AccountKind::Unclaimed) => unclaimed::payee(action).into_iter().for_each(each),
         // What a repayment pays when it is asked stays on its shard, and what is known of endpoints pays nobody.
         Some(
             AccountKind::Repayment
@@ -79,7 +80,6 @@ pub fn receivers(order: OrderId, action: &[u8], each: impl FnMut(AccountId)) {
             | AccountKind::DueTo(_)
             | AccountKind::DueFrom(_)
             | AccountKind::Suspense
-            | AccountKind::Unclaimed
             | AccountKind::BankOut(_)
             | AccountKind::Late
             | AccountKind::Fees

@@ -13,6 +13,7 @@ use wire::proto::cluster::{
     AccountQuestion, CutPage, CutPageQuestion, CutQuestion, CutRows, DirectoryHeard, DirectoryPage,
     DirectoryQuestion, EventsPage, EventsQuestion, HoldQuestion, Leader, OrderQuestion,
     OutcomeQuestion, ReadReply, ReadRequest, ReplicaStatus, StatementPage, StatementQuestion,
+    UnclaimedQuestion,
 };
 use wire::{Failure, Reply};
 
@@ -45,6 +46,7 @@ pub async fn answer(
         Question::CutPage(question) => cut_page(replica, &question).await?,
         Question::Order(question) => order(replica, &question).await?,
         Question::Events(question) => events(replica, &question).await?,
+        Question::Unclaimed(question) => Some(unclaimed(replica, &question)?),
     };
     Ok(ReadReply { index, time_ms: time.0, answer })
 }
@@ -90,6 +92,20 @@ async fn order(
         codec::put_hot(&order, &mut bytes);
         ReplyAnswer::Order(bytes.into())
     }))
+}
+
+fn unclaimed(replica: &Replica, question: &UnclaimedQuestion) -> Result<ReplyAnswer, Failure> {
+    let after = OrderId::from_u128(read_u128(&question.after)?);
+    let limit = question.limit.clamp(1, wire::limits::PAGE_SIZE_MAX);
+    let limit = usize::try_from(limit).map_err(|_| Failure::InvalidRecord)?;
+    let row = |order: &Order| {
+        let mut bytes = Vec::with_capacity(80);
+        codec::put_hot(order, &mut bytes);
+        Bytes::from(bytes)
+    };
+    let rows: Vec<_> =
+        replica.with_ledger(|ledger| ledger.unclaimed(after).take(limit).map(row).collect());
+    Ok(ReplyAnswer::CutPage(CutPage { more: rows.len() == limit, rows }))
 }
 
 async fn outcome(

@@ -28,6 +28,7 @@ mod requests;
 mod statement;
 #[cfg(test)]
 mod tests;
+mod unclaimed;
 
 pub use answers::{Made, outcome, posted, timestamp};
 pub use audit::audit;
@@ -48,8 +49,9 @@ pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};
 pub use envelopes::{NewOrder, envelope, envelope_id, new_envelope};
 pub use events::{EventPage, event};
 pub use names::{
-    ChargeId, EnvelopeId, OfferId, RepaymentId, account_name, card_name, charge_name, counter_name,
-    envelope_name, hold_name, key, offer_name, read_counter, repayment_name, transfer_name,
+    ChargeId, EnvelopeId, OfferId, RepaymentId, UnclaimedId, account_name, card_name, charge_name,
+    counter_name, envelope_name, hold_name, key, offer_name, read_counter, repayment_name,
+    transfer_name,
 };
 pub(crate) use names::{plain_account, put_transfer_name, timed_key};
 pub use offers::{new_offer, offer, offer_id};
@@ -65,3 +67,4 @@ pub use repayments::{Banks, KnownBank, new_repayment, repayment, repayment_id, u
 pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};
 pub use statement::{Page, WantedPostings, get_cursor, sixteen};
+pub use unclaimed::{unclaimed, unclaimed_id};

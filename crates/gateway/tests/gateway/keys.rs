@@ -132,6 +132,15 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
         let resolved = repayments.resolve_repayment(shown(&key, resolve)).await;
         let is_denied = resolved.is_err_and(|status| code(&status) == "PERMISSION_DENIED");
         assert_eq!(is_denied, expected.is_some(), "{scope:?}");
+        let listed = door.list_unclaimed(shown(&key, v1::ListUnclaimedRequest::default())).await;
+        assert_eq!(listed.err().map(|status| code(&status)), expected, "{scope:?}");
+        let release = v1::ReleaseUnclaimedRequest {
+            idempotency_key: "u".into(),
+            name: "unclaimed/ord_0192000000008200800000000deadb12".into(),
+            credit_account: format!("acc_{:032x}", 1),
+        };
+        let released = door.release_unclaimed(shown(&key, release)).await.unwrap_err();
+        assert_eq!(code(&released), expected.unwrap_or("ORDER_NOT_FOUND"), "{scope:?}");
         let nobody = door.read_all(all).await.unwrap_err();
         assert_eq!(code(&nobody), "UNAUTHENTICATED");
         let frames = cluster.shared.frames.load(Ordering::SeqCst);

@@ -23,6 +23,7 @@ use crate::order::{
     Report, Spending, Step,
 };
 use crate::rejection::Rejection;
+use crate::unclaimed;
 
 /// How long until money that nobody took is offered again.
 const OFFER_EVERY_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -106,7 +107,7 @@ impl Ledger {
     ) -> Result<Option<Dispatch>, Rejection> {
         let order = self.any_order(&id, fetched).filter(|order| order.tenant == tenant);
         let order = order.ok_or(Rejection::OrderNotFound)?;
-        let step = self.products.decide(order, Occasion::Asked(action), self.present())?;
+        let step = self.decide_asked(order, action)?;
         let order = order.clone();
         if step.spends.is_some() {
             return self.spend(position, order, step);
@@ -135,6 +136,13 @@ impl Ledger {
         refused.map_or(Ok(None), Err)
     }
 
+    fn decide_asked(&self, order: &Order, action: &[u8]) -> Result<Step, Rejection> {
+        if order.kind() == AccountKind::Unclaimed {
+            return unclaimed::ask(order, action);
+        }
+        self.products.decide(order, Occasion::Asked(action), self.present())
+    }
+
     /// What this request hears for ever, if it asks an order that has ended for what it no longer has: nothing that any log may still
     /// hold can change that, so whoever knows it may say it without writing it down. `None` where the log has the word: the order goes
     /// on, its asker has something of it, or the key was used before.
@@ -145,7 +153,7 @@ impl Ledger {
         if order.ended_at.is_none() || self.outcome(&request.scoped_key()).is_some() {
             return None;
         }
-        self.products.decide(order, Occasion::Asked(action), self.present()).err()
+        self.decide_asked(order, action).err()
     }
 
     /// What an order has given under a key is not kept with the key's outcome: the order knows, and says it again.
@@ -156,8 +164,7 @@ impl Ledger {
         fetched: &Fetched,
     ) {
         let order = self.any_order(&id, fetched);
-        let step =
-            order.map(|order| self.products.decide(order, Occasion::Asked(action), self.present()));
+        let step = order.map(|order| self.decide_asked(order, action));
         if let Some(Ok(step)) = step {
             self.say_share(position, step.share);
         }

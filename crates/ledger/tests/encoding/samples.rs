@@ -283,6 +283,7 @@ pub(crate) fn rejections() -> Vec<Rejection> {
             blockers: [Blocker::Balance, Blocker::Unclaimed].into_iter().collect(),
         },
         Rejection::BankMayStillPay { until: Time(1_767_225_600_000) },
+        Rejection::UnclaimedStillOwed,
     ]
 }
 

@@ -10,7 +10,7 @@ use super::options::Global;
 use super::{
     account, alias, audit, balance, bill, card, charge, cluster, code, config, directory, envelope,
     event, hold, import, keys, log, lookup, multi_transfer, offer, password, pay, read_all,
-    repayment, reverse, statement, tables, tenants, transfer,
+    repayment, reverse, statement, tables, tenants, transfer, unclaimed,
 };
 use crate::config::Flag;
 use crate::exit::{Failure, USAGE};
@@ -68,6 +68,7 @@ pub(crate) enum Command {
     Tables(tables::Args),
     Tenants(tenants::Args),
     Transfer(transfer::Args),
+    Unclaimed(unclaimed::Args),
     Verify(crate::verify::Args),
 }
 
@@ -104,6 +105,7 @@ impl Command {
             Self::Tables(args) => Some(args.reach().flags()),
             Self::Tenants(args) => Some(args.reach().flags()),
             Self::Transfer(args) => Some(args.reach.flags()),
+            Self::Unclaimed(args) => Some(args.reach().flags()),
             Self::BankSim(_)
             | Self::Cluster(_)
             | Self::Log(_)
@@ -175,6 +177,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Tables(args) => tables::run(args, around),
         Command::Tenants(args) => tenants::run(args, around),
         Command::Transfer(args) => transfer::run(args, around),
+        Command::Unclaimed(args) => unclaimed::run(args, around),
         Command::Verify(args) => crate::verify::run(args, around),
     }
 }

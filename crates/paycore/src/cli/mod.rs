@@ -38,6 +38,7 @@ mod tables;
 mod teller;
 mod tenants;
 mod transfer;
+mod unclaimed;
 mod views;
 
 pub(crate) use command::main;

@@ -18,7 +18,7 @@ const ENVELOPES: &str = "envelopes/";
 const OFFERS: &str = "offers/";
 const REPAYMENTS: &str = "repayments/";
 pub(super) const CHARGES: &str = "charges/";
-const UNCLAIMED: &str = "unclaimed/";
+pub(super) const UNCLAIMED: &str = "unclaimed/";
 
 /// Reads an idempotency key: a UUIDv7 in its usual text form (36 characters, or 32 without hyphens, in either case)
 /// keeps its time; anything else is hashed, and gets none.
@@ -108,6 +108,8 @@ order_ids! {
     RepaymentId Repayment "rep_";
     /// A payment to a merchant: `chg_…`.
     ChargeId Charge "chg_";
+    /// Money that its receiver could not take: `ord_…`.
+    UnclaimedId Unclaimed "ord_";
 }
 
 fn read_order(text: &str, prefix: &'static str, kind: AccountKind) -> Result<OrderId, IdError> {

@@ -209,4 +209,5 @@ numbered! {
     55 CodeExpired;
     56 AccountInUse { blockers };
     57 BankMayStillPay { until };
+    58 UnclaimedStillOwed;
 }

@@ -102,6 +102,7 @@ fn rejections_keep_their_numbers() {
         "CODE_EXPIRED",
         "ACCOUNT_IN_USE",
         "BANK_MAY_STILL_PAY",
+        "UNCLAIMED_STILL_OWED",
     ];
     let codes: Vec<_> = every_rejection().map(|rejection| rejection.code()).collect();
     assert_eq!(codes, names);

@@ -201,6 +201,7 @@ impl Doors {
                 let events = ledger.events(id, after, asked.limit as usize);
                 Some(Told::Events(EventsPage::from(&EventPage { events, shard: 0, currency })))
             }
+            Question::Unclaimed(_) => Some(Told::CutPage(CutPage::default())),
             Question::Status(_) => Some(Told::Status(ReplicaStatus {
                 node_id: self.id,
                 leads: self.shared.leads(self.id),

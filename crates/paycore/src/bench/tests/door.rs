@@ -245,6 +245,20 @@ impl Admin for Shop {
         absent()
     }
 
+    async fn list_unclaimed(
+        &self,
+        _: Request<v1::ListUnclaimedRequest>,
+    ) -> Result<Response<v1::ListUnclaimedResponse>, Status> {
+        Err(Status::unimplemented("no benchmark asks for it"))
+    }
+
+    async fn release_unclaimed(
+        &self,
+        _: Request<v1::ReleaseUnclaimedRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        Err(Status::unimplemented("no benchmark asks for it"))
+    }
+
     async fn audit(
         &self,
         _: Request<v1::AuditRequest>,

@@ -1,0 +1,45 @@
+//! Unclaimed money: what the operator wrote → what the ledger is asked, and what it keeps → what he sees.
+
+use ledger::unclaimed::{Action, receiver};
+use ledger::{Command, IdError, Order, TenantId};
+
+use super::answers::timestamp;
+use super::behalf::Behalf;
+use super::envelopes::money;
+use super::names::{UNCLAIMED, UnclaimedId, account_name, counter_name, key};
+use super::reads::named_account;
+use super::refusal::Refusal;
+use super::requests::{Intent, ToIntent, intent};
+use crate::proto::v1;
+
+impl ToIntent for v1::ReleaseUnclaimedRequest {
+    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+        let behalf: Behalf<'_> = behalf.into();
+        let key = key(&self.idempotency_key)?;
+        let order = unclaimed_id("name", &self.name)?.order();
+        let credit = named_account("credit_account", &self.credit_account, behalf)?;
+        let action = Action::Release(credit).encode();
+        // Such orders are the operator's, whichever tenant's aliases he uses.
+        Ok(intent(key, TenantId(0), Command::Act { order, action }))
+    }
+}
+
+/// Reads the name of unclaimed money, with or without its collection in front.
+///
+/// # Errors
+/// [`Refusal::InvalidField`].
+pub fn unclaimed_id(field: &'static str, name: &str) -> Result<UnclaimedId, Refusal> {
+    let id = name.strip_prefix(UNCLAIMED).unwrap_or(name);
+    id.parse().map_err(|why: IdError| Refusal::field(field, why.to_string()))
+}
+
+/// Unclaimed money as the operator sees it.
+#[must_use]
+pub fn unclaimed(order: &Order) -> v1::Unclaimed {
+    v1::Unclaimed {
+        name: counter_name(order.id.payee()),
+        receiver_account: receiver(order).map(account_name).unwrap_or_default(),
+        amount: Some(money(order.currency, order.balance)),
+        retry_time: order.due.map(timestamp),
+    }
+}
