@@ -56,7 +56,7 @@ impl PaymentCodes<'_> {
 }
 
 /// Whether the ledger has said no, for ever.
-fn is_rejected(paid: &Result<v1::Posted, Status>) -> Option<&'static str> {
+pub(crate) fn is_rejected(paid: &Result<v1::Posted, Status>) -> Option<&'static str> {
     let Said::Coded { entry, .. } = Said::read(paid.as_ref().err()?) else { return None };
     (entry.kind == Kind::Rejection).then_some(entry.code)
 }

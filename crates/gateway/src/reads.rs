@@ -226,7 +226,7 @@ impl Reads {
     }
 
     /// An order, at which log time, and up to where that is true.
-    async fn order(
+    pub(crate) async fn order(
         &self,
         behalf: Behalf<'_>,
         id: OrderId,

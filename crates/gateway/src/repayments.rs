@@ -1,13 +1,18 @@
 //! Credit-card repayments at the gRPC door.
 
+use ledger::Rejection;
+use products::repayment::Bank;
+use runtime::Instant;
 use tonic::{Request, Response, Status};
-use wire::convert::{new_repayment, unasked_payment};
+use wire::convert::{key, late_payment, new_repayment, repayment_id, unasked_payment};
 use wire::proto::v1;
 use wire::proto::v1::repayments_server::Repayments;
+use wire::{Failure, status};
 
 use crate::auth::Grant;
 use crate::call::Caller;
 use crate::grpc::{Doors, refused};
+use crate::payments::is_rejected;
 
 impl Doors {
     /// Makes a repayment, then pays it.
@@ -19,6 +24,29 @@ impl Doors {
     ) -> Result<v1::Posted, Status> {
         let new = new_repayment(asked, grant.behalf(), &self.banks).map_err(refused)?;
         self.make_and_pay(new, caller).await
+    }
+
+    /// Books a payment of which its repayment has heard too late. An ended repayment never changes, so what is read here cannot go stale.
+    async fn book_if_late(
+        &self,
+        grant: &Grant,
+        asked: &v1::ResolveRepaymentRequest,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let key = key(&asked.idempotency_key).map_err(refused)?;
+        let id = repayment_id("name", &asked.name).map_err(refused)?.order();
+        let side = if asked.is_funding { Bank::Payers } else { Bank::Cards };
+        // The verdict is in the log already, so no failure from here on may say that nothing was done.
+        let unknown = |_| status::failure(Failure::OutcomeUnknown, None);
+        let read = self.reads.order(grant.behalf(), id, (false, deadline)).await;
+        let (order, ..) = read.map_err(unknown)?;
+        let Some(book) = late_payment(key, &order, side) else { return Ok(()) };
+        let booked = self.send(book, deadline.into()).await;
+        match is_rejected(&booked) {
+            Some(code) if code == Rejection::OrderExists.code() => Ok(()),
+            Some(_) => booked.map(drop),
+            None => booked.map(drop).map_err(unknown),
+        }
     }
 }
 
@@ -52,7 +80,12 @@ impl Repayments for Doors {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.moving(&call)?;
         grant.check_operates().map_err(refused)?;
-        self.carry_out(grant.read(call.get_ref()), caller).await.map(Response::new)
+        let (asked, deadline) = (call.get_ref(), caller.deadline);
+        let heard = self.carry_out(grant.read(asked), caller).await?;
+        if asked.verdict() == v1::BankVerdict::Paid {
+            self.book_if_late(&grant, asked, deadline).await?;
+        }
+        Ok(Response::new(heard))
     }
 
     async fn write_down_payment(

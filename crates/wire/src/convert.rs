@@ -42,7 +42,7 @@ pub use customers::{
 };
 pub use derive::{
     customer_of, derived_account, derived_charge, derived_envelope, derived_hold, derived_offer,
-    derived_repayment, endpoint_of, owner_slot, unasked_id,
+    derived_repayment, endpoint_of, late_id, owner_slot, unasked_id,
 };
 pub use directory::{api_key_intent, directory, read_time, scope, table};
 pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};
@@ -63,7 +63,9 @@ pub use reads::{
     account, account_id, hold, hold_id, named_account, page_size, position, posting, scoped_key,
 };
 pub use refusal::{CredentialFault, FieldViolation, Forbidden, Refusal};
-pub use repayments::{Banks, KnownBank, new_repayment, repayment, repayment_id, unasked_payment};
+pub use repayments::{
+    Banks, KnownBank, late_payment, new_repayment, repayment, repayment_id, unasked_payment,
+};
 pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};
 pub use statement::{Page, WantedPostings, get_cursor, sixteen};

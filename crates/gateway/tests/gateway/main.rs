@@ -17,6 +17,7 @@ mod events;
 mod faults;
 mod http;
 mod keys;
+mod late;
 #[path = "../../../ledger/tests/mutants/mod.rs"]
 mod mutants;
 mod risk;

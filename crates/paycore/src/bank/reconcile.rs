@@ -18,7 +18,7 @@ use ledger::{OrderId, Shards};
 use products::BusinessDate;
 use products::repayment::Bank;
 use serde::Serialize;
-use wire::convert::unasked_id;
+use wire::convert::{late_id, unasked_id};
 
 use super::client::BankClient;
 use super::errands::now;
@@ -105,7 +105,7 @@ pub(crate) enum What {
     Unheard,
     /// The bank has paid although the payer had his money back: booked apart.
     Late,
-    /// The bank has paid what was booked before this day, and so perhaps twice; or what is no longer booked, so long after a refund.
+    /// The bank has paid what was booked before this day, and so perhaps twice.
     Unbooked,
     /// The bank has paid what nobody of this tenant has asked it for.
     Unasked,
@@ -353,13 +353,16 @@ impl Reconciler {
         }
     }
 
-    /// The name under which a payment stands in the books that was written down.
+    /// The name under which a payment stands in the books that was written down, or booked after its repayment had ended.
     fn written_as(&self, name: &str) -> String {
+        if let Some((id, side)) = read_reference(name) {
+            return reference(late_id(id.order(), side), side);
+        }
         let side = if is_taken(name) { Bank::Payers } else { Bank::Cards };
         reference(unasked_id(TenantId(0), self.number, name), side)
     }
 
-    /// What the ledger was told is in its books now, unless it was there before this day, or it was too late.
+    /// What the ledger was told is in its books now, unless it was there before this day.
     async fn see_whether_booked(
         &self,
         differences: &mut [Difference],
@@ -371,7 +374,8 @@ impl Reconciler {
         }
         let after = self.booked(from, currencies).await?;
         for told in differences.iter_mut().filter(|other| is_told(other)) {
-            if !after.contains_key(&told.reference) {
+            let name = &told.reference;
+            if !after.contains_key(name) && !after.contains_key(&self.written_as(name)) {
                 told.what = What::Unbooked;
             }
         }

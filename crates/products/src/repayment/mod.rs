@@ -11,6 +11,6 @@ pub use cost::{
 pub use course::{Bank, Course, Move, State};
 pub use order::{
     Action, BankCard, Body, CARD_BYTES_MAX, Ended, Errand, Kind, LATE_MS, PAY_MS, Terms,
-    WINDOW_MS_MAX, errand,
+    WINDOW_MS_MAX, errand, late,
 };
 pub(crate) use order::{awaits, decide};

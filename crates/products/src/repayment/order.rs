@@ -10,6 +10,7 @@
 //!
 //! For three days after a bank has not paid it is asked once a day whether it has all the same. What it has paid out then is booked apart:
 //! somebody owes it, and it is never taken from the payer again without his knowledge. What it has taken from a card goes to the account.
+//! A repayment that has ended never changes, so what is reported later still is booked in the same way by an order of its own ([`late`]).
 //!
 //! When somebody pays another by a card, his bank's money goes through his account, as two entries that follow each other. What the payee
 //! cannot be paid stays there.
@@ -55,6 +56,7 @@ pub enum Kind {
     /// Somebody is paid by a card 快捷支付.
     Payment,
     /// A bank has moved money that nobody had asked it for: written down until somebody says whose it is 挂账.
+    /// Also a payment reported after its repayment had ended; a card debit then goes to the payee, who owns the card.
     Unasked,
 }
 
@@ -225,6 +227,22 @@ pub fn errand(order: &Order) -> Option<Errand> {
     Some(Errand { side, bank, reference, card, amount, currency, payment })
 }
 
+/// The terms of the order that books a payment which a bank reports after its repayment has ended. `None` unless that payment had
+/// failed: in every other case the repayment books it, or has booked it.
+#[must_use]
+pub fn late(order: &Order, side: Bank) -> Option<Terms> {
+    let Body { terms, course, .. } = Body::of(order);
+    if order.ended_at.is_none() || course?.payment(side)?.fate() != Fate::Failed {
+        return None;
+    }
+    let whole = terms.whole().ok()?;
+    let bare = Terms { kind: Kind::Unasked, fee: 0, counted: None, ..terms };
+    Some(match side {
+        Bank::Payers => Terms { amount: whole, to: None, payee: Some(bare.account), ..bare },
+        Bank::Cards => Terms { from: None, payee: None, ..bare },
+    })
+}
+
 /// Whose account it is, while that may still be paid: what his bank takes from his card too late goes there, too.
 pub(crate) fn awaits(order: &Order) -> Option<AccountId> {
     let Body { terms, course, .. } = Body::of(order);
@@ -326,10 +344,13 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     Ok(Step { owner, ..step })
 }
 
-/// It is due now, so the ledger writes it down at once. No account is concerned.
+/// It is due now, so the ledger writes it down at once.
 fn unasked(terms: Terms, now: Time) -> Result<Step, Rejection> {
     let Terms { fee, from, to, payee, counted, .. } = &terms;
-    let is_bare = *fee == 0 && payee.is_none() && counted.is_none();
+    let is_owner = |payee| {
+        from.is_some() && !AccountKind::reserves(payee) && OrderId::of_payee(payee).is_none()
+    };
+    let is_bare = *fee == 0 && payee.is_none_or(is_owner) && counted.is_none();
     let is_one = from.is_some() != to.is_some() && from.iter().chain(to).all(BankCard::is_sound);
     if !is_bare || !is_one {
         return Err(Rejection::InvalidCommand);
@@ -337,14 +358,17 @@ fn unasked(terms: Terms, now: Time) -> Result<Step, Rejection> {
     Ok(Body { terms, course: None, until: now, progress: Vec::new() }.step(now))
 }
 
-/// What a bank has paid out somebody owes us, and what it has taken in we owe somebody.
-fn written_down(Terms { from, to, amount, .. }: &Terms) -> Clearing {
+/// What a bank has paid out somebody owes us, and what it has taken in we owe somebody: the payee is paid, if he is known.
+fn written_down(Terms { from, to, amount, payee, .. }: &Terms) -> Step {
     let bank = |card: &Option<BankCard>| card.as_ref().map(|card| card.bank);
     let (debit, credit) = match (bank(from), bank(to)) {
         (Some(bank), _) => (AccountKind::BankIn(bank), AccountKind::Suspense),
         (None, bank) => (AccountKind::Late, AccountKind::BankOut(bank.unwrap_or(0))),
     };
-    Clearing { debit: Some(debit), credit: Some(credit), amount: *amount }
+    let (amount, credit) = (*amount, payee.is_none().then_some(credit));
+    let clears = vec![Clearing { debit: Some(debit), credit, amount }];
+    let pays = payee.map(|receiver| Payout { receiver, amount }).into_iter().collect();
+    Step { clears, pays, ends: true, ..Step::default() }
 }
 
 /// Its payer pays exactly what it is about, once. It is due now, so the ledger asks at once what to do.
@@ -460,9 +484,10 @@ fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
 /// Its time has come: to be over, or to ask a bank.
 fn go_on(body: Body, now: Time) -> Step {
     let Some(course) = body.course else {
-        let is_unasked = body.terms.kind == Kind::Unasked;
-        let clears = is_unasked.then(|| written_down(&body.terms)).into_iter().collect();
-        return Step { clears, ends: true, ..body.step(now) };
+        if body.terms.kind == Kind::Unasked {
+            return written_down(&body.terms);
+        }
+        return Step { ends: true, ..body.step(now) };
     };
     if let Some(step) = pay_on(&body, course, now) {
         return step;

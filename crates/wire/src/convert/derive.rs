@@ -16,6 +16,7 @@
 //! then the ledger refuses the second (`ACCOUNT_EXISTS`, `HOLD_EXISTS`), and no money is in danger.
 
 use ledger::{AccountId, AccountKind, HoldId, Key, OrderId, Slot, TenantId};
+use products::repayment::Bank;
 use sha2::{Digest, Sha256};
 
 use super::names::half;
@@ -74,6 +75,18 @@ pub fn unasked_id(tenant: TenantId, bank: u16, reference: &str) -> OrderId {
     let scope = [&bank.to_be_bytes()[..], reference.as_bytes()].concat();
     let hash = hash(b"paycore/lost", tenant, &scope);
     OrderId::new(AccountKind::Repayment, hash, Slot::of(hash))
+}
+
+/// Where a bank's payment is booked that is reported after its repayment has ended: once for each side, beside the repayment.
+#[must_use]
+pub fn late_id(repayment: OrderId, side: Bank) -> OrderId {
+    let scope =
+        [&repayment.to_u128().to_be_bytes()[..], &[u8::from(side == Bank::Payers)]].concat();
+    OrderId::new(
+        AccountKind::Repayment,
+        hash(b"paycore/late", TenantId(0), &scope),
+        repayment.slot(),
+    )
 }
 
 /// Where a tenant's ledger keeps what is known of an account's customer: beside the account.

@@ -11,7 +11,7 @@ use products::tables::BankDays;
 use super::answers::{Made, timestamp};
 use super::behalf::Behalf;
 use super::customers::CardNumber;
-use super::derive::{customer_of, derived_repayment, unasked_id};
+use super::derive::{customer_of, derived_repayment, late_id, unasked_id};
 use super::envelopes::{NewOrder, money};
 use super::fields::Fields;
 use super::names::{RepaymentId, account_name, counter_name, key, repayment_name};
@@ -241,6 +241,14 @@ impl ToIntent for v1::ResolveRepaymentRequest {
         let action = action.encode();
         Ok(intent(key, tenant, Command::Act { order: repayment.order(), action }))
     }
+}
+
+/// Books a payment that a bank reports after its repayment has ended; `None` when there is nothing to book.
+#[must_use]
+pub fn late_payment(key: Key, ended: &Order, side: Bank) -> Option<Intent> {
+    let terms = repayment::late(ended, side)?.encode();
+    let (order, currency) = (late_id(ended.id, side), ended.currency);
+    Some(intent(key, ended.tenant, Command::Make { order, currency, terms, chance: [0; 32] }))
 }
 
 /// Reads the name of a repayment that is asked for.

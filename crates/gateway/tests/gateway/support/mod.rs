@@ -130,7 +130,15 @@ impl Shared {
         apply(&mut self.meta.lock().unwrap(), requests)
     }
 
-    fn apply(&self, requests: &[Request]) -> Vec<Reply> {
+    /// Lets log time pass.
+    pub(crate) fn pass(&self, ms: u64) {
+        let mut ledger = self.ledger.lock().unwrap();
+        let batch = Batch::new(ledger.now().plus_ms(ms), Vec::new()).unwrap();
+        let (index, fetched) = (ledger.index() + 1, ledger.begin_fetch());
+        ledger.apply(index, &batch, &fetched);
+    }
+
+    pub(crate) fn apply(&self, requests: &[Request]) -> Vec<Reply> {
         let mut ledger = self.ledger.lock().unwrap();
         let batches = requests.chunks(BATCH_REQUESTS_MAX);
         batches.flat_map(|requests| apply(&mut ledger, requests)).collect()

@@ -1,0 +1,79 @@
+//! A bank that has declined reports the payment after all. However late and however often, it is booked once.
+
+use client::{Client, Request};
+use ledger::{AccountId, AccountKind, Amount, Command, Currency, OrderId, TenantId};
+use products::bank::Word;
+use products::repayment::{Action, Bank, BankCard, Kind, LATE_MS, Terms};
+
+use crate::support::Cluster;
+
+struct Run {
+    cluster: Cluster,
+    client: Client,
+    account: AccountId,
+    order: OrderId,
+}
+
+impl Run {
+    /// One card repays another 5.00 for a fee of 0.10, and the banks say this.
+    async fn new(said: &[(Bank, Word)]) -> Self {
+        let cluster = Cluster::start().await;
+        let client = Client::connect(format!("http://{}", cluster.address)).await.unwrap();
+        let currency = Currency::CNY;
+        let account = client.send(&Request::open_account(currency)).await.unwrap().account.unwrap();
+        let card = |card: &str| Some(BankCard { bank: 1, card: card.into(), window_ms: 60_000 });
+        let (kind, amount) = (Kind::Repayment, Amount::from_minor(500).unwrap());
+        let (from, to) = (card("tok_1"), card("tok_2"));
+        let terms = Terms { kind, account, amount, fee: 10, from, to, payee: None, counted: None };
+        let order = OrderId::new(AccountKind::Repayment, 1 << 16, account.slot());
+        let make = Command::Make { order, currency, terms: terms.encode(), chance: [0; 32] };
+        let hear =
+            |&(side, word)| Command::Act { order, action: Action::Hear(side, word).encode() };
+        for (number, command) in std::iter::once(make).chain(said.iter().map(hear)).enumerate() {
+            let key = wire::convert::key(&number.to_string()).unwrap();
+            cluster.shared.apply(&[ledger::Request { key, tenant: TenantId(0), command }]);
+        }
+        Self { cluster, client, account, order }
+    }
+
+    /// Reports both payments as made, twice each.
+    async fn report(&self) {
+        for is_funding in [true, false, true, false] {
+            self.client.resolve_repayment((self.order.into(), is_funding), true).await.unwrap();
+        }
+    }
+
+    fn total(&self, kind: AccountKind) -> i128 {
+        let ledger = self.cluster.shared.ledger.lock().unwrap();
+        ledger.audit().unwrap();
+        ledger.totals().get(&(Currency::CNY, kind)).copied().unwrap_or(0)
+    }
+}
+
+#[tokio::test]
+async fn a_late_payment_is_booked_once() {
+    let kinds =
+        [AccountKind::Wallet, AccountKind::BankIn(1), AccountKind::BankOut(1), AccountKind::Late];
+    for (said, expected) in [
+        (vec![(Bank::Payers, Word::Declined)], [510, 510, 0, 0]),
+        (vec![(Bank::Payers, Word::Paid), (Bank::Cards, Word::Declined)], [510, 510, 500, 500]),
+    ] {
+        for first_after_ms in [0, LATE_MS] {
+            let run = Run::new(&said).await;
+            for ms in [first_after_ms, LATE_MS] {
+                run.cluster.shared.pass(ms);
+                run.report().await;
+                assert_eq!(kinds.map(|kind| run.total(kind)), expected, "{said:?} after {ms} ms");
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_late_debit_for_a_closed_account_is_unclaimed() {
+    let run = Run::new(&[(Bank::Payers, Word::Declined)]).await;
+    run.cluster.shared.pass(LATE_MS);
+    run.client.send(&Request::close_account(run.account)).await.unwrap();
+    run.report().await;
+    assert_eq!(run.total(AccountKind::Unclaimed), 510);
+}
