@@ -6,6 +6,7 @@
 //! Amounts are whole minor units and rates whole parts per million, so that every replica rounds alike. Decimals are
 //! read at the edge and must be exact there.
 
+mod appended;
 pub mod bank;
 mod business;
 mod calendar;
@@ -22,6 +23,7 @@ pub mod repayment;
 pub mod tables;
 mod used;
 
+pub use appended::Appended;
 pub use business::{Business, receivers};
 pub use calendar::{BusinessDate, Month};
 pub use event::Happened;

@@ -20,8 +20,9 @@ use ledger::{
 };
 use products::bank::Word;
 use products::customer::{
-    Action, Autopay, Bill, Body, CARDS_MAX, Card, CardId, Count, DAY_MAX, End, LOCKED_MS,
-    PASSWORD_TRIES_MAX, Part, Proof, Schedule, TRIES_MAX, TRY_AGAIN_MS, Terms, Wanted, bills,
+    Action, Autopay, Bill, Body, CARDS_MAX, Card, CardId, Count, DAY_MAX, DECLINES_MAX, End,
+    LOCKED_MS, PASSWORD_TRIES_MAX, Part, Proof, Schedule, TRIES_MAX, TRY_AGAIN_MS, Terms, Wanted,
+    bills,
 };
 use products::repayment::{self, Bank, Kind, ORDER_MAX_OTHER, ORDER_MAX_OWN, State};
 use products::{Business, BusinessDate, Happened};
@@ -274,6 +275,67 @@ fn a_card_is_repaid_by_itself_once_a_month() {
     run.act(&Action::Autopay(CardId(1), None)).unwrap();
     run.pass(40 * DAY_MS);
     assert_eq!(run.has(), OPENING - 60_000);
+}
+
+/// Has the first card repaid 300.00 by itself in the next minute, and lets that pass. Gives the repayment, if one was made.
+fn autopay_soon(run: &mut Run) -> Option<OrderId> {
+    let schedule = soon(run.world.at, Part::Fixed(minor(30_000)));
+    run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
+    run.pass(MINUTE_MS).errands.first().copied()
+}
+
+#[test]
+fn an_autopay_that_is_set_again_does_not_repay_its_month_twice() {
+    for stop in [Action::Autopay(CardId(1), None), Action::Unbind(CardId(1))] {
+        let mut run = Run::new();
+        autopay_soon(&mut run);
+        run.act(&stop).unwrap();
+        run.act(&Action::Bind(card(1))).unwrap();
+        autopay_soon(&mut run);
+        assert_eq!(run.has(), OPENING - 30_000, "{stop:?}");
+        run.pass(31 * DAY_MS);
+        assert_eq!(run.has(), OPENING - 60_000, "the next month is repaid");
+    }
+}
+
+#[test]
+fn an_autopay_that_is_moved_between_tries_does_not_repay_its_month_twice() {
+    let mut run = Run::new();
+    run.act(&Action::Limit(Some(1))).unwrap();
+    autopay_soon(&mut run);
+    let tomorrow = soon(run.world.at.plus_ms(DAY_MS), Part::Fixed(minor(30_000)));
+    run.act(&Action::Autopay(CardId(1), Some(tomorrow))).unwrap();
+    run.act(&Action::Limit(None)).unwrap();
+    for ms in [TRY_AGAIN_MS, DAY_MS] {
+        run.pass(ms);
+        assert_eq!(run.has(), OPENING - 30_000);
+    }
+}
+
+#[test]
+fn a_declined_autopay_is_tried_again_and_then_missed() {
+    let mut run = Run::new();
+    let missed = Happened::AutopayMissed { card: CardId(1) };
+    let mut made = autopay_soon(&mut run);
+    for _ in 0..DECLINES_MAX {
+        assert_eq!((run.has(), told(&run).contains(&missed)), (OPENING - 30_000, false));
+        run.hear(made.unwrap(), Word::Declined).unwrap();
+        made = run.pass(TRY_AGAIN_MS).errands.first().copied();
+    }
+    assert_eq!((made, run.has(), run.autopay().last.unwrap().1), (None, OPENING, End::Missed));
+    assert_eq!(told(&run).last(), Some(&missed));
+    assert!(autopay_soon(&mut run).is_some(), "a missed month can be repaid");
+}
+
+#[test]
+fn an_autopay_that_is_declined_a_day_later_is_missed() {
+    let mut run = Run::new();
+    let made = autopay_soon(&mut run).unwrap();
+    run.pass(DAY_MS);
+    run.hear(made, Word::Declined).unwrap();
+    run.pass(TRY_AGAIN_MS);
+    assert_eq!((run.has(), run.autopay().last.unwrap().1), (OPENING, End::Missed));
+    assert_eq!(told(&run).last(), Some(&Happened::AutopayMissed { card: CardId(1) }));
 }
 
 #[test]

@@ -55,11 +55,11 @@ pub struct Bill {
 /// How a month's autopay ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum End {
-    /// The repayment was made; what became of it, it says itself.
+    /// The repayment is under way or done.
     Repaid,
     /// The bill asked for nothing.
     NothingOwed,
-    /// It was tried as often as it may, and nobody could pay, or its bank said nothing.
+    /// It was tried as often as it may, and nobody could pay, or its bank said nothing or declined.
     Missed,
     /// Its customer was told what is owed.
     Told,
@@ -116,17 +116,13 @@ impl Autopay {
         Self { card, schedule, next, tries: 0, is_asking, is_by_card, bill: None, last: None }
     }
 
-    /// The same by another schedule. What is being tried goes on to be; what was repaid in this month is not repaid in it again.
+    /// The same by another schedule. What is being tried goes on to be.
     #[must_use]
     pub fn rescheduled(self, schedule: Schedule, now: Time) -> Self {
         if self.tries > 0 {
             return Self { schedule, is_asking: false, bill: None, ..self };
         }
-        let month = BusinessDate::at(now).month();
-        let is_repaid = self.last.is_some_and(|(_, end)| end == End::Repaid)
-            && BusinessDate::at(self.next).month() > month;
-        let after = if is_repaid { month.next().day(1).start().minus_ms(1) } else { now };
-        Self { last: self.last, ..Self::new(self.card, schedule, after) }
+        Self { last: self.last, ..Self::new(self.card, schedule, now) }
     }
 
     /// How much is to be repaid, in minor units; `None` while the bill is not known.

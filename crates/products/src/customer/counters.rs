@@ -4,6 +4,8 @@
 use bincode::{Decode, Encode};
 use ledger::{Limit, codec};
 
+use super::cycle::Attempt;
+use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::refused::Refused;
 use crate::used::Used;
@@ -60,6 +62,8 @@ pub(super) struct Counted {
     on: BusinessDate,
     minor: u64,
     counts: Vec<Count>,
+    /// The autopay that made the order, if one did.
+    pub(super) attempt: Appended<Option<Attempt>>,
 }
 
 impl Counters {
@@ -93,11 +97,11 @@ impl Counters {
             self.0.push(Counter { count: *count, on: today, used });
         }
         let counts = limits.iter().map(|(count, _)| *count).collect();
-        Ok(Counted { on: today, minor, counts })
+        Ok(Counted { on: today, minor, counts, attempt: Appended(None) })
     }
 
     /// An order has ended. If it has moved its money it goes on to count, in the periods in which it was made.
-    pub(super) fn end(&mut self, Counted { on, minor, counts }: &Counted, has_moved: bool) {
+    pub(super) fn end(&mut self, Counted { on, minor, counts, .. }: &Counted, has_moved: bool) {
         for one in &mut self.0 {
             if counts.contains(&one.count) && one.count.is_same(one.on, *on) {
                 let Counter { used, .. } = *one;

@@ -6,6 +6,7 @@
 
 mod autopay;
 mod counters;
+mod cycle;
 mod identity;
 mod money;
 mod order;
@@ -20,12 +21,14 @@ use ledger::{AccountId, AccountKind, Limit, Order, codec};
 
 pub use autopay::{Autopay, Bill, End, MINUTES_A_DAY, Part, Schedule, TRIES_MAX, TRY_AGAIN_MS};
 pub use counters::{Count, Counters};
+pub use cycle::DECLINES_MAX;
 pub use identity::{CLASS_MAX, Identity};
 pub use order::{Action, Terms, Wanted};
 pub(crate) use order::{decide, payee};
 pub use password::{LOCKED_MS, Password, Proof, TRIES_MAX as PASSWORD_TRIES_MAX};
 pub use payment::{Payment, Way};
 
+use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::used::Used;
 
@@ -110,6 +113,8 @@ pub struct Body {
     pub password: Option<Password>,
     /// Who he is known to be.
     pub identity: Identity,
+    /// Each card's latest month of autopay.
+    cycles: Appended<Vec<cycle::Cycle>>,
 }
 
 impl Body {

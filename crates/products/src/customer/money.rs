@@ -3,6 +3,7 @@
 use ledger::{AccountKind, Draw, Limit, Making, Order, Present, Rejection};
 
 use super::counters::Count;
+use super::cycle::Attempt;
 use super::order::Wanted;
 use super::{Body, Card, CardId};
 use crate::calendar::BusinessDate;
@@ -30,6 +31,7 @@ pub(super) fn payers_card(body: &Body, card: CardId) -> Result<BankCard, Rejecti
 pub(super) fn moves(
     body: &mut Body,
     wanted: Wanted,
+    attempt: Option<Attempt>,
     (customer, present): (&Order, Present<'_>),
 ) -> Result<Making, Rejection> {
     let Wanted { kind, card, from, amount, .. } = wanted;
@@ -67,7 +69,8 @@ pub(super) fn moves(
     ];
     let limits = limits.into_iter().filter_map(|(counts, limit)| counts.then_some(limit));
     let limits: Vec<_> = limits.collect();
-    let counted = body.counters.count((today, requested), &limits)?;
+    let mut counted = body.counters.count((today, requested), &limits)?;
+    counted.attempt.0 = attempt;
 
     let is_paid = from.is_none();
     let counted = (!limits.is_empty()).then(|| (customer.id, counted.encode()));

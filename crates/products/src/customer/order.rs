@@ -12,6 +12,7 @@ use super::identity::Identity;
 use super::password::{self, Proof};
 use super::payment::{self, Payment};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, money};
+use crate::appended::Appended;
 use crate::event::Happened;
 use crate::repayment::{CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
 
@@ -111,7 +112,10 @@ impl Body {
         let autopay = self.due(now)?;
         let before = *autopay;
         *autopay = before.refused(now);
-        missed(account, before, *autopay)
+        let after = *autopay;
+        // The step that began the cycle was dropped with its repayment.
+        self.attempt(&before);
+        missed(account, before, after)
     }
 
     /// The autopay whose time has come: the same one, as long as nothing has changed.
@@ -161,9 +165,11 @@ pub(crate) fn decide(
         Occasion::Told(said) => {
             let Ended { note, has_moved } =
                 codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
-            Ok(ended(Body::of(order), &note, has_moved))
+            Ok(ended(Body::of(order), &note, has_moved, now))
         }
-        Occasion::Spent { note, refused } => Ok(ended(Body::of(order), note, refused.is_none())),
+        Occasion::Spent { note, refused } => {
+            Ok(ended(Body::of(order), note, refused.is_none(), now))
+        }
         Occasion::Due => Ok(go_on(Body::of(order), (order, present))),
         Occasion::Refused(_) => {
             let mut body = Body::of(order);
@@ -187,6 +193,7 @@ fn make(terms: &[u8]) -> Result<Step, Rejection> {
         counters: Counters::default(),
         password: None,
         identity: Identity::UNKNOWN,
+        cycles: Appended::default(),
     };
     Ok(Step { owner: Some(account), ..body.step() })
 }
@@ -206,7 +213,7 @@ fn ask(
         Action::Unbind(id) => {
             body.card_mut(id)?;
             body.cards.retain(|card| card.id != id);
-            body.autopays.retain(|autopay| autopay.card != id);
+            body.remove_autopay(id);
             for Autopay { schedule, .. } in &mut body.autopays {
                 schedule.or_card = schedule.or_card.filter(|card| *card != id);
             }
@@ -220,7 +227,7 @@ fn ask(
         Action::Limit(day_max) => body.day_max = day_max,
         Action::Autopay(card, schedule) => reschedule(&mut body, card, schedule, now)?,
         Action::Move(wanted) => {
-            let makes = money::moves(&mut body, wanted, (order, present))?;
+            let makes = money::moves(&mut body, wanted, None, (order, present))?;
             return Ok(Step { makes: Some(makes), ..body.step() });
         }
         Action::Password { old, new } => return Ok(password::change(body, (old, new), now)),
@@ -261,12 +268,12 @@ fn reschedule(
     if schedule.is_some_and(|schedule| !is_sound(schedule)) {
         return Err(Rejection::InvalidCommand);
     }
-    let before = body.autopays.iter().position(|autopay| autopay.card == card);
-    let before = before.map(|place| body.autopays.remove(place));
+    let before = body.remove_autopay(card);
     body.autopays.extend(schedule.map(|schedule| match before {
         Some(before) => before.rescheduled(schedule, now),
         None => Autopay::new(card, schedule, now),
     }));
+    body.skip_repaid_month(card);
     Ok(())
 }
 
@@ -299,11 +306,12 @@ fn bind(body: &mut Body, card: Card) -> Result<(), Rejection> {
 }
 
 /// One of his payments or repayments has ended.
-fn ended(mut body: Body, note: &[u8], has_moved: bool) -> Step {
-    if let Some(counted) = Counted::read(note) {
-        body.counters.end(&counted, has_moved);
-    }
-    body.step()
+fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
+    let Some(counted) = Counted::read(note) else { return body.step() };
+    body.counters.end(&counted, has_moved);
+    let declined = counted.attempt.0.filter(|_| !has_moved);
+    let reports = declined.and_then(|attempt| body.declined(attempt, now));
+    Step { reports, ..body.step() }
 }
 
 /// The time of one of his autopays has come: to ask for the bill, or to repay.
@@ -311,6 +319,8 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
     let (now, account) = (present.now, body.account);
     let Some(autopay) = body.due(now) else { return body.step() };
     let (card, before) = (autopay.card, *autopay);
+    let attempt = body.attempt(&before);
+    let autopay = body.autopay(card).expect("it was there");
     let step = match before.amount() {
         None => {
             let tried = before.tried(now);
@@ -343,14 +353,14 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
                 let wanted = Wanted { kind, card, from, amount, currency };
                 // What is refused has taken nothing of any limit.
                 let mut after = body.clone();
-                let makes = money::moves(&mut after, wanted, (order, present))?;
+                let makes = money::moves(&mut after, wanted, Some(attempt), (order, present))?;
+                after.repaid(card);
                 body = after;
                 Ok(makes)
             });
             let mut reports = None;
             if makes.is_err() {
-                let same = body.autopays.iter_mut().find(|autopay| autopay.card == card);
-                let same = same.expect("it was there");
+                let same = body.autopay(card).expect("it was there");
                 *same = before.refused(now);
                 reports = missed(account, before, *same);
             }

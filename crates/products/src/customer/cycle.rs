@@ -1,0 +1,124 @@
+//! A cycle is one month's autopay of one card, with all its tries.
+//!
+//! The customer's record keeps each card's latest cycle apart from its autopay. So a card is repaid by itself once a month at the most,
+//! even if the autopay is stopped, changed or set again, or the card is unbound and bound again.
+
+use bincode::{Decode, Encode};
+use ledger::{Report, Time};
+
+use super::autopay::{Autopay, End, TRIES_MAX, TRY_AGAIN_MS};
+use super::{Body, CARDS_MAX, CardId};
+use crate::calendar::BusinessDate;
+use crate::event::Happened;
+
+/// How many repayments of a cycle a bank may decline. Few, because it may contradict itself and pay each of them after all.
+pub const DECLINES_MAX: u8 = 3;
+
+/// Cycles that are kept, those of unbound cards included: an order's body is bounded.
+const CYCLES_MAX: usize = 4 * CARDS_MAX;
+
+/// A card's latest cycle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Cycle {
+    card: CardId,
+    /// When it fell due. That says which month it belongs to, however long its tries take.
+    began: Time,
+    /// Whether a repayment is under way or done.
+    is_repaid: bool,
+    declines: u8,
+}
+
+/// What a repayment remembers of the autopay that made it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Attempt {
+    card: CardId,
+    began: Time,
+    tries: u8,
+    is_by_card: bool,
+}
+
+impl Body {
+    /// An autopay is due: its first try begins a cycle.
+    pub(super) fn attempt(&mut self, autopay: &Autopay) -> Attempt {
+        let Autopay { card, next, tries, is_by_card, bill, .. } = *autopay;
+        let goes_on = tries > 0 || is_by_card || bill.is_some();
+        let began = self.cycle(card).filter(|_| goes_on).map(|cycle| cycle.began);
+        if began.is_none() {
+            self.keep(Cycle { card, began: next, is_repaid: false, declines: 0 });
+        }
+        Attempt { card, began: began.unwrap_or(next), tries, is_by_card }
+    }
+
+    /// A card's autopay has made its repayment.
+    pub(super) fn repaid(&mut self, card: CardId) {
+        if let Some(cycle) = self.cycle(card) {
+            cycle.is_repaid = true;
+        }
+        self.skip_repaid_month(card);
+    }
+
+    /// Moves a card's autopay out of the month for which it was repaid.
+    pub(super) fn skip_repaid_month(&mut self, card: CardId) {
+        let Some(cycle) = self.cycle(card).filter(|cycle| cycle.is_repaid) else { return };
+        let end = BusinessDate::at(cycle.began).month().next().day(1).start().minus_ms(1);
+        if let Some(autopay) = self.autopay(card) {
+            autopay.next = autopay.next.max(autopay.schedule.after(end));
+        }
+    }
+
+    /// Takes out a card's autopay. Its cycle stays.
+    pub(super) fn remove_autopay(&mut self, card: CardId) -> Option<Autopay> {
+        let place = self.autopays.iter().position(|autopay| autopay.card == card)?;
+        let autopay = self.autopays.remove(place);
+        // A record from before cycles were kept knows only this.
+        if let (None, Some((began, End::Repaid)), 0) =
+            (self.cycle(card), autopay.last, autopay.tries)
+        {
+            self.keep(Cycle { card, began, is_repaid: true, declines: 0 });
+        }
+        Some(autopay)
+    }
+
+    /// An autopay's repayment has failed at a bank. It is tried again, or its customer hears that it was missed.
+    pub(super) fn declined(&mut self, attempt: Attempt, now: Time) -> Option<Report> {
+        let Attempt { card, began, tries, is_by_card } = attempt;
+        let missed = Happened::AutopayMissed { card }.to(self.account);
+        let Some(cycle) = self.cycle(card).filter(|cycle| cycle.began == began) else {
+            return missed;
+        };
+        let declines = cycle.declines.saturating_add(1);
+        *cycle = Cycle { is_repaid: false, declines, ..*cycle };
+        let Some(autopay) = self.autopay(card) else { return missed };
+        // After the hours of tries the customer may have repaid by hand. And the other card is debited once at the most.
+        let until = began.plus_ms(TRY_AGAIN_MS.saturating_mul(TRIES_MAX.into()));
+        let is_in_time = now < until && until < autopay.next;
+        let again = Autopay { tries, last: None, ..*autopay }.tried(now);
+        if is_in_time && !is_by_card && declines < DECLINES_MAX && again.tries > 0 {
+            *autopay = again;
+            return None;
+        }
+        autopay.last = Some((now, End::Missed));
+        missed
+    }
+
+    pub(super) fn autopay(&mut self, card: CardId) -> Option<&mut Autopay> {
+        self.autopays.iter_mut().find(|autopay| autopay.card == card)
+    }
+
+    fn cycle(&mut self, card: CardId) -> Option<&mut Cycle> {
+        self.cycles.0.iter_mut().find(|cycle| cycle.card == card)
+    }
+
+    /// Keeps a card's new cycle. Where there is no room, the oldest of an unbound card goes.
+    fn keep(&mut self, cycle: Cycle) {
+        let cycles = &mut self.cycles.0;
+        cycles.retain(|old| old.card != cycle.card);
+        let is_unbound = |old: &Cycle| self.cards.iter().all(|card| card.id != old.card);
+        if cycles.len() >= CYCLES_MAX
+            && let Some(place) = cycles.iter().position(is_unbound)
+        {
+            cycles.remove(place);
+        }
+        cycles.push(cycle);
+    }
+}
