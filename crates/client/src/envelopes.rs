@@ -50,6 +50,7 @@ impl NewEnvelope {
             split: split.into(),
             receivers: receivers.collect(),
             from_card: String::new(),
+            is_within_limits: false,
         };
         Self { message }
     }
@@ -58,6 +59,13 @@ impl NewEnvelope {
     #[must_use]
     pub fn from_card(mut self, card: CardId) -> Self {
         self.message.from_card = card.to_string();
+        self
+    }
+
+    /// The same, counted against the sender's limits as a customer's payment is.
+    #[must_use]
+    pub const fn within_limits(mut self) -> Self {
+        self.message.is_within_limits = true;
         self
     }
 

@@ -27,8 +27,16 @@ impl NewOffer {
             sender_account: account_name(sender),
             receiver_account: account_name(receiver),
             amount: Some(amount.into()),
+            is_within_limits: false,
         };
         Self { message }
+    }
+
+    /// The same, counted against the sender's limits as a customer's payment is.
+    #[must_use]
+    pub const fn within_limits(mut self) -> Self {
+        self.message.is_within_limits = true;
+        self
     }
 
     /// The same under a key of the caller's own: 1 to 255 bytes, best a UUIDv7.

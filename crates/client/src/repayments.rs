@@ -21,6 +21,7 @@ pub struct NewRepayment {
 impl NewRepayment {
     /// From somebody, to a card, of so much. The card is one that he has bound, `card_…`; or any other as `banks/BANK/cards/TOKEN` or
     /// `BANK/TOKEN`, with what its bank calls it and never its number.
+    /// That form skips the customer's limits and fees, and is for operators only.
     #[must_use]
     pub fn new(payer: AccountId, card: impl Into<String>, amount: Money) -> Self {
         let message = v1::CreateRepaymentRequest {

@@ -25,6 +25,9 @@ impl Doors {
         let drawn = SysRng.try_fill_bytes(&mut chance);
         drawn.map_err(|_| status::failure(Failure::Overloaded, None))?;
         let new = new_envelope(asked, grant.behalf(), chance).map_err(refused)?;
+        if let Some(payer) = new.pay.payer.filter(|_| asked.is_within_limits) {
+            self.know_payer(grant, (&asked.idempotency_key, payer), &caller).await?;
+        }
         self.make_and_pay(new, caller).await
     }
 }

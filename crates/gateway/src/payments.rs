@@ -127,7 +127,7 @@ impl Doors {
     }
 
     /// Makes the payer's record, if nobody has said anything of him yet.
-    async fn know_payer(
+    pub(crate) async fn know_payer(
         &self,
         grant: &Grant,
         (key, payer): (&str, AccountId),

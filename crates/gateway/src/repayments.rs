@@ -4,7 +4,9 @@ use ledger::Rejection;
 use products::repayment::Bank;
 use runtime::Instant;
 use tonic::{Request, Response, Status};
-use wire::convert::{key, late_payment, new_repayment, repayment_id, unasked_payment};
+use wire::convert::{
+    Forbidden, Refusal, key, late_payment, new_repayment, repayment_id, unasked_payment,
+};
 use wire::proto::v1;
 use wire::proto::v1::repayments_server::Repayments;
 use wire::{Failure, status};
@@ -23,6 +25,10 @@ impl Doors {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         let new = new_repayment(asked, grant.behalf(), &self.banks).map_err(refused)?;
+        // What the customer's record does not make, no limit counts and no fee is taken of.
+        if new.make.is_some() && grant.check_operates().is_err() {
+            return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
+        }
         self.make_and_pay(new, caller).await
     }
 

@@ -94,6 +94,7 @@ fn people_pay_by_codes_and_by_cards() {
     by_cards(&run);
     over_http(&run);
     unclaimed_money(&run);
+    gifts_within_limits(&run);
     let audit = run.done("audit");
     assert_eq!(audit["discrepancies"], json!([]), "{audit}");
 }
@@ -222,4 +223,28 @@ fn unclaimed_money(run: &Run) {
     }
     until("the money arrives", || (run.balance(&heir) == 600).then_some(()));
     assert_eq!(list(), Some(Vec::new()));
+}
+
+/// Somebody of whom nothing is known may pay 1,000.00 altogether.
+fn gifts_within_limits(run: &Run) {
+    let (sender, shop) = (run.open("--opening 2000.00"), &run.shop);
+    let offer = format!("offer send {sender} {shop} 900.00 --currency CNY --within-limits");
+    let envelope = format!("envelope send {sender} --total 100.00 --shares 1 --within-limits");
+    for (key, words) in [("offer", offer), ("envelope", envelope)] {
+        let once = format!("{words} --idempotency-key {key}");
+        let name = run.done(&once)[key].take();
+        assert_eq!(run.done(&once)[key], name);
+        assert_eq!(run.done(&format!("{key} show {}", name.as_str().unwrap()))["state"], "open");
+        run.refused(&words, &["LIMIT_EXCEEDED"]);
+    }
+    for (path, mut body) in [
+        ("/v1/offers", json!({ "receiver_account": shop })),
+        ("/v1/envelopes", json!({ "share_count": 1, "split": "even" })),
+    ] {
+        body["sender_account"] = json!(sender);
+        body["amount"] = json!({ "amount": 1, "currency": "CNY" });
+        body["is_within_limits"] = json!(true);
+        assert_eq!(run.ask(path, path, &body).1["code"], "LIMIT_EXCEEDED");
+    }
+    assert_eq!(run.balance(&sender), 100_000);
 }

@@ -66,6 +66,9 @@ pub(super) struct CreateEnvelope {
     #[serde(default, deserialize_with = "quiet")]
     #[schema(pattern = "^((accounts/)?acc_[0-9A-Za-z_.-]{1,64}/cards/)?card_[0-9a-fA-F]{16}$")]
     from_card: String,
+    /// Whether it counts against the sender's limits, as a customer's payment does.
+    #[serde(default)]
+    is_within_limits: bool,
 }
 
 impl Document for CreateEnvelope {}
@@ -91,6 +94,7 @@ impl CreateEnvelope {
             split: split.into(),
             receivers: receivers.collect(),
             from_card: self.from_card,
+            is_within_limits: self.is_within_limits,
         }
     }
 }

@@ -28,6 +28,9 @@ pub(super) struct CreateOffer {
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
+    /// Whether it counts against the sender's limits, as a customer's payment does.
+    #[serde(default)]
+    is_within_limits: bool,
 }
 
 impl Document for CreateOffer {}
@@ -94,12 +97,13 @@ impl From<v1::Offer> for Offer {
 pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateOffer>) -> Answer {
     call.moves()?;
     call.charge()?;
-    let CreateOffer { sender_account, receiver_account, amount } = body.0;
+    let CreateOffer { sender_account, receiver_account, amount, is_within_limits } = body.0;
     let asked = v1::CreateOfferRequest {
         idempotency_key: key.0,
         sender_account,
         receiver_account,
         amount: amount.map(v1::Money::from),
+        is_within_limits,
     };
     Ok(done(call.doors.create_offer(&call.grant, &asked, call.caller()).await?))
 }

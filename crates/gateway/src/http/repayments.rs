@@ -21,7 +21,7 @@ pub(super) struct CreateRepayment {
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     payer_account: String,
     /// Which card: one that the payer has bound, `card_…`; or any other as `banks/BANK/cards/TOKEN`, with what its bank calls it and never
-    /// its number.
+    /// its number. That form skips the customer's limits and fees, and is for operators only.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(
         required = true,

@@ -255,6 +255,7 @@ fn envelope(
         split: v1::EnvelopeSplit::Even.into(),
         receivers: Vec::new(),
         from_card: String::new(),
+        is_within_limits: false,
     }
 }
 
@@ -273,6 +274,7 @@ async fn offers(run: &mut Run, lin: &str, wang: &str) {
             sender_account: lin.into(),
             receiver_account: receiver.into(),
             amount: Some(yuan(units_minor)),
+            is_within_limits: false,
         })
     };
     let accept = |key: &str, name: &str, receiver: &str| {

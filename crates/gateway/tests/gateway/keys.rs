@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use crate::support::http::Http;
 use crate::support::{Cluster, code, said, transfer, wanted};
 use gateway::keyring::{KeyEntry, Keyring, Scope, rate};
 use gateway::{ApiKey, MacKey};
@@ -155,4 +156,39 @@ async fn everything_is_read_in_a_currency_that_there_is() {
     let refused = door.read_all(v1::ReadAllRequest { currency_code: "YEN".into() }).await;
     assert_eq!(code(&refused.unwrap_err()), "INVALID_FIELD");
     assert_eq!(cluster.shared.frames.load(Ordering::SeqCst), 0);
+}
+
+#[tokio::test]
+async fn only_an_operator_repays_a_card_that_is_not_bound() {
+    for (scope, card, expected) in [
+        (Scope::Tenant, "sim/tok_1", "PERMISSION_DENIED"),
+        (Scope::Tenant, "card_0000000000000001", "ORDER_NOT_FOUND"),
+        (Scope::Admin, "sim/tok_1", "ACCOUNT_NOT_FOUND"),
+    ] {
+        let key = ApiKey::random().unwrap();
+        let (_source, keys) = watch::channel(ring(&key, scope, 100));
+        let mut cluster = Cluster::start_with_keys(keys).await;
+        let payer = "acc_01920000000070008000000000000001";
+        let asked = v1::CreateRepaymentRequest {
+            idempotency_key: "r".into(),
+            payer_account: payer.into(),
+            card: card.into(),
+            amount: Some(crate::support::yuan(100)),
+            from_card: String::new(),
+        };
+        let refused = cluster.repayments.create_repayment(shown(&key, asked)).await.unwrap_err();
+        assert_eq!(code(&refused), expected);
+
+        let amount = serde_json::json!({ "amount": 100, "currency": "CNY" });
+        let body = serde_json::json!({ "payer_account": payer, "card": card, "amount": amount });
+        let (body, bearer) = (body.to_string(), format!("Bearer {}", key.reveal()));
+        let headers = [
+            ("Idempotency-Key", "h"),
+            ("Content-Type", "application/json"),
+            ("Authorization", &bearer),
+        ];
+        let mut http = Http::connect(&cluster.http).await;
+        let refused = http.send("POST", "/v1/repayments", &headers, Some(body.as_bytes())).await;
+        assert_eq!(refused.code(), expected);
+    }
 }

@@ -150,6 +150,7 @@ async fn nothing_is_made_whose_payment_is_not_allowed() {
         split: v1::EnvelopeSplit::Even.into(),
         receivers: Vec::new(),
         from_card: String::new(),
+        is_within_limits: false,
     };
     for (verdict, said, seen) in
         [(Verdict::Hold, "RISK_HELD", 0), (Verdict::Deny, "RISK_DENIED", 1)]

@@ -56,6 +56,9 @@ struct Send {
     /// One of the sender's cards that pays, by its label or its name: until its bank has paid there is nothing to claim
     #[arg(long, value_name = "CARD")]
     card: Option<String>,
+    /// Count it against the sender's limits, as `paycore pay` does
+    #[arg(long)]
+    within_limits: bool,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -138,6 +141,7 @@ fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
             }
         };
         let new = NewEnvelope::new(sender, Money { amount, currency }, split);
+        let new = if args.within_limits { new.within_limits() } else { new };
         let new = match &args.card {
             Some(card) => {
                 new.from_card(super::card::find(&teller.connect().await?, sender, card).await?)

@@ -46,6 +46,9 @@ struct Send {
     /// Its currency, by its code in ISO 4217
     #[arg(long, value_name = "CODE")]
     currency: String,
+    /// Count it against the sender's limits, as `paycore pay` does
+    #[arg(long)]
+    within_limits: bool,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -131,6 +134,7 @@ fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
     let (sender, receiver) = (teller.account(&args.sender)?, teller.account(&args.receiver)?);
     let money = read_money(&args.amount, &args.currency)?;
     let new = NewOffer::new(sender, receiver, money);
+    let new = if args.within_limits { new.within_limits() } else { new };
     super::block_on(async {
         let send = async |client: &Client, key: &str| client.send_offer(&new.with_key(key)).await;
         let sent = teller.send_new(money.currency, &args.key, send).await?;

@@ -52,7 +52,7 @@ struct Send {
     #[arg(value_name = "PAYER")]
     payer: String,
     /// Which card: one of the account's (`paycore card list`), by its label or its name, or any as BANK/TOKEN: what its bank calls it, and
-    /// never its number
+    /// never its number. That form skips the customer's limits and fees, and is for operators only
     #[arg(value_name = "CARD")]
     card: String,
     /// How much, such as 600.00

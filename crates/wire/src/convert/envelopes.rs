@@ -51,7 +51,7 @@ pub fn new_envelope<'a>(
     let terms = Terms { sender, total, shares, split }.encode();
     let make = intent(key, tenant, Command::Make { order, currency, terms, chance });
     let (debit, credit, amount) = (sender, order.payee(), total);
-    let pay = if from.is_some() {
+    let pay = if from.is_some() || asked.is_within_limits {
         let (payee, way, is_confirmed, until) = (credit, Way::Online, false, None);
         let payment = Payment { payee, amount, currency, way, is_confirmed, from, until };
         pays((key, tenant), sender, payment)

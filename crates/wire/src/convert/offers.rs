@@ -1,6 +1,7 @@
 //! Offers: what a caller wrote → what the ledger is asked, and what it keeps → what a reader sees.
 
 use ledger::{Command, Order, TenantId, Time};
+use products::customer::{Payment, Way};
 use products::offer::{Action, Body, State, Terms};
 
 use super::answers::{Made, timestamp};
@@ -9,6 +10,7 @@ use super::derive::derived_offer;
 use super::envelopes::{NewOrder, money};
 use super::fields::Fields;
 use super::names::{OfferId, account_name, key, offer_name};
+use super::payments::pays;
 use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent};
 use crate::proto::v1;
@@ -35,7 +37,13 @@ pub fn new_offer<'a>(
     // Nothing about an offer is left to chance.
     let make = intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] });
     let (debit, credit) = (sender, order.payee());
-    let pay = intent(key, tenant, Command::Transfer { debit, credit, amount, currency });
+    let pay = if asked.is_within_limits {
+        let (payee, way, is_confirmed, from, until) = (credit, Way::Online, false, None, None);
+        let payment = Payment { payee, amount, currency, way, is_confirmed, from, until };
+        pays((key, tenant), sender, payment)
+    } else {
+        intent(key, tenant, Command::Transfer { debit, credit, amount, currency })
+    };
     let make = Some(make);
     Ok(NewOrder { make, pay: Intent { made: Some(Made::Offer(order.into())), ..pay } })
 }

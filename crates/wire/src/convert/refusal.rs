@@ -100,6 +100,9 @@ pub enum Forbidden {
         "a court's freeze is the operator's affair: only a key of scope `admin` sets or lifts one"
     )]
     JudicialFreeze,
+    /// Bind the card, and repay it by its name.
+    #[error("only a key of scope `admin` repays a card by its bank's token: bind the card first")]
+    UnboundCard,
     /// Use a key of scope `admin`.
     #[error("only a key of scope `admin` may ask for this")]
     Operators,

@@ -117,6 +117,7 @@ impl Sender {
             split: v1::EnvelopeSplit::Lucky.into(),
             receivers: Vec::new(),
             from_card: String::new(),
+            is_within_limits: false,
         })
     }
 }
