@@ -1,5 +1,5 @@
 //! Cards bound by their numbers, and a payment password, at every door and with every log as talkative as it gets: money comes from the cards and
-//! goes to them, some are repaid by themselves, and afterwards no file of any process has any of the numbers, nor the password.
+//! goes to them, some are repaid by themselves, and afterwards no file and no trace has any of the numbers, nor the password.
 
 #![allow(
     clippy::unwrap_used,
@@ -8,6 +8,8 @@
     reason = "a test that cannot go on has failed"
 )]
 
+#[path = "support/collector.rs"]
+mod collector;
 mod support;
 
 use std::io::Write as _;
@@ -21,8 +23,10 @@ use client::{
     Schedule, Subject,
 };
 use jiff::{SignedDuration, Timestamp};
+use prost::Message as _;
 use serde_json::{Value, json};
 
+use collector::Collector;
 use support::bank::Bank;
 use support::sim::{BankSim, cluster_with_a_bank};
 use support::{Cluster, free, get, post, until};
@@ -67,8 +71,15 @@ fn end(bank: &Bank, posted: &Posted) -> Repayment {
 #[test]
 fn cards_are_used_and_their_numbers_are_nowhere() {
     let address = free();
+    let (collector, collecting) = (Collector::default(), tokio::runtime::Runtime::new().unwrap());
+    let otlp = collector.serve(&collecting);
     // openraft alone would write down its whole state at each step, and has never seen a card.
-    let talkative = [("PAYCORE__LOG__LEVEL", "trace,openraft=info")];
+    let talkative = [
+        ("PAYCORE__LOG__LEVEL", "trace,openraft=info"),
+        ("PAYCORE__TRACE__OTLP", otlp.as_str()),
+        ("PAYCORE__TRACE__SAMPLE_RATIO", "1"),
+        ("OTEL_BSP_SCHEDULE_DELAY", "50"),
+    ];
     let mut cluster = cluster_with_a_bank((&address, 20), (3, 1), &talkative);
     let sim = BankSim::start(&cluster, &address, "");
     cluster.introduced();
@@ -127,12 +138,31 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
         .run(&format!("repayment reconcile sim {} --topology cluster.toml -o json", &today[..10]));
     assert_eq!(day.0, 0, "{day:?}");
 
-    let secrets = [&numbers[..], &[PASSWORD.to_owned()]].concat();
     drop(sim);
     drop(bank);
+    search_everything(&mut cluster, &collector, &numbers);
+}
+
+/// Ends the cluster, writes its spans beside its files as they travelled, and searches all of it.
+fn search_everything(cluster: &mut Cluster, collector: &Collector, numbers: &[String]) {
+    let secrets = [numbers, &[PASSWORD.to_owned()]].concat();
+    // It sends its last spans when it stops.
+    assert!(cluster.stop_gateway().success());
     for id in cluster.ids() {
         cluster.kill_node(id);
     }
+    let spans = collector.0.lock().unwrap().clone();
+    for door in ["paycore.v1.Customers/BindCard", "POST /v1/accounts/{id}/cards"] {
+        let reached_a_node = |trace: &[u8]| {
+            spans.iter().any(|(role, span)| role == "node" && span.trace_id == trace)
+        };
+        let mut binds = spans.iter().filter(|(_, span)| span.name == door);
+        assert!(binds.any(|(_, span)| reached_a_node(&span.trace_id)), "no whole trace of {door}");
+    }
+    // Protobuf writes an integer as a varint, so the spans are written as text too.
+    let mut traces = format!("{spans:?}").into_bytes();
+    traces.extend(spans.iter().flat_map(|(_, span)| span.encode_to_vec()));
+    std::fs::write(cluster.home.path().join("traces"), traces).unwrap();
     // Proven before it is trusted.
     let secret = cluster.home.path().join("kept");
     for kept in [&numbers[7], PASSWORD] {

@@ -7,31 +7,26 @@
     reason = "a test that cannot go on has failed"
 )]
 
+#[path = "support/collector.rs"]
+mod collector;
 mod support;
 
 use std::collections::BTreeMap;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::sync::{Arc, Mutex};
 
 use client::{AccountId, Client, Error, Request as Wanted};
-use opentelemetry_proto::tonic::collector::trace::v1::trace_service_server::{
-    TraceService, TraceServiceServer,
-};
-use opentelemetry_proto::tonic::collector::trace::v1::{
-    ExportTraceServiceRequest, ExportTraceServiceResponse,
-};
 use opentelemetry_proto::tonic::common::v1::any_value::Value as Attribute;
 use opentelemetry_proto::tonic::trace::v1::Span;
 use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
-use tokio_stream::wrappers::TcpListenerStream;
-use tonic::transport::{Channel, Endpoint, Server};
-use tonic::{Request, Response, Status};
+use tonic::Request;
+use tonic::transport::{Channel, Endpoint};
 use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::{GetAccountRequest, Money, OpenAccountRequest};
 
+use collector::Collector;
 use support::{Cluster, until};
 
 const CALLER: &str = "00f067aa0ba902b7";
@@ -43,28 +38,6 @@ fn parent(trace: u8, sampled: u8) -> String {
 
 fn id(trace: u8) -> String {
     format!("4bf92f3577b34da6a3ce929d0e0e47{trace:02x}")
-}
-
-/// Everything that was sent to it, with the role of who sent it.
-#[derive(Clone, Default)]
-struct Collector(Arc<Mutex<Vec<(String, Span)>>>);
-
-#[tonic::async_trait]
-impl TraceService for Collector {
-    async fn export(
-        &self,
-        request: Request<ExportTraceServiceRequest>,
-    ) -> Result<Response<ExportTraceServiceResponse>, Status> {
-        for process in request.into_inner().resource_spans {
-            let about = process.resource.unwrap_or_default().attributes;
-            let role = about.iter().find(|pair| pair.key == "paycore.role").unwrap();
-            let role = format!("{:?}", role.value);
-            let role = ["gateway", "node"].into_iter().find(|known| role.contains(known)).unwrap();
-            let spans = process.scope_spans.into_iter().flat_map(|scope| scope.spans);
-            self.0.lock().unwrap().extend(spans.map(|span| (role.to_owned(), span)));
-        }
-        Ok(Response::new(ExportTraceServiceResponse::default()))
-    }
 }
 
 fn hex(bytes: &[u8]) -> String {
@@ -180,14 +153,7 @@ fn call(address: &str, line: &str, key: &str, body: &Value, parent: &str) -> (St
 
 /// A cluster of one node that sends its spans to a collector.
 fn start(runtime: &Runtime, collector: &Collector) -> Cluster {
-    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
-    let address = format!("http://{}", listener.local_addr().unwrap());
-    let service = TraceServiceServer::new(collector.clone());
-    runtime.spawn(
-        Server::builder()
-            .add_service(service)
-            .serve_with_incoming(TcpListenerStream::new(listener)),
-    );
+    let address = collector.serve(runtime);
     let variables = [
         ("PAYCORE__TRACE__OTLP", address.as_str()),
         ("PAYCORE__TRACE__SAMPLE_RATIO", "0"),

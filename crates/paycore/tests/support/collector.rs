@@ -1,0 +1,52 @@
+//! An OTLP collector that keeps every span.
+
+use std::sync::{Arc, Mutex};
+
+use opentelemetry_proto::tonic::collector::trace::v1::trace_service_server::{
+    TraceService, TraceServiceServer,
+};
+use opentelemetry_proto::tonic::collector::trace::v1::{
+    ExportTraceServiceRequest, ExportTraceServiceResponse,
+};
+use opentelemetry_proto::tonic::trace::v1::Span;
+use tokio::runtime::Runtime;
+use tokio_stream::wrappers::TcpListenerStream;
+use tonic::transport::Server;
+use tonic::{Request, Response, Status};
+
+/// Everything that was sent to it, with the role of who sent it.
+#[derive(Clone, Default)]
+pub(crate) struct Collector(pub(crate) Arc<Mutex<Vec<(String, Span)>>>);
+
+#[tonic::async_trait]
+impl TraceService for Collector {
+    async fn export(
+        &self,
+        request: Request<ExportTraceServiceRequest>,
+    ) -> Result<Response<ExportTraceServiceResponse>, Status> {
+        for process in request.into_inner().resource_spans {
+            let about = process.resource.unwrap_or_default().attributes;
+            let role = about.iter().find(|pair| pair.key == "paycore.role").unwrap();
+            let role = format!("{:?}", role.value);
+            let role = ["gateway", "node"].into_iter().find(|known| role.contains(known)).unwrap();
+            let spans = process.scope_spans.into_iter().flat_map(|scope| scope.spans);
+            self.0.lock().unwrap().extend(spans.map(|span| (role.to_owned(), span)));
+        }
+        Ok(Response::new(ExportTraceServiceResponse::default()))
+    }
+}
+
+impl Collector {
+    /// Listens on a free port for as long as the runtime lives, and gives its address.
+    pub(crate) fn serve(&self, runtime: &Runtime) -> String {
+        let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+        let address = format!("http://{}", listener.local_addr().unwrap());
+        let service = TraceServiceServer::new(self.clone());
+        runtime.spawn(
+            Server::builder()
+                .add_service(service)
+                .serve_with_incoming(TcpListenerStream::new(listener)),
+        );
+        address
+    }
+}
