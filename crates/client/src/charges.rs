@@ -34,10 +34,23 @@ impl ChargeRequest {
     /// A merchant charges so much. Where he shares parts of it, it waits until he says that he has done.
     #[must_use]
     pub fn create(merchant: AccountId, amount: Money, is_shared: bool) -> Self {
+        Self::create_numbered(merchant, amount, is_shared, "")
+    }
+
+    /// The same under the merchant's own order number, of which he has one charge whatever the key. Asking again for the same gives that
+    /// charge while it is unpaid, and then `CHARGE_PAID` or `CHARGE_CLOSED`; asking for something else gives `TRADE_NO_CONFLICT`.
+    #[must_use]
+    pub fn create_numbered(
+        merchant: AccountId,
+        amount: Money,
+        is_shared: bool,
+        out_trade_no: &str,
+    ) -> Self {
         Self::fresh(Wanted::Create(v1::CreateChargeRequest {
             merchant_account: account_name(merchant),
             amount: Some(amount.into()),
             is_shared,
+            out_trade_no: out_trade_no.to_owned(),
             ..Default::default()
         }))
     }
@@ -189,6 +202,8 @@ pub struct Charge {
     pub expires_at: Time,
     /// Up to where this answer is true.
     pub position: Position,
+    /// The merchant's own order number, of a charge that has one.
+    pub out_trade_no: Option<String>,
 }
 
 impl Charge {
@@ -213,6 +228,7 @@ impl Charge {
             refunded: minor(&charge.refunded)?,
             shared: minor(&charge.shared)?,
             fee: minor(&charge.fee)?,
+            out_trade_no: Some(charge.out_trade_no.clone()).filter(|number| !number.is_empty()),
             expires_at: time(charge.expire_time.as_ref())?,
             position: Position::read(charge.position.as_ref())?,
         })

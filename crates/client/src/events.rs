@@ -39,6 +39,8 @@ pub struct Event {
     pub minimum: Option<(i64, Currency)>,
     /// Until when it does, as `2026-12-31`.
     pub due_date: Option<String>,
+    /// The merchant's own order number, of a charge that has one.
+    pub out_trade_no: Option<String>,
 }
 
 impl Event {
@@ -55,6 +57,7 @@ impl Event {
             fee: money(event.fee.as_ref()),
             minimum: money(event.minimum.as_ref()),
             due_date: Some(event.due_date.clone()).filter(|date| !date.is_empty()),
+            out_trade_no: Some(event.out_trade_no.clone()).filter(|number| !number.is_empty()),
         })
     }
 }

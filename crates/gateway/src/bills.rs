@@ -27,7 +27,7 @@ use crate::reads::Reads;
 pub(crate) type Parts = Pin<Box<dyn Stream<Item = Result<v1::BillPart, Status>> + Send>>;
 
 /// The columns of each kind of file.
-const TRADE: &str = "time,event,charge,what,amount,payer,refunded,shared,fee\n";
+const TRADE: &str = "time,event,charge,what,amount,payer,refunded,shared,fee,out_trade_no\n";
 const FUNDS: &str = "time,transfer,what,debit,credit,balance,counter\n";
 
 /// Pages of a statement, newest first, until a time is reached.
@@ -294,10 +294,12 @@ fn posting_row(posting: &v1::Posting) -> String {
 fn event_row(event: &v1::Event) -> String {
     let time = event.time.map(|time| time.to_string()).unwrap_or_default();
     let what = event.r#type.trim_start_matches("paycore.charge.").trim_end_matches(".v1");
-    let v1::Event { id, subject, payer_account: payer, .. } = event;
+    let v1::Event { id, subject, payer_account: payer, out_trade_no, .. } = event;
     let [paid, refunded, shared, fee] =
         [&event.amount, &event.refunded, &event.shared, &event.fee].map(|sum| amount(sum.as_ref()));
-    format!("{time},{id},{subject},{what},{paid},{payer},{refunded},{shared},{fee}\n")
+    format!(
+        "{time},{id},{subject},{what},{paid},{payer},{refunded},{shared},{fee},{out_trade_no}\n"
+    )
 }
 
 /// Reads a time that must be there.

@@ -278,6 +278,19 @@ pub trait Products: Debug + Send + Sync {
         present: Present<'_>,
     ) -> Result<Step, Rejection>;
 
+    /// What somebody hears who makes an order again, under another key. Nothing changes either way.
+    ///
+    /// # Errors
+    /// Unless the order that exists is what he asks for, and its product accepts that.
+    fn made_again(
+        &self,
+        _order: &Order,
+        _asked: (Currency, &[u8]),
+        _present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        Err(Rejection::OrderExists)
+    }
+
     /// Whose account has to stay open for an order that has not ended: it will pay him, or may, or waits for his word. It is an account of
     /// the order's own shard and tenant, and follows from the order alone.
     fn awaits(&self, order: &Order) -> Option<AccountId>;

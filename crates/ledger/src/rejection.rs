@@ -248,6 +248,12 @@ pub enum Rejection {
     /// Unfreeze its receiver or lower his balance: the money is offered to him again each day.
     #[error("the money still waits for its receiver")]
     UnclaimedStillOwed,
+    /// Repeat the first request unchanged, or use another order number.
+    #[error("the merchant has a different charge under this order number")]
+    TradeNoConflict,
+    /// Use another order number.
+    #[error("the charge with this order number is closed")]
+    ChargeClosed,
 }
 
 /// Which limit was reached: of all that apply, the one that leaves least.
@@ -380,6 +386,8 @@ impl Rejection {
             Self::AccountInUse { .. } => "ACCOUNT_IN_USE",
             Self::BankMayStillPay { .. } => "BANK_MAY_STILL_PAY",
             Self::UnclaimedStillOwed => "UNCLAIMED_STILL_OWED",
+            Self::TradeNoConflict => "TRADE_NO_CONFLICT",
+            Self::ChargeClosed => "CHARGE_CLOSED",
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Which product an order belongs to.
 
 use ledger::{
-    AccountId, AccountKind, Occasion, Order, OrderId, Present, Products, Rejection, Step, unclaimed,
+    AccountId, AccountKind, Currency, Occasion, Order, OrderId, Present, Products, Rejection, Step,
+    unclaimed,
 };
 
 use crate::{customer, endpoint, envelope, merchant, offer, repayment};
@@ -37,6 +38,18 @@ impl Products for Business {
             | AccountKind::Fees
             | AccountKind::BankIn(_) => Err(Rejection::InvalidCommand),
         }
+    }
+
+    fn made_again(
+        &self,
+        order: &Order,
+        asked: (Currency, &[u8]),
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        if order.kind() == AccountKind::Charge {
+            return merchant::made_again(order, asked, present);
+        }
+        Err(Rejection::OrderExists)
     }
 
     fn awaits(&self, order: &Order) -> Option<AccountId> {

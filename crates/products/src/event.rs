@@ -4,6 +4,7 @@
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Report, codec};
 
+use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::customer::CardId;
 use crate::repayment::{Kind, State};
@@ -123,6 +124,12 @@ impl Happened {
     /// Reads what a report says; `None` when a newer release has written it.
     #[must_use]
     pub fn read(what: &[u8]) -> Option<Self> {
-        codec::get_hot(what).ok()
+        Self::read_numbered(what).map(|(happened, _)| happened)
+    }
+
+    /// The same with the merchant's order number, which is empty unless the report is of a charge that has one.
+    #[must_use]
+    pub fn read_numbered(what: &[u8]) -> Option<(Self, String)> {
+        codec::get_hot(what).ok().map(|(happened, Appended(number))| (happened, number))
     }
 }

@@ -28,6 +28,12 @@ pub(super) struct CreateCharge {
     /// Whether the merchant shares parts of it: then it waits until he says that he has done.
     #[serde(default)]
     is_shared: bool,
+    /// The merchant's own order number, if he has one: 1 to 32 letters, digits and `_-|*`. It is shown on the charge, its events and the
+    /// trade bill. A merchant has one charge under a number, whatever the key: asking again for the same gives that charge while it is unpaid,
+    /// and then `CHARGE_PAID` or `CHARGE_CLOSED`; asking for something else gives `TRADE_NO_CONFLICT`.
+    #[serde(default)]
+    #[schema(pattern = "^[0-9A-Za-z_|*-]{0,32}$")]
+    out_trade_no: String,
 }
 
 impl Document for CreateCharge {}
@@ -211,6 +217,10 @@ pub(super) struct Charge {
     expire_time: String,
     /// Up to where this answer is true.
     position: Position,
+    /// The merchant's own order number, of a charge that has one.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    #[schema(required = false)]
+    out_trade_no: String,
 }
 
 impl From<v1::Charge> for Charge {
@@ -226,13 +236,14 @@ impl From<v1::Charge> for Charge {
             fee: charge.fee.into(),
             expire_time: time(charge.expire_time),
             position: charge.position.into(),
+            out_trade_no: charge.out_trade_no,
         }
     }
 }
 
 /// Charge somebody
 ///
-/// The charge waits for its payment for 7 days. Under one key of the merchant's, his number of the order for instance, there is one.
+/// The charge waits for its payment for 7 days. A merchant has one charge under each `out_trade_no`.
 #[utoipa::path(
     post, path = "/v1/charges", tag = "Charges",
     request_body = CreateCharge,
@@ -244,12 +255,13 @@ impl From<v1::Charge> for Charge {
 pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateCharge>) -> Answer {
     call.moves()?;
     call.charge()?;
-    let CreateCharge { merchant_account, amount, is_shared } = body.0;
+    let CreateCharge { merchant_account, amount, is_shared, out_trade_no } = body.0;
     let asked = v1::CreateChargeRequest {
         idempotency_key: key.0,
         merchant_account,
         amount: amount.map(v1::Money::from),
         is_shared,
+        out_trade_no,
     };
     Ok(done(call.doors.create_charge(&call.grant, &asked, call.caller()).await?))
 }

@@ -156,6 +156,10 @@ pub struct EventData {
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     due_date: String,
+    /// The merchant's own order number, of a charge that has one.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    #[schema(required = false)]
+    out_trade_no: String,
 }
 
 impl From<v1::Event> for CloudEvent {
@@ -176,6 +180,7 @@ impl From<v1::Event> for CloudEvent {
                 fee: money(event.fee),
                 minimum: money(event.minimum),
                 due_date: event.due_date,
+                out_trade_no: event.out_trade_no,
             },
         }
     }

@@ -354,6 +354,7 @@ async fn charges(run: &mut Run, lin: &str, wang: &str) {
             merchant_account: merchant.into(),
             amount: Some(yuan(units_minor)),
             is_shared,
+            out_trade_no: String::new(),
         })
     };
     let pay = |key: &str, name: &str, payer: &str, units_minor| {

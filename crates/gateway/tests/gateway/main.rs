@@ -23,3 +23,4 @@ mod mutants;
 mod risk;
 mod sdk;
 mod support;
+mod trade_numbers;

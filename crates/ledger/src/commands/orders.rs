@@ -66,8 +66,11 @@ impl Ledger {
         if !is_products || !self.is_here(&id.payee()) {
             return Err(Rejection::InvalidCommand);
         }
-        if self.any_order(&id, fetched).is_some() {
-            return Err(Rejection::OrderExists);
+        if let Some(order) = self.any_order(&id, fetched) {
+            if order.tenant != tenant {
+                return Err(Rejection::OrderExists);
+            }
+            return self.products.made_again(order, (currency, terms), self.present());
         }
         let order = Order {
             id,

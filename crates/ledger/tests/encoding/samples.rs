@@ -284,6 +284,8 @@ pub(crate) fn rejections() -> Vec<Rejection> {
         },
         Rejection::BankMayStillPay { until: Time(1_767_225_600_000) },
         Rejection::UnclaimedStillOwed,
+        Rejection::TradeNoConflict,
+        Rejection::ChargeClosed,
     ]
 }
 

@@ -57,6 +57,9 @@ struct Create {
     /// Let it wait until it is settled by hand, 30 days at the most: parts of it will be shared
     #[arg(long)]
     shared: bool,
+    /// The merchant's own order number: he has one charge under it, and events and the trade bill show it
+    #[arg(long, value_name = "NUMBER")]
+    out_trade_no: Option<String>,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -232,7 +235,8 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::Create(args) => {
             let merchant = teller.account(&args.merchant)?;
             let money = read_money(&args.amount, &args.currency)?;
-            let request = ChargeRequest::create(merchant, money, args.shared);
+            let number = args.out_trade_no.as_deref().unwrap_or_default();
+            let request = ChargeRequest::create_numbered(merchant, money, args.shared, number);
             let moved = Some((units(money.amount), money.currency));
             send("charged", (request, moved), &args.key, &teller)
         }
@@ -322,6 +326,8 @@ pub(super) fn read_charge(text: &str) -> Result<ChargeId, String> {
 #[derive(Debug, Serialize)]
 struct ChargeView {
     charge: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    out_trade_no: Option<String>,
     merchant_account: String,
     amount: Amount,
     state: &'static str,
@@ -347,6 +353,7 @@ impl ChargeView {
         let amount = |minor| Amount::new(minor, charge.currency);
         Self {
             charge: charge.id.to_string(),
+            out_trade_no: charge.out_trade_no.clone(),
             merchant_account: charge.merchant.to_string(),
             amount: amount(charge.amount),
             state,
@@ -369,9 +376,10 @@ impl Show for ChargeView {
             None if self.state == "unpaid" => format!("unpaid, until {}", self.expire_time),
             None => self.state.to_owned(),
         };
+        let number = self.out_trade_no.as_ref().map(|number| format!(", order {number}"));
         [
             format!("charge     {}", paint.bold(&self.charge)),
-            format!("for        {merchant}"),
+            format!("for        {merchant}{}", number.unwrap_or_default()),
             format!("amount     {}", self.amount),
             format!("state      {state}"),
             format!("refunded   {}", self.refunded),

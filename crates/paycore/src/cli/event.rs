@@ -305,6 +305,8 @@ struct EventView {
     minimum: Option<Amount>,
     #[serde(skip_serializing_if = "Option::is_none")]
     due_date: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    out_trade_no: Option<String>,
     #[serde(skip)]
     payer: Option<String>,
 }
@@ -326,6 +328,7 @@ impl EventView {
             fee: sum(event.fee),
             minimum: sum(event.minimum),
             due_date: event.due_date.clone(),
+            out_trade_no: event.out_trade_no.clone(),
             payer: event.payer.map(|payer| teller.name(payer)),
         }
     }

@@ -19,8 +19,8 @@ use crate::calendar::BusinessDate;
 use crate::rate::{Rate, half_up};
 use crate::refused::Refused;
 
-pub use order::{Action, Body, PAY_MS, SHARE_DAYS, State, Terms};
-pub(crate) use order::{awaits, decide, receivers};
+pub use order::{Action, Body, PAY_MS, SHARE_DAYS, State, Terms, is_trade_no};
+pub(crate) use order::{awaits, decide, made_again, receivers};
 
 /// Parts in which a payment may be refunded at the most.
 pub const REFUNDS_MAX: u32 = 50;

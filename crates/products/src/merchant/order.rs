@@ -18,11 +18,12 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Draw, Occasion, Order, OrderId, Payout, Present,
-    Rejection, Step, Time, codec,
+    AccountId, AccountKind, Amount, Clearing, Currency, Draw, Occasion, Order, OrderId, Payout,
+    Present, Rejection, Report, Step, Time, codec,
 };
 
 use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS};
+use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::event::Happened;
 use crate::rate::Rate;
@@ -33,6 +34,13 @@ pub const PAY_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
 
 /// Days after its payment on which a charge is settled whose merchant shares parts of it, and does not say that he has done.
 pub const SHARE_DAYS: u32 = 30;
+
+/// Whether a text can be a merchant's order number 商户订单号: 1 to 32 letters, digits and `_-|*`. None of them needs quoting in CSV.
+#[must_use]
+pub fn is_trade_no(text: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_-|*".contains(&byte);
+    (1..=32).contains(&text.len()) && text.bytes().all(is_allowed)
+}
 
 /// What a charge is made with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -86,6 +94,8 @@ pub struct Body {
     pub fee_taken: u64,
     /// Who has a share of it, and how much, in minor units: [`PARTNERS_MAX`] at the most.
     pub partners: Vec<(AccountId, u64)>,
+    /// The merchant's own order number; empty when he gave none.
+    pub out_trade_no: Appended<String>,
 }
 
 impl Terms {
@@ -93,6 +103,12 @@ impl Terms {
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
+    }
+
+    /// The same with the merchant's own order number, which may be empty.
+    #[must_use]
+    pub fn encode_numbered(&self, out_trade_no: &str) -> Vec<u8> {
+        encode(&(self, Appended(out_trade_no)))
     }
 }
 
@@ -124,6 +140,13 @@ impl Body {
             None if order.ended_at.is_some() || self.until <= now => State::Closed,
             None => State::Unpaid,
         }
+    }
+
+    /// Reports to the merchant, with his order number.
+    fn report(&self, happened: Happened) -> Option<Report> {
+        let mut report = happened.to(self.terms.merchant)?;
+        codec::put_hot(&self.out_trade_no, &mut report.what);
+        Some(report)
     }
 
     fn step(&self, due: Time) -> Step {
@@ -172,9 +195,46 @@ pub(crate) fn decide(
     }
 }
 
+/// A merchant who uses an order number again gets the same charge, as long as he asks for the same and it can still be paid.
+pub(crate) fn made_again(
+    order: &Order,
+    (currency, terms): (Currency, &[u8]),
+    present: Present<'_>,
+) -> Result<(), Rejection> {
+    let (body, (terms, out_trade_no)) = (Body::of(order), read_terms(terms, present)?);
+    if out_trade_no.0.is_empty() || out_trade_no != body.out_trade_no {
+        return Err(Rejection::OrderExists);
+    }
+    // Rates are not the merchant's choice, and may have changed since.
+    let chosen = |terms: Terms| (terms.merchant, terms.amount, terms.share_cap == Rate::ZERO);
+    if currency != order.currency || chosen(terms) != chosen(body.terms) {
+        return Err(Rejection::TradeNoConflict);
+    }
+    match body.state(order, present.now) {
+        State::Unpaid => Ok(()),
+        State::Closed => Err(Rejection::ChargeClosed),
+        State::Paid | State::Settled => Err(Rejection::ChargePaid),
+    }
+}
+
+/// The terms with the rates that are in force, and the merchant's order number.
+fn read_terms(terms: &[u8], present: Present<'_>) -> Result<(Terms, Appended<String>), Rejection> {
+    let (mut terms, out_trade_no): (Terms, Appended<String>) =
+        codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
+    if !out_trade_no.0.is_empty() && !is_trade_no(&out_trade_no.0) {
+        return Err(Rejection::InvalidCommand);
+    }
+    if let Some((fee, share_cap)) = Charges::at(present.directory, present.now) {
+        terms.fee = fee;
+        // A charge that is not shared stays so.
+        terms.share_cap = if terms.share_cap == Rate::ZERO { Rate::ZERO } else { share_cap };
+    }
+    Ok((terms, out_trade_no))
+}
+
 fn make(id: OrderId, terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
-    let mut terms = codec::get_hot::<Terms>(terms).map_err(|_| Rejection::InvalidCommand)?;
+    let (terms, out_trade_no) = read_terms(terms, present)?;
     let Terms { merchant, .. } = terms;
     if AccountKind::reserves(merchant) || OrderId::of_payee(merchant).is_some() {
         return Err(Rejection::AccountNotFound);
@@ -182,13 +242,9 @@ fn make(id: OrderId, terms: &[u8], present: Present<'_>) -> Result<Step, Rejecti
     if merchant.slot() != id.slot() {
         return Err(Rejection::InvalidCommand);
     }
-    if let Some((fee, share_cap)) = Charges::at(present.directory, now) {
-        terms.fee = fee;
-        // A charge that is not shared stays so.
-        terms.share_cap = if terms.share_cap == Rate::ZERO { Rate::ZERO } else { share_cap };
-    }
     let until = now.plus_ms(PAY_MS);
-    let step = Body { terms, until, paid: None, fee_taken: 0, partners: Vec::new() }.step(until);
+    let (paid, partners) = (None, Vec::new());
+    let step = Body { terms, until, paid, fee_taken: 0, partners, out_trade_no }.step(until);
     Ok(Step { owner: Some(merchant), ..step })
 }
 
@@ -205,8 +261,9 @@ fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result
     let today = BusinessDate::at(now);
     let payment = Payment::new((amount, today), fee.of(amount.minor()), share_cap);
     let days = if share_cap == Rate::ZERO { 1 } else { SHARE_DAYS };
+    let reports = body.report(Happened::ChargePaid { payer, amount });
     let step = Body { paid: Some((payer, payment)), ..body }.step(today.plus_days(days).start());
-    Ok(Step { reports: Happened::ChargePaid { payer, amount }.to(merchant), ..step })
+    Ok(Step { reports, ..step })
 }
 
 /// Somebody gives back something of his share. What comes after the merchant was settled with goes on to him at once.
@@ -222,7 +279,7 @@ fn take_back(
     body.partners.retain(|(_, has)| *has > 0);
     let after = payment.take_back(amount);
     let happened = Happened::ShareReturned { partner, amount, shared: after.shared() };
-    let reports = happened.to(body.terms.merchant);
+    let reports = body.report(happened);
     let (due, owner) = if payment.is_finished() {
         (Some(now), Some(body.terms.merchant))
     } else {
@@ -255,7 +312,7 @@ fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
 
 /// Nobody has paid it, and nobody can any more.
 fn close(body: &Body, now: Time) -> Step {
-    let reports = Happened::ChargeClosed.to(body.terms.merchant);
+    let reports = body.report(Happened::ChargeClosed);
     Step { ends: true, reports, ..body.step(now) }
 }
 
@@ -279,7 +336,7 @@ fn refund(
     let body = Body { paid: Some((payer, after)), fee_taken, ..body };
     let refunded = after.refunded();
     Ok(Step {
-        reports: Happened::ChargeRefunded { amount, refunded }.to(merchant),
+        reports: body.report(Happened::ChargeRefunded { amount, refunded }),
         draws: some(missing).map(draw),
         clears: some(fee).map(back).into_iter().collect(),
         pays: vec![Payout { receiver: payer, amount }],
@@ -318,7 +375,7 @@ fn share(
     }
     let pays = shares.into_iter().map(|(receiver, amount)| Payout { receiver, amount }).collect();
     let body = Body { paid: Some((payer, after)), ..body };
-    let reports = Happened::ChargeShared { shared: after.shared() }.to(body.terms.merchant);
+    let reports = body.report(Happened::ChargeShared { shared: after.shared() });
     let (body, due) = (Some(encode(&body)), order.due);
     Ok(Step { pays, insists: true, reports, body, due, ..Step::default() })
 }
@@ -339,7 +396,7 @@ fn settle(
         clears: some(fee).map(earned).into_iter().collect(),
         pays: some(net).map(|amount| Payout { receiver, amount }).into_iter().collect(),
         insists: true,
-        reports: Happened::ChargeSettled { net, fee }.to(receiver),
+        reports: step.report(Happened::ChargeSettled { net, fee }),
         // Log time may have jumped beyond that already.
         ..step.step(over(&payment).max(now.plus_ms(1)))
     })

@@ -2,11 +2,11 @@
 
 use ledger::{AccountId, Amount, Command, Currency, Key, Order, TenantId, Time};
 use products::Rate;
-use products::merchant::{Action, Body, RECEIVERS_MAX, State, Terms};
+use products::merchant::{Action, Body, RECEIVERS_MAX, State, Terms, is_trade_no};
 
 use super::answers::{Made, timestamp};
 use super::behalf::Behalf;
-use super::derive::derived_charge;
+use super::derive::{derived_charge, numbered_charge};
 use super::envelopes::money;
 use super::fields::Fields;
 use super::names::{ChargeId, account_name, charge_name, key};
@@ -54,20 +54,28 @@ pub fn new_charge<'a>(
     let mut fields = Fields::of(behalf);
     let merchant = fields.account("merchant_account", &asked.merchant_account);
     let money = fields.money(asked.amount.as_ref());
+    let number = asked.out_trade_no.as_str();
+    if !number.is_empty() && !is_trade_no(number) {
+        fields.wrong("out_trade_no", "1 to 32 letters, digits and _-|*");
+    }
     let (merchant, money) = fields.done(merchant.zip(money))?;
     let tariff = if asked.is_shared { tariff } else { tariff.unshared() };
-    Ok(charged((key, tenant), merchant, money, tariff).0)
+    Ok(charged((key, tenant), (merchant, number), money, tariff).0)
 }
 
-/// Makes a charge, and says which.
+/// Makes a charge, and says which. The merchant's order number may be empty.
 pub(super) fn charged(
     (key, tenant): (Key, TenantId),
-    merchant: AccountId,
+    (merchant, number): (AccountId, &str),
     (amount, currency): (Amount, Currency),
     ChargeTariff { fee, share_cap }: ChargeTariff,
 ) -> (Intent, ChargeId) {
-    let order = derived_charge(tenant, key, merchant);
-    let terms = Terms { merchant, amount, fee, share_cap }.encode();
+    let order = if number.is_empty() {
+        derived_charge(tenant, key, merchant)
+    } else {
+        numbered_charge(tenant, merchant, number)
+    };
+    let terms = Terms { merchant, amount, fee, share_cap }.encode_numbered(number);
     // Nothing about a charge is left to chance.
     let make = intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] });
     let charge = order.into();
@@ -201,5 +209,6 @@ pub fn charge(order: &Order, now: Time, position: v1::Position) -> v1::Charge {
         fee: money(body.fee_taken),
         expire_time: Some(timestamp(body.until)),
         position: Some(position),
+        out_trade_no: body.out_trade_no.0,
     }
 }

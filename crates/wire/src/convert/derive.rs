@@ -110,6 +110,12 @@ pub fn derived_charge(tenant: TenantId, key: Key, merchant: AccountId) -> OrderI
     OrderId::new(AccountKind::Charge, hash(b"paycore/chrg", tenant, &scope), merchant.slot())
 }
 
+/// The one charge that a merchant has under an order number of his own.
+pub(super) fn numbered_charge(tenant: TenantId, merchant: AccountId, number: &str) -> OrderId {
+    let scope = [&merchant.to_u128().to_be_bytes()[..], number.as_bytes()].concat();
+    OrderId::new(AccountKind::Charge, hash(b"paycore/trno", tenant, &scope), merchant.slot())
+}
+
 /// Where an owner's things live.
 #[must_use]
 pub fn owner_slot(tenant: TenantId, owner: &str) -> Slot {

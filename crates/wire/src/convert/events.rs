@@ -64,8 +64,9 @@ pub fn event(
         time: Some(timestamp(event.at)),
         ..v1::Event::default()
     };
-    let Some(happened) = Happened::read(&event.what) else { return shown };
-    let shown = v1::Event { r#type: format!("paycore.{}.v1", word(&happened)), ..shown };
+    let Some((happened, out_trade_no)) = Happened::read_numbered(&event.what) else { return shown };
+    let shown =
+        v1::Event { r#type: format!("paycore.{}.v1", word(&happened)), out_trade_no, ..shown };
     match happened {
         Happened::ChargePaid { payer, amount } | Happened::OfferPaid { payer, amount } => {
             let (amount, payer_account) = (money(amount.minor()), account_name(payer));

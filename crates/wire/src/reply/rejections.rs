@@ -210,4 +210,6 @@ numbered! {
     56 AccountInUse { blockers };
     57 BankMayStillPay { until };
     58 UnclaimedStillOwed;
+    59 TradeNoConflict;
+    60 ChargeClosed;
 }

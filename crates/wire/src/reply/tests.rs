@@ -103,6 +103,8 @@ fn rejections_keep_their_numbers() {
         "ACCOUNT_IN_USE",
         "BANK_MAY_STILL_PAY",
         "UNCLAIMED_STILL_OWED",
+        "TRADE_NO_CONFLICT",
+        "CHARGE_CLOSED",
     ];
     let codes: Vec<_> = every_rejection().map(|rejection| rejection.code()).collect();
     assert_eq!(codes, names);

@@ -73,6 +73,7 @@ impl Customer {
             merchant_account: transfer.credit.to_string(),
             amount: Some(money(transfer.amount)),
             is_shared: false,
+            out_trade_no: String::new(),
         };
         let name = self.ask(&self.methods.create, &charge).await?.resource;
         let pay = v1::PayChargeRequest {
