@@ -62,6 +62,8 @@ pub enum RepaymentKind {
     Payment,
     /// A bank has moved money that nobody had asked it for.
     Unasked,
+    /// What a card has paid goes back to it.
+    Refund,
 }
 
 /// Where a repayment is in its life.
@@ -140,6 +142,7 @@ impl Repayment {
             v1::RepaymentKind::TopUp => RepaymentKind::TopUp,
             v1::RepaymentKind::Payment => RepaymentKind::Payment,
             v1::RepaymentKind::Unasked => RepaymentKind::Unasked,
+            v1::RepaymentKind::Refund => RepaymentKind::Refund,
         };
         let state = match repayment.state() {
             v1::RepaymentState::Unspecified => return None,

@@ -90,7 +90,7 @@ pub use key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
 pub use ledger::{Books, Ledger};
 pub use order::{
     BODY_BYTES_MAX, Clearing, Draw, Making, NOTE_BYTES_MAX, Occasion, Order, PAYMENTS_MAX, Payout,
-    Present, Products, Report, Spending, Step,
+    Present, Products, RefundWatch, Report, Spending, Step,
 };
 pub use outcome::{Answer, Decided, Outcome, Posted, Said};
 pub use plant::Plant;

@@ -112,7 +112,8 @@ pub enum Occasion<'a> {
     },
     /// Somebody asks something of it. It may have ended.
     Asked(&'a [u8]),
-    /// Another order of the shard says something to it, in the entry in which that order changes. Nobody outside can.
+    /// Another order of the shard says something to it, in the entry in which that order changes; or the ledger tells it of a refund
+    /// ([`RefundWatch`]). Nobody outside can.
     Told(&'a [u8]),
     /// Its deadline has come.
     Due,
@@ -256,6 +257,17 @@ impl Step {
     }
 }
 
+/// Refunds that an order wants to hear of. It is told each [`Amount`] ([`Occasion::Told`]) in the entry that credits it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RefundWatch {
+    /// The order that refunds, on any shard.
+    pub of: OrderId,
+    /// The account that is refunded, on the watching order's shard.
+    pub to: AccountId,
+    /// Whether its own payment may still be refused. One order is told of a refund, and such a one only if there is no other.
+    pub is_pending: bool,
+}
+
 /// When something is decided, and what is in force then.
 #[derive(Clone, Copy, Debug)]
 pub struct Present<'a> {
@@ -289,6 +301,11 @@ pub trait Products: Debug + Send + Sync {
         _present: Present<'_>,
     ) -> Result<(), Rejection> {
         Err(Rejection::OrderExists)
+    }
+
+    /// Which refunds an open order wants to hear of. It follows from the order alone.
+    fn watches(&self, _order: &Order) -> Option<RefundWatch> {
+        None
     }
 
     /// Whose account has to stay open for an order that has not ended: it will pay him, or may, or waits for his word. It is an account of

@@ -11,7 +11,7 @@ use crate::account::{Account, AccountKind};
 use crate::codec;
 use crate::hash::{self, Fixed};
 use crate::id::{AccountId, OrderId, TenantId, Time};
-use crate::order::{NoProducts, Order, Products};
+use crate::order::{NoProducts, Order, Products, RefundWatch};
 use crate::table::{Page, Record, Table};
 
 /// An order in memory: beside what it is, its part of the digest, so that a change need not hash what was before.
@@ -44,6 +44,8 @@ pub(crate) struct Orders {
     awaited: Counts,
     /// Those that hold unclaimed money, so that listing them scans no others.
     unclaimed: BTreeSet<OrderId>,
+    /// Those that want to hear of refunds.
+    watching: BTreeSet<(RefundWatch, OrderId)>,
     products: &'static dyn Products,
     digest: u128,
 }
@@ -55,6 +57,7 @@ impl Orders {
             by_deadline: BTreeSet::new(),
             awaited: Counts::default(),
             unclaimed: BTreeSet::new(),
+            watching: BTreeSet::new(),
             products: &NoProducts,
             digest: 0,
         }
@@ -64,6 +67,18 @@ impl Orders {
     pub(crate) fn know(&mut self, products: &'static dyn Products) {
         self.products = products;
         self.awaited = self.count();
+        self.watching = self.watches();
+    }
+
+    fn watches(&self) -> BTreeSet<(RefundWatch, OrderId)> {
+        self.values().filter_map(|order| Some((self.products.watches(order)?, order.id))).collect()
+    }
+
+    /// The order that is told when another refunds an account.
+    pub(crate) fn watcher(&self, of: OrderId, to: AccountId) -> Option<OrderId> {
+        let first = (RefundWatch { of, to, is_pending: false }, OrderId::from_u128(0));
+        let (watch, id) = self.watching.range(first..).next()?;
+        (watch.of == of && watch.to == to).then_some(*id)
     }
 
     fn count(&self) -> Counts {
@@ -101,7 +116,8 @@ impl Orders {
 
     /// Writes an order that has not ended.
     pub(crate) fn put(&mut self, order: Order) {
-        let Self { open, by_deadline, awaited: counts, unclaimed, products, digest } = self;
+        let Self { open, by_deadline, awaited: counts, unclaimed, watching, products, digest } =
+            self;
         if order.kind() == AccountKind::Unclaimed {
             unclaimed.insert(order.id);
         }
@@ -110,11 +126,15 @@ impl Orders {
             let awaited = before.and_then(|before| awaited(*products, &before.order));
             change(counts, awaited, awaits);
             if let Some(before) = before {
+                if let Some(watch) = products.watches(&before.order) {
+                    watching.remove(&(watch, order.id));
+                }
                 *digest = digest.wrapping_sub(before.part.into());
                 if let Some(due) = before.order.due.filter(|due| Some(*due) != order.due) {
                     by_deadline.remove(&(due, order.id));
                 }
             }
+            watching.extend(products.watches(&order).map(|watch| (watch, order.id)));
             by_deadline.extend(order.due.map(|due| (due, order.id)));
             let part = hash::word(&order);
             *digest = digest.wrapping_add(part.into());
@@ -126,6 +146,9 @@ impl Orders {
     pub(crate) fn remove(&mut self, id: &OrderId) {
         if let Some(Kept { order, part }) = self.open.remove(id) {
             self.unclaimed.remove(id);
+            if let Some(watch) = self.products.watches(&order) {
+                self.watching.remove(&(watch, *id));
+            }
             self.digest = self.digest.wrapping_sub(part.into());
             change(&mut self.awaited, awaited(self.products, &order), None);
             if let Some(due) = order.due {
@@ -155,9 +178,9 @@ impl Orders {
         is_there && deadlines == self.by_deadline.len()
     }
 
-    /// Whether each account that they wait for is counted, and no other.
+    /// Whether each account that they wait for and each refund that they watch is counted, and no other.
     pub(crate) fn are_counted(&self) -> bool {
-        self.awaited == self.count()
+        self.awaited == self.count() && self.watching == self.watches()
     }
 
     /// Their part in the digest.

@@ -170,6 +170,12 @@ fn by_cards(run: &Run) {
     let payment = asked["repayment"].as_str().unwrap();
     assert_eq!(run.done(&format!("repayment show {payment} --wait"))["state"], "refunded");
     assert_eq!(run.balance(lin), 65_000);
+    run.done(&format!("charge refund {charge} 50.00 --currency CNY"));
+    until("the refund is on the card", || {
+        let (_, events, _) = run.cluster.run(&format!("event list {lin}"));
+        events.contains("card_refund.done").then_some(())
+    });
+    assert_eq!(run.balance(lin), 65_000);
 
     let sent = run.done(&format!("envelope send {lin} --total 10.00 --shares 1 --card salary"));
     let envelope = sent["envelope"].as_str().unwrap();

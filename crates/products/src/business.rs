@@ -1,8 +1,8 @@
 //! Which product an order belongs to.
 
 use ledger::{
-    AccountId, AccountKind, Currency, Occasion, Order, OrderId, Present, Products, Rejection, Step,
-    unclaimed,
+    AccountId, AccountKind, Currency, Occasion, Order, OrderId, Present, Products, RefundWatch,
+    Rejection, Step, unclaimed,
 };
 
 use crate::{customer, endpoint, envelope, merchant, offer, repayment};
@@ -50,6 +50,10 @@ impl Products for Business {
             return merchant::made_again(order, asked, present);
         }
         Err(Rejection::OrderExists)
+    }
+
+    fn watches(&self, order: &Order) -> Option<RefundWatch> {
+        if order.kind() == AccountKind::Repayment { repayment::watches(order) } else { None }
     }
 
     fn awaits(&self, order: &Order) -> Option<AccountId> {

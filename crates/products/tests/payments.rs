@@ -15,13 +15,13 @@ mod cluster;
 
 use cluster::{Cluster, PEOPLE, SHARDS, person};
 use ledger::{
-    AccountId, AccountKind, Amount, Authority, Command, Currency, FreezeScope, Limit, OrderId,
-    Outcome, Posted, Rejection, ScopedKey, TransferId,
+    AccountId, AccountKind, Amount, Authority, Command, Currency, EventPlace, FreezeScope, Limit,
+    OrderId, Outcome, Posted, Rejection, ScopedKey, TransferId,
 };
 use products::bank::{Fate, Word};
 use products::customer::{self, Body, Card, CardId, Count, Identity, Payment, Way};
-use products::repayment::{self, Bank, LATE_MS, State};
-use products::{BusinessDate, Rate, merchant};
+use products::repayment::{self, Bank, Kind, LATE_MS, State};
+use products::{BusinessDate, Happened, Rate, envelope, merchant};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -334,4 +334,95 @@ fn a_payment_to_itself_stays_with_its_payer() {
     run.hear(0, true);
     let has = run.cluster.shards[0].ledger.account(&person(0)).unwrap().posted;
     assert_eq!(has, i128::from(OPENING + 500));
+}
+
+impl Run {
+    /// Person 0 pays a new order 10.00 by his card. The order lives with somebody.
+    fn paid_by_card(kind: AccountKind, with: u8) -> (Self, OrderId) {
+        let (mut run, merchant, amount) = (Self::new(), person(with), minor(1_000));
+        let terms = if kind == AccountKind::Charge {
+            merchant::Terms { merchant, amount, fee: Rate::ZERO, share_cap: Rate::ZERO }.encode()
+        } else {
+            let split = envelope::Split::Even;
+            envelope::Terms { sender: person(0), total: amount, shares: 2, split }.encode()
+        };
+        let order = OrderId::new(kind, 1 << 16, merchant.slot());
+        run.cluster.ask(Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] });
+        run.pay((0, with), Payment { from: Some(CARD), ..payment(order.payee(), 1_000) });
+        run.hear(0, true);
+        run.rest(1);
+        (run, order)
+    }
+
+    /// Time passes, and all mail arrives.
+    fn rest(&mut self, ms: u64) {
+        self.step(&Step::Pass(ms));
+        for from in (0..SHARDS).chain(0..SHARDS) {
+            (0..SHARDS).for_each(|to| self.cluster.carry(from, to));
+        }
+    }
+
+    fn refund(&mut self, order: OrderId, units: u64) {
+        let action = merchant::Action::Refund(minor(units)).encode();
+        self.cluster.ask(Command::Act { order, action });
+        self.rest(1);
+    }
+
+    /// The bank says this of every refund to person 0's card. Gives what his account has gained, and what his card has.
+    fn refunds_end(&mut self, word: Word) -> (i128, i128) {
+        for (_, event) in self.cluster.shards[0].events(person(0), EventPlace::default()) {
+            if let Some(Happened::Repayment { kind: Kind::Refund, .. }) =
+                Happened::read(&event.what)
+            {
+                let action = repayment::Action::Hear(Bank::Cards, word).encode();
+                self.cluster.ask(Command::Act { order: event.order, action });
+            }
+        }
+        let ledger = &self.cluster.shards[0].ledger;
+        let card = ledger.totals().get(&(Currency::CNY, AccountKind::BankOut(7))).copied();
+        (ledger.account(&person(0)).unwrap().posted - i128::from(OPENING), card.unwrap_or(0))
+    }
+
+    fn has_payment_ended(&self) -> bool {
+        let How::Card(order) = self.sent[0].how else { panic!("a card has paid") };
+        self.cluster.shards[0].ledger.order(&order).unwrap().ended_at.is_some()
+    }
+}
+
+#[test]
+fn a_refund_goes_back_to_the_card_or_stays_in_the_account() {
+    for merchant in [3, 1] {
+        let (mut run, charge) = Run::paid_by_card(AccountKind::Charge, merchant);
+        run.refund(charge, 100);
+        assert_eq!(run.refunds_end(Word::Paid), (0, 100));
+        assert_eq!(run.counted(0, Count::Out), 1_000, "the refund counts against no limit");
+        run.step(&Step::Freeze(0, true));
+        run.refund(charge, 200);
+        run.step(&Step::Freeze(0, false));
+        assert_eq!(run.refunds_end(Word::Paid), (200, 100), "nothing leaves a frozen account");
+
+        run.cluster.shards[0].checkpoint();
+        run.step(&Step::Restart(0));
+        run.rest(365 * DAY_MS);
+        run.refund(charge, 300);
+        assert_eq!(run.refunds_end(Word::Paid), (200, 400));
+        run.refund(charge, 400);
+        assert_eq!(run.refunds_end(Word::Processing), (200, 400));
+        assert_eq!(run.refunds_end(Word::Declined), (600, 400));
+        assert!(run.has_payment_ended());
+    }
+}
+
+#[test]
+fn the_rest_of_an_envelope_goes_back_to_the_card() {
+    for home in [0, 1] {
+        let (mut run, order) = Run::paid_by_card(AccountKind::Envelope, home);
+        // His own share is no refund.
+        let action = envelope::Action::Open { receiver: person(0) }.encode();
+        run.cluster.ask(Command::Act { order, action });
+        run.rest(DAY_MS);
+        assert_eq!(run.refunds_end(Word::Paid), (500, 500));
+        run.rest(2 * DAY_MS);
+        assert!(run.has_payment_ended());
+    }
 }

@@ -95,6 +95,8 @@ shown! {
         Payment,
         /// A bank has moved money that nobody had asked it for.
         Unasked,
+        /// What a card has paid goes back to it.
+        Refund,
     }
     /// How far a repayment has come.
     RepaymentStage {

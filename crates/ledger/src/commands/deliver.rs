@@ -105,6 +105,10 @@ impl Ledger {
         if payment.is_whole && kind.is_reversible() {
             let at = self.now;
             self.recent.keep_incoming(transfer, Incoming { debit, credit, amount, kind, at });
+        } else if kind == JournalKind::Refund
+            && let Some(order) = OrderId::of_payee(debit)
+        {
+            self.tell_refund(order, Payout { receiver: credit, amount });
         }
         Ok(())
     }

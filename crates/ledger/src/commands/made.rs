@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use crate::account::Account;
 use crate::amount::Amount;
+use crate::codec;
 use crate::id::OrderId;
 use crate::journal::Remote;
 use crate::ledger::Ledger;
-use crate::order::{Draw, Making, Occasion, Order, Step};
+use crate::order::{Draw, Making, Occasion, Order, Payout, Step};
 use crate::outcome::Posted;
 use crate::rejection::Rejection;
 
@@ -73,6 +74,14 @@ impl Ledger {
         if let Ok(step) = self.decide_quietly(&order, Occasion::Told(said)) {
             self.write_order(order, step);
         }
+    }
+
+    /// An order has refunded an account of this shard: tells the order that watches for it, if there is one.
+    pub(crate) fn tell_refund(&mut self, of: OrderId, Payout { receiver, amount }: Payout) {
+        let Some(watcher) = self.orders.watcher(of, receiver) else { return };
+        let mut said = Vec::with_capacity(8);
+        codec::put_hot(&amount, &mut said);
+        self.tell_order(&watcher, &said);
     }
 
     /// What becomes of an order that was due, and cannot make what it wanted to.

@@ -266,6 +266,7 @@ impl RepaymentView {
             RepaymentKind::TopUp => "top-up",
             RepaymentKind::Payment => "payment",
             RepaymentKind::Unasked => "unasked",
+            RepaymentKind::Refund => "refund",
         };
         Self {
             kind,

@@ -4,6 +4,7 @@
 mod cost;
 mod course;
 mod order;
+mod refunds;
 
 pub use cost::{
     Cost, Funding, ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat,
@@ -14,3 +15,4 @@ pub use order::{
     WINDOW_MS_MAX, errand, late,
 };
 pub(crate) use order::{awaits, decide};
+pub(crate) use refunds::watches;

@@ -21,10 +21,12 @@ use ledger::{
     Present, Rejection, Spending, Step, Time, codec,
 };
 
+use crate::appended::Appended;
 use crate::bank::{BankPayment, Fate, Word};
 use crate::event::Happened;
 use crate::repayment::cost::Funding;
 use crate::repayment::course::{Bank, Course, Goal, Move, State};
+use crate::repayment::refunds::{self, Refunds};
 use crate::tables::Cards;
 
 /// How long a repayment waits to be paid: 15 minutes in log time.
@@ -39,7 +41,7 @@ pub const WINDOW_MS_MAX: u32 = 24 * 60 * 60 * 1_000;
 /// Bytes of what a bank calls a card at the most.
 pub const CARD_BYTES_MAX: usize = 64;
 
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+pub(super) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// However far log time has jumped, a bank is not asked again before this.
 const INQUIRY_MS_MIN: u64 = 5 * 1_000;
@@ -58,6 +60,8 @@ pub enum Kind {
     /// A bank has moved money that nobody had asked it for: written down until somebody says whose it is 挂账.
     /// Also a payment reported after its repayment had ended; a card debit then goes to the payee, who owns the card.
     Unasked,
+    /// What a card has paid goes back to it.
+    Refund,
 }
 
 /// A card at its bank.
@@ -119,10 +123,12 @@ pub struct Body {
     pub terms: Terms,
     /// Its course, once it was paid, or a bank was asked for the money.
     pub course: Option<Course>,
-    /// Until when it waits to be paid, or for a payment that comes too late. In log time.
+    /// Until when it waits to be paid, for a payment that comes too late, or for refunds. In log time.
     pub until: Time,
     /// Each state that it was in, and since when, the first first.
     pub progress: Vec<(State, Time)>,
+    /// What has come back, of a payment by a card.
+    pub(super) refunds: Appended<Refunds>,
 }
 
 /// What the leader is to ask a bank for.
@@ -201,7 +207,7 @@ impl Body {
         codec::get_hot(&order.body).expect("a repayment's body was written here")
     }
 
-    fn step(&self, due: Time) -> Step {
+    pub(super) fn step(&self, due: Time) -> Step {
         Step { body: Some(encode(self)), due: Some(due), ..Step::default() }
     }
 }
@@ -292,10 +298,16 @@ fn go(order: &Order, occasion: Occasion<'_>, present: Present<'_>) -> Result<Ste
         }
         Occasion::Due => Ok(go_on(Body::of(order), now)),
         Occasion::Spent { note: _, refused } => Ok(paid(Body::of(order), refused.is_none(), now)),
-        // The ledger asks next what to do, but not in the same instant.
-        Occasion::Refused(_) => Ok(paid(Body::of(order), false, now.plus_ms(1))),
-        // Nobody tells it anything.
-        Occasion::Told(_) => Err(Rejection::InvalidCommand),
+        Occasion::Refused(_) => {
+            let body = Body::of(order);
+            // A refund could not leave the account.
+            if body.course.is_some_and(|course| course.state() == State::Done) {
+                return Ok(refunds::wait(body, now));
+            }
+            // The ledger asks next what to do, but not in the same instant.
+            Ok(paid(body, false, now.plus_ms(1)))
+        }
+        Occasion::Told(said) => refunds::arrived(Body::of(order), said, now),
     }
 }
 
@@ -312,7 +324,7 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     let are_there = (from.is_some(), to.is_some(), terms.payee.is_some());
     let is_way = match kind {
         Kind::Repayment => matches!(are_there, (_, true, false)),
-        Kind::Withdrawal => are_there == (false, true, false),
+        Kind::Withdrawal | Kind::Refund => are_there == (false, true, false),
         Kind::TopUp => are_there == (true, false, false),
         Kind::Payment => are_there == (true, false, true),
         Kind::Unasked => false,
@@ -321,7 +333,7 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
         return Err(Rejection::InvalidCommand);
     }
     let left = Cards::at(present.directory, now).order_max(false);
-    if amount.minor() > left {
+    if amount.minor() > left && *kind != Kind::Refund {
         return Err(Rejection::LimitExceeded { left, limit: Limit::Single });
     }
     let window_ms = terms.window_ms(Bank::Payers);
@@ -339,7 +351,7 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     let (until, is_paid) = (now.plus_ms(PAY_MS), course.is_some());
     // What a bank pays may end in the account.
     let owner = is_paid.then_some(*account);
-    let body = Body { terms, course, until, progress: Vec::new() };
+    let body = Body { terms, course, until, progress: Vec::new(), refunds: Appended::default() };
     let step = body.step(if is_paid { now } else { until });
     Ok(Step { owner, ..step })
 }
@@ -355,7 +367,8 @@ fn unasked(terms: Terms, now: Time) -> Result<Step, Rejection> {
     if !is_bare || !is_one {
         return Err(Rejection::InvalidCommand);
     }
-    Ok(Body { terms, course: None, until: now, progress: Vec::new() }.step(now))
+    Ok(Body { terms, course: None, until: now, progress: Vec::new(), refunds: Appended::default() }
+        .step(now))
 }
 
 /// What a bank has paid out somebody owes us, and what it has taken in we owe somebody: the payee is paid, if he is known.
@@ -452,7 +465,7 @@ fn not_paid(body: Body, now: Time) -> Step {
     Step { tells, ..Body { until, ..body }.step(now.plus_ms(DAY_MS)) }
 }
 
-fn tells(body: &Body, has_moved: bool) -> Option<(OrderId, Vec<u8>)> {
+pub(super) fn tells(body: &Body, has_moved: bool) -> Option<(OrderId, Vec<u8>)> {
     let (customer, note) = body.terms.counted.clone()?;
     Some((customer, encode(&Ended { note, has_moved })))
 }
@@ -463,13 +476,18 @@ fn paid(body: Body, has_it: bool, due: Time) -> Step {
     Body { course, ..body }.step(due)
 }
 
-/// What a payment does once the money has come into the account: it pays, waits to hear of that, and is over.
+/// What a payment does once the money has come into the account: it pays, waits to hear of that and of refunds, and is over.
 fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
     let Terms { account: payer, amount, payee, .. } = body.terms;
     if let Some(paying) = course.paying() {
         let spends = Some(Spending { payer, payee: payee?, amount, note: Vec::new() });
         let paying = Body { course: Some(paying), ..body.clone() };
         return Some(Step { spends, ..paying.step(now.plus_ms(DAY_MS)) });
+    }
+    if course.state() == State::Done
+        && let Some(step) = refunds::go_on(body.clone(), now)
+    {
+        return Some(step);
     }
     match (course.goal(), course.state()) {
         (Goal::Payee, State::Paying) => Some(body.step(now.plus_ms(DAY_MS))),

@@ -128,6 +128,7 @@ fn word(happened: &Happened) -> String {
                 Kind::TopUp => "top_up",
                 Kind::Payment => "payment",
                 Kind::Unasked => "unasked",
+                Kind::Refund => "card_refund",
             };
             let state = match state {
                 State::Funding => "funding",

@@ -268,7 +268,7 @@ pub fn repayment(
     position: v1::Position,
     (banks, directory): (&Banks, &Directory),
 ) -> v1::Repayment {
-    let Body { terms, course, until, progress } = Body::of(order);
+    let Body { terms, course, until, progress, .. } = Body::of(order);
     let state = match course.map(|course| course.state()) {
         // It is over at its deadline, and not when the ledger gets round to it.
         None if terms.kind == Kind::Unasked => v1::RepaymentState::Done,
@@ -289,12 +289,13 @@ pub fn repayment(
         Kind::TopUp => v1::RepaymentKind::TopUp,
         Kind::Payment => v1::RepaymentKind::Payment,
         Kind::Unasked => v1::RepaymentKind::Unasked,
+        Kind::Refund => v1::RepaymentKind::Refund,
     };
     v1::Repayment {
         name: repayment_name(order.id.into()),
         payer_account: match terms.kind {
             Kind::Unasked => String::new(),
-            Kind::Repayment | Kind::Withdrawal | Kind::TopUp | Kind::Payment => {
+            Kind::Repayment | Kind::Withdrawal | Kind::TopUp | Kind::Payment | Kind::Refund => {
                 account_name(terms.account)
             }
         },

@@ -1,0 +1,89 @@
+//! Refunds by the original route 原路退回: what a card has paid goes back to the card.
+//!
+//! A card's payment of a charge or an envelope stays open for as long as that can refund it. A refund reaches the payer's account like
+//! any other; the ledger tells the payment, which sends it on to the card by an order of its own, without a fee and outside all limits.
+//! If the account cannot pay, because it is frozen for instance, or the bank declines, the money stays in the account.
+
+use bincode::{Decode, Encode};
+use ledger::{
+    AccountKind, Amount, Draw, Making, Order, OrderId, RefundWatch, Rejection, Step, Time, codec,
+};
+
+use super::course::State;
+use super::order::{Body, DAY_MS, Kind, Terms, tells};
+use crate::envelope::OPEN_MS;
+use crate::merchant::REFUND_DAYS;
+
+/// How much longer a payment waits than its payee refunds: a last day ends at midnight, and the payee's shard may be behind.
+const GRACE_MS: u64 = 2 * DAY_MS;
+
+/// What has come back of a payment by a card.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Refunds {
+    /// Whether the customer's record was told that the payment is done.
+    is_told: bool,
+    /// What has reached the account, in minor units: never more than the card has paid.
+    arrived: u64,
+    /// How much of that was sent on, or left in the account for good.
+    handled: u64,
+}
+
+/// A refund can overtake the answer to its payment, so a payment watches from the moment at which it pays.
+pub(crate) fn watches(order: &Order) -> Option<RefundWatch> {
+    let Body { terms, course, .. } = Body::of(order);
+    let (of, _) = refunder(&terms)?;
+    let state = course?.state();
+    let is_pending = state == State::Paying;
+    (is_pending || state == State::Done).then_some(RefundWatch {
+        of,
+        to: terms.account,
+        is_pending,
+    })
+}
+
+/// A refund has reached the account. The payment is due now, so the ledger asks at once what to do.
+pub(super) fn arrived(mut body: Body, said: &[u8], now: Time) -> Result<Step, Rejection> {
+    let amount: Amount = codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
+    let refunds = &mut body.refunds.0;
+    refunds.arrived = refunds.arrived.saturating_add(amount.minor()).min(body.terms.amount.minor());
+    Ok(body.step(now))
+}
+
+/// What a payment that is done does when it is due; `None` when its payee never refunds.
+pub(super) fn go_on(mut body: Body, now: Time) -> Option<Step> {
+    let (_, for_ms) = refunder(&body.terms)?;
+    let Refunds { is_told, arrived, handled } = body.refunds.0;
+    let owed = Amount::from_minor(arrived.saturating_sub(handled)).ok();
+    if !is_told {
+        // In a step of its own: one that makes an order may be refused as a whole.
+        body.refunds.0.is_told = true;
+        body.until = now.plus_ms(for_ms).plus_ms(GRACE_MS);
+        let due = if owed.is_some() { now.plus_ms(1) } else { body.until };
+        return Some(Step { tells: tells(&body, true), ..body.step(due) });
+    }
+    let makes = owed.map(|amount| {
+        let (kind, account, to) = (Kind::Refund, body.terms.account, body.terms.from.clone());
+        let (fee, from, payee, counted) = (0, None, None, None);
+        let terms = Terms { kind, account, amount, fee, from, to, payee, counted }.encode();
+        Making { kind: AccountKind::Repayment, terms, paid: Some(Draw { payer: account, amount }) }
+    });
+    Some(Step { makes, ..wait(body, now) })
+}
+
+/// All that has arrived is handled: the payment waits for more, if more can come.
+pub(super) fn wait(mut body: Body, now: Time) -> Step {
+    let refunds = &mut body.refunds.0;
+    refunds.handled = refunds.arrived;
+    let ends = refunds.handled == body.terms.amount.minor() || body.until <= now;
+    Step { ends, ..body.step(body.until) }
+}
+
+/// The order that may refund a payment, and for how many milliseconds.
+fn refunder(terms: &Terms) -> Option<(OrderId, u64)> {
+    let payee = OrderId::of_payee(terms.payee?)?;
+    let kind = payee.kind()?;
+    if kind == AccountKind::Charge {
+        return Some((payee, DAY_MS.saturating_mul(REFUND_DAYS.into())));
+    }
+    (kind == AccountKind::Envelope).then_some((payee, OPEN_MS))
+}
