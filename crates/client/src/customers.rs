@@ -75,6 +75,7 @@ enum Wanted {
     Unbind(v1::UnbindCardRequest),
     Autopay(v1::SetAutopayRequest),
     Stop(v1::StopAutopayRequest),
+    Remind(v1::SetCardReminderRequest),
     Level(v1::SetCustomerLevelRequest),
     Limit(v1::SetCustomerLimitRequest),
     Identity(v1::SetCustomerIdentityRequest),
@@ -165,6 +166,14 @@ impl CustomerRequest {
         Self::fresh(Wanted::Stop(v1::StopAutopayRequest { name, ..Default::default() }))
     }
 
+    /// A customer is reminded 1 to 25 days before a card's bill is due; no longer, when 0.
+    #[must_use]
+    pub fn remind((account, card): (AccountId, CardId), remind_days: u32) -> Self {
+        let name = card_name(account, card);
+        let message = v1::SetCardReminderRequest { name, remind_days, ..Default::default() };
+        Self::fresh(Wanted::Remind(message))
+    }
+
     /// A customer is trusted so far, from 1 to 5.
     #[must_use]
     pub fn level(account: AccountId, level: u32) -> Self {
@@ -217,6 +226,7 @@ impl CustomerRequest {
             Wanted::Label(message) => &mut message.idempotency_key,
             Wanted::Unbind(message) => &mut message.idempotency_key,
             Wanted::Autopay(message) => &mut message.idempotency_key,
+            Wanted::Remind(message) => &mut message.idempotency_key,
             Wanted::Stop(message) => &mut message.idempotency_key,
             Wanted::Level(message) => &mut message.idempotency_key,
             Wanted::Limit(message) => &mut message.idempotency_key,
@@ -274,6 +284,8 @@ pub struct Card {
     pub is_others: bool,
     /// Its autopay.
     pub autopay: Option<Autopay>,
+    /// How many days before its bill is due the customer is reminded; 0 when he is not.
+    pub remind_days: u32,
 }
 
 /// What is known of whoever owns an account.
@@ -357,8 +369,8 @@ impl Card {
             Some(autopay) => Some(Autopay::read(autopay)?),
             None => None,
         };
-        let v1::Card { bank, brand, last_four, label, is_others, .. } = card.clone();
-        Some(Self { id, bank, brand, last_four, label, is_others, autopay })
+        let v1::Card { bank, brand, last_four, label, is_others, remind_days, .. } = card.clone();
+        Some(Self { id, bank, brand, last_four, label, is_others, autopay, remind_days })
     }
 }
 
@@ -423,6 +435,7 @@ impl Client {
                     Wanted::Label(message) => door.label_card(timed(message, left)).await,
                     Wanted::Unbind(message) => door.unbind_card(timed(message, left)).await,
                     Wanted::Autopay(message) => door.set_autopay(timed(message, left)).await,
+                    Wanted::Remind(message) => door.set_card_reminder(timed(message, left)).await,
                     Wanted::Stop(message) => door.stop_autopay(timed(message, left)).await,
                     Wanted::Level(message) => door.set_customer_level(timed(message, left)).await,
                     Wanted::Limit(message) => door.set_customer_limit(timed(message, left)).await,

@@ -230,6 +230,13 @@ impl Customers for Doors {
         self.one(call).await
     }
 
+    async fn set_card_reminder(
+        &self,
+        call: Request<v1::SetCardReminderRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
     async fn set_customer_level(
         &self,
         call: Request<v1::SetCustomerLevelRequest>,

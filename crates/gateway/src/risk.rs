@@ -148,7 +148,8 @@ impl Part {
             | customer::Action::Owes(..)
             | customer::Action::Password { .. }
             | customer::Action::Prove(_)
-            | customer::Action::Identify(_) => None,
+            | customer::Action::Identify(_)
+            | customer::Action::Remind(..) => None,
         }
     }
 }

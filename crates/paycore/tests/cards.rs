@@ -224,6 +224,7 @@ fn bind_otherwise(cluster: &Cluster, account: AccountId, numbers: &[String]) {
         ("label", json!({ "label": "holidays" })),
         ("autopay", json!({ "day": 31, "hour": 9, "part": "fixed", "units_minor": 100 })),
         ("stop-autopay", json!({})),
+        ("remind", json!({ "remind_days": 3 })),
     ] {
         let (status, said) = ask(cluster, &format!("/v1/{card}:{verb}"), &body);
         assert_eq!(status, 200, "{verb}: {said}");
@@ -239,6 +240,7 @@ fn bind_otherwise(cluster: &Cluster, account: AccountId, numbers: &[String]) {
         (200, &json!(3), &json!(3_000_000))
     );
     assert_eq!(found["cards"][1]["label"], "holidays");
+    assert_eq!(found["cards"][1]["remind_days"], 3);
     let (status, one) = get(&cluster.http, &format!("/v1/{card}")).unwrap();
     assert!(status == 200 && one.contains("holidays"), "{one}");
     let (status, bill) = get(&cluster.http, &format!("/v1/{card}/bill")).unwrap();

@@ -157,6 +157,11 @@ fn by_shown_codes(run: &Run) {
 fn by_cards(run: &Run) {
     let Run { lin, shop, .. } = run;
     run.bind();
+    run.done(&format!("card remind {lin} salary --days 10"));
+    assert_eq!(run.done(&format!("card list {lin}"))["cards"][0]["remind_days"], 10);
+    until("he is reminded", || {
+        run.cluster.run(&format!("event list {lin}")).1.contains("card.owes").then_some(())
+    });
     let made = run.done(&format!("charge create {shop} 250.00 --currency CNY"));
     let charge = made["charge"].as_str().unwrap();
     let asked = run.done(&format!("pay {lin} {charge} 250.00 --currency CNY --card salary"));

@@ -638,3 +638,47 @@ fn a_password_may_be_guessed_five_times() {
     assert_eq!(set(&mut run, Some(other), None), Ok(()));
     assert_eq!(prove(&mut run, other), Err(Rejection::PasswordNotSet));
 }
+
+#[test]
+fn a_customer_is_reminded_once_before_an_unpaid_bill_is_due() {
+    for owed in [50_000, 0] {
+        let mut run = Run::new();
+        let asked =
+            |run: &Run| bills(run.world.ledger.order(&customer_of(person(0))).unwrap()).len();
+        run.act(&Action::Remind(CardId(1), 3)).unwrap();
+        // The bill is due on day 20.
+        for day in 0..22 {
+            assert_eq!(asked(&run), 1);
+            run.act(&Action::Owes(CardId(1), bill(owed))).unwrap();
+            assert_eq!((asked(&run), told(&run).len()), (0, usize::from(owed > 0 && day >= 17)));
+            run.pass(DAY_MS);
+        }
+        assert_eq!(run.pass(DAY_MS / 6).errands.len(), 1, "a silent bank is asked again");
+        assert!(autopay_soon(&mut run).is_some(), "an autopay works beside it");
+        run.act(&Action::Unbind(CardId(1))).unwrap();
+        assert_eq!(run.world.ledger.order(&customer_of(person(0))).unwrap().due, None);
+    }
+}
+
+#[test]
+fn the_fullest_record_fits_its_order() {
+    let mut run = Run::new();
+    let long = "x".repeat(64);
+    for number in 200..280 {
+        if let cards @ [oldest, ..] = &run.body().cards[..]
+            && cards.len() == CARDS_MAX
+        {
+            run.act(&Action::Unbind(oldest.id)).unwrap();
+        }
+        let (token, brand, label) = (long.clone(), long.clone(), long.clone());
+        run.act(&Action::Bind(Card { token, brand, label, ..card(number) })).unwrap();
+        run.act(&Action::Remind(CardId(number), 25)).unwrap();
+        run.act(&Action::Owes(CardId(number), bill(1))).unwrap();
+        let schedule = soon(run.world.at, Part::Fixed(minor(1)));
+        run.act(&Action::Autopay(CardId(number), Some(schedule))).unwrap();
+        run.pass(MINUTE_MS);
+    }
+    let bytes = run.world.ledger.order(&customer_of(person(0))).unwrap().body.len();
+    // The rest is for a password, more counters, and what autopays keep while they are tried.
+    assert!(bytes + 1_024 < ledger::BODY_BYTES_MAX, "{bytes}");
+}

@@ -83,6 +83,7 @@ fn resources(config: &mut ServiceConfig) {
         .service(post("/v1/accounts/{id:[^/:]+}/cards/{card:[^/:]+}:label", customers::label))
         .service(post("/v1/accounts/{id:[^/:]+}/cards/{card:[^/:]+}:unbind", customers::unbind))
         .service(post("/v1/accounts/{id:[^/:]+}/cards/{card:[^/:]+}:autopay", customers::autopay))
+        .service(post("/v1/accounts/{id:[^/:]+}/cards/{card:[^/:]+}:remind", customers::remind))
         .service(post(
             "/v1/accounts/{id:[^/:]+}/cards/{card:[^/:]+}:stop-autopay",
             customers::stop_autopay,

@@ -160,6 +160,26 @@ impl Wanted for StopAutopay {
     }
 }
 
+/// Sets or removes a card's reminder.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, expecting = "an object")]
+pub(super) struct SetReminder {
+    /// How many days before its bill is due the customer is reminded; 0 or absent removes the reminder.
+    #[serde(default)]
+    #[schema(minimum = 0, maximum = 25)]
+    remind_days: u32,
+}
+
+impl Document for SetReminder {}
+
+impl Wanted for SetReminder {
+    type Message = v1::SetCardReminderRequest;
+
+    fn message(self, key: String, name: String) -> Self::Message {
+        v1::SetCardReminderRequest { idempotency_key: key, name, remind_days: self.remind_days }
+    }
+}
+
 /// Says how far a customer is trusted.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
@@ -277,6 +297,8 @@ pub(super) struct Card {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     autopay: Option<Autopay>,
+    /// How many days before its bill is due the customer is reminded; 0 when he is not.
+    remind_days: u32,
 }
 
 /// What is known of whoever owns an account.
@@ -344,9 +366,10 @@ impl From<v1::Autopay> for Autopay {
 
 impl From<v1::Card> for Card {
     fn from(card: v1::Card) -> Self {
-        let v1::Card { name, bank, brand, last_four, label, is_others, autopay } = card;
+        let v1::Card { name, bank, brand, last_four, label, is_others, autopay, remind_days } =
+            card;
         let autopay = autopay.map(Autopay::from);
-        Self { name, bank, brand, last_four, label, is_others, autopay }
+        Self { name, bank, brand, last_four, label, is_others, autopay, remind_days }
     }
 }
 
@@ -465,6 +488,27 @@ pub(super) async fn stop_autopay(
     key: IdempotencyKey,
     id: Id,
     body: Body<StopAutopay>,
+) -> Answer {
+    call.carry_out(key, id.0, body.0).await
+}
+
+/// Remind a customer before a card's bill is due
+///
+/// He hears `paycore.card.owes.v1` once for each unpaid bill, with or without an autopay.
+#[utoipa::path(
+    post, path = "/v1/accounts/{id}/cards/{card}:remind", tag = "Customers",
+    params(
+        ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
+        ("card" = String, Path, pattern = "^card_[0-9a-fA-F]{16}$", description = "The card"),
+    ),
+    request_body = SetReminder,
+    responses((status = 200, description = "Set, final", body = Posted)),
+)]
+pub(super) async fn remind(
+    call: Call,
+    key: IdempotencyKey,
+    id: Id,
+    body: Body<SetReminder>,
 ) -> Answer {
     call.carry_out(key, id.0, body.0).await
 }

@@ -47,6 +47,7 @@ enum Command {
     /// Have a card no longer repaid by itself
     #[command(after_help = "Example:\n  paycore card stop-autopay acc_lin salary")]
     StopAutopay(One),
+    Remind(Remind),
     Limit(Limit),
     Level(Level),
     Identity(Identify),
@@ -234,6 +235,19 @@ struct Identify {
     reach: Reach,
 }
 
+/// Have a customer reminded before a card's bill is due
+///
+/// He hears the event card.owes once for each unpaid bill, with or without an autopay.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore card remind acc_lin salary --days 3")]
+struct Remind {
+    /// How many days before the due date, up to 25; 0 removes the reminder
+    #[arg(long, value_name = "N")]
+    days: u32,
+    #[command(flatten)]
+    one: One,
+}
+
 impl Args {
     pub(super) const fn reach(&self) -> &Reach {
         match &self.command {
@@ -243,6 +257,7 @@ impl Args {
             Command::Unbind(args) | Command::Bill(args) | Command::StopAutopay(args) => &args.reach,
             Command::TopUp(args) | Command::Withdraw(args) => &args.reach,
             Command::Autopay(args) => &args.reach,
+            Command::Remind(args) => &args.one.reach,
             Command::Limit(args) => &args.reach,
             Command::Level(args) => &args.reach,
             Command::Identity(args) => &args.reach,
@@ -292,6 +307,10 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::TopUp(args) => move_money("asked for", args, CustomerRequest::top_up, &teller),
         Command::Withdraw(args) => {
             move_money("withdrawn", args, CustomerRequest::withdraw, &teller)
+        }
+        Command::Remind(Remind { days, one }) => {
+            let remind = |card| CustomerRequest::remind(card, *days);
+            change("set", (&one.account, &one.card), remind, (&one.key, &teller))
         }
         Command::Autopay(args) => autopay(args, &teller),
         Command::Limit(args) => {

@@ -12,6 +12,7 @@ mod money;
 mod order;
 mod password;
 mod payment;
+mod reminder;
 
 use std::fmt;
 use std::str::FromStr;
@@ -27,6 +28,7 @@ pub use order::{Action, Terms, Wanted};
 pub(crate) use order::{decide, payee};
 pub use password::{LOCKED_MS, Password, Proof, TRIES_MAX as PASSWORD_TRIES_MAX};
 pub use payment::{Payment, Way};
+pub use reminder::REMIND_DAYS_MAX;
 
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
@@ -113,8 +115,16 @@ pub struct Body {
     pub password: Option<Password>,
     /// Who he is known to be.
     pub identity: Identity,
+    added: Appended<Added>,
+}
+
+/// What older records do not have.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+struct Added {
     /// Each card's latest month of autopay.
-    cycles: Appended<Vec<cycle::Cycle>>,
+    cycles: Vec<cycle::Cycle>,
+    /// One for each card at the most.
+    reminders: Vec<reminder::Reminder>,
 }
 
 impl Body {
@@ -163,5 +173,8 @@ pub fn bills(order: &Order) -> Vec<(Card, ledger::Time)> {
     }
     let body = Body::of(order);
     let asked = body.autopays.iter().filter(|autopay| autopay.is_asking);
-    asked.filter_map(|autopay| Some((body.card(autopay.card)?.clone(), autopay.next))).collect()
+    let reminders = body.added.0.reminders.iter().filter(|reminder| reminder.is_asking);
+    let asked = asked.map(|autopay| (autopay.card, autopay.next));
+    let asked = asked.chain(reminders.map(|reminder| (reminder.card, reminder.next)));
+    asked.filter_map(|(card, at)| Some((body.card(card)?.clone(), at))).collect()
 }

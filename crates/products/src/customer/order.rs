@@ -60,6 +60,8 @@ pub enum Action {
     Pay(Payment),
     /// To know him as this from now on.
     Identify(Identity),
+    /// To remind him so many days before a card's bill is due; no longer, when 0.
+    Remind(CardId, u8),
 }
 
 /// Money that he wants to move.
@@ -101,7 +103,8 @@ fn encode(content: &impl Encode) -> Vec<u8> {
 
 impl Body {
     pub(super) fn step(&self) -> Step {
-        let due = self.autopays.iter().map(|autopay| autopay.next).min();
+        let reminders = self.added.0.reminders.iter().map(|reminder| reminder.next);
+        let due = self.autopays.iter().map(|autopay| autopay.next).chain(reminders).min();
         Step { body: Some(encode(self)), due, ..Step::default() }
     }
 
@@ -143,7 +146,8 @@ pub(crate) fn payee(action: &[u8]) -> Option<AccountId> {
         | Action::Owes(..)
         | Action::Password { .. }
         | Action::Prove(_)
-        | Action::Identify(_) => None,
+        | Action::Identify(_)
+        | Action::Remind(..) => None,
     }
 }
 
@@ -193,7 +197,7 @@ fn make(terms: &[u8]) -> Result<Step, Rejection> {
         counters: Counters::default(),
         password: None,
         identity: Identity::UNKNOWN,
-        cycles: Appended::default(),
+        added: Appended::default(),
     };
     Ok(Step { owner: Some(account), ..body.step() })
 }
@@ -211,7 +215,7 @@ fn ask(
             body.card_mut(card)?.label = label;
         }
         Action::Unbind(id) => {
-            body.card_mut(id)?;
+            body.set_reminder(id, 0, now)?;
             body.cards.retain(|card| card.id != id);
             body.remove_autopay(id);
             for Autopay { schedule, .. } in &mut body.autopays {
@@ -239,12 +243,15 @@ fn ask(
             }
             body.identity = identity;
         }
+        Action::Remind(card, days) => body.set_reminder(card, days, now)?,
         Action::Owes(card, bill) => {
             let asking = body.autopays.iter_mut().find(|one| one.card == card && one.is_asking);
             if let Some(autopay) = asking {
                 // It is due now, so the ledger asks at once what to do.
                 *autopay = autopay.owes(bill, now);
             }
+            let reports = body.remind(card, bill, now);
+            return Ok(Step { reports, ..body.step() });
         }
     }
     Ok(body.step())
@@ -314,10 +321,13 @@ fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
     Step { reports, ..body.step() }
 }
 
-/// The time of one of his autopays has come: to ask for the bill, or to repay.
+/// The time of one of his autopays or reminders has come: to ask for the bill, or to repay.
 fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
     let (now, account) = (present.now, body.account);
-    let Some(autopay) = body.due(now) else { return body.step() };
+    let Some(autopay) = body.due(now) else {
+        let errand = body.ask_for_reminders(now);
+        return Step { errand, ..body.step() };
+    };
     let (card, before) = (autopay.card, *autopay);
     let attempt = body.attempt(&before);
     let autopay = body.autopay(card).expect("it was there");

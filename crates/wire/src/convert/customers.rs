@@ -7,7 +7,7 @@ use ledger::{AccountId, Amount, Command, Currency, Directory, Key, Order, Tenant
 use products::BusinessDate;
 use products::customer::{
     Action, Autopay, Bill, Body, Card, CardId, Count, DAY_MAX, End, Identity, LABEL_BYTES_MAX,
-    Part, Schedule, Terms,
+    Part, REMIND_DAYS_MAX, Schedule, Terms,
 };
 use products::tables::{BankDays, Cards, Payments};
 use sha2::{Digest, Sha256};
@@ -225,6 +225,18 @@ impl ToIntent for v1::StopAutopayRequest {
     }
 }
 
+impl ToIntent for v1::SetCardReminderRequest {
+    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+        ask_card((&self.idempotency_key, &self.name), behalf, |fields, card| {
+            let days = u8::try_from(self.remind_days).ok().filter(|days| *days <= REMIND_DAYS_MAX);
+            if days.is_none() {
+                fields.wrong("remind_days", "0 to 25");
+            }
+            Some(Action::Remind(card, days?))
+        })
+    }
+}
+
 impl ToIntent for v1::SetAutopayRequest {
     fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
         ask_card((&self.idempotency_key, &self.name), behalf, |fields, card| {
@@ -359,6 +371,7 @@ pub fn customer(
             label: card.label.clone(),
             is_others: card.is_others,
             autopay: autopay.map(|autopay| shown(autopay, (body.account, order.currency))),
+            remind_days: body.remind_days(card.id).into(),
         }
     };
     v1::Customer {

@@ -37,6 +37,7 @@ struct CardView {
     is_others: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     autopay: Option<AutopayView>,
+    remind_days: u32,
 }
 
 /// An autopay as it is shown.
@@ -108,6 +109,7 @@ impl CardView {
             last_four: card.last_four.clone(),
             label: card.label.clone(),
             is_others: card.is_others,
+            remind_days: card.remind_days,
             autopay,
         }
     }
@@ -139,6 +141,9 @@ impl Show for CustomerView {
                 "{id}  {brand} ·{last_four} of {bank}{whose}  {}",
                 paint.bold(label)
             ));
+            if card.remind_days > 0 {
+                lines.push(format!("  reminder {} days before its bill is due", card.remind_days));
+            }
             if let Some(autopay) = &card.autopay {
                 let AutopayView { day, at, part, amount, or_card, next_time, last_end } = autopay;
                 let part = amount.as_ref().map_or_else(|| (*part).to_owned(), ToString::to_string);
