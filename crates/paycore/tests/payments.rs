@@ -95,6 +95,7 @@ fn people_pay_by_codes_and_by_cards() {
     over_http(&run);
     unclaimed_money(&run);
     gifts_within_limits(&run);
+    payroll(&run);
     let audit = run.done("audit");
     assert_eq!(audit["discrepancies"], json!([]), "{audit}");
 }
@@ -258,4 +259,30 @@ fn gifts_within_limits(run: &Run) {
         assert_eq!(run.ask(path, path, &body).1["code"], "LIMIT_EXCEEDED");
     }
     assert_eq!(run.balance(&sender), 100_000);
+}
+
+/// A batch is checked as a whole, and each of its rows is paid once, however the file changes.
+fn payroll(run: &Run) {
+    let (firm, one, two, gone) =
+        (run.open("--opening 10.00"), run.open(""), run.open(""), run.open(""));
+    run.done(&format!("account close {gone}"));
+    let file = run.cluster.home.path().join("wages.csv");
+    let pay = |rows: String, total: u32| {
+        std::fs::write(&file, format!("id,account,amount\n{rows}\n")).unwrap();
+        let flags = format!("--batch 2026-12 --total {total} --currency CNY -o json");
+        let (code, out, _) = run.cluster.run(&format!("payroll {firm} {} {flags}", file.display()));
+        let report: Value = serde_json::from_str(&out).unwrap_or_default();
+        let rows = report["rows"].as_array().into_iter().flatten();
+        let outcomes: Vec<_> = rows.map(|row| row["outcome"].as_str().unwrap()).collect();
+        // Another shard's refusal is a return.
+        format!("{code}: {}", outcomes.join(", ").replace("RETURNED", "ACCOUNT_CLOSED"))
+    };
+    assert_eq!(pay(format!("a,{one},6\nb,{two},3"), 10), "64: ", "a wrong total");
+    assert_eq!(pay(format!("a,{one},6\na,{two},3"), 9), "64: ", "one id twice");
+    assert_eq!(pay(format!("a,{one},6\nb,{two},5"), 11), "3: ", "more than he has");
+    assert_eq!(run.balance(&firm), 1_000);
+    assert_eq!(pay(format!("a,{one},6\nb,{gone},3"), 9), "3: paid, ACCOUNT_CLOSED");
+    assert_eq!(pay(format!("c,{two},3\na,{one},6"), 9), "0: paid, paid before");
+    assert_eq!(pay(format!("a,{one},1"), 1), "5: KEY_REUSED");
+    assert_eq!([firm, one, two].map(|account| run.balance(&account)), [100, 600, 300]);
 }

@@ -9,8 +9,8 @@ use super::invocation::{Invocation, bare_screen};
 use super::options::Global;
 use super::{
     account, alias, audit, balance, bill, card, charge, cluster, code, config, directory, envelope,
-    event, hold, import, keys, log, lookup, multi_transfer, offer, password, pay, read_all,
-    repayment, reverse, statement, tables, tenants, transfer, unclaimed,
+    event, hold, import, keys, log, lookup, multi_transfer, offer, password, pay, payroll,
+    read_all, repayment, reverse, statement, tables, tenants, transfer, unclaimed,
 };
 use crate::config::Flag;
 use crate::exit::{Failure, USAGE};
@@ -61,6 +61,7 @@ pub(crate) enum Command {
     Offer(offer::Args),
     Password(password::Args),
     Pay(pay::Args),
+    Payroll(payroll::Args),
     ReadAll(read_all::Args),
     Repayment(repayment::Args),
     Reverse(reverse::Args),
@@ -98,6 +99,7 @@ impl Command {
             Self::Offer(args) => Some(args.reach().flags()),
             Self::Password(args) => Some(args.reach().flags()),
             Self::Pay(args) => Some(args.reach.flags()),
+            Self::Payroll(args) => Some(args.reach.flags()),
             Self::ReadAll(args) => Some(args.reach.flags()),
             Self::Repayment(args) => Some(args.reach().flags()),
             Self::Reverse(args) => Some(args.reach.flags()),
@@ -170,6 +172,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Offer(args) => offer::run(args, around),
         Command::Password(args) => password::run(args, around),
         Command::Pay(args) => pay::run(args, around),
+        Command::Payroll(args) => payroll::run(args, around),
         Command::ReadAll(args) => read_all::run(args, around),
         Command::Repayment(args) => repayment::run(args, around),
         Command::Reverse(args) => reverse::run(args, around),

@@ -30,6 +30,7 @@ mod offer;
 pub(crate) mod options;
 mod password;
 mod pay;
+mod payroll;
 mod read_all;
 mod repayment;
 mod reverse;
