@@ -34,23 +34,10 @@ impl ChargeRequest {
     /// A merchant charges so much. Where he shares parts of it, it waits until he says that he has done.
     #[must_use]
     pub fn create(merchant: AccountId, amount: Money, is_shared: bool) -> Self {
-        Self::create_numbered(merchant, amount, is_shared, "")
-    }
-
-    /// The same under the merchant's own order number, of which he has one charge whatever the key. Asking again for the same gives that
-    /// charge while it is unpaid, and then `CHARGE_PAID` or `CHARGE_CLOSED`; asking for something else gives `TRADE_NO_CONFLICT`.
-    #[must_use]
-    pub fn create_numbered(
-        merchant: AccountId,
-        amount: Money,
-        is_shared: bool,
-        out_trade_no: &str,
-    ) -> Self {
         Self::fresh(Wanted::Create(v1::CreateChargeRequest {
             merchant_account: account_name(merchant),
             amount: Some(amount.into()),
             is_shared,
-            out_trade_no: out_trade_no.to_owned(),
             ..Default::default()
         }))
     }
@@ -72,6 +59,23 @@ impl ChargeRequest {
         match &mut self.wanted {
             Wanted::Create(message) => message.is_shared = true,
             Wanted::Collect(message) => message.is_shared = true,
+            Wanted::Pay(_)
+            | Wanted::Close(_)
+            | Wanted::Refund(_)
+            | Wanted::Share(_)
+            | Wanted::ReturnShare(_)
+            | Wanted::Settle(_) => {}
+        }
+        self
+    }
+
+    /// A new charge under the merchant's own order number, of which he has one charge whatever the key. Asking again for the same gives that
+    /// charge while it is unpaid, and then `CHARGE_PAID` or `CHARGE_CLOSED`; asking for something else gives `TRADE_NO_CONFLICT`.
+    #[must_use]
+    pub fn with_out_trade_no(mut self, number: impl Into<String>) -> Self {
+        match &mut self.wanted {
+            Wanted::Create(message) => message.out_trade_no = number.into(),
+            Wanted::Collect(message) => message.out_trade_no = number.into(),
             Wanted::Pay(_)
             | Wanted::Close(_)
             | Wanted::Refund(_)

@@ -204,11 +204,16 @@ fn over_http(run: &Run) {
     let code = format!("/v1/accounts/{lin}:create-payment-code");
     let (status, code) = run.ask("code", &code, &json!({}));
     assert_eq!(status, 200, "{code}");
-    let collect =
-        json!({ "merchant_account": shop, "amount": yuan(200), "payment_code": code["code"] });
+    let collect = json!({ "merchant_account": shop, "amount": yuan(200), "payment_code": code["code"],
+        "out_trade_no": "T-7" });
     let (status, said) = run.ask("collect", "/v1/charges:collect", &collect);
     assert_eq!(status, 201, "{said}");
     assert!(said["resource"].as_str().unwrap().starts_with("charges/chg_"), "{said}");
+    let charge = run.done(&format!("charge show {}", said["resource"].as_str().unwrap()));
+    assert_eq!(charge["out_trade_no"], "T-7");
+    let code = run.done(&format!("code payer {lin}"));
+    let again = format!("charge collect {shop} {} 2.00", code["code"].as_str().unwrap());
+    run.refused(&format!("{again} --currency CNY --out-trade-no T-7"), &["CHARGE_PAID"]);
     let forged = json!({ "merchant_account": shop, "amount": yuan(200), "payment_code": "paycore:payers/00" });
     let (status, said) = run.ask("forged", "/v1/charges:collect", &forged);
     assert_eq!((status, &said["code"]), (400, &json!("INVALID_FIELD")), "{said}");

@@ -60,6 +60,10 @@ pub(super) struct CollectCharge {
     /// Whether the merchant shares parts of it: then it waits until he says that he has done.
     #[serde(default)]
     is_shared: bool,
+    /// The merchant's own order number, as when a charge is created. A payment that is rejected closes the charge, and uses the number up.
+    #[serde(default)]
+    #[schema(pattern = "^[0-9A-Za-z_|*-]{0,32}$")]
+    out_trade_no: String,
     /// What the payer's code says.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(required = true, pattern = "^paycore:payers/[0-9a-f]{76}$")]
@@ -134,13 +138,14 @@ pub(super) async fn create_code(call: Call, id: Id, _: Body<CreatePaymentCode>) 
 pub(super) async fn collect(call: Call, key: IdempotencyKey, body: Body<CollectCharge>) -> Answer {
     call.moves()?;
     call.charge()?;
-    let CollectCharge { merchant_account, amount, is_shared, payment_code } = body.0;
+    let CollectCharge { merchant_account, amount, is_shared, out_trade_no, payment_code } = body.0;
     let asked = v1::CollectChargeRequest {
         idempotency_key: key.0,
         merchant_account,
         amount: amount.map(v1::Money::from),
         is_shared,
         payment_code,
+        out_trade_no,
     };
     Ok(done(call.doors.collect_charge(&call.grant, &asked, call.caller()).await?))
 }

@@ -21,8 +21,9 @@ async fn an_order_number_names_one_charge() {
         client.send(&open).await.unwrap().account.unwrap()
     };
     let (shop, lin) = (open().await, open().await);
-    let create = async |merchant, minor, number| {
-        let request = ChargeRequest::create_numbered(merchant, money(minor), false, number);
+    let create = async |merchant, minor, number: &str| {
+        let request =
+            ChargeRequest::create(merchant, money(minor), false).with_out_trade_no(number);
         let made = client.send_charge(&request).await;
         made.map(|made| made.charge.unwrap()).map_err(|why| why.code().unwrap().to_owned())
     };

@@ -89,6 +89,9 @@ struct Collect {
     /// Let it wait until it is settled by hand, 30 days at the most: parts of it will be shared
     #[arg(long)]
     shared: bool,
+    /// The merchant's own order number: he has one charge under it, which a rejected payment closes
+    #[arg(long, value_name = "NUMBER")]
+    out_trade_no: Option<String>,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -236,14 +239,17 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             let merchant = teller.account(&args.merchant)?;
             let money = read_money(&args.amount, &args.currency)?;
             let number = args.out_trade_no.as_deref().unwrap_or_default();
-            let request = ChargeRequest::create_numbered(merchant, money, args.shared, number);
+            let request =
+                ChargeRequest::create(merchant, money, args.shared).with_out_trade_no(number);
             let moved = Some((units(money.amount), money.currency));
             send("charged", (request, moved), &args.key, &teller)
         }
         Command::Collect(args) => {
             let merchant = teller.account(&args.merchant)?;
             let money = read_money(&args.amount, &args.currency)?;
-            let request = ChargeRequest::collect(merchant, money, &args.code);
+            let number = args.out_trade_no.as_deref().unwrap_or_default();
+            let request =
+                ChargeRequest::collect(merchant, money, &args.code).with_out_trade_no(number);
             let request = if args.shared { request.shared() } else { request };
             let moved = Some((units(money.amount), money.currency));
             send("collected", (request, moved), &args.key, &teller)

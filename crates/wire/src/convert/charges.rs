@@ -54,13 +54,18 @@ pub fn new_charge<'a>(
     let mut fields = Fields::of(behalf);
     let merchant = fields.account("merchant_account", &asked.merchant_account);
     let money = fields.money(asked.amount.as_ref());
-    let number = asked.out_trade_no.as_str();
-    if !number.is_empty() && !is_trade_no(number) {
-        fields.wrong("out_trade_no", "1 to 32 letters, digits and _-|*");
-    }
+    let number = trade_no(&mut fields, &asked.out_trade_no);
     let (merchant, money) = fields.done(merchant.zip(money))?;
     let tariff = if asked.is_shared { tariff } else { tariff.unshared() };
     Ok(charged((key, tenant), (merchant, number), money, tariff).0)
+}
+
+/// Reads a merchant's order number, which may be empty.
+pub(super) fn trade_no<'a>(fields: &mut Fields<'_>, number: &'a str) -> &'a str {
+    if !number.is_empty() && !is_trade_no(number) {
+        fields.wrong("out_trade_no", "1 to 32 letters, digits and _-|*");
+    }
+    number
 }
 
 /// Makes a charge, and says which. The merchant's order number may be empty.

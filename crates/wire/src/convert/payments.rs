@@ -7,7 +7,7 @@ use sha2::{Digest, Sha256};
 
 use super::answers::Made;
 use super::behalf::Behalf;
-use super::charges::{ChargeTariff, charged};
+use super::charges::{ChargeTariff, charged, trade_no};
 use super::derive::customer_of;
 use super::envelopes::NewOrder;
 use super::fields::Fields;
@@ -110,10 +110,11 @@ pub fn collected_charge<'a>(
     let mut fields = Fields::of(behalf);
     let merchant = fields.account("merchant_account", &asked.merchant_account);
     let money = fields.money(asked.amount.as_ref());
+    let number = trade_no(&mut fields, &asked.out_trade_no);
     let (merchant, money) = fields.done(merchant.zip(money))?;
 
     let tariff = if asked.is_shared { tariff } else { tariff.unshared() };
-    let (make, charge) = charged((key, tenant), (merchant, ""), money, tariff);
+    let (make, charge) = charged((key, tenant), (merchant, number), money, tariff);
     let (amount, currency): (Amount, Currency) = money;
     let payment = Payment {
         payee: charge.order().payee(),
