@@ -79,6 +79,14 @@ pub trait DiskFile: Send + Sync + 'static {
     /// Asks whoever caches the disk to read these bytes from it the next time. Nothing hangs on it but how soon rot is
     /// found.
     fn forget(&self, _offset: u64, _len: u64) {}
+
+    /// As [`Self::write_at`], for bytes that will be overwritten in small pieces.
+    ///
+    /// # Errors
+    /// What the disk says.
+    fn fill_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        self.write_at(offset, bytes)
+    }
 }
 
 /// Zeros are written and synced in steps of this size: a helper that floods the device would make
@@ -130,7 +138,8 @@ impl NamedFile {
         while at < to {
             let step = to.saturating_sub(at).min(ZERO_STEP);
             let zeros = usize::try_from(step).ok().and_then(|step| ZEROS.get(..step));
-            self.write(at, zeros.expect("a step is at most as long as the zeros"))?;
+            let zeros = zeros.expect("a step is at most as long as the zeros");
+            self.file.fill_at(at, zeros).map_err(|e| refused(&self.name, at, Action::Write, e))?;
             self.sync()?;
             at = at.saturating_add(step);
         }

@@ -34,6 +34,10 @@ pub(crate) trait Housekeeping: Send {
     /// Removes a segment, after those it was asked to remove before.
     fn unlink(&mut self, number: u32) -> Result<(), LogError>;
 
+    /// Lets the system's cache go of a segment of this length that is full, if there is a thread to do it: the next one then takes that
+    /// memory, and not more of it. The latest entries are in the log's own cache.
+    fn forget(&mut self, _file: NamedFile, _len: u64) {}
+
     /// Gives up the segment it has in hand, for its successor in the office.
     fn release(&mut self) -> Option<Spare>;
 }
@@ -103,6 +107,7 @@ impl<D: Disk> Housekeeping for OnTheSpot<D> {
 enum Chore {
     Prepare(u32),
     Unlink(u32),
+    Forget(NamedFile, u64),
 }
 
 /// Lets a thread do the work. At most one segment is being made; removals wait in order, and are as
@@ -136,6 +141,7 @@ impl Helper {
                         // segment.
                         let _ = report.send(spare);
                     }
+                    Chore::Forget(file, len) => file.forget(0, len),
                     Chore::Unlink(number) => {
                         if failure.get().is_none()
                             && let Err(error) = workshop.unlink(number)
@@ -179,6 +185,11 @@ impl Housekeeping for Helper {
 
     fn unlink(&mut self, number: u32) -> Result<(), LogError> {
         self.ask(number, Chore::Unlink(number))
+    }
+
+    fn forget(&mut self, file: NamedFile, len: u64) {
+        // Only advice: a helper that has died is found out when it is asked for the next segment.
+        let _ = self.ask(0, Chore::Forget(file, len));
     }
 
     fn release(&mut self) -> Option<Spare> {

@@ -92,11 +92,20 @@ impl Disk for RealDisk {
     }
 }
 
+/// Linux caches a file in folios as large as the writes that made it, up to 2 MiB, and every later write and sync goes through all
+/// blocks of the folio that it touches.
+const FILL_BYTES: usize = 64 << 10;
+
 struct RealFile(File);
 
 impl DiskFile for RealFile {
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         self.0.write_all_at(bytes, offset)
+    }
+
+    fn fill_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        let mut pieces = bytes.chunks(FILL_BYTES).zip((offset..).step_by(FILL_BYTES));
+        pieces.try_for_each(|(piece, offset)| self.write_at(offset, piece))
     }
 
     fn read_at(&self, offset: u64, into: &mut [u8]) -> io::Result<()> {

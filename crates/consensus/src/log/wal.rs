@@ -354,6 +354,7 @@ impl<D: Disk> Wal<D> {
         self.stream_end = start.saturating_add(head.len() as u64);
         self.retained.begin(number);
         self.index.open_segment(number, OpenSegment { file: spare.file.clone(), start });
+        self.house.forget(self.active.file.clone(), self.active.len);
         self.active =
             Active { number, file: spare.file, end: head.len() as u64, len: spare.len.max(needed) };
         self.is_untidy = true;
