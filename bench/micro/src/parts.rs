@@ -87,13 +87,17 @@ fn count(records: &[u8]) -> u64 {
 
 fn apply(ledger: &mut ledger::Ledger, index: u64, entry: &[u8]) -> u64 {
     let batch = Batch::decode(entry).expect("it was encoded just now");
-    // Fresh keys are in no volume: the machine asks the volumes' filters, and fetches nothing.
-    let mut asked = 0_u64;
-    ledger.missing(&batch, |_| asked = asked.wrapping_add(1));
+    // Fresh keys are younger than every volume: the machine fetches nothing.
+    let may_be_cold = |scoped: &ledger::ScopedKey| scoped.key.time().is_none();
+    ledger.missing_among(&batch, may_be_cold, |name| panic!("{name:?} is fresh"));
     let decided = ledger.apply(index, &batch, &ledger.begin_fetch());
     let posted = decided.answers.iter().filter_map(|said| said.now());
-    let posted = posted.map(|answer| u64::from(answer.outcome.is_ok())).sum();
-    assert_eq!(posted, asked, "every key is new, and every transfer is posted");
+    let posted = posted.map(|answer| u64::from(answer.outcome.is_ok() && !answer.replayed)).sum();
+    assert_eq!(
+        posted,
+        batch.requests().len() as u64,
+        "every key is new, and every transfer is posted"
+    );
     posted
 }
 

@@ -319,9 +319,7 @@ pub(crate) fn write(
     for (name, value) in image.pages() {
         writer.page(name, value)?;
     }
-    for record in image.cold_records() {
-        writer.record(&record.key, &record.value)?;
-    }
+    image.each_cold_record(|record| writer.record(&record.key, &record.value))?;
     writer.finish(Summary {
         log_index,
         meta: codec::encode(meta).into(),

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures::{Stream, StreamExt};
-use ledger::{Batch, ColdName, Decided, Fetched, LevelUnknown};
+use ledger::{Batch, ColdName, Decided, Fetched, LevelUnknown, ScopedKey};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
 
@@ -27,7 +27,7 @@ use crate::roster::Roster;
 use crate::snapshot::Source;
 use crate::state::State;
 use crate::stop::{StopReason, StopSwitch};
-use crate::store::{Checkpoints, Cold, StoreError};
+use crate::store::{Checkpoints, Cold, MadeMs, StoreError};
 
 /// Requests after which others get their turn on the runtime's only thread: a long run of entries, half a millisecond of
 /// it, must not keep heartbeats and other shards waiting.
@@ -186,11 +186,17 @@ impl Machine {
 
     /// Reads what a batch names and memory lacks. Most batches name nothing of the kind, and do not wait.
     async fn fetch(&self, batch: &Batch) -> io::Result<Fetched> {
+        let maybe = |name: &ColdName| self.cold.maybe(checkpoint::filter_of_name(name));
+        let newest = self.cold.newest();
+        let may_be_cold = |scoped: &ScopedKey| {
+            let is_younger = scoped.key.time().is_some_and(|made| newest < Some(MadeMs(made.0)));
+            !is_younger && maybe(&ColdName::Outcome(*scoped))
+        };
         let mut names = Vec::new();
         let mut fetched = {
             let ledger = self.shard.state.ledger();
-            ledger.missing(batch, |name| {
-                if self.cold.maybe(checkpoint::filter_of_name(&name)) {
+            ledger.missing_among(batch, may_be_cold, |name| {
+                if maybe(&name) {
                     names.push(name);
                 }
             });

@@ -12,7 +12,8 @@ use crate::cuts::Extent;
 use crate::fetched::Fetched;
 use crate::hold::HoldState;
 use crate::id::{AccountId, HoldId, Time};
-use crate::key::{KEY_SKEW_MS, Key, Operation};
+use crate::index::Place;
+use crate::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
 use crate::ledger::Ledger;
 use crate::outcome::{Answer, Decided, Posted, Said};
 use crate::plant::Plant;
@@ -21,8 +22,8 @@ use crate::rejection::Rejection;
 /// Due records that one batch touches although nobody asked for them: a bounded piece of work beside the requests.
 pub const TIMERS_PER_BATCH_MAX: usize = 256;
 
-/// Requests whose accounts are looked at before the first of them is applied: as many as a processor's nearer caches hold.
-const LOOK_AHEAD: usize = 256;
+/// Requests whose keys and accounts are prefetched before the first of them is applied: as many as a processor's nearer caches hold.
+const PREFETCHED: usize = 128;
 
 impl Ledger {
     /// Applies one committed batch: one answer per request, in order, and the outcomes that earlier ones waited for.
@@ -52,8 +53,8 @@ impl Ledger {
             .zip(0_u16..)
             .map(|((request, fingerprint), position)| {
                 let done = usize::from(position);
-                if done.is_multiple_of(LOOK_AHEAD) {
-                    self.look_ahead(batch.requests().iter().skip(done).take(LOOK_AHEAD));
+                if done.is_multiple_of(PREFETCHED) {
+                    self.prefetch(batch.requests().iter().skip(done).take(PREFETCHED));
                 }
                 self.apply_once(position, request, fingerprint, fetched)
             })
@@ -73,13 +74,25 @@ impl Ledger {
 
     /// Calls `ask` for every record that the batch names and memory lacks. The caller looks them up in the volumes and
     /// puts what it finds into [`Self::begin_fetch`]'s value; what it does not find does not exist.
-    pub fn missing(&self, batch: &Batch, mut ask: impl FnMut(ColdName)) {
+    pub fn missing(&self, batch: &Batch, ask: impl FnMut(ColdName)) {
+        self.missing_among(batch, |_| true, ask);
+    }
+
+    /// As [`Self::missing`], for a caller who knows at a glance of most keys that no volume has them: memory is not searched for
+    /// those. `may_be_cold` must be true of every key that a volume has, or its request is executed again.
+    pub fn missing_among(
+        &self,
+        batch: &Batch,
+        may_be_cold: impl Fn(&ScopedKey) -> bool,
+        mut ask: impl FnMut(ColdName),
+    ) {
         for request in batch.requests() {
             let scoped = request.scoped_key();
-            let is_known = self.recent.outcome(&scoped).is_some()
-                || self.channels.by_key(&scoped).is_some()
-                || matches!(scoped.operation, Operation::Deliver | Operation::Report);
-            if !is_known {
+            let is_missing = !matches!(scoped.operation, Operation::Deliver | Operation::Report)
+                && may_be_cold(&scoped)
+                && self.recent.outcome(&scoped).is_none()
+                && self.channels.by_key(&scoped).is_none();
+            if is_missing {
                 ask(ColdName::Outcome(scoped));
             }
             match &request.command {
@@ -122,25 +135,30 @@ impl Ledger {
         }
     }
 
-    /// Looks at the accounts that requests name, before they are needed one by one.
-    fn look_ahead<'a>(&self, requests: impl Iterator<Item = &'a Request>) {
-        let accounts = requests.flat_map(|Request { command, .. }| {
+    /// Brings the keys and accounts that requests name into the processor's cache, before they are needed one by one.
+    fn prefetch<'a>(&self, requests: impl ExactSizeIterator<Item = &'a Request>) {
+        let mut keys = Vec::with_capacity(requests.len());
+        let mut accounts = Vec::with_capacity(requests.len().saturating_mul(2));
+        for request @ Request { command, .. } in requests {
+            if let Command::Deliver { message, .. } = command {
+                if let Some((_, Message::Pay(payment))) = message {
+                    accounts.push(Place::of(&payment.credit));
+                }
+                continue;
+            }
+            keys.push(Place::of(&request.scoped_key()));
             if let Command::Transfer { debit, credit, .. } | Command::Hold { debit, credit, .. } =
                 command
             {
-                [Some(*debit), Some(*credit)]
-            } else if let Command::Deliver { message: Some((_, Message::Pay(payment))), .. } =
-                command
-            {
-                [Some(payment.credit), None]
+                accounts.extend([Place::of(debit), Place::of(credit)]);
             } else if let Command::Open { account, .. } = command {
                 // That it is not there yet is looked up as well.
-                [Some(*account), None]
-            } else {
-                [None, None]
+                accounts.push(Place::of(account));
             }
-        });
-        self.accounts.look_ahead(accounts.flatten());
+        }
+        self.recent.prefetch(&keys);
+        self.channels.waiting().prefetch(&keys);
+        self.accounts.prefetch(&accounts);
     }
 
     /// Executes a request the first time it is seen, and repeats its outcome ever after.

@@ -456,8 +456,7 @@ pub(crate) type SpentBy = (OrderId, Vec<u8>);
 pub(crate) struct Channels {
     peers: BTreeMap<u16, Channel>,
     pending: Waiting,
-    /// The pending requests by key and by the transfer that they undo, and the unsettled payments of each payer: derived.
-    by_key: HashMap<ScopedKey, TransferId, Fixed>,
+    /// The unsettled payments of each payer, and the pending requests by the transfer that they undo: derived.
     by_payer: HashMap<AccountId, u32, Fixed>,
     undoing: BTreeMap<TransferId, TransferId>,
     /// The peers to which something was sent since this was last asked.
@@ -492,8 +491,11 @@ impl Channels {
 
     /// The pending request under a key.
     pub(crate) fn by_key(&self, scoped: &ScopedKey) -> Option<(TransferId, &Pending)> {
-        let transfer = self.by_key.get(scoped)?;
-        self.pending.get(transfer).map(|pending| (*transfer, pending))
+        self.pending.by_key(scoped)
+    }
+
+    pub(crate) const fn waiting(&self) -> &Waiting {
+        &self.pending
     }
 
     /// Whether an account has paid what is not settled yet.
@@ -535,7 +537,6 @@ impl Channels {
 
     /// Begins to wait. All others have begun before.
     pub(crate) fn wait(&mut self, transfer: TransferId, pending: Pending) {
-        self.by_key.insert(pending.scoped, transfer);
         if let Some(reverses) = pending.reverses {
             self.undoing.insert(reverses, transfer);
         }
@@ -573,7 +574,6 @@ impl Channels {
             return None;
         }
         let pending = self.pending.remove(&transfer)?;
-        self.by_key.remove(&pending.scoped);
         if let Some(reverses) = pending.reverses {
             self.undoing.remove(&reverses);
         }
@@ -607,11 +607,11 @@ impl Channels {
         }
         let waits = |(transfer, pending): (&TransferId, &Pending)| {
             open.get(transfer) == Some(&pending.open)
+                && self.by_key(&pending.scoped).is_some_and(|(found, _)| found == *transfer)
         };
         payers == self.by_payer
             && self.pending.len() == open.len()
             && self.pending.iter().all(waits)
-            && self.by_key.len() == self.pending.len()
             && self.pending.iter().filter(|(_, pending)| pending.reverses.is_some()).count()
                 == self.undoing.len()
     }

@@ -5,6 +5,7 @@
 //! byte stands in front of every whole that is stored by itself; [`FORMAT`] is the newest.
 
 use bincode::config::{Configuration, Fixint, Limit, LittleEndian, Varint};
+use bincode::enc::write::Writer;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 
@@ -69,7 +70,18 @@ fn put<T: Encode, C: bincode::config::Config>(
     to: &mut Vec<u8>,
     config: C,
 ) -> Result<(), EncodeError> {
-    bincode::encode_into_std_write(record, to, config).map(|_| ())
+    bincode::encode_into_writer(record, Appending(to), config)
+}
+
+/// The end of a vector. Unlike an `io::Write`, it counts nothing and has no errors to pass on.
+struct Appending<'a>(&'a mut Vec<u8>);
+
+impl Writer for Appending<'_> {
+    #[inline]
+    fn write(&mut self, bytes: &[u8]) -> Result<(), EncodeError> {
+        self.0.extend_from_slice(bytes);
+        Ok(())
+    }
 }
 
 fn whole<T>((record, read): (T, usize), bytes: &[u8]) -> Result<T, DecodeError> {

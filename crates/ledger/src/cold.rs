@@ -71,12 +71,18 @@ impl ColdName {
     #[must_use]
     pub fn key(&self) -> Vec<u8> {
         let mut key = Vec::with_capacity(40);
+        self.put_key(&mut key);
+        key
+    }
+
+    #[inline]
+    fn put_key(&self, key: &mut Vec<u8>) {
         match self {
             Self::Outcome(scoped) => {
                 key.push(b'o');
                 key.extend_from_slice(&scoped.tenant.0.to_be_bytes());
                 key.extend_from_slice(&scoped.subject.to_be_bytes());
-                codec::put_cold(&scoped.operation, &mut key);
+                codec::put_cold(&scoped.operation, key);
                 key.extend_from_slice(&scoped.key.to_u128().to_be_bytes());
             }
             Self::Hold(hold) => {
@@ -87,9 +93,9 @@ impl ColdName {
                 key.push(b's');
                 key.extend_from_slice(&order.to_u128().to_be_bytes());
             }
-            Self::Reversal(transfer) => put_transfer(b'r', *transfer, &mut key),
-            Self::Legs(transfer) => put_transfer(b'j', *transfer, &mut key),
-            Self::Incoming(transfer) => put_transfer(b'i', *transfer, &mut key),
+            Self::Reversal(transfer) => put_transfer(b'r', *transfer, key),
+            Self::Legs(transfer) => put_transfer(b'j', *transfer, key),
+            Self::Incoming(transfer) => put_transfer(b'i', *transfer, key),
             Self::Event(EventKey { account, place: EventPlace { index, number } }) => {
                 key.push(b'e');
                 key.extend_from_slice(&account.to_u128().to_be_bytes());
@@ -104,7 +110,6 @@ impl ColdName {
                 key.push(posting.line);
             }
         }
-        key
     }
 
     /// Reads a name back from its bytes.
@@ -216,7 +221,7 @@ pub fn event_range(account: AccountId, after: EventPlace) -> (Vec<u8>, Vec<u8>) 
 }
 
 /// A record on its way into a volume.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ColdRecord {
     /// Its name.
     pub key: Vec<u8>,
@@ -225,20 +230,21 @@ pub struct ColdRecord {
 }
 
 impl ColdRecord {
-    /// Writes a record. Its value carries no version byte of its own: a volume has one.
-    pub(crate) fn new(name: &ColdName, content: &impl Encode) -> Self {
-        let mut value = Vec::with_capacity(48);
-        codec::put_cold(content, &mut value);
-        Self { key: name.key(), value }
+    /// Writes a record in the place of this one. Its value carries no version byte of its own: a volume has one.
+    #[inline]
+    pub(crate) fn set(&mut self, name: &ColdName, content: &impl Encode) {
+        self.key.clear();
+        self.value.clear();
+        name.put_key(&mut self.key);
+        codec::put_cold(content, &mut self.value);
     }
 
     /// Writes a posting. The name of a transfer that has it from elsewhere follows the rest, where there is one.
-    pub(crate) fn posting(posting: &Posting) -> Self {
-        let mut record = Self::new(&ColdName::Posting(posting.key), &PostingBody::of(posting));
+    pub(crate) fn set_posting(&mut self, posting: &Posting) {
+        self.set(&ColdName::Posting(posting.key), &PostingBody::of(posting));
         if let Some(part_of) = posting.part_of {
-            codec::put_cold(&part_of, &mut record.value);
+            codec::put_cold(&part_of, &mut self.value);
         }
-        record
     }
 }
 

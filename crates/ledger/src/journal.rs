@@ -5,6 +5,7 @@
 //! fail.
 
 use std::hash::{Hash, Hasher};
+use std::num::NonZeroU32;
 
 use bincode::{Decode, Encode};
 
@@ -116,18 +117,14 @@ pub(crate) struct Row {
     pub(crate) index: u64,
     pub(crate) debit_before: LinePlace,
     pub(crate) credit_before: LinePlace,
+    /// Which of its chunk's remotes a due account stands for here, from 1 on; the chunk says that when it takes the row.
+    pub(crate) remote: Option<NonZeroU32>,
     pub(crate) position: u16,
     pub(crate) leg: u8,
     pub(crate) kind: JournalKind,
 }
 
 impl Row {
-    /// Whether a due account is on one of its sides, so that it may stand for an account on another shard.
-    pub(crate) fn may_be_remote(&self) -> bool {
-        self.kind != JournalKind::Opening
-            && (AccountKind::reserves(self.debit) || AccountKind::reserves(self.credit))
-    }
-
     /// Where the same account's line before this row's lies.
     pub(crate) const fn line_before(&self, is_credit: bool) -> LinePlace {
         if is_credit { self.credit_before } else { self.debit_before }

@@ -370,6 +370,7 @@ impl Ledger {
                 index: self.index,
                 debit_before,
                 credit_before,
+                remote: None,
                 position,
                 leg: u8::try_from(leg).expect("a journal has at most 64 legs"),
                 kind: journal.kind,

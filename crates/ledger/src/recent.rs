@@ -8,6 +8,7 @@
 //! anew and no volume ever has a name twice.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::num::NonZeroU32;
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -32,7 +33,7 @@ const ROWS_NEAR: usize = 4_096;
 
 /// A key with its outcome, laid out without gaps: there are millions.
 #[derive(Clone, Copy, Debug)]
-struct OutcomeRow {
+pub(crate) struct OutcomeRow {
     key: Key,
     subject: u128,
     fingerprint: u128,
@@ -49,12 +50,12 @@ impl OutcomeRow {
         Self { key, subject, fingerprint, outcome, at, tenant, operation }
     }
 
-    const fn scoped(&self) -> ScopedKey {
+    pub(crate) const fn scoped(&self) -> ScopedKey {
         let Self { key, subject, tenant, operation, .. } = *self;
         ScopedKey { key, subject, tenant, operation }
     }
 
-    const fn kept(&self) -> KeptOutcome {
+    pub(crate) const fn kept(&self) -> KeptOutcome {
         let Self { fingerprint, outcome, at, .. } = *self;
         KeptOutcome { fingerprint, outcome, at }
     }
@@ -151,12 +152,12 @@ impl Arrivals {
         in_order.fold(self.others.len(), usize::saturating_add)
     }
 
-    fn iter(&self) -> impl Iterator<Item = (TransferId, Incoming)> {
-        let others = self.others.iter().map(|(transfer, incoming)| (*transfer, *incoming));
+    fn iter(&self) -> impl Iterator<Item = (TransferId, &Incoming)> {
+        let others = self.others.iter().map(|(transfer, incoming)| (*transfer, incoming));
         let is_newest =
-            |(transfer, _): &(TransferId, Incoming)| !self.others.contains_key(transfer);
-        let in_order = self.in_order.values().flat_map(List::iter).copied().filter(is_newest);
-        in_order.chain(others)
+            |(transfer, _): &&(TransferId, Incoming)| !self.others.contains_key(transfer);
+        let in_order = self.in_order.values().flat_map(List::iter).filter(is_newest);
+        in_order.map(|(transfer, incoming)| (*transfer, incoming)).chain(others)
     }
 }
 
@@ -172,8 +173,8 @@ pub(crate) struct Chunk {
     pub(crate) reversals: HashMap<TransferId, TransferId, Fixed>,
     pub(crate) events: BTreeMap<EventKey, Event>,
     incoming: Arrivals,
-    /// What due accounts stand for, each with its row's place in the log, in the order of the log.
-    remotes: List<((u64, u16, u8), Remote)>,
+    /// What due accounts stand for, as their rows number it.
+    remotes: List<Remote>,
     pub(crate) times: Option<(Time, Time)>,
     pub(crate) digest: u128,
     outcomes: Outcomes,
@@ -219,8 +220,8 @@ impl Chunk {
     }
 
     /// An outcome by the number of its row.
-    pub(crate) fn outcome_at(&self, row: u32) -> Option<(ScopedKey, KeptOutcome)> {
-        self.outcomes.row(row).map(|row| (row.scoped(), row.kept()))
+    pub(crate) fn outcome_at(&self, row: u32) -> Option<&OutcomeRow> {
+        self.outcomes.row(row)
     }
 
     /// What a row of this chunk knows of elsewhere.
@@ -234,18 +235,14 @@ impl Chunk {
             | JournalKind::Order
             | JournalKind::Refund => None,
         };
-        let remote = if row.may_be_remote() { self.remote(row) } else { None };
+        let remote = row.remote.and_then(|number| {
+            self.remotes.get(usize::try_from(number.get()).ok()?.checked_sub(1)?).copied()
+        });
         Links { reverses, remote }
     }
 
-    fn remote(&self, row: &Row) -> Option<Remote> {
-        let place = (row.index, row.position, row.leg);
-        let number = self.remotes.partition_point(|(at, _)| *at < place);
-        self.remotes.get(number).filter(|(at, _)| *at == place).map(|(_, remote)| *remote)
-    }
-
     /// Payments that other shards sent, by their names there, in no order that means anything.
-    pub(crate) fn incoming(&self) -> impl Iterator<Item = (TransferId, Incoming)> {
+    pub(crate) fn incoming(&self) -> impl Iterator<Item = (TransferId, &Incoming)> {
         self.incoming.iter()
     }
 
@@ -322,6 +319,11 @@ impl Recent {
     pub(crate) fn outcome(&self, scoped: &ScopedKey) -> Option<KeptOutcome> {
         let place = Place::of(scoped);
         self.chunks().find_map(|chunk| chunk.outcomes.get(scoped, place))
+    }
+
+    /// Brings near where some keys are looked for, and where they will be kept.
+    pub(crate) fn prefetch(&self, keys: &[Place]) {
+        self.chunks().for_each(|chunk| chunk.outcomes.index.prefetch(keys));
     }
 
     pub(crate) fn hold(&self, hold: &HoldId) -> Option<&Hold> {
@@ -466,7 +468,7 @@ impl Recent {
         self.open.incoming.insert(transfer, incoming);
     }
 
-    pub(crate) fn keep_row(&mut self, row: Row, links: Links) {
+    pub(crate) fn keep_row(&mut self, mut row: Row, links: Links) {
         for posting in [row.debit_posting(links), row.credit_posting(links)] {
             self.open.count(row.at, posting_part(&posting));
         }
@@ -477,7 +479,9 @@ impl Recent {
             self.open.reverses.insert((row.index, row.position), transfer);
         }
         if let Some(remote) = links.remote {
-            self.open.remotes.push(((row.index, row.position, row.leg), remote));
+            self.open.remotes.push(remote);
+            let number = u32::try_from(self.open.remotes.len());
+            row.remote = NonZeroU32::new(number.expect("a chunk is far below 2^32 rows"));
         }
         self.open.rows.push(row);
     }

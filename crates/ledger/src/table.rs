@@ -13,9 +13,6 @@ use crate::index::{Index, Place};
 /// Rows in a page: about 16 KiB of accounts, and what one copy on write moves.
 pub(crate) const PAGE_ROWS: usize = 128;
 
-/// Records from which on most of them are not in the processor's caches.
-const FAR_FROM: usize = 1 << 15;
-
 /// One page: a row is empty after its record was removed.
 pub(crate) type Page<V> = Vec<Option<V>>;
 
@@ -52,17 +49,20 @@ impl<V: Record> Table<V> {
         in_row(&self.pages, self.row(id)?)
     }
 
-    /// Looks at the records of some ids, all of them before any is asked for. They lie all over the memory: a processor that has
-    /// only look-ups to do waits for many of them at once, and for each alone when it has other work between.
-    pub(crate) fn look_ahead(&self, ids: impl Iterator<Item = V::Id>) {
-        if self.len < FAR_FROM {
-            return;
-        }
-        // First where they are, then what is there: one is needed for the other.
-        let rows: Vec<u32> =
-            ids.filter_map(|id| self.index.find(Place::of(&id), |_| true)).collect();
-        for row in rows {
-            black_box(in_row(&self.pages, row).map(V::id));
+    /// Brings the records of some ids into the processor's cache, all of them before any is asked for. They lie all over the memory: a
+    /// processor that has only look-ups to do waits for many of them at once, and for each alone when it has other work between.
+    pub(crate) fn prefetch(&self, ids: &[Place])
+    where
+        V: Copy,
+    {
+        // Slots, pages, records: each is needed for the next.
+        self.index.prefetch(ids);
+        let mut rows = Vec::with_capacity(ids.len());
+        rows.extend(ids.iter().filter_map(|id| self.index.find(*id, |_| true)).map(place));
+        let mut cells: Vec<&Option<V>> = Vec::with_capacity(ids.len());
+        cells.extend(rows.into_iter().filter_map(|(page, row)| self.pages.get(page)?.get(row)));
+        for cell in cells {
+            black_box(*cell);
         }
     }
 

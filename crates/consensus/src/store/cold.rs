@@ -9,7 +9,7 @@
 
 use std::sync::{Arc, PoisonError, RwLock};
 
-use super::{LogIndex, Page, Sought, StoreError, Volume};
+use super::{LogIndex, MadeMs, Page, Sought, StoreError, Volume};
 
 /// The cold part of one shard's state.
 #[derive(Debug, Default)]
@@ -35,6 +35,12 @@ impl Cold {
     #[must_use]
     pub fn maybe(&self, sought: Sought) -> bool {
         candidates(&self.volumes(), sought).next().is_some()
+    }
+
+    /// When the youngest key in any volume was made, of those that tell: a younger one is absent.
+    #[must_use]
+    pub fn newest(&self) -> Option<MadeMs> {
+        self.volumes().iter().filter_map(|volume| volume.facts().newest).max()
     }
 
     /// Up to `limit` records below `upper` down to and with `lower`, downwards over all volumes.

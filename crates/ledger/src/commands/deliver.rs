@@ -121,6 +121,11 @@ impl Ledger {
         payments: &[(u64, Payment)],
         refused: &[(u64, Refusal)],
     ) {
+        if let Some((_, first)) = payments.first() {
+            let keys = self.channels.waiting().keys_from(&first.transfer, payments.len());
+            self.channels.waiting().prefetch(&keys);
+            self.recent.prefetch(&keys);
+        }
         let mut returned = Vec::new();
         let mut refused = refused.iter().peekable();
         for (number, payment) in payments {

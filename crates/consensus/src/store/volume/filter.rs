@@ -94,9 +94,11 @@ impl FilterBuilder {
 
     fn set_bits(&mut self) {
         let blocks = self.filter.blocks();
-        for item in self.gathered.drain(..) {
-            let (high, low) = halves(item);
-            let block = block_of(high, blocks);
+        let hashed = self.gathered.drain(..).map(halves);
+        let hashed: Vec<_> = hashed.map(|(high, low)| (block_of(high, blocks), low)).collect();
+        let first = |(block, _): &(usize, u64)| self.filter.bits.get(block.wrapping_mul(BLOCK_LEN));
+        std::hint::black_box(hashed.iter().filter_map(first).fold(0, |all, byte| all ^ byte));
+        for (block, low) in hashed {
             if let Some(block) = self.filter.bits.chunks_exact_mut(BLOCK_LEN).nth(block) {
                 for (byte, bit) in probes(low) {
                     block.get_mut(byte).into_iter().for_each(|byte| *byte |= bit);
