@@ -138,6 +138,11 @@ impl Opening {
         &self.call
     }
 
+    /// Whether its caller had stopped waiting when it was opened. Who stops later is found out by the link, before anything is sent.
+    pub(crate) fn is_late(&self) -> bool {
+        self.call.deadline <= self.end.begun
+    }
+
     /// Takes a share of the budget for one more request.
     #[must_use]
     pub(crate) fn grow(&mut self, bytes: usize) -> bool {

@@ -88,7 +88,8 @@ impl Doors {
     pub(crate) async fn judged(&self, intent: Intent, caller: &Caller) -> Result<Intent, Status> {
         let Some(risk) = &self.risk else { return Ok(intent) };
         let about = (caller.proof.as_ref(), caller.deadline);
-        let judged = risk.judge(vec![Ok(intent)], about).await.pop();
+        // On the heap: every call would be as large as this, and be copied so, whether or not there is an engine.
+        let judged = Box::pin(risk.judge(vec![Ok(intent)], about)).await.pop();
         judged.unwrap_or(Err(Halt::Failed(Failure::RiskHeld))).map_err(|halt| match halt {
             Halt::Refused(refusal) => refused(refusal),
             Halt::Failed(failure) => status::failure(failure, None),

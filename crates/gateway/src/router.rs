@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use ledger::{Command, Shards, Slot};
-use runtime::Instant;
 use tokio::sync::oneshot;
 use wire::convert::{Intent, Refusal};
 use wire::{Failure, Reply};
@@ -148,7 +147,7 @@ impl Router {
         if self.draining.load(Ordering::Relaxed) {
             return Err(Failure::Draining);
         }
-        if call.call().deadline <= Instant::now() {
+        if call.is_late() {
             return Err(Failure::DeadlinePassed);
         }
         if !call.grow(weight(command)) {
@@ -168,6 +167,7 @@ mod tests {
     use std::time::Duration;
 
     use ledger::{AccountId, Key, Request, TenantId};
+    use runtime::Instant;
 
     use super::*;
 

@@ -434,15 +434,12 @@ impl Desk {
 
     /// Puts orders into the group commit, neighbours of one frame as one run.
     fn propose(&mut self, orders: Vec<Order>, now: Time) {
-        let mut orders = orders.into_iter().peekable();
+        let mut orders = orders.into_iter();
         while let Some(first) = orders.next() {
             let frame = first.waiter.frame;
-            let mut run = Gathering::default();
-            run.push(first);
-            while let Some(next) =
-                orders.next_if(|next| next.waiter.frame == frame && run.has_room(next))
-            {
-                run.push(next);
+            let mut run = Gathering::new(first, orders.as_slice());
+            while orders.as_slice().first().is_some_and(|next| run.takes(next)) {
+                run.push(orders.next().expect("it was seen"));
             }
             let run = run.finish(self.frames.arrived(frame));
             let waiting = self.group.waiting().items;

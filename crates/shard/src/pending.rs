@@ -43,7 +43,9 @@ impl Pending {
 
     /// The request under a key was answered without waiting.
     pub(crate) fn needs_not(&mut self, key: &ScopedKey) {
-        self.early.remove(key);
+        if !self.early.is_empty() {
+            self.early.remove(key);
+        }
     }
 
     /// Forgets those whose frame waits no more: they have been told that the outcome is unknown.

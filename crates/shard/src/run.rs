@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use ledger::batch::BATCH_REQUESTS_MAX;
 use ledger::{Operation, ScopedKey};
 
@@ -64,34 +64,43 @@ pub(crate) struct Requests {
 }
 
 /// A run that is being gathered out of one frame's orders.
-#[derive(Default)]
 pub(crate) struct Gathering {
     requests: Requests,
-    parts: Vec<Bytes>,
-    bytes: usize,
+    records: Vec<u8>,
 }
 
 impl Gathering {
-    pub(crate) fn has_room(&self, order: &Order) -> bool {
-        self.parts.len() < BATCH_REQUESTS_MAX
-            && self.bytes.saturating_add(order.record.len()) <= ENTRY_BYTES_MAX
+    /// Begins with an order, and with room for those of its frame that follow it.
+    pub(crate) fn new(first: Order, next: &[Order]) -> Self {
+        let beside = next.iter().take_while(|next| next.waiter.frame == first.waiter.frame);
+        let orders = std::iter::once(&first).chain(beside).take(BATCH_REQUESTS_MAX);
+        let (count, bytes) = orders.fold((0_usize, 0_usize), |(count, bytes), order| {
+            (count.saturating_add(1), bytes.saturating_add(order.record.len()))
+        });
+        let (waiters, keys) = (Vec::with_capacity(count), Vec::with_capacity(count));
+        let requests = Requests { waiters, keys, ..Requests::default() };
+        let mut run = Self { requests, records: Vec::with_capacity(bytes.min(ENTRY_BYTES_MAX)) };
+        run.push(first);
+        run
+    }
+
+    /// Whether an order may join: it is of the same frame, and there is room.
+    pub(crate) fn takes(&self, order: &Order) -> bool {
+        self.requests.waiters.first().is_some_and(|first| first.frame == order.waiter.frame)
+            && self.requests.keys.len() < BATCH_REQUESTS_MAX
+            && self.records.len().saturating_add(order.record.len()) <= ENTRY_BYTES_MAX
     }
 
     pub(crate) fn push(&mut self, order: Order) {
-        self.bytes = self.bytes.saturating_add(order.record.len());
         self.requests.waiters.push(order.waiter);
         self.requests.keys.push(order.key);
         self.requests.away.extend(order.away);
-        self.parts.push(order.record);
+        self.records.extend_from_slice(&order.record);
     }
 
     pub(crate) fn finish(self, arrived: Option<Instant>) -> Run {
-        let mut records = BytesMut::with_capacity(self.bytes);
-        for part in &self.parts {
-            records.extend_from_slice(part);
-        }
-        let count = self.parts.len();
+        let count = self.requests.keys.len();
         let requests = Requests { arrived, ..self.requests };
-        Run { load: Load::Requests(requests), count, records: records.freeze() }
+        Run { load: Load::Requests(requests), count, records: self.records.into() }
     }
 }
