@@ -3,6 +3,7 @@
 //! These are the public messages with fewer fields. Whatever else an answer says is skipped unread: reading it all
 //! would cost the loader more than the request cost the gateway.
 
+use bytes::Bytes;
 use ledger::TransferId;
 use prost::Message;
 use tonic::Status;
@@ -18,9 +19,9 @@ pub(super) struct FrameAnswer {
     /// The frame's number.
     #[prost(uint64, tag = "1")]
     pub(super) id: u64,
-    /// One for each request.
-    #[prost(message, repeated, tag = "2")]
-    pub(super) outcomes: Vec<OutcomeAnswer>,
+    /// One for each request, for [`Heard::outcome`].
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub(super) outcomes: Vec<Bytes>,
 }
 
 /// As `SubmitBatchResponse`.
@@ -146,6 +147,11 @@ impl Heard {
         }
     }
 
+    /// What an encoded `Outcome` says.
+    pub(super) fn outcome(bytes: &[u8]) -> Self {
+        OutcomeAnswer::decode(bytes).map_or_else(|_| Self::nonsense(), Self::from)
+    }
+
     /// A transfer was made, under this name.
     pub(super) fn posted(transfer: &str, replayed: bool, share_minor: i64) -> Self {
         let (transfer, share) = (read_transfer(transfer), u16::try_from(share_minor).ok());
@@ -221,7 +227,7 @@ mod tests {
 
     fn heard(reply: &Reply) -> Heard {
         let bytes = wire::convert::outcome(reply, None).encode_to_vec();
-        OutcomeAnswer::decode(bytes.as_slice()).unwrap().into()
+        Heard::outcome(&bytes)
     }
 
     #[test]

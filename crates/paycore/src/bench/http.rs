@@ -1,15 +1,14 @@
 //! The HTTP door: every caller has a connection of its own, for HTTP/1.1 carries one call at a time.
+//!
+//! Written to the socket as it is, like `wrk` does: a whole client costs nearly as much as the door that is measured.
 
+use std::io::Write;
 use std::rc::Rc;
 
-use bytes::Bytes;
-use http::header::{CONTENT_TYPE, HOST, HeaderName};
-use http::{Method, Request, Response, StatusCode};
-use http_body_util::{BodyExt, Full};
-use hyper::body::Incoming;
-use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper_util::rt::TokioIo;
+use anyhow::{Context, ensure};
+use http::StatusCode;
 use serde::Deserialize;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::answers::Heard;
@@ -19,7 +18,9 @@ use super::unary::Caller;
 
 const PATH: &str = "/v1/transfers";
 
-const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
+/// Headers and bytes of an answer at the most: the door's have a handful, and a few hundred.
+const HEADERS_MAX: usize = 32;
+const ANSWER_BYTES_MAX: usize = 64 << 10;
 
 /// Says that an answer repeats an earlier one.
 const REPLAYED: &str = "idempotent-replayed";
@@ -28,7 +29,10 @@ const REPLAYED: &str = "idempotent-replayed";
 #[derive(Debug)]
 pub(super) struct HttpCaller {
     address: Rc<str>,
-    connection: Option<SendRequest<Full<Bytes>>>,
+    connection: Option<TcpStream>,
+    /// The request, and then its answer.
+    bytes: Vec<u8>,
+    body: Vec<u8>,
 }
 
 /// What an answer to a transfer that was posted says, as far as the verdict needs it.
@@ -47,51 +51,56 @@ struct Problem {
 impl HttpCaller {
     /// A caller of the door at `host:port`.
     pub(super) fn to(address: Rc<str>) -> Self {
-        Self { address, connection: None }
+        Self { address, connection: None, bytes: Vec::with_capacity(1_024), body: Vec::new() }
     }
 
-    async fn connect(&self) -> anyhow::Result<SendRequest<Full<Bytes>>> {
+    async fn connect(&self) -> std::io::Result<TcpStream> {
         let tcp = TcpStream::connect(&*self.address).await?;
         tcp.set_nodelay(true)?;
-        let (requests, connection) = handshake(TokioIo::new(tcp)).await?;
-        // Whoever waits for an answer on it hears that it has ended.
-        drop(tokio::task::spawn_local(async move { drop(connection.await) }));
-        Ok(requests)
+        Ok(tcp)
     }
 
-    fn request(&self, transfer: &Transfer) -> Request<Full<Bytes>> {
+    async fn ask(&mut self, tcp: &mut TcpStream, transfer: &Transfer) -> anyhow::Result<Heard> {
+        let Self { address, bytes, body, .. } = self;
         let Transfer { key, debit, credit, amount } = transfer;
-        let body = format!(
+        body.clear();
+        write!(
+            body,
             r#"{{"debit_account":"{debit}","credit_account":"{credit}","amount":{{"amount":{amount},"currency":"{CURRENCY}"}}}}"#
-        );
-        let request = Request::builder()
-            .method(Method::POST)
-            .uri(PATH)
-            .header(HOST, &*self.address)
-            .header(IDEMPOTENCY_KEY, key.as_slice())
-            .header(CONTENT_TYPE, "application/json")
-            .body(Full::from(body));
-        request.expect("keys and addresses are printable")
+        )?;
+        let (key, length) = (str::from_utf8(key)?, body.len());
+        bytes.clear();
+        write!(
+            bytes,
+            "POST {PATH} HTTP/1.1\r\nhost: {address}\r\nidempotency-key: {key}\r\n\
+             content-type: application/json\r\ncontent-length: {length}\r\n\r\n"
+        )?;
+        bytes.extend_from_slice(body);
+        tcp.write_all(bytes).await?;
+
+        bytes.clear();
+        loop {
+            ensure!(tcp.read_buf(bytes).await? > 0, "the connection has ended");
+            ensure!(bytes.len() <= ANSWER_BYTES_MAX, "longer than any answer");
+            if let Some(heard) = read(bytes)? {
+                return Ok(heard);
+            }
+        }
     }
 }
 
 impl Caller for HttpCaller {
     async fn call(&mut self, transfer: &Transfer) -> Heard {
-        let kept = self.connection.take().filter(|connection| !connection.is_closed());
-        let mut connection = match kept {
-            Some(connection) => connection,
+        let mut tcp = match self.connection.take() {
+            Some(tcp) => tcp,
             None => match self.connect().await {
-                Ok(connection) => connection,
+                Ok(tcp) => tcp,
                 Err(_) => return Heard::not_connected(),
             },
         };
-        let answer = async {
-            connection.ready().await?;
-            read(connection.send_request(self.request(transfer)).await?).await
-        };
-        match tokio::time::timeout(ANSWER_TIMEOUT, answer).await {
+        match tokio::time::timeout(ANSWER_TIMEOUT, self.ask(&mut tcp, transfer)).await {
             Ok(Ok(heard)) => {
-                self.connection = Some(connection);
+                self.connection = Some(tcp);
                 heard
             }
             Ok(Err(_)) | Err(_) => Heard::nothing(),
@@ -99,10 +108,18 @@ impl Caller for HttpCaller {
     }
 }
 
-async fn read(answer: Response<Incoming>) -> hyper::Result<Heard> {
-    let (status, is_repeated) = (answer.status(), answer.headers().contains_key(REPLAYED));
-    let body = answer.into_body().collect().await?.to_bytes();
-    Ok(heard(status, is_repeated, &body))
+/// What an answer says; `None` while not all of it is there.
+fn read(bytes: &[u8]) -> anyhow::Result<Option<Heard>> {
+    let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+    let mut answer = httparse::Response::new(&mut headers);
+    let httparse::Status::Complete(head) = answer.parse(bytes)? else { return Ok(None) };
+    let header = |name| answer.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name));
+    let length = header("content-length").context("an answer without a length")?;
+    let length: usize = str::from_utf8(length.value)?.parse()?;
+    let body = bytes.get(head..).unwrap_or_default();
+    ensure!(body.len() <= length, "more than one answer");
+    let status = StatusCode::from_u16(answer.code.unwrap_or(0))?;
+    Ok((body.len() == length).then(|| heard(status, header(REPLAYED).is_some(), body)))
 }
 
 fn heard(status: StatusCode, is_repeated: bool, body: &[u8]) -> Heard {
@@ -121,6 +138,18 @@ fn heard(status: StatusCode, is_repeated: bool, body: &[u8]) -> Heard {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_answer_counts_when_all_of_it_is_there_and_no_more() {
+        let answer =
+            b"HTTP/1.1 409 Conflict\r\nContent-Length: 23\r\nidempotent-replayed: true\r\n\r\n\
+                       {\"code\":\"INSUFFICIENT\"}";
+        assert!((0..answer.len()).all(|end| read(&answer[..end]).unwrap().is_none()));
+        let refused = Heard::Rejected { code: "INSUFFICIENT".to_owned(), replayed: true };
+        assert_eq!(read(answer).unwrap(), Some(refused));
+        assert!(read(&answer.repeat(2)).is_err());
+        assert!(read(b"HTTP/1.1 200 OK\r\n\r\n").is_err());
+    }
 
     #[test]
     fn answers_are_read_as_the_door_writes_them() {

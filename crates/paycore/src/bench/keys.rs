@@ -59,8 +59,11 @@ impl Keys {
 
     /// In the order of `n`: the time never goes back, and after it and what is the run's own comes `n` itself.
     fn uuid(&self, n: u64) -> u128 {
-        let place = self.ticks.partition_point(|(first, _)| *first <= n);
-        let tick = place.checked_sub(1).and_then(|place| self.ticks.get(place));
+        // Nearly always it is being sent for the first time.
+        let tick = self.ticks.last().filter(|(first, _)| *first <= n).or_else(|| {
+            let place = self.ticks.partition_point(|(first, _)| *first <= n);
+            self.ticks.get(place.checked_sub(1)?)
+        });
         let time = tick.map_or(self.intents.began_ms, |(_, ms)| *ms);
         let own = u128::from(self.intents.seed & 0xfff);
         u128::from(time) << TIME_SHIFT

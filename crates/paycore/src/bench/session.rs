@@ -14,6 +14,7 @@ use super::grpc::{Answers, CallError, Channel, MethodHead, put_message};
 use super::lane::{ANSWER_TIMEOUT, RECONNECT_AFTER};
 use super::load::{Item, SharedLoad, Turn};
 use super::template::Template;
+use super::unary::MESSAGE_BYTES;
 
 /// The door.
 const PATH: &str = "/paycore.v1.Payments/Session";
@@ -100,7 +101,7 @@ impl<'a> Session<'a> {
                 biased;
                 message = self.answers.next() => {
                     let message = message?.ok_or(CallError::Nonsense("the stream ended"))?;
-                    self.take(&message)?;
+                    self.take(message)?;
                 }
                 () = clock.sleep_until(wake) => {
                     let now = clock.now();
@@ -128,6 +129,7 @@ impl<'a> Session<'a> {
             }
             let id = self.next_id;
             self.next_id = id.saturating_add(1);
+            bytes.reserve(items.len().saturating_mul(MESSAGE_BYTES));
             put_message(&mut bytes, |to| {
                 prost::encoding::uint64::encode(1, &id, to);
                 for item in &items {
@@ -143,7 +145,7 @@ impl<'a> Session<'a> {
         Ok(turn)
     }
 
-    fn take(&mut self, message: &[u8]) -> Result<(), CallError> {
+    fn take(&mut self, message: bytes::Bytes) -> Result<(), CallError> {
         let nonsense = CallError::Nonsense("no frame of answers");
         let Ok(FrameAnswer { id, outcomes }) = FrameAnswer::decode(message) else {
             return Err(nonsense);
@@ -156,8 +158,11 @@ impl<'a> Session<'a> {
         }
         let mut load = self.load.borrow_mut();
         let now = load.clock.now();
-        for (item, outcome) in items.into_iter().zip(outcomes) {
-            load.answered(item, &outcome.into(), now);
+        // A frame that is refused says the same thousands of times, when there is least time to read it.
+        let mut items = items.into_iter();
+        for same in outcomes.chunk_by(PartialEq::eq) {
+            let heard = same.first().map_or_else(Heard::nonsense, |first| Heard::outcome(first));
+            items.by_ref().take(same.len()).for_each(|item| load.answered(item, &heard, now));
         }
         Ok(())
     }

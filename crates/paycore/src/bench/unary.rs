@@ -14,7 +14,7 @@ use super::template::{Template, Transfer};
 pub(super) const PATH: &str = "/paycore.v1.Payments/Transfer";
 
 /// One transfer's message takes so many bytes.
-const MESSAGE_BYTES: usize = 192;
+pub(super) const MESSAGE_BYTES: usize = 192;
 
 /// Who makes single calls.
 pub(super) trait Caller {
