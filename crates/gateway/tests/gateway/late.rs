@@ -1,9 +1,10 @@
 //! A bank that has declined reports the payment after all. However late and however often, it is booked once.
 
-use client::{Client, Request};
+use client::{Client, Money, Request};
 use ledger::{AccountId, AccountKind, Amount, Command, Currency, OrderId, TenantId};
 use products::bank::Word;
 use products::repayment::{Action, Bank, BankCard, Kind, LATE_MS, Terms};
+use wire::convert::RepaymentId;
 
 use crate::support::Cluster;
 
@@ -67,6 +68,19 @@ async fn a_late_payment_is_booked_once() {
             }
         }
     }
+}
+
+#[tokio::test]
+async fn what_a_repayment_books_cannot_be_written_down_too() {
+    let run = Run::new(&[(Bank::Payers, Word::Declined)]).await;
+    let money = Money { amount: Amount::from_minor(510).unwrap(), currency: Currency::CNY };
+    let id = RepaymentId::from(run.order);
+    for reference in [id.to_string(), format!("from_{id}")] {
+        let written = run.client.write_down_payment(("sim", &reference), money, true).await;
+        assert_eq!(written.unwrap_err().code(), Some("INVALID_FIELD"));
+    }
+    run.client.write_down_payment(("sim", "from_nobody"), money, true).await.unwrap();
+    assert_eq!(run.total(AccountKind::BankIn(1)), 510);
 }
 
 #[tokio::test]

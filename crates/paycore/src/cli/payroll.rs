@@ -89,11 +89,15 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     })?;
     // The exit code says first whether another run is needed.
     let errors = || outcomes.iter().filter_map(|outcome| outcome.as_ref().err());
-    let Some(worst) = errors().max_by_key(|why| (why.is_unknown(), why.is_retryable())) else {
+    // Only the ledger's own no is final: a row that was turned away before it may have been paid by an earlier run.
+    let is_open = |why: &Error| !matches!(why, Error::Rejected { .. });
+    let Some(worst) =
+        errors().max_by_key(|why| (why.is_unknown(), why.is_retryable(), is_open(why)))
+    else {
         return Ok(());
     };
-    let hint = if worst.is_retryable() {
-        "run the same command again: no row is paid twice"
+    let hint = if is_open(worst) {
+        "run the same command again, with the same ids: no row is paid twice"
     } else {
         "give a corrected row a new id; but KEY_REUSED means that a row was changed after it was sent, and it may have been paid"
     };
@@ -185,6 +189,7 @@ impl RowView {
         let word = match outcome {
             Ok(posted) if posted.replayed => "paid before",
             Ok(_) => "paid",
+            Err(Error::Unreadable(_)) => "OUTCOME_UNKNOWN",
             Err(why) => why.code().unwrap_or("not sent"),
         };
         Self {

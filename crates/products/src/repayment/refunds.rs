@@ -2,7 +2,8 @@
 //!
 //! A card's payment of a charge or an envelope stays open for as long as that can refund it. A refund reaches the payer's account like
 //! any other; the ledger tells the payment, which sends it on to the card by an order of its own, without a fee and outside all limits.
-//! If the account cannot pay, because it is frozen for instance, or the bank declines, the money stays in the account.
+//! If the account cannot pay, because it is frozen for instance, or the bank declines, the money stays in the account. If the account
+//! cannot take the refund, because it is closed or full, that is unclaimed money, and the card hears nothing of it.
 
 use bincode::{Decode, Encode};
 use ledger::{

@@ -207,6 +207,11 @@ pub fn unasked_payment<'a>(
     if !is_short || !reference.bytes().all(|byte| byte.is_ascii_graphic()) {
         fields.wrong("reference", "1 to 64 visible ASCII characters");
     }
+    // Its repayment books it, however late: written down as well, it would stand in the books twice.
+    let named = reference.rfind("rep_").and_then(|at| reference.get(at..));
+    if named.is_some_and(|name| name.parse::<RepaymentId>().is_ok()) {
+        fields.wrong("reference", "one that names no repayment: resolve that repayment instead");
+    }
     let money = fields.money(asked.amount.as_ref());
     let (bank, (amount, currency)) = fields.done(bank.zip(money))?;
 
