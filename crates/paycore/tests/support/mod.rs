@@ -41,6 +41,9 @@ const ASKS_TO_BE_RESTARTED: i32 = 75;
 /// How often a condition is looked at.
 const LOOK: Duration = Duration::from_millis(20);
 
+/// So much of each node's log is shown when a test fails.
+const LAST_LINES: usize = 30;
+
 /// Waits for a condition; `what` says which when it does not come.
 pub(crate) fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     let began = Instant::now();
@@ -485,9 +488,11 @@ impl Cluster {
 
     /// The same of a shard's replicas.
     pub(crate) fn settled_of(&self, shard: u32) -> Vec<u8> {
+        let began = Instant::now();
         until("replicas at the same index have the same digest", || {
-            let all = self.nodes.keys().map(|id| self.status_of(*id, shard));
-            let all = all.collect::<Option<Vec<_>>>()?;
+            let all: Vec<_> = self.nodes.keys().map(|id| self.status_of(*id, shard)).collect();
+            assert!(began.elapsed() < PATIENCE, "replicas do not come to one index: {all:?}");
+            let all = all.into_iter().collect::<Option<Vec<_>>>()?;
             let (index, digest) = (all[0].applied_index, all[0].digest.clone());
             let same_index = all.iter().all(|at| at.applied_index == index);
             let same_log = all.iter().all(|at| at.last_log_index == index);
@@ -573,6 +578,20 @@ impl Cluster {
         assert!(ended.success(), "{name}: {ended}: {}", self.log_of(name));
     }
 
+    /// Prints how each node does, and its last words: on another machine that is all that stays of a failure.
+    fn tell_of_nodes(&mut self) {
+        for id in self.ids() {
+            let ended = self.nodes.get_mut(&id).map(Child::try_wait);
+            let ready = self.admin.get(&format!("n{id}")).and_then(|admin| get(admin, "/readyz"));
+            eprintln!("node {id}: ended {ended:?}, ready {ready:?}");
+            let said = std::fs::read_to_string(self.home.path().join(format!("n{id}.log")));
+            let lines: Vec<&str> = said.iter().flat_map(|said| said.lines()).collect();
+            for line in &lines[lines.len().saturating_sub(LAST_LINES)..] {
+                eprintln!("    {line}");
+            }
+        }
+    }
+
     pub(crate) const fn scheme(&self) -> &'static str {
         if self.tls.is_some() { "https" } else { "http" }
     }
@@ -653,6 +672,9 @@ fn ask(address: &str, head: &str, body: &str) -> Option<(u16, String)> {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.tell_of_nodes();
+        }
         for mut child in std::mem::take(&mut self.nodes).into_values().chain(self.gateway.take()) {
             drop(child.kill());
             drop(child.wait());
