@@ -7,6 +7,7 @@
 //! An empty `CURRENT` is written when the directory is made. So a directory with checkpoints and no
 //! `CURRENT` is never a new one: it has lost a file, and is refused.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -95,7 +96,9 @@ impl Manifest {
     /// The files of all volumes that are named.
     pub(super) fn volume_names(&self) -> Vec<String> {
         let volumes = self.checkpoints.iter().flat_map(|checkpoint| &checkpoint.volumes);
-        volumes.map(VolumeFacts::file_name).collect()
+        // Two checkpoints have most of their volumes in common.
+        let names: BTreeSet<String> = volumes.map(VolumeFacts::file_name).collect();
+        names.into_iter().collect()
     }
 
     /// The directories of all generations that are named.

@@ -62,6 +62,8 @@ impl Checkpoints {
         let turn = self.turn("install")?;
         let (files, dir) = (&*self.parts.files, self.dir.join(DIR_NAME));
         prepare(files, &dir, &offer)?;
+        // No merge may end between the look at the volumes and the word that they are awaited.
+        let mut state = self.state();
         let volumes = self.cold.volumes();
         let held = |facts: &VolumeFacts| {
             volumes.iter().find(|volume| volume.facts().is_same_file(facts)).cloned()
@@ -69,7 +71,8 @@ impl Checkpoints {
         let held: Vec<_> = offer.checkpoint.volumes.iter().map(held).collect();
         let numbers = held.iter().flatten().map(|volume| volume.facts().number);
         let upto = offer.checkpoint.log_index;
-        self.state().awaited = Some(Awaited { upto, volumes: numbers.collect() });
+        state.awaited = Some(Awaited { upto, volumes: numbers.collect() });
+        drop(state);
         let held = std::iter::once(None).chain(held);
         let staged = files.list(&dir)?;
         let mut incoming = Vec::new();
