@@ -401,11 +401,11 @@ impl Desk {
     }
 
     async fn install(&self, asker: Asker, group: u16, head: &[u8]) -> Result<Bytes, Refusal> {
-        let InstallRequest { vote } = read(head)?;
+        let request @ InstallRequest { vote, offer } = read(head)?;
         let host = self.running(group)?;
         let mut receiver = host.receiver.lock().await;
-        let Some((meta, snapshot)) = receiver.finish(asker.node) else {
-            let answered = receiver.answered(vote).ok_or(Refusal::OutOfStep)?;
+        let Some((meta, snapshot)) = receiver.finish(asker.node, offer) else {
+            let answered = receiver.answered(request).ok_or(Refusal::OutOfStep)?;
             return Ok(codec::encode(&answered));
         };
         let snapshot = Snapshot { meta: meta.into(), snapshot };
@@ -413,12 +413,12 @@ impl Desk {
         let answer = host.raft.install_full_snapshot(vote, snapshot).await;
         Operation::SnapshotTaken.reached();
         let answer = answer.map_err(|_stopped| Refusal::NotRunning)?.vote;
-        receiver.set_answered(vote, answer);
+        receiver.set_answered(request, answer);
         Ok(codec::encode(&answer))
     }
 }
 
-fn read<T: serde::de::DeserializeOwned>(head: &[u8]) -> Result<T, Refusal> {
+pub(crate) fn read<T: serde::de::DeserializeOwned>(head: &[u8]) -> Result<T, Refusal> {
     codec::decode(head).map_err(|error| unreadable(&error))
 }
 

@@ -18,10 +18,10 @@ use openraft::storage::RaftLogStorage;
 use tokio::sync::watch;
 
 use crate::codec;
-use crate::desk::received;
+use crate::desk::{read, received};
 use crate::log_store::LogStore;
 use crate::machine::Shard;
-use crate::snapshot::Receiver;
+use crate::snapshot::{InstallRequest, Receiver};
 use crate::transport::{Kind, Refusal};
 
 /// The rebuilds that are under way, by group.
@@ -120,7 +120,7 @@ impl Rebuild {
             progress.installs = is_last;
         });
         if is_last {
-            let installed = self.install(from, &mut receiver).await;
+            let installed = self.install((from, head), &mut receiver).await;
             self.progress.send_modify(|progress| {
                 progress.installs = false;
                 progress.is_done |= installed.is_ok();
@@ -136,11 +136,16 @@ impl Rebuild {
         received(&self.shard, taken)
     }
 
-    async fn install(&self, from: u64, receiver: &mut Receiver) -> Result<Bytes, Refusal> {
+    async fn install(
+        &self,
+        (from, head): (u64, &[u8]),
+        receiver: &mut Receiver,
+    ) -> Result<Bytes, Refusal> {
         if self.progress.borrow().is_done {
             return Err(Refusal::OutOfStep);
         }
-        let (meta, source) = receiver.finish(from).ok_or(Refusal::OutOfStep)?;
+        let InstallRequest { offer, .. } = read(head)?;
+        let (meta, source) = receiver.finish(from, offer).ok_or(Refusal::OutOfStep)?;
         let vote = self.log.vote().ok().flatten().ok_or(Refusal::OutOfStep)?;
         if meta.last_log_id.is_none_or(|last| last.index < self.from) {
             return Err(Refusal::OutOfStep);

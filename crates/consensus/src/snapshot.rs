@@ -15,6 +15,7 @@ use ledger::Ledger;
 use openraft::error::{NetworkError, StreamingError, Unreachable};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_128;
 
 use crate::checkpoint::{self, Mark, Meta};
 use crate::codec;
@@ -51,10 +52,30 @@ impl From<Option<Wanted>> for Next {
     }
 }
 
-/// The last message of a transfer.
+/// What every later message of a transfer names its offer by: a digest of the offer's bytes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct OfferId(u128);
+
+impl OfferId {
+    pub(crate) fn of(offer: &[u8]) -> Self {
+        Self(xxh3_128(offer))
+    }
+}
+
+/// What goes before the bytes of a piece.
 #[derive(Debug, Serialize, Deserialize)]
+struct PieceHead {
+    offer: OfferId,
+    file: FileNumber,
+    offset: u64,
+    crc: u32,
+}
+
+/// The last message of a transfer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct InstallRequest {
     pub(crate) vote: Vote,
+    pub(crate) offer: OfferId,
 }
 
 /// A snapshot opened for sending. Opening blocks, as reading it does.
@@ -116,23 +137,27 @@ impl Transfer<'_> {
         };
         let opened = self.offload.run(move || open(&checkpoints).map(Arc::new)).await;
         let opened = opened.map_err(|error| streaming_error(&error))?;
-        let offer = Bytes::from(opened.offer().encode());
-        let mut next: Next = self.ask(Kind::Offer, (offer, Vec::new()), PIECE_TIMEOUT).await?;
+        let offered = Bytes::from(opened.offer().encode());
+        let offer = OfferId::of(&offered);
+        let mut next: Next = self.ask(Kind::Offer, (offered, Vec::new()), PIECE_TIMEOUT).await?;
         while let Next(Some((file, offset, len))) = next {
             let source = Arc::clone(&opened);
             let read = move || source.chunk(FileNumber(file), offset, chunk_len(len));
             let chunk = self.offload.run(read).await.map_err(|error| streaming_error(&error))?;
             let Chunk { file, offset, bytes, crc } = chunk;
-            let head = codec::encode(&(file, offset, crc));
+            let head = codec::encode(&PieceHead { offer, file, offset, crc });
             next = self.ask(Kind::Piece, (head, vec![bytes.into()]), PIECE_TIMEOUT).await?;
         }
-        self.install(vote).await
+        self.install(InstallRequest { vote, offer }).await
     }
 
     /// Has the receiver install what it has, and asks again until it has said so: question and answer may both be lost, and
     /// a receiver that has installed it already says the same again.
-    pub(crate) async fn install(&self, vote: Vote) -> Result<Vote, StreamingError<Group>> {
-        let head = codec::encode(&InstallRequest { vote });
+    pub(crate) async fn install(
+        &self,
+        request: InstallRequest,
+    ) -> Result<Vote, StreamingError<Group>> {
+        let head = codec::encode(&request);
         let asking = async {
             loop {
                 let question = (head.clone(), Vec::new());
@@ -192,12 +217,13 @@ fn streaming_error<E: std::error::Error + 'static>(error: &E) -> StreamingError<
 /// The receiving end of a transfer, one at a time for a shard.
 ///
 /// Invariant: what belongs to one transfer never counts for another. Two leaders may send at the same time, of which one
-/// does not know yet that it is none any more; the last who offered something is listened to.
+/// does not know yet that it is none any more. And one node may send two checkpoints at the same time: one because it
+/// leads, one because a replica without a state has asked. The last offer is listened to.
 #[derive(Debug, Default)]
 pub(crate) struct Receiver {
     coming: Option<Coming>,
-    /// The vote that the last installation was asked with, and the one that it was answered with; until the next offer.
-    answered: Option<(Vote, Vote)>,
+    /// The last installation, and the vote that it was answered with; until the next offer.
+    answered: Option<(InstallRequest, Vote)>,
 }
 
 /// What is on its way.
@@ -205,9 +231,16 @@ pub(crate) struct Receiver {
 struct Coming {
     /// The node that offered it.
     from: u64,
+    id: OfferId,
     offer: Offer,
     /// All of it is here.
     is_complete: bool,
+}
+
+impl Coming {
+    fn is(&self, from: u64, offer: OfferId) -> bool {
+        (self.from, self.id) == (from, offer)
+    }
 }
 
 impl Receiver {
@@ -217,10 +250,11 @@ impl Receiver {
         shard: &Shard,
         (from, offer): (u64, &[u8]),
     ) -> Result<Next, StoreError> {
+        let id = OfferId::of(offer);
         let offer = Offer::decode(offer, Path::new("a peer's offer"))?;
         let next = take(shard, offer.clone(), None).await?;
         let is_complete = next.0.is_none();
-        (self.coming, self.answered) = (Some(Coming { from, offer, is_complete }), None);
+        (self.coming, self.answered) = (Some(Coming { from, id, offer, is_complete }), None);
         Ok(next)
     }
 
@@ -231,11 +265,10 @@ impl Receiver {
         from: u64,
         (head, body): (&[u8], &[u8]),
     ) -> Result<Next, StoreError> {
-        let out_of_step = StoreError::Refused { what: "a piece of no offer" };
-        let coming = self.coming.as_mut().filter(|coming| coming.from == from);
-        let coming = coming.ok_or(out_of_step)?;
-        let (file, offset, crc) = codec::decode::<(FileNumber, u64, u32)>(head)
+        let PieceHead { offer, file, offset, crc } = codec::decode(head)
             .map_err(|_| StoreError::Refused { what: "a piece that cannot be read" })?;
+        let coming = self.coming.as_mut().filter(|coming| coming.is(from, offer));
+        let coming = coming.ok_or(StoreError::Refused { what: "a piece of no offer" })?;
         let chunk = Chunk { file, offset, bytes: body.to_vec(), crc };
         let next = take(shard, coming.offer.clone(), Some(chunk)).await?;
         coming.is_complete = next.0.is_none();
@@ -243,21 +276,21 @@ impl Receiver {
     }
 
     /// The snapshot that a node has sent, all of it received.
-    pub(crate) fn finish(&mut self, from: u64) -> Option<(Meta, Source)> {
+    pub(crate) fn finish(&mut self, from: u64, offer: OfferId) -> Option<(Meta, Source)> {
         let Coming { offer, .. } =
-            self.coming.take_if(|coming| coming.from == from && coming.is_complete)?;
+            self.coming.take_if(|coming| coming.is(from, offer) && coming.is_complete)?;
         let meta = Meta::decode(&offer.checkpoint.meta).ok()?;
         Some((meta, Source::Received(offer)))
     }
 
-    /// Notes what a sender with this vote was answered when all was installed.
-    pub(crate) fn set_answered(&mut self, asked: Vote, answer: Vote) {
+    /// Notes what a sender was answered when all was installed.
+    pub(crate) fn set_answered(&mut self, asked: InstallRequest, answer: Vote) {
         self.answered = Some((asked, answer));
     }
 
-    /// What a sender with this vote was answered, and has perhaps not heard.
-    pub(crate) fn answered(&self, asked: Vote) -> Option<Vote> {
-        self.answered.filter(|(vote, _)| *vote == asked).map(|(_, answer)| answer)
+    /// What the same request was answered, and its sender has perhaps not heard.
+    pub(crate) fn answered(&self, asked: InstallRequest) -> Option<Vote> {
+        self.answered.filter(|(last, _)| *last == asked).map(|(_, answer)| answer)
     }
 }
 

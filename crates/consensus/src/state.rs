@@ -72,8 +72,12 @@ impl State {
         self.mark.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    /// Notes a checkpoint, unless a later one is known: a snapshot may overtake one that was named and still tidies up.
     pub(crate) fn set_mark(&self, mark: Mark) {
-        *self.mark.lock().unwrap_or_else(PoisonError::into_inner) = Some(mark);
+        let mut newest = self.mark.lock().unwrap_or_else(PoisonError::into_inner);
+        if newest.as_ref().is_none_or(|newest| newest.index <= mark.index) {
+            *newest = Some(mark);
+        }
     }
 
     pub(crate) fn digests(&self) -> MutexGuard<'_, Digests> {

@@ -85,6 +85,8 @@ async fn an_installation_is_asked_for_until_its_answer_is_heard() {
     let offload = crate::offload::Offload::Inline;
     let transfer = || crate::snapshot::Transfer { link: &link, group: 3, offload, install_timeout };
     let vote = crate::raft::Vote::new_committed(2, 1);
+    let request =
+        crate::snapshot::InstallRequest { vote, offer: crate::snapshot::OfferId::of(b"") };
     let begun = tokio::time::Instant::now();
     let receiver = async {
         let _lost = outbound.recv().await.unwrap();
@@ -94,14 +96,14 @@ async fn an_installation_is_asked_for_until_its_answer_is_heard() {
         waiting.resolve(Message::answer(3, third.request, Ok(crate::codec::encode(&vote))));
     };
     let first = transfer();
-    let (installed, ()) = tokio::join!(first.install(vote), receiver);
+    let (installed, ()) = tokio::join!(first.install(request), receiver);
     assert_eq!(installed.unwrap(), vote);
     assert!(begun.elapsed() < install_timeout / 4, "{:?}", begun.elapsed());
 
     // Never answered, it ends when its time is over; refused, at once.
     let begun = tokio::time::Instant::now();
-    assert!(transfer().install(vote).await.is_err());
+    assert!(transfer().install(request).await.is_err());
     assert_eq!(begun.elapsed().as_secs(), install_timeout.as_secs());
     link.disconnect(Lane::Snapshot);
-    assert!(transfer().install(vote).await.is_err());
+    assert!(transfer().install(request).await.is_err());
 }
