@@ -48,6 +48,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let payments = protox::compile(["paycore/v1/payments.proto"], ["proto"])?;
     tonic_prost_build::configure()
         .build_client(false)
+        .codec_path("crate::codec::SmallCodec")
         .extern_path(".paycore.v1", "crate::proto::v1")
         .extern_path(".paycore.v1.SessionRequest", "crate::session::Frame")
         .extern_path(".paycore.v1.SessionResponse", "crate::session::Outcomes")

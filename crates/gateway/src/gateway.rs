@@ -7,6 +7,7 @@ use futures::FutureExt;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use tonic::service::Routes;
 use tonic::transport::Server;
 use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
@@ -44,6 +45,7 @@ use crate::passwords::Passwords;
 use crate::reads::Reads;
 use crate::risk::{RiskDesk, RiskEngine};
 use crate::router::Router;
+use crate::services::Services;
 use crate::tls::{Door, Guests, Identity, TlsError};
 use crate::trace::Sampling;
 use crate::turn::Turns;
@@ -244,14 +246,14 @@ impl Gateway {
             Arc::clone(&doors),
             limits.connections,
         );
-        let router = Server::builder()
+        let grpc = Server::builder()
             .max_concurrent_streams(limits.streams_per_connection)
             .http2_keepalive_interval(Some(PING_EVERY))
             .http2_keepalive_timeout(Some(PING_MAX))
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
-            .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
-            .add_service(payments(Arc::clone(&doors)))
-            .add_service(EnvelopesServer::from_arc(Arc::clone(&doors)))
+            .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
+        let payments = payments(Arc::clone(&doors));
+        let others = Routes::new(EnvelopesServer::from_arc(Arc::clone(&doors)))
             .add_service(OffersServer::from_arc(Arc::clone(&doors)))
             .add_service(RepaymentsServer::from_arc(Arc::clone(&doors)))
             .add_service(ChargesServer::from_arc(Arc::clone(&doors)))
@@ -263,8 +265,9 @@ impl Gateway {
             .add_service(health)
             .add_service(reflection().build_v1()?)
             .add_service(reflection().build_v1alpha()?);
+        let services = Services { payments, others: others.prepare() };
         let incoming = connections(listener, limits.connections, self.door.clone());
-        let grpc = router.serve_with_incoming_shutdown(incoming, told(draining));
+        let grpc = grpc.serve_with_incoming_shutdown(services, incoming, told(draining));
         let server = async { tokio::try_join!(grpc, web.map(Ok)).map(|((), ())| ()) };
         tokio::pin!(server);
         tokio::select! {

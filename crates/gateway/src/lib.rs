@@ -56,6 +56,7 @@ mod reads;
 mod repayments;
 mod risk;
 mod router;
+mod services;
 mod session;
 #[cfg(feature = "simulated")]
 pub mod simulated;

@@ -11,6 +11,7 @@
 //! Nothing here does IO, and nothing here knows who sends.
 
 pub mod catalogue;
+mod codec;
 pub mod convert;
 mod failure;
 pub mod limits;
