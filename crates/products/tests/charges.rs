@@ -199,6 +199,12 @@ impl Run {
             }
             Step::Return(of, partner, units) => {
                 let Some(of) = which(of, &self.charges) else { return };
+                // Whoever sends an unpaid charge just what it asks for pays it, and returns nothing.
+                let body = self.world.ledger.order(&self.charges[of].id).map(Body::of);
+                if body.is_some_and(|body| body.paid.is_none() && body.terms.amount == minor(units))
+                {
+                    return;
+                }
                 let told = self.pay(PARTNERS[partner], self.charges[of].id, units);
                 self.shared[partner] -= if told.is_ok() { units } else { 0 };
             }
