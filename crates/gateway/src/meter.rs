@@ -38,7 +38,7 @@ pub const SERIES: &[(&str, &str)] = &[
     ),
     (
         JUDGED,
-        "Payments that the risk engine has judged, by its verdict: allow, challenge, deny or hold.",
+        "Payments that the risk engine has judged, by its verdict: allow, allow_by_default, challenge, deny or hold.",
     ),
 ];
 
@@ -97,7 +97,7 @@ pub struct Meter {
     frames: Counter,
     frame: Histogram,
     resent: Counter,
-    judged: [Counter; 4],
+    judged: [Counter; 5],
 }
 
 impl Default for Meter {
@@ -124,7 +124,7 @@ impl Meter {
             frames: counter!(FRAMES),
             frame: histogram!(FRAME),
             resent: counter!(RESENT),
-            judged: ["allow", "challenge", "hold", "deny"]
+            judged: ["allow", "allow_by_default", "challenge", "hold", "deny"]
                 .map(|verdict| counter!(JUDGED, "verdict" => verdict)),
         })
     }

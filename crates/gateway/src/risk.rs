@@ -3,6 +3,8 @@
 //! What it denies, the ledger refuses, under the request's own key ([`ledger::Command::Deny`]): whoever repeats the request hears the same for
 //! ever, and whoever repeats one that was done hears that it was. What it wants a proof for, or has not decided, goes no further, unless it was
 //! done before: then its caller hears that.
+//!
+//! What it allows carries the verdict into the log ([`ledger::Command::Allow`]), where it becomes an event about the order.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -42,6 +44,9 @@ pub trait RiskEngine: Debug + Send + Sync {
 pub enum Verdict {
     /// It may be made.
     Allow,
+    /// The engine said nothing in time, and the configuration allows it then. No engine says this.
+    #[serde(skip)]
+    AllowByDefault,
     /// The payer has to prove who he is first.
     Challenge,
     /// Somebody has to look at it first.
@@ -183,7 +188,8 @@ fn payments(Intent { request, payer, .. }: &Intent, proof: Option<&Arc<str>>) ->
         | Command::WholeCut { .. }
         | Command::StateCut { .. }
         | Command::Make { .. }
-        | Command::Deny { .. } => Vec::new(),
+        | Command::Deny { .. }
+        | Command::Allow(_) => Vec::new(),
         #[cfg(next_level)]
         Command::Extend { .. } => Vec::new(),
     };
@@ -248,7 +254,10 @@ impl RiskDesk {
         let Some(verdict) = verdict else { return Ok(intent) };
         self.meter.judged(verdict);
         let failure = match verdict {
-            Verdict::Allow => return Ok(intent),
+            Verdict::Allow | Verdict::AllowByDefault => {
+                let request = intent.request.allowed(verdict == Verdict::AllowByDefault);
+                return Ok(Intent { request, ..intent });
+            }
             Verdict::Deny => {
                 let denied = intent.request.denied();
                 // One that is too long for a record is refused by the router.

@@ -158,7 +158,8 @@ impl Router {
 }
 
 fn weight(command: &Command) -> usize {
-    let legs = if let Command::MultiTransfer { legs, .. } = command { legs.len() } else { 0 };
+    let legs =
+        if let Command::MultiTransfer { legs, .. } = command.bare() { legs.len() } else { 0 };
     legs.saturating_mul(LEG_BYTES).saturating_add(REQUEST_BYTES)
 }
 

@@ -95,7 +95,7 @@ impl Ledger {
             if is_missing {
                 ask(ColdName::Outcome(scoped));
             }
-            match &request.command {
+            match request.command.bare() {
                 Command::Hold { hold, .. }
                 | Command::Post { hold, .. }
                 | Command::Void { hold } => {
@@ -130,7 +130,8 @@ impl Ledger {
                 | Command::Report { .. }
                 | Command::WholeCut { .. }
                 | Command::StateCut { .. }
-                | Command::Deny { .. } => {}
+                | Command::Deny { .. }
+                | Command::Allow(_) => {}
             }
         }
     }
@@ -188,7 +189,9 @@ impl Ledger {
         }
         match self.kept(&scoped, fetched) {
             Some(kept) if kept.fingerprint == fingerprint => {
-                if let (Command::Act { order, action }, Ok(_)) = (&request.command, &kept.outcome) {
+                if let (Command::Act { order, action }, Ok(_)) =
+                    (request.command.bare(), &kept.outcome)
+                {
                     self.say_share_again(position, (*order, action), fetched);
                 }
                 Said::Now(Answer { outcome: kept.outcome, replayed: true })
@@ -198,7 +201,11 @@ impl Ledger {
                 if let Err(too_old) = self.check_key(request.key) {
                     return now(Err(too_old));
                 }
-                let outcome = match self.execute(position, request, fetched) {
+                let executed = self.execute(position, request, fetched);
+                if request.command.is_reported() && executed.is_ok() {
+                    self.report_done(position, request);
+                }
+                let outcome = match executed {
                     Ok(Some(dispatch)) => {
                         self.dispatch(position, (scoped, fingerprint), dispatch);
                         return Said::Later { replayed: false };
@@ -229,7 +236,7 @@ impl Ledger {
         request: &Request,
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
-        let Request { tenant, command, .. } = request;
+        let (tenant, command) = (&request.tenant, request.command.bare());
         self.touch(command);
         match command {
             Command::Open { account, currency, kind, opening } => {
@@ -268,6 +275,7 @@ impl Ledger {
                 return self.ask_order(position, *tenant, (*order, action), fetched);
             }
             Command::Deny { .. } => return Err(Rejection::RiskDenied),
+            Command::Allow(_) => unreachable!("no verdict is on a verdict"),
             #[cfg(next_level)]
             Command::Extend { hold, timeout_ms } => {
                 self.extend_hold(*tenant, (*hold, *timeout_ms), fetched)?;

@@ -11,10 +11,12 @@
 //! Integers are little-endian. Because every command begins with its subject (the account or hold that it is about),
 //! a shard reads key, tenant, operation and subject at fixed places ([`Head::peek`]) and leaves the rest alone.
 
+mod allowed;
 mod transfer;
 
 use bincode::{Decode, Encode};
 
+pub use self::allowed::Allowed;
 use crate::account::{AccountKind, Authority, FreezeScope};
 use crate::amount::{Amount, Currency};
 use crate::channels::Message;
@@ -232,6 +234,8 @@ pub enum Command {
         /// What its business fields hash to.
         fingerprint: u128,
     },
+    /// Does what the risk department has allowed, and reports the verdict in the same entry.
+    Allow(Box<Allowed>),
     /// Gives an active hold another deadline, counted from now. Known from feature level [`LEVEL_EXTEND`] on.
     #[cfg(next_level)]
     Extend {
@@ -243,6 +247,12 @@ pub enum Command {
 }
 
 impl Command {
+    /// The command without the verdict on it.
+    #[must_use]
+    pub const fn bare(&self) -> &Self {
+        if let Self::Allow(allowed) = self { &allowed.command } else { self }
+    }
+
     /// What it does, as far as keys are concerned.
     #[must_use]
     pub const fn operation(&self) -> Operation {
@@ -264,6 +274,7 @@ impl Command {
             Self::Make { .. } => Operation::Make,
             Self::Act { .. } => Operation::Act,
             Self::Deny { operation, .. } => *operation,
+            Self::Allow(allowed) => allowed.operation,
             #[cfg(next_level)]
             Self::Extend { .. } => Operation::Extend,
         }
@@ -289,7 +300,8 @@ impl Command {
             | Self::WholeCut { .. }
             | Self::StateCut { .. }
             | Self::Make { .. }
-            | Self::Act { .. } => false,
+            | Self::Act { .. }
+            | Self::Allow(_) => false,
             // Nobody is asked about anything else.
             Self::Deny { operation, .. } => {
                 !matches!(operation, Operation::Transfer | Operation::Hold | Operation::Act)
@@ -322,7 +334,8 @@ impl Command {
             | Self::StateCut { .. }
             | Self::Make { .. }
             | Self::Act { .. }
-            | Self::Deny { .. } => LEVEL_FIRST,
+            | Self::Deny { .. }
+            | Self::Allow(_) => LEVEL_FIRST,
             #[cfg(next_level)]
             Self::Extend { .. } => LEVEL_EXTEND,
         }
@@ -356,6 +369,7 @@ impl Command {
             | Self::WholeCut { .. }
             | Self::StateCut { .. }
             | Self::Deny { .. } => false,
+            Self::Allow(allowed) => allowed.command.asks_tables(),
             Self::Make { order, .. } | Self::Act { order, .. } => {
                 let kinds = [AccountKind::Charge, AccountKind::Customer, AccountKind::Repayment];
                 order.kind().is_some_and(|kind| kinds.contains(&kind))
@@ -376,6 +390,7 @@ impl Command {
             Self::Transfer { debit, .. } | Self::Hold { debit, .. } => debit.to_u128(),
             Self::MultiTransfer { initiator, .. } => initiator.to_u128(),
             Self::Deny { subject, .. } => *subject,
+            Self::Allow(allowed) => allowed.subject,
             Self::Post { hold, .. } | Self::Void { hold } => hold.to_u128(),
             Self::Make { order, .. } | Self::Act { order, .. } => order.to_u128(),
             #[cfg(next_level)]
@@ -642,6 +657,9 @@ const NAME_BYTES: usize = 20;
 fn fingerprint(request: &Request, record: &[u8]) -> u128 {
     if let Command::Deny { fingerprint, .. } = request.command {
         return fingerprint;
+    }
+    if let Command::Allow(_) = request.command {
+        return hash::fingerprint(record.get(NAME_BYTES + allowed::HEAD_BYTES..).unwrap_or(&[]));
     }
     let drawn = if matches!(request.command, Command::Make { .. }) { CHANCE_BYTES } else { 0 };
     let end = record.len().saturating_sub(drawn);

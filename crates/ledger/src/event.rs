@@ -90,7 +90,7 @@ pub struct EventKey {
 /// What an order has reported to an account.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Event {
-    /// The order.
+    /// The order; where a request is reported that names none, its account.
     pub order: OrderId,
     /// When, in log time.
     pub at: Time,

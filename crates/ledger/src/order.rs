@@ -39,10 +39,11 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::account::AccountKind;
 use crate::amount::{Amount, Currency};
-use crate::batch::LEGS_MAX;
+use crate::batch::{Command, LEGS_MAX};
 use crate::directory::Directory;
 use crate::id::{AccountId, OrderId, TenantId, Time};
 use crate::journal::JournalKind;
+use crate::outcome::Posted;
 use crate::rejection::Rejection;
 
 /// Payments that one step of an order may name: they are the legs of one journal.
@@ -301,6 +302,11 @@ pub trait Products: Debug + Send + Sync {
         _present: Present<'_>,
     ) -> Result<(), Rejection> {
         Err(Rejection::OrderExists)
+    }
+
+    /// What accounts of this shard hear of a command that is done, beside what its order reports, if it names one.
+    fn done(&self, _command: &Command, _posted: Posted, _order: Option<&Order>) -> Vec<Report> {
+        Vec::new()
     }
 
     /// Which refunds an open order wants to hear of. It follows from the order alone.

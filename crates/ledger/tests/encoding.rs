@@ -108,7 +108,8 @@ fn check_log(golden: &mut Golden) {
     let mut state = directory.split_off(11);
     let mut orders = state.split_off(2);
     let mut denial = orders.split_off(2);
-    let notice = denial.split_off(1);
+    let mut notice = denial.split_off(1);
+    let allowed = notice.split_off(1);
     let batches = [
         ("batch", requests),
         ("batch-2", later),
@@ -119,6 +120,7 @@ fn check_log(golden: &mut Golden) {
         ("batch-7", orders),
         ("batch-8", denial),
         ("batch-9", notice),
+        ("batch-10", allowed),
     ];
     for (name, requests) in batches {
         let batch = Batch::new(Time(1_767_225_600_123), requests).unwrap();

@@ -72,7 +72,8 @@ impl RiskEngine for Http {
                 Err(_) => "no answer in time".to_owned(),
             };
             tracing::warn!(why, otherwise = ?http.otherwise, "the risk engine has not judged");
-            vec![http.otherwise; count]
+            let allows = http.otherwise == Verdict::Allow;
+            vec![if allows { Verdict::AllowByDefault } else { http.otherwise }; count]
         }
         .boxed()
     }

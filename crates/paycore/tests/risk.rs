@@ -70,16 +70,37 @@ fn engine() -> String {
     url
 }
 
-#[test]
-fn payments_are_judged_before_they_are_made() {
+fn cluster(otherwise: &str) -> Cluster {
     let url = engine();
     let cluster = Cluster::prepared("dev-1.toml", (1, 1), |cluster| {
         let text = std::fs::read_to_string(cluster.topology()).unwrap();
-        let risk = format!("\n[risk]\nurl = \"{url}\"\notherwise = \"deny\"\n");
+        let risk = format!("\n[risk]\nurl = \"{url}\"\notherwise = \"{otherwise}\"\n");
         std::fs::write(cluster.topology(), text + &risk).unwrap();
         Vec::new()
     });
     cluster.introduced();
+    cluster
+}
+
+#[test]
+fn what_passed_in_silence_says_so_after_a_restart() {
+    let mut cluster = cluster("allow");
+    let open = || cluster.json("account open --currency CNY --opening 1.00")["account"].take();
+    let (lin, wang) = (open(), open());
+    let (lin, wang) = (lin.as_str().unwrap(), wang.as_str().unwrap());
+    cluster.json(&format!("transfer {lin} {wang} 0.05 --currency CNY"));
+    cluster.kill_node(1);
+    cluster.start_node(1);
+    let events = support::until("the node is back", || {
+        let (code, events, _) = cluster.run(&format!("event list {lin}"));
+        (code == 0).then_some(events)
+    });
+    assert!(events.contains("risk.allowed_by_default transfers/"), "{events}");
+}
+
+#[test]
+fn payments_are_judged_before_they_are_made() {
+    let cluster = cluster("deny");
     let Bank { client, runtime, .. } = Bank::open(&cluster.endpoint);
     let yuan = |fen| Money::minor(fen, Currency::CNY).unwrap();
     let open = |request| runtime.block_on(client.send(&request)).unwrap().account.unwrap();

@@ -1,11 +1,11 @@
 //! Which product an order belongs to.
 
 use ledger::{
-    AccountId, AccountKind, Currency, Occasion, Order, OrderId, Present, Products, RefundWatch,
-    Rejection, Step, unclaimed,
+    AccountId, AccountKind, Command, Currency, Occasion, Order, OrderId, Posted, Present, Products,
+    RefundWatch, Rejection, Report, Step, unclaimed,
 };
 
-use crate::{customer, endpoint, envelope, merchant, offer, repayment};
+use crate::{customer, endpoint, envelope, merchant, offer, repayment, risk};
 
 /// Everything that the business does with orders.
 #[derive(Clone, Copy, Debug)]
@@ -50,6 +50,10 @@ impl Products for Business {
             return merchant::made_again(order, asked, present);
         }
         Err(Rejection::OrderExists)
+    }
+
+    fn done(&self, command: &Command, posted: Posted, order: Option<&Order>) -> Vec<Report> {
+        risk::reports(command, posted, order)
     }
 
     fn watches(&self, order: &Order) -> Option<RefundWatch> {

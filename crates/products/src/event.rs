@@ -8,6 +8,7 @@ use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::customer::CardId;
 use crate::repayment::{Kind, State};
+use crate::risk::Judged;
 
 /// What has become of an order. Encoded: words are only ever added at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -105,6 +106,13 @@ pub enum Happened {
         amount: Amount,
         /// What others still have, in minor units.
         shared: u64,
+    },
+    /// The risk engine has let a payment pass.
+    RiskAllowed {
+        /// Which.
+        about: Judged,
+        /// Whether it said nothing in time, and the configured default counted.
+        is_default: bool,
     },
 }
 

@@ -20,6 +20,7 @@ pub mod offer;
 mod rate;
 mod refused;
 pub mod repayment;
+mod risk;
 pub mod tables;
 mod used;
 
@@ -29,4 +30,5 @@ pub use calendar::{BusinessDate, Month};
 pub use event::Happened;
 pub use rate::{Fee, PPM, Rate, RateError};
 pub use refused::Refused;
+pub use risk::Judged;
 pub use used::Used;

@@ -91,7 +91,7 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         }
     };
     let shard = |id: &AccountId| place.0.shard(id.slot());
-    match command {
+    match command.bare() {
         Command::Transfer { credit, .. } => pays_shard(shard(credit)),
         Command::MultiTransfer { legs, .. } => {
             legs.iter().for_each(|leg| pays_shard(shard(&leg.credit)));
@@ -118,7 +118,8 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         | Command::WholeCut { .. }
         | Command::StateCut { .. }
         | Command::Make { .. }
-        | Command::Deny { .. } => {}
+        | Command::Deny { .. }
+        | Command::Allow(_) => {}
         #[cfg(next_level)]
         Command::Extend { .. } => {}
     }

@@ -340,7 +340,8 @@ impl Client {
             | Command::StateCut { .. }
             | Command::Make { .. }
             | Command::Act { .. }
-            | Command::Deny { .. } => None,
+            | Command::Deny { .. }
+            | Command::Allow(_) => None,
         };
         let Some(credit) = credit else { return };
         let undo = self.request(accounts::reverse(credit, posted.transfer));

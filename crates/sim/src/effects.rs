@@ -140,7 +140,8 @@ impl Effects {
             | Command::StateCut { .. }
             | Command::Make { .. }
             | Command::Act { .. }
-            | Command::Deny { .. } => return,
+            | Command::Deny { .. }
+            | Command::Allow(_) => return,
         };
         let came_back = match promise.outcome {
             Some(Ok(_)) => 0,
@@ -202,7 +203,8 @@ impl Effects {
             | Command::StateCut { .. }
             | Command::Make { .. }
             | Command::Act { .. }
-            | Command::Deny { .. } => {}
+            | Command::Deny { .. }
+            | Command::Allow(_) => {}
         }
     }
 

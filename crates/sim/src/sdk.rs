@@ -126,7 +126,8 @@ fn wanted(request: &Request) -> client::Request {
         | Command::WholeCut { .. }
         | Command::StateCut { .. }
         | Command::Make { .. }
-        | Command::Deny { .. } => unreachable!("no client works with {request:?}"),
+        | Command::Deny { .. }
+        | Command::Allow(_) => unreachable!("no client works with {request:?}"),
     };
     wanted.with_key(format!("{:032x}", request.key.to_u128()))
 }

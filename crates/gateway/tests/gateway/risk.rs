@@ -160,3 +160,39 @@ async fn nothing_is_made_whose_payment_is_not_allowed() {
         assert_eq!((code(&refused), cluster.seen("gift")), (said, seen));
     }
 }
+
+#[tokio::test]
+async fn the_first_verdict_is_kept_with_what_it_allowed() {
+    let (mut cluster, engine, [lin, wang]) = judged().await;
+    let gift = v1::CreateEnvelopeRequest {
+        idempotency_key: "gift".into(),
+        sender_account: lin.clone(),
+        amount: Some(yuan(100)),
+        share_count: 1,
+        split: v1::EnvelopeSplit::Even.into(),
+        is_within_limits: true,
+        ..Default::default()
+    };
+    let pay = || transfer("once", &lin, &wang, 7);
+    let sent = cluster.envelopes.create_envelope(gift.clone()).await.unwrap().into_inner();
+    engine.now_says(Verdict::AllowByDefault);
+    let paid = cluster.client.transfer(pay()).await.unwrap().into_inner();
+    cluster.client.transfer(transfer("too much", &lin, &wang, 1 << 20)).await.unwrap_err();
+    for verdict in [Verdict::Allow, Verdict::AllowByDefault, Verdict::Hold, Verdict::Deny] {
+        engine.now_says(verdict);
+        assert!(cluster.client.transfer(pay()).await.unwrap().into_inner().replayed);
+        let again = cluster.envelopes.create_envelope(gift.clone()).await.unwrap();
+        assert!(again.into_inner().replayed);
+    }
+
+    let mut http = Http::connect(&cluster.http).await;
+    let page = http.get(&format!("/v1/{lin}/events"), &[]).await.json();
+    let events = page["data"].as_array().unwrap().iter();
+    let verdicts = events.filter(|event| event["type"].as_str().unwrap().contains(".risk."));
+    let verdicts: Vec<_> = verdicts.map(|event| json!([event["type"], event["subject"]])).collect();
+    let expected = [
+        json!(["paycore.risk.allowed.v1", sent.resource]),
+        json!(["paycore.risk.allowed_by_default.v1", paid.transfer]),
+    ];
+    assert_eq!(verdicts, expected);
+}

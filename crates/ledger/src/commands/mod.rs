@@ -11,6 +11,7 @@ mod forget;
 mod holds;
 mod made;
 mod orders;
+mod reports;
 mod reverse;
 mod spend;
 mod transfer;

@@ -69,7 +69,8 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
         },
     ];
     let commands = commands.into_iter().chain(directory()).chain(state_cut(debit)).chain(orders());
-    let commands = commands.chain([notice(debit)]);
+    let allowed = request(Command::Transfer { debit, credit, amount, currency }).allowed(true);
+    let commands = commands.chain([notice(debit), allowed.command]);
     commands.into_iter().map(|command| (name(&command), command)).collect()
 }
 
@@ -212,6 +213,7 @@ fn name(command: &Command) -> &'static str {
         Command::Make { .. } => "make",
         Command::Act { .. } => "act",
         Command::Deny { .. } => "deny",
+        Command::Allow(_) => "allow",
     }
 }
 

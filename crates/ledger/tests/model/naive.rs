@@ -210,7 +210,8 @@ impl State {
             | Command::StateCut { .. }
             | Command::Make { .. }
             | Command::Act { .. }
-            | Command::Deny { .. } => {
+            | Command::Deny { .. }
+            | Command::Allow(_) => {
                 unreachable!(
                     "`channels.rs`, `denials.rs`, `directory.rs` and `products` have these"
                 )

@@ -366,7 +366,8 @@ fn change(command: &mut Command) {
         | Command::StateCut { .. }
         | Command::Make { .. }
         | Command::Act { .. }
-        | Command::Deny { .. } => {}
+        | Command::Deny { .. }
+        | Command::Allow(_) => {}
     }
 }
 

@@ -1,12 +1,12 @@
 //! Events: how a node writes a page of them, how a gateway reads it, and what their reader sees.
 
 use ledger::{AccountId, Currency, Event, EventId, EventPlace, codec};
-use products::Happened;
 use products::repayment::{Kind, State};
+use products::{Happened, Judged};
 
 use super::answers::timestamp;
 use super::envelopes::money;
-use super::names::{account_name, card_name, counter_name};
+use super::names::{account_name, card_name, counter_name, hold_name, transfer_name};
 use crate::proto::{cluster, v1};
 
 /// A page of an account's events.
@@ -99,9 +99,21 @@ pub fn event(
             due_date: due.to_string(),
             ..shown
         },
+        Happened::RiskAllowed { about, .. } => {
+            v1::Event { subject: judged(about, account), ..shown }
+        }
         Happened::AutopayMissed { card } => {
             v1::Event { subject: card_name(account, card), ..shown }
         }
+    }
+}
+
+fn judged(about: Judged, account: AccountId) -> String {
+    match about {
+        Judged::Order(order) => counter_name(order.payee()),
+        Judged::Transfer(transfer) => transfer_name(transfer),
+        Judged::Hold(hold) => hold_name(hold),
+        Judged::Autopay(card) => card_name(account, card),
     }
 }
 
@@ -121,6 +133,8 @@ fn word(happened: &Happened) -> String {
         Happened::OfferAccepted { .. } => "offer.accepted",
         Happened::OfferReturned { .. } => "offer.returned",
         Happened::OfferExpired { .. } => "offer.expired",
+        Happened::RiskAllowed { is_default: false, .. } => "risk.allowed",
+        Happened::RiskAllowed { is_default: true, .. } => "risk.allowed_by_default",
         Happened::Repayment { kind, state, .. } => {
             let kind = match kind {
                 Kind::Repayment => "repayment",

@@ -1,0 +1,33 @@
+//! Events that no step of an order reports. The ledger knows when they happen, and the products have the words.
+
+use crate::batch::{Command, Request};
+use crate::event::Notice;
+use crate::id::OrderId;
+use crate::ledger::Ledger;
+use crate::order::Report;
+use crate::outcome::Posted;
+
+impl Command {
+    /// Whether products are asked what to report when it is done.
+    pub(crate) const fn is_reported(&self) -> bool {
+        matches!(self, Self::Allow(_))
+    }
+}
+
+impl Ledger {
+    /// A request is done, or its money is on its way.
+    #[cold]
+    pub(crate) fn report_done(&mut self, position: u16, Request { command, .. }: &Request) {
+        let posted = Posted { transfer: self.transfer_at(position), at: self.now };
+        let subject = OrderId::from_u128(command.subject());
+        for report in self.products.done(command, posted, self.order(&subject)) {
+            self.report_here(subject, report);
+        }
+    }
+
+    fn report_here(&mut self, order: OrderId, Report { to, what, .. }: Report) {
+        let Ok(account) = self.payee(&to) else { return };
+        let (tenant, currency) = (account.tenant, account.currency);
+        self.hear(&Notice { order, tenant, currency, to, what: what.into() });
+    }
+}
