@@ -278,6 +278,8 @@ pub struct Card {
     pub brand: String,
     /// The last four digits of its number.
     pub last_four: String,
+    /// A keyed hash of its number: the same on every account of a tenant. Empty where the cluster had no secret for it.
+    pub fingerprint: String,
     /// What its customer calls it.
     pub label: String,
     /// Whether it is somebody else's.
@@ -369,8 +371,19 @@ impl Card {
             Some(autopay) => Some(Autopay::read(autopay)?),
             None => None,
         };
-        let v1::Card { bank, brand, last_four, label, is_others, remind_days, .. } = card.clone();
-        Some(Self { id, bank, brand, last_four, label, is_others, autopay, remind_days })
+        let v1::Card { bank, brand, last_four, fingerprint, label, is_others, remind_days, .. } =
+            card.clone();
+        Some(Self {
+            id,
+            bank,
+            brand,
+            last_four,
+            fingerprint,
+            label,
+            is_others,
+            autopay,
+            remind_days,
+        })
     }
 }
 

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use ledger::{Currency, Key, OrderId, Rejection};
+use ledger::{Currency, Key, OrderId, Rejection, TenantId};
 use products::customer::Bill;
 use runtime::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
@@ -17,6 +17,7 @@ use wire::proto::v1::customers_server::Customers;
 use wire::status::Said;
 use wire::{Failure, status};
 
+use crate::api_key::MacKey;
 use crate::auth::Grant;
 use crate::call::Caller;
 use crate::grpc::{Doors, refused};
@@ -93,6 +94,13 @@ async fn in_time<T>(
     timeout_at(deadline, asked).await.unwrap_or(BankSaid::Nothing)
 }
 
+/// There are few enough numbers to try them all, so the key is one that only gateways read: neither a log nor a bank has it.
+fn fingerprint(secret: &MacKey, TenantId(tenant): TenantId, number: &CardNumber) -> u128 {
+    let what = [&tenant.to_be_bytes(), number.reveal().as_bytes()].concat();
+    let mac = secret.derive(b"card fingerprint", &what);
+    u128::from_be_bytes(*mac.first_chunk().expect("32 bytes have a first half"))
+}
+
 /// That a customer is known already is no obstacle.
 fn be_known(made: Result<v1::Posted, Status>) -> Result<(), Status> {
     let exists = Rejection::OrderExists.code();
@@ -115,7 +123,9 @@ impl Doors {
         let currency = self.currency_of(grant, &asked.account, &caller).await?;
         let asked = self.card_banks()?.token(new.bank.number, new.number.clone());
         let token = in_time(asked, caller.deadline).await;
-        let BoundCard { make, bind } = new.bound(token.known("number")?, currency);
+        let secret = self.passwords.as_ref().map(|passwords| passwords.secret());
+        let fingerprint = secret.map(|secret| fingerprint(secret, new.tenant, &new.number));
+        let BoundCard { make, bind } = new.bound(token.known("number")?, fingerprint, currency);
         be_known(self.carry_out(Ok(make), caller.deadline).await)?;
         self.carry_out(Ok(bind), caller).await
     }
@@ -299,5 +309,24 @@ impl Customers for Doors {
     ) -> Result<Response<v1::CardBill>, Status> {
         let (grant, caller) = self.reader(&call)?;
         self.card_bill(&grant, call.get_ref(), caller).await.map(Response::new)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fingerprint_follows_from_secret_tenant_and_number() {
+        let of = |secret: &str, tenant, number| {
+            let secret = MacKey::read(&secret.repeat(4)).unwrap();
+            fingerprint(&secret, TenantId(tenant), &CardNumber::read(number).unwrap())
+        };
+        let (secret, number) = ("0123456789abcdef", "4111 1111 1111 1111");
+        let known = of(secret, 0, number);
+        assert_eq!(format!("{known:032x}"), "d6d901ded3bd01deed999dc0356356f9", "HMAC-SHA-256");
+        assert_ne!(of("fedcba9876543210", 0, number), known);
+        assert_ne!(of(secret, 1, number), known);
+        assert_ne!(of(secret, 0, "5555555555554444"), known);
     }
 }

@@ -150,6 +150,10 @@ fn topology(data: &Path, ports: &[u16]) -> Result<Topology, Failure> {
     for name in ["bank.secret", "callbacks.secret", "passwords.secret"] {
         let secret = MacKey::random().map_err(|why| Failure::internal(why.to_string()))?.reveal();
         let path = data.join(name);
+        // Data that is kept has passwords and fingerprints under the secrets beside it.
+        if path.exists() {
+            continue;
+        }
         std::fs::write(&path, secret).map_err(|why| Failure::io(path.display(), &why))?;
     }
     let path = data.join("cluster.toml");

@@ -235,6 +235,9 @@ fn bind_otherwise(cluster: &Cluster, account: AccountId, numbers: &[String]) {
     assert_eq!(ask(cluster, &format!("{customer}:set-limit"), &limit).0, 200);
     let (status, found) = get(&cluster.http, &customer).unwrap();
     let found: Value = serde_json::from_str(&found).unwrap();
+    let [one, other] = [0, 1].map(|card| found["cards"][card]["fingerprint"].as_str().unwrap());
+    assert!(one.len() == 32 && one != other, "{found}");
+    assert_eq!(cluster.json(&format!("card list {account}"))["cards"][0]["fingerprint"], one);
     assert_eq!(
         (status, &found["level"], &found["day_max"]["amount"]),
         (200, &json!(3), &json!(3_000_000))

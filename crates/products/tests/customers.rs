@@ -55,6 +55,7 @@ fn card(number: u64) -> Card {
         window_ms: 60_000,
         brand: "unionpay".to_owned(),
         last_four: 1_234,
+        fingerprint: None,
         is_others: number >= 100,
         label: "salary".to_owned(),
     }

@@ -124,6 +124,7 @@ impl Run {
                 window_ms: 60_000,
                 brand: "unionpay".to_owned(),
                 last_four: 1_234,
+                fingerprint: None,
                 is_others: false,
                 label: String::new(),
             };

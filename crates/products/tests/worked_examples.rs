@@ -148,6 +148,7 @@ fn customer(run: &mut Run) -> OrderId {
             window_ms: WINDOW_MS,
             brand: "unionpay".to_owned(),
             last_four: 1_234,
+            fingerprint: None,
             is_others: false,
             label: String::new(),
         };

@@ -289,6 +289,10 @@ pub(super) struct Card {
     brand: String,
     /// The last four digits of its number.
     last_four: String,
+    /// A keyed hash of its number: the same on every account of a tenant. Absent where the cluster had no secret for it.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    #[schema(required = false)]
+    fingerprint: String,
     /// What its customer calls it.
     label: String,
     /// Whether it is somebody else's.
@@ -366,10 +370,19 @@ impl From<v1::Autopay> for Autopay {
 
 impl From<v1::Card> for Card {
     fn from(card: v1::Card) -> Self {
-        let v1::Card { name, bank, brand, last_four, label, is_others, autopay, remind_days } =
-            card;
+        let v1::Card {
+            name,
+            bank,
+            brand,
+            last_four,
+            fingerprint,
+            label,
+            is_others,
+            autopay,
+            remind_days,
+        } = card;
         let autopay = autopay.map(Autopay::from);
-        Self { name, bank, brand, last_four, label, is_others, autopay, remind_days }
+        Self { name, bank, brand, last_four, fingerprint, label, is_others, autopay, remind_days }
     }
 }
 

@@ -1,4 +1,4 @@
-//! What payment passwords are kept under: the topology's `[passwords]`. Without it nobody has one.
+//! What payment passwords are kept under: the topology's `[passwords]`. Without it nobody has one, and no card has a fingerprint.
 //!
 //! ```toml
 //! [passwords]

@@ -90,6 +90,8 @@ pub struct Card {
     pub brand: String,
     /// The last four digits of its number.
     pub last_four: u16,
+    /// A MAC of its number, where the gateways have a secret: the same on every account of a tenant.
+    pub fingerprint: Option<u128>,
     /// Whether it is somebody else's: then less may be repaid at once.
     pub is_others: bool,
     /// What its customer calls it.

@@ -224,7 +224,17 @@ impl Client {
         let _known = self.make(order, customer::Terms { account }.encode()).await;
         let BankCard { bank, card: token, window_ms } = card;
         let (brand, last_four, is_others, label) = (String::new(), 0, false, String::new());
-        let card = Card { id, bank, token, window_ms, brand, last_four, is_others, label };
+        let card = Card {
+            id,
+            bank,
+            token,
+            window_ms,
+            brand,
+            last_four,
+            fingerprint: None,
+            is_others,
+            label,
+        };
         self.ask_customer(account, customer::Action::Bind(card)).await;
         id
     }

@@ -57,7 +57,7 @@ impl CardNumber {
         is_right.then(|| Self(digits.collect()))
     }
 
-    /// The digits, for the card's bank alone.
+    /// The digits, for the card's bank and its fingerprint alone.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
@@ -149,12 +149,13 @@ fn read_label(fields: &mut Fields<'_>, label: &str) -> Option<String> {
 impl NewCard {
     /// What the ledger is asked, now that its bank has said what it calls the card. The account is in `currency`.
     #[must_use]
-    pub fn bound(self, token: String, currency: Currency) -> BoundCard {
+    pub fn bound(self, token: String, fingerprint: Option<u128>, currency: Currency) -> BoundCard {
         let Self { key, tenant, account, bank, number, label, is_others } = self;
         let KnownBank { number: bank, window_ms } = bank;
         let id = card_id(bank, &token);
         let (brand, last_four) = (number.brand().to_owned(), number.last_four());
-        let card = Card { id, bank, token, window_ms, brand, last_four, is_others, label };
+        let card =
+            Card { id, bank, token, window_ms, brand, last_four, fingerprint, is_others, label };
         let (order, action) = (customer_of(tenant, account), Action::Bind(card).encode());
         let bind = intent(key, tenant, Command::Act { order, action });
         let make = customer_intent((key, tenant), account, currency);
@@ -368,6 +369,7 @@ pub fn customer(
             bank: banks.name(card.bank),
             brand: card.brand.clone(),
             last_four: format!("{:04}", card.last_four),
+            fingerprint: card.fingerprint.map(|mac| format!("{mac:032x}")).unwrap_or_default(),
             label: card.label.clone(),
             is_others: card.is_others,
             autopay: autopay.map(|autopay| shown(autopay, (body.account, order.currency))),

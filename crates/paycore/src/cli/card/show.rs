@@ -33,6 +33,8 @@ struct CardView {
     bank: String,
     brand: String,
     last_four: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    fingerprint: String,
     label: String,
     is_others: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -107,6 +109,7 @@ impl CardView {
             bank: card.bank.clone(),
             brand: card.brand.clone(),
             last_four: card.last_four.clone(),
+            fingerprint: card.fingerprint.clone(),
             label: card.label.clone(),
             is_others: card.is_others,
             remind_days: card.remind_days,
