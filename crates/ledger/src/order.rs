@@ -309,6 +309,11 @@ pub trait Products: Debug + Send + Sync {
         Vec::new()
     }
 
+    /// What somebody hears in the entry that credits him with an order's payment, unless that is a refund.
+    fn received(&self, _order: OrderId, _payout: Payout) -> Option<Report> {
+        None
+    }
+
     /// Which refunds an open order wants to hear of. It follows from the order alone.
     fn watches(&self, _order: &Order) -> Option<RefundWatch> {
         None

@@ -180,8 +180,16 @@ fn a_sender_hears_of_each_envelope_once_wherever_it_lives() {
     assert_eq!(homes.collect::<BTreeSet<_>>().len(), 2, "they live on both shards");
     let told = until("he has heard of all", || {
         let events = bank.client.events(customer, None, 1_000);
-        bank.runtime.block_on(events).ok().filter(|events| events.len() >= ENVELOPES)
+        bank.runtime.block_on(events).ok().filter(|events| events.len() >= 2 * ENVELOPES)
     });
+    let opened = until("each share has arrived", || {
+        let events = bank.client.events(merchant, None, 1_000);
+        bank.runtime.block_on(events).ok().filter(|events| events.len() == ENVELOPES)
+    });
+    assert!(opened.iter().all(|event| event.kind == "paycore.envelope.opened.v1"), "{opened:?}");
+    let (paid, told): (Vec<_>, Vec<_>) =
+        told.iter().partition(|event| event.kind == "paycore.envelope.paid.v1");
+    assert_eq!(paid.len(), ENVELOPES);
     assert!(told.iter().all(|event| event.kind == "paycore.envelope.emptied.v1"), "{told:?}");
     let subjects: Vec<_> = told.iter().map(|event| event.subject.clone()).collect();
     assert_eq!(subjects.len(), ENVELOPES, "each once");
@@ -190,7 +198,7 @@ fn a_sender_hears_of_each_envelope_once_wherever_it_lives() {
 
     let (code, shown, _) = cluster.run(&format!("event list {customer} --limit 1"));
     assert_eq!(code, 0);
-    let line = format!(" envelope.emptied {} · ¥1.00 · evt_", subjects[0]);
+    let line = format!(" envelope.paid {} · ¥1.00 · evt_", paid[0].subject);
     assert!(shown.contains(&line), "{shown}");
     let (code, _, said) = cluster.run(&format!("account close {merchant}"));
     assert_eq!(code, 3);

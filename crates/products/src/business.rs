@@ -1,10 +1,11 @@
 //! Which product an order belongs to.
 
 use ledger::{
-    AccountId, AccountKind, Command, Currency, Occasion, Order, OrderId, Posted, Present, Products,
-    RefundWatch, Rejection, Report, Step, unclaimed,
+    AccountId, AccountKind, Command, Currency, Occasion, Order, OrderId, Payout, Posted, Present,
+    Products, RefundWatch, Rejection, Report, Step, unclaimed,
 };
 
+use crate::event::Happened;
 use crate::{customer, endpoint, envelope, merchant, offer, repayment, risk};
 
 /// Everything that the business does with orders.
@@ -53,7 +54,21 @@ impl Products for Business {
     }
 
     fn done(&self, command: &Command, posted: Posted, order: Option<&Order>) -> Vec<Report> {
-        risk::reports(command, posted, order)
+        let report = if let Command::Freeze { account, authority, .. } = *command {
+            Happened::AccountFrozen { authority }.to(account)
+        } else if let Command::Unfreeze { account, authority } = *command {
+            Happened::AccountUnfrozen { authority }.to(account)
+        } else if let Command::Close { account } = *command {
+            Happened::AccountClosed.to(account)
+        } else {
+            return risk::reports(command, posted, order);
+        };
+        report.into_iter().collect()
+    }
+
+    fn received(&self, order: OrderId, Payout { receiver, amount }: Payout) -> Option<Report> {
+        let is_share = order.kind() == Some(AccountKind::Envelope);
+        if is_share { Happened::EnvelopeOpened { share: amount }.to(receiver) } else { None }
     }
 
     fn watches(&self, order: &Order) -> Option<RefundWatch> {

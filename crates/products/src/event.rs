@@ -1,8 +1,8 @@
 //! What products report to accounts: each change of a charge to its merchant, and of a repayment to its payer; what his cards owe; what
-//! has come of an envelope to its sender, and of an offer to both sides.
+//! has come of an envelope to its sender, and of an offer to both sides; and what has changed about a customer or his account.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, Report, codec};
+use ledger::{AccountId, Amount, Authority, Report, codec};
 
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
@@ -114,6 +114,49 @@ pub enum Happened {
         /// Whether it said nothing in time, and the configured default counted.
         is_default: bool,
     },
+    /// An envelope was paid, and can be opened.
+    EnvelopePaid {
+        /// What is in it.
+        total: Amount,
+    },
+    /// Whoever opened an envelope has his share.
+    EnvelopeOpened {
+        /// How much it is.
+        share: Amount,
+    },
+    /// A card was bound.
+    CardBound {
+        /// The card.
+        card: CardId,
+    },
+    /// A card's label, autopay or reminder was set.
+    CardChanged {
+        /// The card.
+        card: CardId,
+    },
+    /// A card was forgotten.
+    CardUnbound {
+        /// The card.
+        card: CardId,
+    },
+    /// A customer's level, limit or identity was set.
+    CustomerChanged,
+    /// A payment password was set or removed.
+    PasswordChanged,
+    /// A payment password was wrong too often.
+    PasswordLocked,
+    /// An account was frozen.
+    AccountFrozen {
+        /// On whose word.
+        authority: Authority,
+    },
+    /// A freeze was lifted.
+    AccountUnfrozen {
+        /// On whose word.
+        authority: Authority,
+    },
+    /// An account was closed.
+    AccountClosed,
 }
 
 impl Happened {

@@ -218,9 +218,49 @@ fn bill(full: u64) -> Bill {
 }
 
 /// What its reports to an account say, the oldest first.
-fn told(run: &Run) -> Vec<Happened> {
+fn events(run: &Run) -> Vec<Happened> {
     let events = run.world.events(person(0), EventPlace::default()).into_iter();
     events.filter_map(|(_, event)| Happened::read(&event.what)).collect()
+}
+
+/// The same without what he has set himself.
+fn told(run: &Run) -> Vec<Happened> {
+    let mut told = events(run);
+    told.retain(|one| !matches!(one, Happened::CardBound { .. } | Happened::CardChanged { .. }));
+    told
+}
+
+#[test]
+fn each_change_is_an_event_and_no_refusal_is() {
+    let mut run = Run::new();
+    let (account, card, authority) = (person(0), CardId(1), ledger::Authority::Risk);
+    run.act(&Action::Label { card, label: "rent".to_owned() }).unwrap();
+    run.act(&Action::Unbind(card)).unwrap();
+    run.act(&Action::Trust(2)).unwrap();
+    run.act(&Action::Trust(9)).unwrap_err();
+    run.act(&Action::Password { old: None, new: Some(Proof([1; 32])) }).unwrap();
+    for _ in 0..PASSWORD_TRIES_MAX + 2 {
+        run.act(&Action::Prove(Proof([2; 32]))).unwrap_err();
+    }
+    run.ask(Command::Freeze { account, scope: ledger::FreezeScope::All, authority }).0.unwrap();
+    run.ask(Command::Unfreeze { account, authority }).0.unwrap();
+    run.ask(Command::Close { account }).0.unwrap_err();
+    let (credit, amount, currency) = (person(1), minor(OPENING), Currency::CNY);
+    run.ask(Command::Transfer { debit: account, credit, amount, currency }).0.unwrap();
+    run.ask(Command::Close { account }).0.unwrap();
+    let expected = [
+        Happened::CardBound { card },
+        Happened::CardBound { card: CardId(100) },
+        Happened::CardChanged { card },
+        Happened::CardUnbound { card },
+        Happened::CustomerChanged,
+        Happened::PasswordChanged,
+        Happened::PasswordLocked,
+        Happened::AccountFrozen { authority },
+        Happened::AccountUnfrozen { authority },
+        Happened::AccountClosed,
+    ];
+    assert_eq!(events(&run), expected);
 }
 
 #[test]

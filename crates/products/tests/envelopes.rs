@@ -396,8 +396,10 @@ impl Run {
                 Ok(rest) => Happened::EnvelopeExpired { rest },
                 Err(_) => Happened::EnvelopeEmptied { total: minor(*total) },
             };
-            let told = self.told(*from, *id);
-            assert_eq!(told, is_paid.then_some(end).as_slice(), "{from} hears of {id} once");
+            let mut told = self.told(*from, *id);
+            told.retain(|told| !matches!(told, Happened::EnvelopeOpened { .. }));
+            let life = [Happened::EnvelopePaid { total: minor(*total) }, end];
+            assert_eq!(told, if is_paid { &life[..] } else { &[] }, "{from} hears of {id} once");
         }
         if refunded {
             self.met.push("refunded");
@@ -417,6 +419,7 @@ fn an_envelope_from_its_making_to_its_end() {
     run.open(0, 1);
     run.settle();
     assert_eq!(run.balance(1), i128::from(OPENING) + 334);
+    assert_eq!(run.told(1, order), [Happened::EnvelopeOpened { share: minor(334) }]);
     let (amount, currency) = (minor(1_002), Currency::CNY);
     let twice = Command::Transfer { debit: sender, credit: order.payee(), amount, currency };
     let twice = run.ask(twice);

@@ -62,14 +62,16 @@ async fn both_sides_hear_how_an_offer_ended_and_a_sender_that_his_envelope_is_em
     let envelope = NewEnvelope::new(lin, yuan(300), Split::Even(2));
     let envelope = client.send_envelope(&envelope).await.unwrap().envelope.unwrap();
     client.send(&Request::claim_envelope(envelope, wang)).await.unwrap();
-    assert_eq!(story.heard(lin).await.len(), 2, "a share is left");
+    assert_eq!(story.heard(lin).await.len(), 3, "a share is left");
     client.send(&Request::claim_envelope(envelope, lin)).await.unwrap();
 
     let [first, second] = [0, 1].map(|n: usize| format!("offers/{}", offers[n]));
     let said = |word: &str, subject: &str, minor| (word.to_owned(), subject.to_owned(), minor);
     let ends = [said("offer.accepted", &first, 700), said("offer.returned", &second, 800)];
     let paid = [said("offer.paid", &first, 700), said("offer.paid", &second, 800)];
-    assert_eq!(story.heard(wang).await, [paid, ends.clone()].concat());
-    let empty = [said("envelope.emptied", &format!("envelopes/{envelope}"), 300)];
-    assert_eq!(story.heard(lin).await, [&ends[..], &empty].concat());
+    let of_envelope = |word, minor| said(word, &format!("envelopes/{envelope}"), minor);
+    let opened = || of_envelope("envelope.opened", 150);
+    assert_eq!(story.heard(wang).await, [&paid[..], &ends, &[opened()]].concat());
+    let life = [of_envelope("envelope.paid", 300), opened(), of_envelope("envelope.emptied", 300)];
+    assert_eq!(story.heard(lin).await, [&ends[..], &life].concat());
 }

@@ -109,6 +109,8 @@ impl Ledger {
             && let Some(order) = OrderId::of_payee(debit)
         {
             self.tell_refund(order, Payout { receiver: credit, amount });
+        } else if let Some(order) = OrderId::of_payee(debit) {
+            self.report_received(order, Payout { receiver: credit, amount });
         }
         Ok(())
     }

@@ -258,7 +258,7 @@ impl Ledger {
         let mut legs = Vec::with_capacity(payments);
         legs.extend(step.draws.map(|draw| draft.draw(&mut order, draw)));
         legs.extend(clears.into_iter().map(|clearing| draft.clear(&mut order, clearing)));
-        let (mut away, mut left_over, mut refunded) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut away, mut left_over, mut received) = (Vec::new(), Vec::new(), Vec::new());
         for payout in pays {
             let Payout { receiver, amount } = payout;
             let leg = u8::try_from(legs.len()).expect("64 legs at the most");
@@ -268,8 +268,8 @@ impl Ledger {
             let mut counter = order.id.payee();
             let credit = if draft.ledger.is_here(&receiver) {
                 let credited = draft.receiver(payout, order.currency, kind);
-                if step.refunds && credited.is_ok() {
-                    refunded.push(payout);
+                if credited.is_ok() {
+                    received.push(payout);
                 }
                 credited.unwrap_or_else(|why| {
                     left_over.push((leg, (payout, why)));
@@ -297,8 +297,12 @@ impl Ledger {
         for (leg, payout) in away {
             self.send_payout((transfer, leg), &order, (payout, kind));
         }
-        for payout in refunded {
-            self.tell_refund(order.id, payout);
+        for payout in received {
+            if step.refunds {
+                self.tell_refund(order.id, payout);
+            } else {
+                self.report_received(order.id, payout);
+            }
         }
         let told = step.tells.take();
         self.write_order(order, step);

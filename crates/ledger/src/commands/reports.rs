@@ -4,13 +4,16 @@ use crate::batch::{Command, Request};
 use crate::event::Notice;
 use crate::id::OrderId;
 use crate::ledger::Ledger;
-use crate::order::Report;
+use crate::order::{Payout, Report};
 use crate::outcome::Posted;
 
 impl Command {
     /// Whether products are asked what to report when it is done.
     pub(crate) const fn is_reported(&self) -> bool {
-        matches!(self, Self::Allow(_))
+        matches!(
+            self,
+            Self::Allow(_) | Self::Freeze { .. } | Self::Unfreeze { .. } | Self::Close { .. }
+        )
     }
 }
 
@@ -22,6 +25,13 @@ impl Ledger {
         let subject = OrderId::from_u128(command.subject());
         for report in self.products.done(command, posted, self.order(&subject)) {
             self.report_here(subject, report);
+        }
+    }
+
+    /// An order of any shard has paid an account of this one. The money is the notice, so nothing more goes over the channel.
+    pub(crate) fn report_received(&mut self, order: OrderId, payout: Payout) {
+        if let Some(report) = self.products.received(order, payout) {
+            self.report_here(order, report);
         }
     }
 

@@ -208,6 +208,7 @@ fn ask(
     (order, present): (&Order, Present<'_>),
 ) -> Result<Step, Rejection> {
     let now = present.now;
+    let changed = changed(&action);
     match action {
         Action::Bind(card) => bind(&mut body, card)?,
         Action::Label { card, label } => {
@@ -254,7 +255,26 @@ fn ask(
             return Ok(Step { reports, ..body.step() });
         }
     }
-    Ok(body.step())
+    Ok(Step { reports: changed.and_then(|changed| changed.to(body.account)), ..body.step() })
+}
+
+/// What a customer hears of an action that only sets something.
+const fn changed(action: &Action) -> Option<Happened> {
+    match *action {
+        Action::Bind(Card { id: card, .. }) => Some(Happened::CardBound { card }),
+        Action::Unbind(card) => Some(Happened::CardUnbound { card }),
+        Action::Label { card, .. } | Action::Autopay(card, _) | Action::Remind(card, _) => {
+            Some(Happened::CardChanged { card })
+        }
+        Action::Trust(_) | Action::Limit(_) | Action::Identify(_) => {
+            Some(Happened::CustomerChanged)
+        }
+        Action::Move(_)
+        | Action::Owes(..)
+        | Action::Password { .. }
+        | Action::Prove(_)
+        | Action::Pay(_) => None,
+    }
 }
 
 /// A card has another autopay from now on, or none.

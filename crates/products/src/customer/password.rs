@@ -8,6 +8,7 @@ use bincode::{Decode, Encode};
 use ledger::{Rejection, Step, Time};
 
 use super::Body;
+use crate::event::Happened;
 
 /// Wrong passwords in a row; after the last of them none is looked at for a while.
 pub const TRIES_MAX: u8 = 5;
@@ -58,10 +59,9 @@ impl Password {
 }
 
 /// A customer shows his password.
-pub(super) fn prove(mut body: Body, proof: Proof, now: Time) -> Result<Step, Rejection> {
+pub(super) fn prove(body: Body, proof: Proof, now: Time) -> Result<Step, Rejection> {
     let (password, said) = body.password.ok_or(Rejection::PasswordNotSet)?.shown(proof, now);
-    body.password = Some(password);
-    Ok(Step { refuses: said.err(), ..body.step() })
+    Ok(tried(body, password, said.err()))
 }
 
 /// A customer has another password from now on, or none. He shows the one before it, unless it is an operator who says so.
@@ -73,10 +73,17 @@ pub(super) fn change(
     if let (Some(password), Some(old)) = (body.password, old) {
         let (password, said) = password.shown(old, now);
         if let Err(why) = said {
-            body.password = Some(password);
-            return Step { refuses: Some(why), ..body.step() };
+            return tried(body, password, Some(why));
         }
     }
     body.password = new.map(Password::new);
-    body.step()
+    Step { reports: Happened::PasswordChanged.to(body.account), ..body.step() }
+}
+
+/// A try is counted, and the one that locks the password is reported.
+fn tried(mut body: Body, after: Password, refuses: Option<Rejection>) -> Step {
+    let before = body.password.replace(after);
+    let locks = before.is_some_and(|before| before.locked_until != after.locked_until);
+    let reports = if locks { Happened::PasswordLocked.to(body.account) } else { None };
+    Step { refuses, reports, ..body.step() }
 }

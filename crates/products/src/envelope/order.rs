@@ -5,7 +5,7 @@
 //!   └─15 min─▶ over └────24 h────▶ over, what is left goes back to the sender
 //! ```
 //!
-//! Its sender hears how it ended, wherever he lives.
+//! Its sender hears that it is paid and how it ended, wherever he lives; whoever opens it hears of his share when he has it.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -148,7 +148,7 @@ fn pay(mut body: Body, (payer, amount): (AccountId, Amount), now: Time) -> Resul
     }
     body.is_paid = true;
     body.envelope.expires_at = now.plus_ms(OPEN_MS);
-    Ok(body.step())
+    Ok(Step { reports: Happened::EnvelopePaid { total: amount }.to(payer), ..body.step() })
 }
 
 fn open(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection> {

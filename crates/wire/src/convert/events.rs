@@ -87,6 +87,8 @@ pub fn event(
             v1::Event { amount: money(net), fee: money(fee), ..shown }
         }
         Happened::Repayment { amount, .. }
+        | Happened::EnvelopePaid { total: amount }
+        | Happened::EnvelopeOpened { share: amount }
         | Happened::EnvelopeEmptied { total: amount }
         | Happened::EnvelopeExpired { rest: amount }
         | Happened::OfferAccepted { amount }
@@ -102,7 +104,16 @@ pub fn event(
         Happened::RiskAllowed { about, .. } => {
             v1::Event { subject: judged(about, account), ..shown }
         }
-        Happened::AutopayMissed { card } => {
+        Happened::CustomerChanged
+        | Happened::PasswordChanged
+        | Happened::PasswordLocked
+        | Happened::AccountFrozen { .. }
+        | Happened::AccountUnfrozen { .. }
+        | Happened::AccountClosed => v1::Event { subject: account_name(account), ..shown },
+        Happened::AutopayMissed { card }
+        | Happened::CardBound { card }
+        | Happened::CardChanged { card }
+        | Happened::CardUnbound { card } => {
             v1::Event { subject: card_name(account, card), ..shown }
         }
     }
@@ -135,6 +146,17 @@ fn word(happened: &Happened) -> String {
         Happened::OfferExpired { .. } => "offer.expired",
         Happened::RiskAllowed { is_default: false, .. } => "risk.allowed",
         Happened::RiskAllowed { is_default: true, .. } => "risk.allowed_by_default",
+        Happened::EnvelopePaid { .. } => "envelope.paid",
+        Happened::EnvelopeOpened { .. } => "envelope.opened",
+        Happened::CardBound { .. } => "card.bound",
+        Happened::CardChanged { .. } => "card.changed",
+        Happened::CardUnbound { .. } => "card.unbound",
+        Happened::CustomerChanged => "customer.changed",
+        Happened::PasswordChanged => "customer.password_changed",
+        Happened::PasswordLocked => "customer.password_locked",
+        Happened::AccountFrozen { .. } => "account.frozen",
+        Happened::AccountUnfrozen { .. } => "account.unfrozen",
+        Happened::AccountClosed => "account.closed",
         Happened::Repayment { kind, state, .. } => {
             let kind = match kind {
                 Kind::Repayment => "repayment",
