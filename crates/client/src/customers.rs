@@ -185,6 +185,12 @@ impl CustomerRequest {
     /// A customer is known to be this from now on.
     #[must_use]
     pub fn identity(account: AccountId, identity: Identity) -> Self {
+        Self::identity_of(account, identity, "")
+    }
+
+    /// The same of the owner that the account was opened with: from then on all his accounts use up his limits and his free quota together.
+    #[must_use]
+    pub fn identity_of(account: AccountId, identity: Identity, owner: impl Into<String>) -> Self {
         let Identity { class, is_name_checked, is_face_checked } = identity;
         Self::fresh(Wanted::Identity(v1::SetCustomerIdentityRequest {
             idempotency_key: String::new(),
@@ -192,6 +198,7 @@ impl CustomerRequest {
             class,
             is_name_checked,
             is_face_checked,
+            owner: owner.into(),
         }))
     }
 

@@ -43,6 +43,7 @@ use crate::batch::{Command, LEGS_MAX};
 use crate::directory::Directory;
 use crate::id::{AccountId, OrderId, TenantId, Time};
 use crate::journal::JournalKind;
+use crate::orders::Orders;
 use crate::outcome::Posted;
 use crate::rejection::Rejection;
 
@@ -276,6 +277,14 @@ pub struct Present<'a> {
     pub now: Time,
     /// The tables that the operator has published, as far as the shard was told.
     pub directory: &'a Directory,
+    pub(crate) orders: &'a Orders,
+}
+
+impl<'a> Present<'a> {
+    /// The shard's open orders of a group ([`Products::group`]), in the order of their ids.
+    pub fn group(self, name: u128) -> impl Iterator<Item = &'a Order> {
+        self.orders.group(name)
+    }
 }
 
 /// What the business does with orders. Only what it is given may count: every replica asks, and all must hear the same.
@@ -311,6 +320,11 @@ pub trait Products: Debug + Send + Sync {
 
     /// What somebody hears in the entry that credits him with an order's payment, unless that is a refund.
     fn received(&self, _order: OrderId, _payout: Payout) -> Option<Report> {
+        None
+    }
+
+    /// The group in which an open order can be read by others. It follows from the order alone, and once there is one it never changes.
+    fn group(&self, _order: &Order) -> Option<u128> {
         None
     }
 

@@ -46,6 +46,8 @@ pub(crate) struct Orders {
     unclaimed: BTreeSet<OrderId>,
     /// Those that want to hear of refunds.
     watching: BTreeSet<(RefundWatch, OrderId)>,
+    /// Those that belong to a group, by its name.
+    grouped: BTreeSet<(u128, OrderId)>,
     products: &'static dyn Products,
     digest: u128,
 }
@@ -58,6 +60,7 @@ impl Orders {
             awaited: Counts::default(),
             unclaimed: BTreeSet::new(),
             watching: BTreeSet::new(),
+            grouped: BTreeSet::new(),
             products: &NoProducts,
             digest: 0,
         }
@@ -68,6 +71,16 @@ impl Orders {
         self.products = products;
         self.awaited = self.count();
         self.watching = self.watches();
+        self.grouped = self.groups();
+    }
+
+    fn groups(&self) -> BTreeSet<(u128, OrderId)> {
+        self.values().filter_map(|order| Some((self.products.group(order)?, order.id))).collect()
+    }
+
+    pub(crate) fn group(&self, name: u128) -> impl Iterator<Item = &Order> {
+        let all = (name, OrderId::from_u128(0))..=(name, OrderId::from_u128(u128::MAX));
+        self.grouped.range(all).filter_map(|(_, id)| self.get(id))
     }
 
     fn watches(&self) -> BTreeSet<(RefundWatch, OrderId)> {
@@ -116,11 +129,20 @@ impl Orders {
 
     /// Writes an order that has not ended.
     pub(crate) fn put(&mut self, order: Order) {
-        let Self { open, by_deadline, awaited: counts, unclaimed, watching, products, digest } =
-            self;
+        let Self {
+            open,
+            by_deadline,
+            awaited: counts,
+            unclaimed,
+            watching,
+            grouped,
+            products,
+            digest,
+        } = self;
         if order.kind() == AccountKind::Unclaimed {
             unclaimed.insert(order.id);
         }
+        grouped.extend(products.group(&order).map(|name| (name, order.id)));
         let awaits = awaited(*products, &order);
         open.change(order.id, |before| {
             let awaited = before.and_then(|before| awaited(*products, &before.order));
@@ -146,6 +168,9 @@ impl Orders {
     pub(crate) fn remove(&mut self, id: &OrderId) {
         if let Some(Kept { order, part }) = self.open.remove(id) {
             self.unclaimed.remove(id);
+            if let Some(name) = self.products.group(&order) {
+                self.grouped.remove(&(name, *id));
+            }
             if let Some(watch) = self.products.watches(&order) {
                 self.watching.remove(&(watch, *id));
             }
@@ -178,9 +203,11 @@ impl Orders {
         is_there && deadlines == self.by_deadline.len()
     }
 
-    /// Whether each account that they wait for and each refund that they watch is counted, and no other.
+    /// Whether each account that they wait for, each group and each refund that they watch is counted, and no other.
     pub(crate) fn are_counted(&self) -> bool {
-        self.awaited == self.count() && self.watching == self.watches()
+        self.awaited == self.count()
+            && self.watching == self.watches()
+            && self.grouped == self.groups()
     }
 
     /// Their part in the digest.

@@ -254,6 +254,9 @@ pub enum Rejection {
     /// Use another order number.
     #[error("the charge with this order number is closed")]
     ChargeClosed,
+    /// Name the owner that the account has, or use one of the accounts that he has.
+    #[error("the account has another owner, or this one has too many accounts")]
+    OwnerConflict,
 }
 
 /// Which limit was reached: of all that apply, the one that leaves least.
@@ -388,6 +391,7 @@ impl Rejection {
             Self::UnclaimedStillOwed => "UNCLAIMED_STILL_OWED",
             Self::TradeNoConflict => "TRADE_NO_CONFLICT",
             Self::ChargeClosed => "CHARGE_CLOSED",
+            Self::OwnerConflict => "OWNER_CONFLICT",
         }
     }
 }

@@ -312,3 +312,22 @@ fn look(directory: &Path, numbers: &[String]) {
     let found = search.output().unwrap();
     assert_eq!(found.status.code(), Some(1), "a number is in a file: {found:?}");
 }
+
+#[test]
+fn the_accounts_of_one_owner_have_one_limit() {
+    let cluster = cluster_with_a_bank((&free(), 20), (3, 2), &[]);
+    cluster.introduced();
+    let [first, second, shop] = ["lin", "lin", "wang"].map(|owner| {
+        let open = format!("account open --currency CNY --opening 2000.00 --owner {owner}");
+        cluster.json(&open)["account"].as_str().unwrap().to_owned()
+    });
+    cluster.json(&format!("card identity {first} --class 1 --owner lin"));
+    for (account, status) in [(&second, 200), (&shop, 400)] {
+        let path = format!("/v1/accounts/{account}/customer:set-identity");
+        assert_eq!(ask(&cluster, &path, &json!({ "class": 1, "owner": "lin" })).0, status);
+    }
+    cluster.json(&format!("pay {first} {shop} 600.00 --currency CNY"));
+    let (code, _, said) = cluster.run(&format!("pay {second} {shop} 400.01 --currency CNY"));
+    assert!(code == 3 && said.contains("LIMIT_EXCEEDED"), "{said}");
+    cluster.json(&format!("pay {second} {shop} 400.00 --currency CNY"));
+}

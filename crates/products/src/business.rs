@@ -71,6 +71,10 @@ impl Products for Business {
         if is_share { Happened::EnvelopeOpened { share: amount }.to(receiver) } else { None }
     }
 
+    fn group(&self, order: &Order) -> Option<u128> {
+        customer::owner_of(order).map(|customer::Owner(name)| name)
+    }
+
     fn watches(&self, order: &Order) -> Option<RefundWatch> {
         if order.kind() == AccountKind::Repayment { repayment::watches(order) } else { None }
     }

@@ -25,6 +25,14 @@ impl Used {
         self.reserved.saturating_add(self.committed)
     }
 
+    /// Together with what other orders have taken.
+    pub(crate) const fn plus(self, other: Self) -> Self {
+        Self {
+            reserved: self.reserved.saturating_add(other.reserved),
+            committed: self.committed.saturating_add(other.committed),
+        }
+    }
+
     /// With an order more, if the limit allows it.
     ///
     /// # Errors

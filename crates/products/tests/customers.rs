@@ -21,8 +21,8 @@ use ledger::{
 use products::bank::Word;
 use products::customer::{
     Action, Autopay, Bill, Body, CARDS_MAX, Card, CardId, Count, DAY_MAX, DECLINES_MAX, End,
-    LOCKED_MS, PASSWORD_TRIES_MAX, Part, Proof, Schedule, TRIES_MAX, TRY_AGAIN_MS, Terms, Wanted,
-    bills,
+    Identity, LOCKED_MS, OWNER_ACCOUNTS_MAX, Owner, PASSWORD_TRIES_MAX, Part, Proof, Schedule,
+    TRIES_MAX, TRY_AGAIN_MS, Terms, Wanted, bills,
 };
 use products::repayment::{self, Bank, Kind, ORDER_MAX_OTHER, ORDER_MAX_OWN, State};
 use products::{Business, BusinessDate, Happened};
@@ -722,4 +722,55 @@ fn the_fullest_record_fits_its_order() {
     let bytes = run.world.ledger.order(&customer_of(person(0))).unwrap().body.len();
     // The rest is for a password, more counters, and what autopays keep while they are tried.
     assert!(bytes + 1_024 < ledger::BODY_BYTES_MAX, "{bytes}");
+}
+
+fn act_for(run: &mut Run, who: u8, action: &Action) -> Outcome {
+    run.ask(Command::Act { order: customer_of(person(who)), action: action.encode() }).0
+}
+
+#[test]
+fn a_second_account_brings_no_second_limit_or_quota() {
+    let mut run = Run::new();
+    let content = r#"{ "repayment": { "fee_ppm": 1000, "month_free_minor": 500000 } }"#.to_owned();
+    let (name, record) = (Name::Table("cards".to_owned(), run.world.at), Record::Table(content));
+    let message = Some((1, Message::Record { name, version: 1, record }));
+    run.ask(Command::Deliver { books: AccountId::from_u128(0), from: 1, acked: 0, message })
+        .0
+        .unwrap();
+    run.make(1).unwrap();
+    for who in 0..2 {
+        let owner = Action::IdentifyAs(Identity::UNKNOWN, Owner(7));
+        for action in [Action::Bind(card(1)), Action::Bind(card(2)), owner] {
+            act_for(&mut run, who, &action).unwrap();
+        }
+    }
+    let fee_of_second = |run: &mut Run, units| {
+        let (kind, card, from) = (Kind::Repayment, CardId(1), Some(CardId(2)));
+        let wanted = Wanted { kind, card, from, amount: minor(units), currency: Currency::CNY };
+        let posted = act_for(run, 1, &Action::Move(wanted))?;
+        let made = posted.made(AccountKind::Repayment, person(1).slot());
+        Ok(repayment::Body::of(run.world.ledger.order(&made).unwrap()).terms.fee)
+    };
+    let (first, _) = run.moves((Kind::Repayment, 1, Some(2)), 420_000);
+    run.world.checkpoint();
+    run.world.restart(0);
+    assert_eq!(fee_of_second(&mut run, 300_000), Ok(220));
+    let refused = Err(Rejection::LimitExceeded { left: 280_000, limit: Limit::Day });
+    assert_eq!(fee_of_second(&mut run, 280_001), refused);
+    run.hear_of(first, (Bank::Payers, Word::Declined)).unwrap();
+    assert_eq!(fee_of_second(&mut run, 200_000), Ok(0), "what one releases the other has");
+}
+
+#[test]
+fn an_account_keeps_its_owner_and_an_owner_has_few() {
+    let mut run = Run::new();
+    let of = |owner| Action::IdentifyAs(Identity::UNKNOWN, Owner(owner));
+    for (others, who) in (0..=OWNER_ACCOUNTS_MAX).zip(2..) {
+        let (account, currency, kind) = (person(who), Currency::CNY, AccountKind::Wallet);
+        run.ask(Command::Open { account, currency, kind, opening: None }).0.unwrap();
+        run.make(who).unwrap();
+        assert_eq!(act_for(&mut run, who, &of(7)).is_ok(), others < OWNER_ACCOUNTS_MAX);
+    }
+    act_for(&mut run, 2, &of(7)).unwrap();
+    assert_eq!(act_for(&mut run, 2, &of(8)), Err(Rejection::OwnerConflict));
 }

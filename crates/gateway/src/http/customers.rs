@@ -206,6 +206,9 @@ pub(super) struct SetIdentity {
     /// Whether his face was: for the third class it must be.
     #[serde(default)]
     is_face_checked: bool,
+    /// The person, as the `owner` that the account was opened with: from then on all his accounts use up his limits and his free quota together.
+    #[serde(default)]
+    owner: String,
 }
 
 impl Document for SetIdentity {}
@@ -595,7 +598,7 @@ pub(super) async fn set_identity(
 ) -> Answer {
     call.moves()?;
     call.charge()?;
-    let SetIdentity { class, is_name_checked, is_face_checked } = body.0;
+    let SetIdentity { class, is_name_checked, is_face_checked, owner } = body.0;
     let (key, account) = (key.0, id.0);
     let asked = v1::SetCustomerIdentityRequest {
         idempotency_key: key.clone(),
@@ -603,6 +606,7 @@ pub(super) async fn set_identity(
         class,
         is_name_checked,
         is_face_checked,
+        owner,
     };
     let about = (&asked, key.as_str(), account.as_str());
     Ok(done(call.doors.change_customer(&call.grant, about, call.caller()).await?))

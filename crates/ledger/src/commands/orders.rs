@@ -46,7 +46,7 @@ impl Ledger {
 
     /// When something is decided now, and what is in force.
     pub(crate) fn present(&self) -> Present<'_> {
-        Present { now: self.now, directory: &self.directory }
+        Present { now: self.now, directory: &self.directory, orders: &self.orders }
     }
 
     /// An order, if memory has it: an open one always, an ended one until it lies in a volume.

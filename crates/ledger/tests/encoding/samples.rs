@@ -288,6 +288,7 @@ pub(crate) fn rejections() -> Vec<Rejection> {
         Rejection::UnclaimedStillOwed,
         Rejection::TradeNoConflict,
         Rejection::ChargeClosed,
+        Rejection::OwnerConflict,
     ]
 }
 

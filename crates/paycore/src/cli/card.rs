@@ -229,6 +229,9 @@ struct Identify {
     /// His face was: for class 3 it must be
     #[arg(long)]
     face_checked: bool,
+    /// The person, as the account was opened with --owner: from then on all his accounts use up his limits and his free quota together
+    #[arg(long, value_name = "NAME")]
+    owner: Option<String>,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -328,7 +331,9 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             let account = teller.account(&args.account)?;
             let (is_name_checked, is_face_checked) = (args.name_checked, args.face_checked);
             let identity = Identity { class: args.class, is_name_checked, is_face_checked };
-            send("identified", &CustomerRequest::identity(account, identity), &args.key, &teller)
+            let owner = args.owner.as_deref().unwrap_or_default();
+            let request = CustomerRequest::identity_of(account, identity, owner);
+            send("identified", &request, &args.key, &teller)
         }
     }
 }

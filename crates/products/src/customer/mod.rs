@@ -10,6 +10,7 @@ mod cycle;
 mod identity;
 mod money;
 mod order;
+mod owner;
 mod password;
 mod payment;
 mod reminder;
@@ -26,6 +27,8 @@ pub use cycle::DECLINES_MAX;
 pub use identity::{CLASS_MAX, Identity};
 pub use order::{Action, Terms, Wanted};
 pub(crate) use order::{decide, payee};
+pub(crate) use owner::owner_of;
+pub use owner::{OWNER_ACCOUNTS_MAX, Owner};
 pub use password::{LOCKED_MS, Password, Proof, TRIES_MAX as PASSWORD_TRIES_MAX};
 pub use payment::{Payment, Way};
 pub use reminder::REMIND_DAYS_MAX;
@@ -101,6 +104,8 @@ pub struct Card {
 /// What the ledger keeps of a customer.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
+    /// Who he is among all accounts, if that was said. It stands first, where it is read without the rest.
+    pub owner: Option<Owner>,
     /// His account.
     pub account: AccountId,
     /// How far he is trusted, from 1 to 5.

@@ -5,6 +5,7 @@ use ledger::{AccountKind, Draw, Limit, Making, Order, Present, Rejection};
 use super::counters::Count;
 use super::cycle::Attempt;
 use super::order::Wanted;
+use super::owner::Others;
 use super::{Body, Card, CardId};
 use crate::calendar::BusinessDate;
 use crate::repayment::{self, BankCard, Funding, Kind};
@@ -38,7 +39,8 @@ pub(super) fn moves(
     if wanted.currency != customer.currency {
         return Err(Rejection::CurrencyMismatch);
     }
-    let Present { now, directory } = present;
+    let Present { now, directory, .. } = present;
+    let others = Others::of(body.owner, (customer, present));
     let (account, requested, today) = (body.account, amount.minor(), BusinessDate::at(now));
     let table = Cards::at(directory, now);
     let (named, is_others) = body.bank_card(card)?;
@@ -52,7 +54,8 @@ pub(super) fn moves(
         Kind::Repayment => {
             let from = from.map(|from| payers_card(body, from)).transpose()?;
             let funding = if from.is_some() { Funding::Card } else { Funding::Wallet };
-            let before = body.counters.used(Count::ByCard, today);
+            let before =
+                body.counters.used(Count::ByCard, today).plus(others.used(Count::ByCard, today));
             let cost = table.repayment().cost(today, funding, requested, (before, most))?;
             (from, Some(named), cost.fee)
         }
@@ -69,7 +72,7 @@ pub(super) fn moves(
     ];
     let limits = limits.into_iter().filter_map(|(counts, limit)| counts.then_some(limit));
     let limits: Vec<_> = limits.collect();
-    let mut counted = body.counters.count((today, requested), &limits)?;
+    let mut counted = body.count((today, requested), &limits, &others)?;
     counted.attempt.0 = attempt;
 
     let is_paid = from.is_none();

@@ -11,7 +11,7 @@ use super::counters::{Counted, Counters};
 use super::identity::Identity;
 use super::password::{self, Proof};
 use super::payment::{self, Payment};
-use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, money};
+use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
 use crate::appended::Appended;
 use crate::event::Happened;
 use crate::repayment::{CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
@@ -62,6 +62,8 @@ pub enum Action {
     Identify(Identity),
     /// To remind him so many days before a card's bill is due; no longer, when 0.
     Remind(CardId, u8),
+    /// As [`Self::Identify`], and to count his limits together with those of this owner's other accounts.
+    IdentifyAs(Identity, Owner),
 }
 
 /// Money that he wants to move.
@@ -147,6 +149,7 @@ pub(crate) fn payee(action: &[u8]) -> Option<AccountId> {
         | Action::Password { .. }
         | Action::Prove(_)
         | Action::Identify(_)
+        | Action::IdentifyAs(..)
         | Action::Remind(..) => None,
     }
 }
@@ -189,6 +192,7 @@ fn make(terms: &[u8]) -> Result<Step, Rejection> {
         return Err(Rejection::AccountNotFound);
     }
     let body = Body {
+        owner: None,
         account,
         level: 1,
         day_max: None,
@@ -244,6 +248,10 @@ fn ask(
             }
             body.identity = identity;
         }
+        Action::IdentifyAs(identity, owner) => {
+            body.own(owner, (order, present))?;
+            return ask(body, Action::Identify(identity), (order, present));
+        }
         Action::Remind(card, days) => body.set_reminder(card, days, now)?,
         Action::Owes(card, bill) => {
             let asking = body.autopays.iter_mut().find(|one| one.card == card && one.is_asking);
@@ -266,7 +274,7 @@ const fn changed(action: &Action) -> Option<Happened> {
         Action::Label { card, .. } | Action::Autopay(card, _) | Action::Remind(card, _) => {
             Some(Happened::CardChanged { card })
         }
-        Action::Trust(_) | Action::Limit(_) | Action::Identify(_) => {
+        Action::Trust(_) | Action::Limit(_) | Action::Identify(_) | Action::IdentifyAs(..) => {
             Some(Happened::CustomerChanged)
         }
         Action::Move(_)

@@ -7,6 +7,7 @@ use ledger::{
 };
 
 use super::counters::Count;
+use super::owner::Others;
 use super::{Body, CardId, money};
 use crate::calendar::BusinessDate;
 use crate::repayment::{self, Kind};
@@ -51,7 +52,8 @@ pub(super) fn pay(
     (customer, present): (&Order, Present<'_>),
 ) -> Result<Step, Rejection> {
     let Payment { payee, amount, currency, way, is_confirmed, from, until } = payment;
-    let Present { now, directory } = present;
+    let Present { now, directory, .. } = present;
+    let others = Others::of(body.owner, (customer, present));
     if until.is_some_and(|until| until <= now) {
         return Err(Rejection::CodeExpired);
     }
@@ -76,7 +78,7 @@ pub(super) fn pay(
         let (ever, year) = table.balance_max(body.identity.class);
         limits.extend([(Count::Ever, (Limit::Ever, ever)), (Count::Year, (Limit::Year, year))]);
     }
-    let counted = body.counters.count((BusinessDate::at(now), amount.minor()), &limits)?;
+    let counted = body.count((BusinessDate::at(now), amount.minor()), &limits, &others)?;
 
     let (account, note) = (body.account, counted.encode());
     let Some(card) = from else {

@@ -14,10 +14,11 @@ use sha2::{Digest, Sha256};
 
 use super::answers::{Made, timestamp};
 use super::behalf::Behalf;
-use super::derive::customer_of;
+use super::derive::{customer_of, derived_owner, owner_slot};
 use super::envelopes::money;
 use super::fields::Fields;
 use super::names::{account_name, card_name, half, key};
+use super::reads::named_account;
 use super::refusal::Refusal;
 use super::repayments::{Banks, KnownBank};
 use super::requests::{Intent, ToIntent, intent};
@@ -314,6 +315,7 @@ impl ToIntent for v1::SetCustomerLevelRequest {
 
 impl ToIntent for v1::SetCustomerIdentityRequest {
     fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+        let behalf: Behalf<'_> = behalf.into();
         ask_customer((&self.idempotency_key, &self.account), behalf, |fields| {
             let Self { is_name_checked, is_face_checked, .. } = *self;
             let class = u8::try_from(self.class).unwrap_or(0);
@@ -322,7 +324,15 @@ impl ToIntent for v1::SetCustomerIdentityRequest {
                 let what = "1 to 3; from 2 on his name must be checked, and for 3 his face";
                 fields.wrong("class", what);
             }
-            Some(Action::Identify(identity))
+            if self.owner.is_empty() {
+                return Some(Action::Identify(identity));
+            }
+            // Only accounts that live together can be counted together.
+            let account = named_account("account", &self.account, behalf).ok()?;
+            if account.slot() != owner_slot(behalf.tenant, &self.owner) {
+                fields.wrong("owner", "the one that the account was opened with");
+            }
+            Some(Action::IdentifyAs(identity, derived_owner(behalf.tenant, &self.owner)))
         })
     }
 }

@@ -16,6 +16,7 @@
 //! then the ledger refuses the second (`ACCOUNT_EXISTS`, `HOLD_EXISTS`), and no money is in danger.
 
 use ledger::{AccountId, AccountKind, HoldId, Key, OrderId, Slot, TenantId};
+use products::customer::Owner;
 use products::repayment::Bank;
 use sha2::{Digest, Sha256};
 
@@ -120,6 +121,11 @@ pub(super) fn numbered_charge(tenant: TenantId, merchant: AccountId, number: &st
 #[must_use]
 pub fn owner_slot(tenant: TenantId, owner: &str) -> Slot {
     Slot::of(hash(b"paycore/home", tenant, owner.as_bytes()))
+}
+
+/// What the ledger knows an owner by.
+pub(super) fn derived_owner(tenant: TenantId, owner: &str) -> Owner {
+    Owner(hash(b"paycore/ownr", tenant, owner.as_bytes()))
 }
 
 fn hash(purpose: &[u8; 12], tenant: TenantId, name: &[u8]) -> u128 {

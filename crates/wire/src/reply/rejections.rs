@@ -212,4 +212,5 @@ numbered! {
     58 UnclaimedStillOwed;
     59 TradeNoConflict;
     60 ChargeClosed;
+    61 OwnerConflict;
 }

@@ -105,6 +105,7 @@ fn rejections_keep_their_numbers() {
         "UNCLAIMED_STILL_OWED",
         "TRADE_NO_CONFLICT",
         "CHARGE_CLOSED",
+        "OWNER_CONFLICT",
     ];
     let codes: Vec<_> = every_rejection().map(|rejection| rejection.code()).collect();
     assert_eq!(codes, names);
