@@ -64,6 +64,8 @@ pub enum RepaymentKind {
     Unasked,
     /// What a card has paid goes back to it.
     Refund,
+    /// The operator clears a bank's payment out of suspense.
+    Clearing,
 }
 
 /// Where a repayment is in its life.
@@ -143,6 +145,7 @@ impl Repayment {
             v1::RepaymentKind::Payment => RepaymentKind::Payment,
             v1::RepaymentKind::Unasked => RepaymentKind::Unasked,
             v1::RepaymentKind::Refund => RepaymentKind::Refund,
+            v1::RepaymentKind::Clearing => RepaymentKind::Clearing,
         };
         let state = match repayment.state() {
             v1::RepaymentState::Unspecified => return None,
@@ -245,6 +248,31 @@ impl Client {
         self.insist(|left| {
             let (mut door, message) = (self.repayments_door(), message.clone());
             async move { door.write_down_payment(timed(message, left)).await }
+        })
+        .await
+    }
+
+    /// Takes a bank's payment out of suspense, once: what the bank took in is paid to the account, and what it paid out `is_collected` from it.
+    ///
+    /// # Errors
+    /// As [`Self::resolve_repayment`]; [`Error::Rejected`] with `ORDER_NOT_FOUND` when no such payment was put there, and with
+    /// `ORDER_NOT_PAYABLE` or `RETURNED` when it was cleared before.
+    pub async fn clear_suspense(
+        &self,
+        (bank, reference): (&str, &str),
+        (account, is_collected): (AccountId, bool),
+        key: &str,
+    ) -> Result<Posted, Error> {
+        let message = v1::ClearSuspenseRequest {
+            idempotency_key: key.to_owned(),
+            bank: bank.to_owned(),
+            reference: reference.to_owned(),
+            account: account_name(account),
+            is_collected,
+        };
+        self.insist(|left| {
+            let (mut door, message) = (self.repayments_door(), message.clone());
+            async move { door.clear_suspense(timed(message, left)).await }
         })
         .await
     }

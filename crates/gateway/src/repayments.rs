@@ -3,9 +3,10 @@
 use ledger::Rejection;
 use products::repayment::Bank;
 use runtime::Instant;
-use tonic::{Request, Response, Status};
+use tonic::{Code, Request, Response, Status};
 use wire::convert::{
-    Forbidden, Refusal, key, late_payment, new_repayment, repayment_id, unasked_payment,
+    Forbidden, Intent, NewClearing, Refusal, key, late_payment, new_repayment, repayment_id,
+    unasked_payment,
 };
 use wire::proto::v1;
 use wire::proto::v1::repayments_server::Repayments;
@@ -30,6 +31,22 @@ impl Doors {
             return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
         }
         self.make_and_pay(new, caller).await
+    }
+
+    /// Finds what has booked a payment to suspense. That has ended, so what is read here cannot go stale.
+    async fn clearing(&self, new: NewClearing, deadline: Instant) -> Result<[Intent; 2], Status> {
+        for (tenant, id) in new.bookings {
+            match self.reads.order(tenant.into(), id, (false, deadline)).await {
+                Ok((booked, now, _)) => {
+                    if let Some(intents) = new.after(&booked, now) {
+                        return Ok(intents);
+                    }
+                }
+                Err(status) if status.code() == Code::NotFound => {}
+                Err(status) => return Err(status),
+            }
+        }
+        Err(status::rejection(&Rejection::OrderNotFound, false))
     }
 
     /// Books a payment of which its repayment has heard too late. An ended repayment never changes, so what is read here cannot go stale.
@@ -102,6 +119,22 @@ impl Repayments for Doors {
         grant.check_operates().map_err(refused)?;
         let intent = unasked_payment(call.get_ref(), grant.behalf(), &self.banks);
         self.carry_out(intent, caller).await.map(Response::new)
+    }
+
+    async fn clear_suspense(
+        &self,
+        call: Request<v1::ClearSuspenseRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        grant.check_operates().map_err(refused)?;
+        let new =
+            NewClearing::read(call.get_ref(), grant.behalf(), &self.banks).map_err(refused)?;
+        let [make, clear] = self.clearing(new, caller.deadline).await?;
+        let made = self.send(make, caller.deadline.into()).await;
+        if is_rejected(&made) != Some(Rejection::OrderExists.code()) {
+            made?;
+        }
+        self.send(clear, caller).await.map(Response::new)
     }
 
     async fn get_repayment(

@@ -290,3 +290,43 @@ fn a_repayment_by_hand() {
         );
     }
 }
+
+/// A bank pays what it has declined, and moves money by hand. Those payments are booked on any shard, and their account lives on one.
+#[test]
+fn what_reconciliation_puts_into_suspense_is_cleared_once() {
+    let address = free();
+    let cluster = cluster_with_a_bank((&address, 20), (3, SHARDS), &[]);
+    let sim = BankSim::start(&cluster, &address, "--decline 100");
+    cluster.introduced();
+    let lin = cluster.json("account open --currency CNY --opening 100.00");
+    let lin = lin["account"].as_str().unwrap();
+    let sent = cluster.json(&format!("repayment send {lin} sim/tok_lin 7.00 --currency CNY"));
+    let late = sent["repayment"].as_str().unwrap();
+    assert_eq!(cluster.json(&format!("repayment show {late} --wait"))["state"], "refunded");
+    drop(sim);
+    let now = u64::try_from(Timestamp::now().as_millisecond()).unwrap();
+    let names = [late, "hand-1", "hand-2", "hand-3", "from_1", "from_2", "from_3"];
+    let lines = names.map(|name| {
+        let paid = serde_json::json!({ "reference": name, "card": "tok_lin", "amount_minor": 700,
+            "currency": "CNY", "is_declined": false, "pays_at_ms": now });
+        format!("{paid}\n")
+    });
+    std::fs::write(cluster.home.path().join("bank.jsonl"), lines.concat()).unwrap();
+    let _sim = BankSim::start(&cluster, &address, "");
+    let (today, topology) = (BusinessDate::at(Time(now)), cluster.topology());
+    let reconcile = format!("repayment reconcile sim {today} --topology {}", topology.display());
+    let (_, found, _) = cluster.run(&reconcile);
+    assert!(found.contains("booked apart"), "{found}");
+
+    for name in names {
+        let how = if name.starts_with("from_") { "" } else { " --collect" };
+        let clear = format!("repayment clear sim {name} {lin}{how}");
+        cluster.json(&clear);
+        assert_eq!(cluster.run(&clear).0, 3, "{name} is cleared once");
+    }
+    until("four are collected and three paid", || {
+        (cluster.json(&format!("balance {lin}"))["balance"]["amount"] == 9_300).then_some(())
+    });
+    assert_eq!(cluster.json(&reconcile)["matched"], names.len());
+    assert_eq!(cluster.json("audit")["discrepancies"], serde_json::json!([]));
+}

@@ -111,10 +111,10 @@ pub fn receivers(order: OrderId, action: &[u8], each: impl FnMut(AccountId)) {
         Some(AccountKind::Charge) => merchant::receivers(action, each),
         Some(AccountKind::Customer) => customer::payee(action).into_iter().for_each(each),
         Some(AccountKind::Unclaimed) => unclaimed::payee(action).into_iter().for_each(each),
-        // What a repayment pays when it is asked stays on its shard, and what is known of endpoints pays nobody.
+        Some(AccountKind::Repayment) => repayment::payee(action).into_iter().for_each(each),
+        // What is known of endpoints pays nobody.
         Some(
-            AccountKind::Repayment
-            | AccountKind::Endpoint
+            AccountKind::Endpoint
             | AccountKind::Wallet
             | AccountKind::Opening
             | AccountKind::DueTo(_)

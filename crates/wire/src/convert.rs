@@ -26,6 +26,7 @@ mod refusal;
 mod repayments;
 mod requests;
 mod statement;
+mod suspense;
 #[cfg(test)]
 mod tests;
 mod unclaimed;
@@ -69,4 +70,5 @@ pub use repayments::{
 pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};
 pub use statement::{Page, WantedPostings, get_cursor, sixteen};
+pub use suspense::NewClearing;
 pub use unclaimed::{unclaimed, unclaimed_id};

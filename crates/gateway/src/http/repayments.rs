@@ -97,6 +97,8 @@ shown! {
         Unasked,
         /// What a card has paid goes back to it.
         Refund,
+        /// The operator clears a bank's payment out of suspense.
+        Clearing,
     }
     /// How far a repayment has come.
     RepaymentStage {

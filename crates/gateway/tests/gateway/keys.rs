@@ -133,6 +133,9 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
         let resolved = repayments.resolve_repayment(shown(&key, resolve)).await;
         let is_denied = resolved.is_err_and(|status| code(&status) == "PERMISSION_DENIED");
         assert_eq!(is_denied, expected.is_some(), "{scope:?}");
+        let clear = shown(&key, v1::ClearSuspenseRequest::default());
+        let cleared = repayments.clear_suspense(clear).await.unwrap_err();
+        assert_eq!(code(&cleared), expected.unwrap_or("MISSING_KEY"), "{scope:?}");
         let listed = door.list_unclaimed(shown(&key, v1::ListUnclaimedRequest::default())).await;
         assert_eq!(listed.err().map(|status| code(&status)), expected, "{scope:?}");
         let release = v1::ReleaseUnclaimedRequest {

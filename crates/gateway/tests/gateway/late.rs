@@ -44,6 +44,12 @@ impl Run {
         }
     }
 
+    /// Whether the answer was a repetition, or the code of the refusal.
+    async fn clear(&self, name: &str, whose: (AccountId, bool), key: &str) -> Result<bool, String> {
+        let cleared = self.client.clear_suspense(("sim", name), whose, key).await;
+        cleared.map(|posted| posted.replayed).map_err(|why| why.code().unwrap().to_owned())
+    }
+
     fn total(&self, kind: AccountKind) -> i128 {
         let ledger = self.cluster.shared.ledger.lock().unwrap();
         ledger.audit().unwrap();
@@ -90,4 +96,47 @@ async fn a_late_debit_for_a_closed_account_is_unclaimed() {
     run.client.send(&Request::close_account(run.account)).await.unwrap();
     run.report().await;
     assert_eq!(run.total(AccountKind::Unclaimed), 510);
+}
+
+#[tokio::test]
+async fn what_was_paid_late_is_collected_once() {
+    for after_ms in [0, LATE_MS] {
+        let run = Run::new(&[(Bank::Payers, Word::Paid), (Bank::Cards, Word::Declined)]).await;
+        let (name, pays) = (RepaymentId::from(run.order).to_string(), (run.account, true));
+        run.cluster.shared.pass(after_ms);
+        assert_eq!(run.clear(&name, pays, "early").await.unwrap_err(), "ORDER_NOT_FOUND");
+        run.report().await;
+        let paid = run.clear(&name, (run.account, false), "paid").await;
+        assert_eq!(paid.unwrap_err(), "ORDER_NOT_FOUND", "nobody is owed it");
+        let poor = run.client.send(&Request::open_account(Currency::CNY)).await.unwrap();
+        let poor = run.clear(&name, (poor.account.unwrap(), true), "poor").await;
+        assert!(poor.unwrap_err().starts_with("INSUFFICIENT"));
+        run.cluster.shared.pass(LATE_MS);
+        assert_eq!(run.clear(&name, pays, "one").await, Ok(false));
+        assert_eq!(run.clear(&name, pays, "one").await, Ok(true));
+        assert_eq!(run.clear(&name, pays, "two").await.unwrap_err(), "ORDER_NOT_PAYABLE");
+        let kinds = [AccountKind::Wallet, AccountKind::Late, AccountKind::Repayment];
+        assert_eq!(kinds.map(|kind| run.total(kind)), [10, 0, 0]);
+    }
+}
+
+#[tokio::test]
+async fn what_was_taken_in_unasked_is_paid_out_once() {
+    let run = Run::new(&[(Bank::Payers, Word::Declined)]).await;
+    let money = Money { amount: Amount::from_minor(70).unwrap(), currency: Currency::CNY };
+    let written = run.client.write_down_payment(("sim", "from_x"), money, true).await.unwrap();
+    let (nobody, paid) = ((AccountId::from_u128(1 << 20), false), (run.account, false));
+    assert_eq!(run.clear("from_x", nobody, "nobody").await.unwrap_err(), "ACCOUNT_NOT_FOUND");
+    assert_eq!(run.clear("from_x", paid, "one").await, Ok(false));
+    assert_eq!(run.clear("from_x", paid, "one").await, Ok(true));
+    for name in ["from_x".to_owned(), written.repayment.unwrap().to_string()] {
+        assert_eq!(run.clear(&name, paid, &name).await.unwrap_err(), "ORDER_NOT_PAYABLE");
+    }
+    assert_eq!([AccountKind::Wallet, AccountKind::Suspense].map(|kind| run.total(kind)), [70, 0]);
+
+    // A late debit went to its card's account, and was never in suspense.
+    run.cluster.shared.pass(LATE_MS);
+    run.report().await;
+    let late = RepaymentId::from(wire::convert::late_id(run.order, Bank::Payers)).to_string();
+    assert_eq!(run.clear(&late, paid, "late").await.unwrap_err(), "ORDER_NOT_FOUND");
 }

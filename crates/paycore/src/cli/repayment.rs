@@ -37,6 +37,7 @@ enum Command {
     Show(ShowOne),
     Resolve(Resolve),
     Reconcile(reconcile::Args),
+    Clear(Clear),
 }
 
 /// Repay a credit card
@@ -115,6 +116,31 @@ struct Resolve {
     reach: Reach,
 }
 
+/// Say whose a bank's payment in suspense is
+///
+/// What the bank took in without being asked is paid to the account. What it paid out unasked, or although the payer had his money back, is
+/// taken from the account with --collect. Each payment is cleared whole, and once. Operators only.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore repayment clear sim by-hand-1 acc_lin --collect")]
+struct Clear {
+    /// The bank, as the topology names it
+    #[arg(value_name = "BANK")]
+    bank: String,
+    /// The payment, as `paycore repayment reconcile` lists it
+    #[arg(value_name = "REFERENCE")]
+    reference: String,
+    /// Whose it is: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The bank has paid the money out, and the account pays for it
+    #[arg(long)]
+    collect: bool,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
 impl Args {
     pub(super) const fn reach(&self) -> &Reach {
         match &self.command {
@@ -122,6 +148,7 @@ impl Args {
             Command::Show(args) => &args.reach,
             Command::Resolve(args) => &args.reach,
             Command::Reconcile(args) => &args.reach,
+            Command::Clear(args) => &args.reach,
         }
     }
 }
@@ -143,6 +170,16 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             teller.screen().show(&RepaymentView::new(&repayment, &teller))
         }),
         Command::Reconcile(args) => reconcile::run(args, around),
+        Command::Clear(args) => {
+            let whose = (teller.account(&args.account)?, args.collect);
+            super::block_on(async {
+                let clear = async |client: &Client, key: &str| {
+                    client.clear_suspense((&args.bank, &args.reference), whose, key).await
+                };
+                let sent = teller.send_new(None, &args.key, clear).await?;
+                teller.screen().show(&Done::new("cleared", &sent))
+            })
+        }
     }
 }
 
@@ -267,6 +304,7 @@ impl RepaymentView {
             RepaymentKind::Payment => "payment",
             RepaymentKind::Unasked => "unasked",
             RepaymentKind::Refund => "refund",
+            RepaymentKind::Clearing => "clearing",
         };
         Self {
             kind,

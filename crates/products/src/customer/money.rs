@@ -60,7 +60,9 @@ pub(super) fn moves(
             (from, Some(named), cost.fee)
         }
         // Whoever pays says whom, and that is another question.
-        Kind::Payment | Kind::Unasked | Kind::Refund => return Err(Rejection::InvalidCommand),
+        Kind::Payment | Kind::Unasked | Kind::Refund | Kind::Clearing => {
+            return Err(Rejection::InvalidCommand);
+        }
     };
     let (_, by_level) = body.allowed(&table.day_max_minor);
     let others_max = (Limit::Month, table.others_month_max_minor);

@@ -5,6 +5,7 @@ mod cost;
 mod course;
 mod order;
 mod refunds;
+mod suspense;
 
 pub use cost::{
     Cost, Funding, ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat,
@@ -16,3 +17,5 @@ pub use order::{
 };
 pub(crate) use order::{awaits, decide};
 pub(crate) use refunds::watches;
+pub use suspense::clearing;
+pub(crate) use suspense::payee;

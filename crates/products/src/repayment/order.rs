@@ -27,6 +27,7 @@ use crate::event::Happened;
 use crate::repayment::cost::Funding;
 use crate::repayment::course::{Bank, Course, Goal, Move, State};
 use crate::repayment::refunds::{self, Refunds};
+use crate::repayment::suspense;
 use crate::tables::Cards;
 
 /// How long a repayment waits to be paid: 15 minutes in log time.
@@ -62,6 +63,8 @@ pub enum Kind {
     Unasked,
     /// What a card has paid goes back to it.
     Refund,
+    /// The operator clears a bank's payment out of suspense.
+    Clearing,
 }
 
 /// A card at its bank.
@@ -114,6 +117,8 @@ pub enum Action {
     HearFrom(u16, Bank, Word),
     /// An operator says that a bank has not paid. Unlike the bank's own decline, this is accepted only from the cut-off on.
     NotPaid(Bank),
+    /// An operator says whose money in suspense is.
+    Release(AccountId),
 }
 
 /// What the ledger keeps of a repayment.
@@ -280,11 +285,12 @@ fn go(order: &Order, occasion: Occasion<'_>, present: Present<'_>) -> Result<Ste
     let now = present.now;
     match occasion {
         Occasion::Made { terms, chance: _ } => make(terms, present),
-        Occasion::Paid { payer, amount } => pay(Body::of(order), (payer, amount), now),
+        Occasion::Paid { payer, amount } => pay(order, (payer, amount), now),
         Occasion::Asked(action) => {
             match codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)? {
                 Action::Hear(side, word) => hear(order, (side, word), now),
                 Action::NotPaid(side) => resolve_not_paid(order, side, now),
+                Action::Release(receiver) => suspense::release(order, receiver, now),
                 Action::HearFrom(bank, side, word) => {
                     let terms = Body::of(order).terms;
                     let is_its = terms.card(side).is_some_and(|card| card.bank == bank);
@@ -318,6 +324,9 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     if *kind == Kind::Unasked {
         return unasked(terms, now);
     }
+    if *kind == Kind::Clearing {
+        return suspense::make(terms, now);
+    }
     if AccountKind::reserves(*account) || OrderId::of_payee(*account).is_some() {
         return Err(Rejection::AccountNotFound);
     }
@@ -327,7 +336,7 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
         Kind::Withdrawal | Kind::Refund => are_there == (false, true, false),
         Kind::TopUp => are_there == (true, false, false),
         Kind::Payment => are_there == (true, false, true),
-        Kind::Unasked => false,
+        Kind::Unasked | Kind::Clearing => false,
     };
     if !is_way || !from.iter().chain(to).all(BankCard::is_sound) {
         return Err(Rejection::InvalidCommand);
@@ -385,7 +394,11 @@ fn written_down(Terms { from, to, amount, payee, .. }: &Terms) -> Step {
 }
 
 /// Its payer pays exactly what it is about, once. It is due now, so the ledger asks at once what to do.
-fn pay(body: Body, (payer, amount): (AccountId, Amount), now: Time) -> Result<Step, Rejection> {
+fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result<Step, Rejection> {
+    let body = Body::of(order);
+    if body.terms.kind == Kind::Clearing {
+        return suspense::collect(order, (payer, amount), now);
+    }
     let is_waiting = body.course.is_none() && now < body.until;
     if !is_waiting || payer != body.terms.account || Ok(amount) != body.terms.whole() {
         return Err(Rejection::OrderNotPayable);
@@ -502,6 +515,9 @@ fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
 /// Its time has come: to be over, or to ask a bank.
 fn go_on(body: Body, now: Time) -> Step {
     let Some(course) = body.course else {
+        if body.terms.kind == Kind::Clearing {
+            return suspense::collected(body.terms.amount);
+        }
         if body.terms.kind == Kind::Unasked {
             return written_down(&body.terms);
         }

@@ -90,6 +90,12 @@ pub fn late_id(repayment: OrderId, side: Bank) -> OrderId {
     )
 }
 
+/// The one order that clears what another has booked to suspense, beside it.
+pub(super) fn clearing_id(booked: OrderId) -> OrderId {
+    let hash = hash(b"paycore/susp", TenantId(0), &booked.to_u128().to_be_bytes());
+    OrderId::new(AccountKind::Repayment, hash, booked.slot())
+}
+
 /// Where a tenant's ledger keeps what is known of an account's customer: beside the account.
 #[must_use]
 pub fn customer_of(tenant: TenantId, account: AccountId) -> OrderId {

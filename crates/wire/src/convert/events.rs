@@ -165,6 +165,7 @@ fn word(happened: &Happened) -> String {
                 Kind::Payment => "payment",
                 Kind::Unasked => "unasked",
                 Kind::Refund => "card_refund",
+                Kind::Clearing => "clearing",
             };
             let state = match state {
                 State::Funding => "funding",

@@ -275,6 +275,9 @@ pub fn repayment(
 ) -> v1::Repayment {
     let Body { terms, course, until, progress, .. } = Body::of(order);
     let state = match course.map(|course| course.state()) {
+        None if terms.kind == Kind::Clearing => {
+            order.ended_at.map_or(v1::RepaymentState::Unpaid, |_| v1::RepaymentState::Done)
+        }
         // It is over at its deadline, and not when the ledger gets round to it.
         None if terms.kind == Kind::Unasked => v1::RepaymentState::Done,
         None if order.ended_at.is_none() && now < until => v1::RepaymentState::Unpaid,
@@ -295,14 +298,19 @@ pub fn repayment(
         Kind::Payment => v1::RepaymentKind::Payment,
         Kind::Unasked => v1::RepaymentKind::Unasked,
         Kind::Refund => v1::RepaymentKind::Refund,
+        Kind::Clearing => v1::RepaymentKind::Clearing,
     };
     v1::Repayment {
         name: repayment_name(order.id.into()),
         payer_account: match terms.kind {
             Kind::Unasked => String::new(),
-            Kind::Repayment | Kind::Withdrawal | Kind::TopUp | Kind::Payment | Kind::Refund => {
-                account_name(terms.account)
-            }
+            Kind::Clearing if order.ended_at.is_none() => String::new(),
+            Kind::Clearing
+            | Kind::Repayment
+            | Kind::Withdrawal
+            | Kind::TopUp
+            | Kind::Payment
+            | Kind::Refund => account_name(terms.account),
         },
         card: banks.card_name(terms.to.as_ref()),
         amount: Some(money(order.currency, terms.amount.minor())),

@@ -1,0 +1,70 @@
+//! Money in suspense: what the operator wrote → where it may be booked, and what the ledger is asked.
+
+use ledger::{AccountId, Command, Key, Order, OrderId, TenantId, Time};
+use products::repayment::{Action, Bank, clearing};
+
+use super::answers::Made;
+use super::behalf::Behalf;
+use super::derive::{clearing_id, late_id, unasked_id};
+use super::fields::Fields;
+use super::names::key;
+use super::refusal::Refusal;
+use super::repayments::{Banks, repayment_id};
+use super::requests::{Intent, intent};
+use crate::proto::v1;
+
+/// A bank's payment that is to leave suspense, and whose booking has to be found first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct NewClearing {
+    /// The orders that may have booked it.
+    pub bookings: [(TenantId, OrderId); 2],
+    key: Key,
+    tenant: TenantId,
+    bank: u16,
+    account: AccountId,
+    is_collected: bool,
+}
+
+impl NewClearing {
+    /// Reads a request.
+    ///
+    /// # Errors
+    /// When a field is wrong, the bank is not known or the key is missing.
+    pub fn read(
+        asked: &v1::ClearSuspenseRequest,
+        behalf: Behalf<'_>,
+        banks: &Banks,
+    ) -> Result<Self, Refusal> {
+        let (key, tenant) = (key(&asked.idempotency_key)?, behalf.tenant);
+        let mut fields = Fields::of(behalf);
+        let bank = banks.named(&mut fields, "bank", &asked.bank).map(|bank| bank.number);
+        let account = fields.account("account", &asked.account);
+        let (bank, account) = fields.done(bank.zip(account))?;
+        let bookings = match repayment_id("reference", &asked.reference) {
+            Ok(id) => [(tenant, id.order()), (tenant, late_id(id.order(), Bank::Cards))],
+            // Reconciliation writes down for the operator, whichever tenant's it turns out to be.
+            Err(_) => [tenant, TenantId(0)].map(|of| (of, unasked_id(of, bank, &asked.reference))),
+        };
+        Ok(Self { bookings, key, tenant, bank, account, is_collected: asked.is_collected })
+    }
+
+    /// Makes the order that clears it, and moves the money; `None` unless `booked` has put such a payment into suspense.
+    #[must_use]
+    pub fn after(&self, booked: &Order, now: Time) -> Option<[Intent; 2]> {
+        let Self { key, tenant, bank, account, is_collected, .. } = *self;
+        let terms = clearing(booked, now)?;
+        let side = if is_collected { Bank::Cards } else { Bank::Payers };
+        terms.card(side).filter(|card| card.bank == bank)?;
+        let (order, currency, amount) = (clearing_id(booked.id), booked.currency, terms.amount);
+        let make = Command::Make { order, currency, terms: terms.encode(), chance: [0; 32] };
+        let clear = if is_collected {
+            let (debit, credit) = (account, order.payee());
+            intent(key, tenant, Command::Transfer { debit, credit, amount, currency })
+        } else {
+            let action = Action::Release(account).encode();
+            intent(key, booked.tenant, Command::Act { order, action })
+        };
+        let made = Some(Made::Repayment(order.into()));
+        Some([intent(key, booked.tenant, make), Intent { made, ..clear }])
+    }
+}
