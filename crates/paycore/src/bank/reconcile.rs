@@ -14,7 +14,7 @@ use client::{
     TenantId, Time,
 };
 use futures::stream::{self, StreamExt, TryStreamExt};
-use ledger::{OrderId, Shards};
+use ledger::{OrderId, RETENTION_MS, Shards};
 use products::BusinessDate;
 use products::repayment::Bank;
 use serde::Serialize;
@@ -41,9 +41,12 @@ const ASK_AGAIN: Duration = Duration::from_millis(200);
 /// then.
 const APART_MS: u64 = 5 * 60 * 1_000;
 
-/// Days before this one whose files are looked at, too: a payment may be heard of long after it was made, from somebody who has asked the
+/// Days before this one whose files a bank must have: a payment may be heard of long after it was made, from somebody who has asked the
 /// bank in person for instance.
 const DAYS_BEFORE: u64 = 7;
+
+/// Older files are looked at while something is missing and the bank has them: a payment is booked as long as its repayment is remembered.
+const DAYS_BEFORE_MAX: u64 = RETENTION_MS / DAY_MS;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
@@ -197,15 +200,7 @@ impl Reconciler {
         let from = Time(date.start().0.saturating_sub(APART_MS));
         let currencies = self.currencies(&file).await?;
         let before = self.booked(from, &currencies).await?;
-        let (mut matched, mut others) = (0_usize, Vec::new());
-        for (reference, listed) in &file.payments {
-            let booked = before.get(reference).or_else(|| before.get(&self.written_as(reference)));
-            match booked.map(|entry| entry.is(listed)) {
-                Some(true) => matched = matched.saturating_add(1),
-                Some(false) => others.push(difference(reference, listed, What::Altered)),
-                None => others.push(difference(reference, listed, What::Unheard)),
-            }
-        }
+        let (matched, others) = self.compare(&file, &before);
         let telling = others.into_iter().map(|other| self.tell(other));
         let told = stream::iter(telling).buffer_unordered(AT_ONCE);
         let mut differences: Vec<Difference> = told.try_collect().await?;
@@ -221,6 +216,20 @@ impl Reconciler {
         };
         let paid = file.payments.iter().filter_map(paid).collect();
         Ok(Reconciled { listed: file.payments.len(), matched, differences, paid })
+    }
+
+    /// How many of a file's payments were booked alike, and the others.
+    fn compare(&self, file: &DayFile, before: &Booked) -> (usize, Vec<Difference>) {
+        let (mut matched, mut others) = (0_usize, Vec::new());
+        for (reference, listed) in &file.payments {
+            let booked = before.get(reference).or_else(|| before.get(&self.written_as(reference)));
+            match booked.map(|entry| entry.is(listed)) {
+                Some(true) => matched = matched.saturating_add(1),
+                Some(false) => others.push(difference(reference, listed, What::Altered)),
+                None => others.push(difference(reference, listed, What::Unheard)),
+            }
+        }
+        (matched, others)
     }
 
     async fn file(&self, date: BusinessDate) -> Result<Arc<DayFile>, Failure> {
@@ -402,12 +411,15 @@ impl Reconciler {
             let listed = lists(file);
             missing.retain(|(name, _)| !listed.contains(name));
         }
-        for days in 1..=DAYS_BEFORE {
+        for days in 1..=DAYS_BEFORE_MAX {
             if missing.is_empty() {
                 break;
             }
             let then = Time(date.start().0.saturating_sub(days.saturating_mul(DAY_MS)));
-            let earlier = self.file(BusinessDate::at(then)).await?;
+            let earlier = match self.file(BusinessDate::at(then)).await {
+                Err(_) if days > DAYS_BEFORE => break,
+                earlier => earlier?,
+            };
             let listed = lists(&earlier);
             missing.retain(|(name, _)| !listed.contains(name));
         }
@@ -432,4 +444,49 @@ fn no_file(date: BusinessDate) -> Failure {
 fn difference(reference: &str, listed: &Listed, what: What) -> Difference {
     let Listed { amount_minor: amount, currency } = listed.clone();
     Difference { reference: reference.to_owned(), amount, currency, what }
+}
+
+#[cfg(test)]
+mod tests {
+    use ledger::Slot;
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::bank::sim;
+
+    /// Before a bank that has made one payment, and no ledger.
+    async fn reconciler(home: &Path, name: &str, at: Time) -> Reconciler {
+        let paid = serde_json::json!({ "reference": name, "card": "tok_1", "amount_minor": 500,
+            "currency": "CNY", "is_declined": true, "pays_at_ms": at.0 });
+        std::fs::write(home.join("book"), format!("{paid}\n")).unwrap();
+        std::fs::write(home.join("secret"), "known to the two of them").unwrap();
+        let secret = Secret::read(&home.join("secret")).unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let bank = BankClient::new(listener.local_addr().unwrap().to_string(), secret.clone());
+        tokio::spawn(sim::serve(listener, sim::polite_with(secret, &home.join("book"))));
+        let client = Client::connect_lazy("http://127.0.0.1:1".to_owned()).unwrap();
+        let (name, shards) = ("sim".to_owned(), Shards::new(1).unwrap());
+        Reconciler { bank, name, number: 1, shards, books: client.clone(), client }
+    }
+
+    #[tokio::test]
+    async fn a_booking_is_matched_a_month_after_its_file() {
+        let id = |bits| OrderId::new(AccountKind::Repayment, bits, Slot::of(0));
+        let paid_on: BusinessDate = "2024-03-01".parse().unwrap();
+        let booked_on = paid_on.plus_days(30);
+        let entry = Entry { at: booked_on.start(), amount: 500, currency: Currency::CNY };
+        for side in [Bank::Payers, Bank::Cards] {
+            let (home, name) = (tempfile::tempdir().unwrap(), reference(id(1 << 16), side));
+            let reconciler = reconciler(home.path(), &name, paid_on.start()).await;
+            let late = reference(late_id(id(1 << 16), side), side);
+            let never = reference(id(2 << 16), side);
+            let booked = Booked::from([(late, entry), (never.clone(), entry)]);
+
+            let file = reconciler.file(paid_on).await.unwrap();
+            assert_eq!(reconciler.compare(&file, &booked), (1, Vec::new()));
+            let file = reconciler.file(booked_on).await.unwrap();
+            let unlisted = reconciler.unlisted(booked_on, &file, &booked).await.unwrap();
+            assert_eq!(unlisted.into_iter().map(|one| one.reference).collect::<Vec<_>>(), [never]);
+        }
+    }
 }

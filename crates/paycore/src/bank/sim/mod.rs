@@ -69,5 +69,11 @@ pub(crate) fn polite(secret: Secret) -> serve::Bank {
     serve::Bank::new(secret, Book::default(), Manners::default(), true)
 }
 
+/// The same with the payments of a file.
+#[cfg(test)]
+pub(super) fn polite_with(secret: Secret, data: &std::path::Path) -> serve::Bank {
+    serve::Bank::new(secret, Book::open(Some(data)).unwrap(), Manners::default(), true)
+}
+
 /// The longest time that an answer takes on purpose, unless it is said.
 const SLOW: Duration = Duration::from_secs(2);
