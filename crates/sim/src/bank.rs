@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ledger::{AccountId, Order, OrderId};
 use products::bank::Word;
-use products::repayment::{Action, Errand, errand};
+use products::repayment::{self, Action, Errand, errand};
 use runtime::simulated;
 use shard::Heard;
 
@@ -38,6 +38,7 @@ pub(crate) struct Bank(Arc<Mutex<State>>);
 struct State {
     chance: Chance,
     payments: BTreeMap<OrderId, Payment>,
+    announced: Vec<OrderId>,
 }
 
 /// A payment that it was asked for.
@@ -46,6 +47,7 @@ struct Payment {
     /// What it calls the card.
     card: String,
     minor: u64,
+    is_debit: bool,
     decision: Decision,
 }
 
@@ -54,12 +56,28 @@ pub(crate) fn token_of(account: AccountId) -> String {
     format!("{BY_ITSELF}{:032x}", account.to_u128())
 }
 
+/// The same of a card that pays: nobody hears of the orders that refund it.
+pub(crate) fn paying_token_of(account: AccountId) -> String {
+    format!("{PAYING}{:032x}", account.to_u128())
+}
+
 const BY_ITSELF: &str = "auto_";
+const PAYING: &str = "pays_";
 
 impl Bank {
     pub(crate) fn new(seed: u64) -> Self {
         let (chance, payments) = (Chance::of(seed, "bank"), BTreeMap::new());
-        Self(Arc::new(Mutex::new(State { chance, payments })))
+        Self(Arc::new(Mutex::new(State { chance, payments, announced: Vec::new() })))
+    }
+
+    /// Notes a payment by a card, which no balance shows while it waits.
+    pub(crate) fn announce(&self, payment: OrderId) {
+        self.lock().announced.push(payment);
+    }
+
+    /// All of those, whether it has heard of them or not.
+    pub(crate) fn announced(&self) -> Vec<OrderId> {
+        self.lock().announced.clone()
     }
 
     /// Whether it has made a payment.
@@ -69,10 +87,22 @@ impl Bank {
 
     /// What it has made of payments that nobody asked for: whose account they came from, and how much they were in minor units.
     pub(crate) fn paid_by_itself(&self) -> Vec<(AccountId, u64)> {
+        self.paid_to(BY_ITSELF)
+    }
+
+    /// The same of refunds to cards.
+    pub(crate) fn refunded(&self) -> Vec<(AccountId, u64)> {
+        self.paid_to(PAYING)
+    }
+
+    fn paid_to(&self, prefix: &str) -> Vec<(AccountId, u64)> {
         let state = self.lock();
-        let payments = state.payments.values().filter(|payment| payment.decision.is_some());
+        let payments = state
+            .payments
+            .values()
+            .filter(|payment| payment.decision.is_some() && !payment.is_debit);
         let own = payments.filter_map(|Payment { card, minor, .. }| {
-            let account = u128::from_str_radix(card.strip_prefix(BY_ITSELF)?, 16).ok()?;
+            let account = u128::from_str_radix(card.strip_prefix(prefix)?, 16).ok()?;
             Some((AccountId::from_u128(account), *minor))
         });
         own.collect()
@@ -123,7 +153,8 @@ impl State {
                 let later = now.saturating_add(self.chance.below(LATER_MS));
                 let decision = (!is_declined).then_some(later.min(until.saturating_sub(1)));
                 let (card, minor) = (errand.card.clone(), errand.amount.minor());
-                self.payments.insert(errand.reference, Payment { card, minor, decision });
+                let is_debit = errand.side == repayment::Bank::Payers;
+                self.payments.insert(errand.reference, Payment { card, minor, is_debit, decision });
                 decision
             }
         };

@@ -62,6 +62,8 @@ pub(crate) struct Effects {
     pub(crate) undone: BTreeMap<TransferId, u64>,
     /// What each charge was paid, and what of it was refunded, in minor units.
     pub(crate) charges: BTreeMap<OrderId, (u64, u64)>,
+    /// The charges that cards have paid, and whose cards they are.
+    pub(crate) by_card: BTreeMap<OrderId, AccountId>,
     /// How each offer ended: whether its receiver was told that he has it, and somebody that it went back.
     pub(crate) offers: BTreeMap<OrderId, (bool, bool)>,
     /// How often somebody's card was repaid by itself.
@@ -218,7 +220,7 @@ impl Effects {
         // All that is asked of an order is done on its shard, in the order of the log.
         done.sort_by_key(|(posted, _)| posted.transfer);
         let charges = charges_made(&done);
-        let mut payers = BTreeMap::new();
+        let mut payers = self.pay_by_cards(promises, bank);
         for (posted, command) in &done {
             if let Command::Transfer { debit, credit, amount, .. } = command
                 && let Some(order) = OrderId::of_payee(*credit)
@@ -240,7 +242,9 @@ impl Effects {
                     self.moves(payer, order.payee(), amount);
                     payers.insert(order, (payer, amount));
                 }
-                if let customer::Action::Pay(payment) = &action {
+                if let customer::Action::Pay(payment) = &action
+                    && payment.from.is_none()
+                {
                     let minor = payment.amount.minor();
                     self.moves(payer, payment.payee, minor);
                     let paid = self.paid.entry(payer).or_default();
@@ -271,6 +275,41 @@ impl Effects {
             }
         }
         self.balances.remove(&NOWHERE);
+    }
+
+    /// What the bank has taken from cards and given back goes through their accounts. Gives the charges that were paid so, with payer and amount.
+    fn pay_by_cards(
+        &mut self,
+        promises: &[Vec<Promise>],
+        bank: &Bank,
+    ) -> BTreeMap<OrderId, (AccountId, u64)> {
+        let not_closed = promises
+            .iter()
+            .flatten()
+            .filter(|promise| promise.outcome == Some(Err(Rejection::ChargePaid)));
+        let paid: Vec<u128> = not_closed.map(|promise| promise.request.command.subject()).collect();
+        let mut payers = BTreeMap::new();
+        for Promise { request, outcome, .. } in promises.iter().flatten() {
+            if let (Command::Act { order, action }, Some(Ok(posted))) = (&request.command, outcome)
+                && order.kind() == Some(AccountKind::Customer)
+                && let Ok(customer::Action::Pay(payment)) = codec::get_hot(action)
+                && bank.has_paid(&posted.made(AccountKind::Repayment, order.slot()))
+                && let Some((payer, charge)) =
+                    self.account_of(*order).zip(OrderId::of_payee(payment.payee))
+            {
+                let minor = payment.amount.minor();
+                self.moves(NOWHERE, payer, minor);
+                if paid.contains(&charge.to_u128()) {
+                    self.moves(payer, payment.payee, minor);
+                    self.by_card.insert(charge, payer);
+                    payers.insert(charge, (payer, minor));
+                }
+            }
+        }
+        for (payer, minor) in bank.refunded() {
+            self.moves(payer, NOWHERE, minor);
+        }
+        payers
     }
 
     /// An offer that was paid goes to its receiver, or back: whoever asks again for the same hears the same.

@@ -11,6 +11,7 @@ use products::customer::{self, Card, CardId, Part, Payment, Schedule, Wanted, Wa
 use products::envelope::{Action, Split, Terms};
 use products::repayment::{BankCard, Kind};
 use products::{BusinessDate, Rate, endpoint, merchant, offer, repayment};
+use runtime::simulated;
 use wire::convert::{customer_of, endpoint_of};
 
 use super::{Client, HOLDS_MAX};
@@ -26,6 +27,9 @@ const CLAIMED_OF: usize = 10;
 
 /// What falls due is set up so long before that, in milliseconds, or not at all.
 const SET_BEFORE_MS: u64 = 500;
+
+/// How often a merchant tries to refund what a card is to pay, a second or so apart: its bank takes some of them.
+const CARD_REFUNDS: u64 = 7;
 
 impl Client {
     /// Sends an envelope, or looks for one; then many claim at once, more of them than it has shares.
@@ -128,6 +132,12 @@ impl Client {
             if is_shared { Rate::from_ppm(900_000).expect("most of it") } else { Rate::ZERO };
         let terms = merchant::Terms { merchant, amount, fee: Rate::ZERO, share_cap }.encode();
         let order = self.order(AccountKind::Charge, merchant.slot());
+        if self.session.chance.happens(200) {
+            if self.make(order, terms).await {
+                self.pay_by_card(order, (payer, amount)).await;
+            }
+            return;
+        }
         if !self.make_and_pay((order, terms), (payer, amount)).await {
             return;
         }
@@ -149,6 +159,27 @@ impl Client {
         if !shares.is_empty() {
             self.return_shares(order, &shares).await;
         }
+    }
+
+    /// A card pays a charge, while its merchant refunds parts of it. Then he closes it, and so hears for certain whether it was paid.
+    async fn pay_by_card(&mut self, order: OrderId, (payer, amount): (AccountId, Amount)) {
+        let card = self.bank_card(bank::paying_token_of(payer));
+        let from = Some(self.bind(payer, CardId(3), card).await);
+        let (payee, currency) = (order.payee(), Currency::CNY);
+        let (way, is_confirmed, until) = (Way::Online, false, None);
+        let payment = Payment { payee, amount, currency, way, is_confirmed, from, until };
+        let action = customer::Action::Pay(payment).encode();
+        let pay = self.request(Command::Act { order: customer_of(TenantId(0), payer), action });
+        let Ok(posted) = self.session.ask(pay).await else { return };
+        let made = posted.made(AccountKind::Repayment, payer.slot());
+        self.session.cluster.plan.outside.bank.announce(made);
+        for _ in 0..CARD_REFUNDS {
+            simulated::sleep(self.session.chance.time(500, 1_500)).await;
+            let action = merchant::Action::Refund(self.amount(amount.minor())).encode();
+            self.ask(Command::Act { order, action }).await;
+        }
+        let close = self.request(Command::Act { order, action: merchant::Action::Close.encode() });
+        let _remembered = self.session.ask(close).await;
     }
 
     /// Partners give back what they have of a charge, or some of it, or more than that. Its merchant is settled with before: where that money ends

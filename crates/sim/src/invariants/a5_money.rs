@@ -24,7 +24,13 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
             let its = totals.filter(|((_, kind), _)| {
                 kind.control().is_some() || matches!(kind, AccountKind::BankOut(_))
             });
-            its.map(|(_, total)| *total).fold(0, i128::saturating_add)
+            let has = its.map(|(_, total)| *total).fold(0, i128::saturating_add);
+            // What it has taken from a card came from outside.
+            let taken = ledger
+                .totals()
+                .iter()
+                .filter(|((_, kind), _)| matches!(kind, AccountKind::BankIn(_)));
+            taken.map(|(_, total)| *total).fold(has, i128::saturating_sub)
         });
         found = here.fold(found, i128::saturating_add).saturating_add(orders);
     }

@@ -1,6 +1,7 @@
 //! I7: each repayment ends once. Its money is with the card's bank or back with its payer, and nothing is left on its way.
 
-use ledger::AccountKind;
+use ledger::{AccountKind, Ledger, OrderId};
+use products::repayment::Body;
 
 use super::View;
 use crate::cluster::Cluster;
@@ -15,6 +16,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
 
 fn left(cluster: &Cluster) -> Vec<String> {
     let mut left = Vec::new();
+    let by_card = cluster.plan.outside.bank.announced();
     for shard in cluster.plan.shards.groups() {
         for (node, replica) in cluster.replicas(shard) {
             let on_its_way = replica.with_ledger(|ledger| {
@@ -22,6 +24,9 @@ fn left(cluster: &Cluster) -> Vec<String> {
                 let its = totals.filter(|((_, kind), _)| *kind == AccountKind::Repayment);
                 its.map(|(_, total)| *total).fold(0, i128::saturating_add)
             });
+            let open =
+                by_card.iter().filter(|id| replica.with_ledger(|ledger| goes_on(ledger, id)));
+            left.extend(open.map(|id| format!("I7: a card still pays {id} on node {node}")));
             if on_its_way != 0 {
                 left.push(format!(
                     "I7: {on_its_way} is still on its way to a bank, by shard {shard} on node {node}"
@@ -30,4 +35,12 @@ fn left(cluster: &Cluster) -> Vec<String> {
         }
     }
     left
+}
+
+/// Whether a payment waits for its bank or its payee, or is about to send a refund on.
+fn goes_on(ledger: &Ledger, id: &OrderId) -> bool {
+    ledger.order(id).is_some_and(|order| {
+        Body::of(order).course.is_some_and(|course| !course.state().is_final())
+            || order.due.is_some_and(|due| due <= ledger.now().plus_ms(1))
+    })
 }

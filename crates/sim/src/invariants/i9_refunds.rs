@@ -7,5 +7,19 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let exceeded = charges.filter(|(_, (paid, refunded))| refunded > paid);
     let broken =
         exceeded.map(|(charge, (paid, refunded))| format!("I9: {refunded} of {paid} of {charge}"));
-    broken.collect()
+    broken.chain(to_cards(view)).collect()
+}
+
+/// No card gets more back than merchants have refunded of what it paid.
+fn to_cards(view: &View<'_>) -> Vec<String> {
+    let Some(effects) = view.effects else { return Vec::new() };
+    let back = view.cluster.plan.outside.bank.refunded();
+    let exceeded = view.accounts.iter().filter_map(|account| {
+        let paid = effects.by_card.iter().filter(|(_, payer)| *payer == account);
+        let refunded: u64 =
+            paid.filter_map(|(charge, _)| Some(effects.charges.get(charge)?.1)).sum();
+        let back: u64 = back.iter().filter(|(to, _)| to == account).map(|(_, minor)| minor).sum();
+        (back > refunded).then(|| format!("I9: the card of {account:?} has {back} of {refunded}"))
+    });
+    exceeded.collect()
 }
