@@ -127,6 +127,9 @@ const ORDER_MARK_BITS: u128 = 0xf << 76 | 0b11 << 62;
 const CONTROL_SHIFT: u32 = 72;
 const CONTROL_BITS: u128 = 0xf << CONTROL_SHIFT;
 
+/// In the place of a charge's control number: the money is a share that comes back. No control account has this number.
+const RETURN_MARK: u128 = CONTROL_BITS;
+
 impl OrderId {
     /// The id of an order of this kind that is made of these bits, in a slot.
     ///
@@ -143,7 +146,16 @@ impl OrderId {
     #[must_use]
     pub fn of_payee(payee: AccountId) -> Option<Self> {
         let is_order = payee.0 & ORDER_MARK_BITS == ORDER_MARK && !AccountKind::reserves(payee);
+        if is_order && payee.0 & CONTROL_BITS == RETURN_MARK {
+            return Some(Self::new(AccountKind::Charge, payee.0, payee.slot()));
+        }
         is_order.then_some(Self(payee.0))
+    }
+
+    /// What a transfer names as its payee that gives a share back to this charge. So what money is for travels with it to any shard.
+    #[must_use]
+    pub const fn return_payee(self) -> AccountId {
+        AccountId(self.0 | RETURN_MARK)
     }
 
     /// What a transfer that pays it names as its payee.

@@ -300,6 +300,19 @@ pub trait Products: Debug + Send + Sync {
         present: Present<'_>,
     ) -> Result<Step, Rejection>;
 
+    /// What becomes of a charge when somebody gives a share back ([`OrderId::return_payee`]). The money is not in its balance yet.
+    ///
+    /// # Errors
+    /// When he has no such share; nothing changes.
+    fn share_returned(
+        &self,
+        _charge: &Order,
+        _share: (AccountId, Amount),
+        _now: Time,
+    ) -> Result<Step, Rejection> {
+        Err(Rejection::OrderNotPayable)
+    }
+
     /// What somebody hears who makes an order again, under another key. Nothing changes either way.
     ///
     /// # Errors

@@ -85,6 +85,14 @@ fn ten_thousand_tries_take_no_more_than_was_paid() {
         asked.join().unwrap()
     });
     judge(&bank, &charges, &told);
+
+    // To a merchant on each shard a share goes back as a share, and not as a payment.
+    let send = |request| bank.runtime.block_on(bank.client.send_charge(&request));
+    for charge in charges.into_iter().take(SHARDS.into()) {
+        let paid = send(ChargeRequest::pay(charge, account(PARTNER), money(1)));
+        assert!(matches!(paid, Err(Error::Rejected { .. })), "{paid:?}");
+        send(ChargeRequest::return_share(charge, account(PARTNER), money(1))).unwrap();
+    }
 }
 
 /// Opens a customer, a partner and merchants, each of whom is paid once.

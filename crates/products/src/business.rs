@@ -1,8 +1,8 @@
 //! Which product an order belongs to.
 
 use ledger::{
-    AccountId, AccountKind, Command, Currency, Occasion, Order, OrderId, Payout, Posted, Present,
-    Products, RefundWatch, Rejection, Report, Step, unclaimed,
+    AccountId, AccountKind, Amount, Command, Currency, Occasion, Order, OrderId, Payout, Posted,
+    Present, Products, RefundWatch, Rejection, Report, Step, Time, unclaimed,
 };
 
 use crate::event::Happened;
@@ -39,6 +39,15 @@ impl Products for Business {
             | AccountKind::Fees
             | AccountKind::BankIn(_) => Err(Rejection::InvalidCommand),
         }
+    }
+
+    fn share_returned(
+        &self,
+        charge: &Order,
+        share: (AccountId, Amount),
+        now: Time,
+    ) -> Result<Step, Rejection> {
+        merchant::take_back(charge, share, now)
     }
 
     fn made_again(

@@ -148,6 +148,11 @@ impl Run {
         self.ask(Command::Transfer { debit, credit, amount, currency: Currency::CNY })
     }
 
+    fn give_back(&mut self, who: u8, order: OrderId, units: u64) -> Outcome {
+        let (debit, credit, amount) = (person(who), order.return_payee(), minor(units));
+        self.ask(Command::Transfer { debit, credit, amount, currency: Currency::CNY })
+    }
+
     fn act(&mut self, order: OrderId, action: &Action) -> Outcome {
         self.ask(Command::Act { order, action: action.encode() })
     }
@@ -199,13 +204,7 @@ impl Run {
             }
             Step::Return(of, partner, units) => {
                 let Some(of) = which(of, &self.charges) else { return };
-                // Whoever sends an unpaid charge just what it asks for pays it, and returns nothing.
-                let body = self.world.ledger.order(&self.charges[of].id).map(Body::of);
-                if body.is_some_and(|body| body.paid.is_none() && body.terms.amount == minor(units))
-                {
-                    return;
-                }
-                let told = self.pay(PARTNERS[partner], self.charges[of].id, units);
+                let told = self.give_back(PARTNERS[partner], self.charges[of].id, units);
                 self.shared[partner] -= if told.is_ok() { units } else { 0 };
             }
             Step::Settle(of) | Step::Close(of) => {
@@ -289,7 +288,7 @@ fn shares_come_back() {
     let shares = [(4, 1_800), (5, 1_200)].map(|(who, units)| (person(who), minor(units)));
     run.act(id, &Action::Share(shares.to_vec())).unwrap();
     for (who, units) in [(4, 1_801), (3, 1), (0, 10_000)] {
-        assert_eq!(run.pay(who, id, units), Err(Rejection::OrderNotPayable), "not his");
+        assert_eq!(run.give_back(who, id, units), Err(Rejection::OrderNotPayable), "not his");
     }
     run.act(id, &Action::Settle).unwrap();
     let (debit, credit, amount) = (person(2), person(3), minor(OPENING));
@@ -298,12 +297,12 @@ fn shares_come_back() {
     let refund = Action::Refund(minor(8_000));
     let refused = Err(Rejection::Insufficient { available: 6_940, requested: 7_952 });
     assert_eq!(run.act(id, &refund), refused);
-    run.pay(4, id, 1_800).unwrap();
+    run.give_back(4, id, 1_800).unwrap();
     assert_eq!((run.has(2), run.has(4)), (8_740 - i128::from(OPENING), 0));
     run.act(id, &refund).unwrap();
     assert_eq!(run.has(2), 788 - i128::from(OPENING));
     assert_eq!((run.has(0), run.total(AccountKind::Fees)), (-2_000, 12));
-    assert_eq!(run.pay(4, id, 1), Err(Rejection::OrderNotPayable), "he has nothing left");
+    assert_eq!(run.give_back(4, id, 1), Err(Rejection::OrderNotPayable), "he has nothing left");
 }
 
 /// The same before the merchant has anything: he has added to the refund what others had, and has that back with the rest.
@@ -314,7 +313,7 @@ fn a_share_that_comes_back_is_settled_with_the_rest() {
     run.act(id, &Action::Share(vec![(person(4), minor(3_000))])).unwrap();
     run.act(id, &Action::Refund(minor(9_000))).unwrap();
     assert_eq!((run.has(2), run.total(AccountKind::Charge)), (-2_000, 0));
-    run.pay(4, id, 3_000).unwrap();
+    run.give_back(4, id, 3_000).unwrap();
     run.act(id, &Action::Settle).unwrap();
     assert_eq!((run.has(2), run.total(AccountKind::Fees)), (994, 6));
 }
@@ -329,7 +328,7 @@ fn a_share_stays_where_it_is_when_its_merchant_is_gone() {
     let (debit, credit, amount) = (person(2), person(3), minor(OPENING + 6_940));
     run.ask(Command::Transfer { debit, credit, amount, currency: Currency::CNY }).unwrap();
     run.ask(Command::Close { account: person(2) }).unwrap();
-    assert_eq!(run.pay(4, id, 3_000), Err(Rejection::OrderNotPayable));
+    assert_eq!(run.give_back(4, id, 3_000), Err(Rejection::OrderNotPayable));
     assert_eq!((run.has(4), run.total(AccountKind::Unclaimed)), (3_000, 0));
 }
 
@@ -340,7 +339,7 @@ fn a_share_comes_back_just_before_a_refund() {
     let id = run.paid(10_000, 300_000);
     run.act(id, &Action::Share(vec![(person(4), minor(3_000))])).unwrap();
     run.act(id, &Action::Settle).unwrap();
-    let (credit, amount, currency) = (id.payee(), minor(3_000), Currency::CNY);
+    let (credit, amount, currency) = (id.return_payee(), minor(3_000), Currency::CNY);
     let back = Command::Transfer { debit: person(4), credit, amount, currency };
     let refund = Command::Act { order: id, action: Action::Refund(minor(2_500)).encode() };
     let decided = run.world.decide(vec![request(900, back), request(901, refund)]);

@@ -22,5 +22,6 @@ mod late;
 mod mutants;
 mod risk;
 mod sdk;
+mod shares;
 mod support;
 mod trade_numbers;

@@ -184,12 +184,12 @@ impl Ledger {
         &mut self,
         position: u16,
         (payer, currency): (Account, Currency),
-        (id, amount): (OrderId, Amount),
+        (id, credit, amount): (OrderId, AccountId, Amount),
     ) -> Result<(), Rejection> {
         if payer.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
-        let (order, step) = self.paid(id, payer.id, (amount, currency))?;
+        let (order, step) = self.paid((id, credit), payer.id, (amount, currency))?;
         let debit = payer.after_debit(amount)?;
 
         let remote = Remote { account: id.payee(), transfer: None };
@@ -205,7 +205,7 @@ impl Ledger {
         (id, payment): (OrderId, &Payment),
     ) -> Result<(), Rejection> {
         let Payment { transfer, debit: payer, amount, currency, .. } = *payment;
-        let (order, step) = self.paid(id, payer, (amount, currency))?;
+        let (order, step) = self.paid((id, payment.credit), payer, (amount, currency))?;
         let due = self.system_account(AccountKind::DueFrom(from), currency);
         let debit = due.moved(Side::Debit, amount)?;
 
@@ -217,7 +217,7 @@ impl Ledger {
     /// What a payment makes of an order. Whatever its product has against it, the payer hears that it is not payable.
     fn paid(
         &self,
-        id: OrderId,
+        (id, credit): (OrderId, AccountId),
         payer: AccountId,
         (amount, currency): (Amount, Currency),
     ) -> Result<(Order, Step), Rejection> {
@@ -227,7 +227,11 @@ impl Ledger {
         }
         let balance = order.balance.checked_add(amount.minor());
         let balance = balance.ok_or(Rejection::OrderNotPayable)?;
-        let step = self.products.decide(order, Occasion::Paid { payer, amount }, self.present());
+        let step = if credit == id.payee() {
+            self.products.decide(order, Occasion::Paid { payer, amount }, self.present())
+        } else {
+            self.products.share_returned(order, (payer, amount), self.now)
+        };
         let step = step.map_err(|_| Rejection::OrderNotPayable)?;
         self.check_owner(order, &step).map_err(|_| Rejection::OrderNotPayable)?;
         assert!(step.is_quiet(), "{id}: an order pays nothing in answer to a payment");

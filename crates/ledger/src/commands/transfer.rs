@@ -27,7 +27,9 @@ impl Ledger {
             return self.transfer_away(position, currency, payer, (credit, amount)).map(Some);
         }
         if let Some(order) = OrderId::of_payee(credit) {
-            return self.pay_order(position, (payer, currency), (order, amount)).map(|()| None);
+            return self
+                .pay_order(position, (payer, currency), (order, credit, amount))
+                .map(|()| None);
         }
         let payee = self.payee(&credit)?;
         if payer.currency != currency || payee.currency != currency {

@@ -20,7 +20,7 @@ use crate::rate::{Rate, half_up};
 use crate::refused::Refused;
 
 pub use order::{Action, Body, PAY_MS, SHARE_DAYS, State, Terms, is_trade_no};
-pub(crate) use order::{awaits, decide, made_again, receivers};
+pub(crate) use order::{awaits, decide, made_again, receivers, take_back};
 
 /// Parts in which a payment may be refunded at the most.
 pub const REFUNDS_MAX: u32 = 50;
@@ -108,7 +108,7 @@ impl Payment {
         }
         let requested = shares.iter().map(|share| share.minor()).fold(0, u64::saturating_add);
         let cap = self.share_cap.floor_of(self.paid.minor()).saturating_sub(self.shared);
-        // Whoever has less than the whole cannot pay it a second time by giving that back.
+        // A share is a part, and never the whole.
         let whole = self.paid.minor().saturating_sub(1).saturating_sub(self.shared);
         let left = cap.min(whole).min(self.rest().saturating_sub(self.fee_left()));
         if requested > left {

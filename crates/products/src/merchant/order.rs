@@ -13,8 +13,8 @@
 //! Refunds go back to whoever paid, before and after. What the charge no longer has, its merchant pays, and of the fee that he was
 //! charged its part comes back to him. A charge lives with its merchant, so all of that is one entry.
 //!
-//! Whoever has a share of it gives it back by paying the charge. The money stays with it, or goes on to its merchant once he was settled
-//! with. Nobody can pay a charge twice that way: a share is always less than the whole.
+//! Whoever has a share of it gives it back by a transfer to [`OrderId::return_payee`]. The money stays with it, or goes on to its merchant
+//! once he was settled with. That is never taken for its payment, nor a payment for that.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -248,14 +248,12 @@ fn make(id: OrderId, terms: &[u8], present: Present<'_>) -> Result<Step, Rejecti
     Ok(Step { owner: Some(merchant), ..step })
 }
 
-/// Anybody else pays exactly what it asks for, once. After that, who has a share may give it back.
+/// Anybody else pays exactly what it asks for, once.
 fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result<Step, Rejection> {
     let body = Body::of(order);
     let Terms { merchant, fee, share_cap, .. } = body.terms;
-    if let Some(paid) = body.paid {
-        return take_back(order, (body, paid), (payer, amount), now);
-    }
-    if body.until <= now || payer == merchant || amount != body.terms.amount {
+    if body.paid.is_some() || body.until <= now || payer == merchant || amount != body.terms.amount
+    {
         return Err(Rejection::OrderNotPayable);
     }
     let today = BusinessDate::at(now);
@@ -267,12 +265,13 @@ fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result
 }
 
 /// Somebody gives back something of his share. What comes after the merchant was settled with goes on to him at once.
-fn take_back(
+pub(crate) fn take_back(
     order: &Order,
-    (mut body, (payer, payment)): (Body, (AccountId, Payment)),
     (partner, amount): (AccountId, Amount),
     now: Time,
 ) -> Result<Step, Rejection> {
+    let mut body = Body::of(order);
+    let (payer, payment) = body.paid.ok_or(Rejection::OrderNotPayable)?;
     let share = body.partners.iter_mut().find(|(account, _)| *account == partner);
     let (_, has) = share.ok_or(Rejection::OrderNotPayable)?;
     *has = has.checked_sub(amount.minor()).ok_or(Rejection::OrderNotPayable)?;

@@ -194,7 +194,7 @@ impl Client {
         // The first of them twice.
         for &(debit, share) in shares.iter().chain(shares.first()) {
             let amount = self.amount(share.minor());
-            let leg = Leg { debit, credit: order.payee(), amount };
+            let leg = Leg { debit, credit: order.return_payee(), amount };
             requests.push(self.request(accounts::transfer(leg)));
         }
         self.all_at_once(requests).await;

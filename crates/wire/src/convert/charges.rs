@@ -1,6 +1,6 @@
 //! Charges: what a caller wrote → what the ledger is asked, and what it keeps → what a reader sees.
 
-use ledger::{AccountId, Amount, Command, Currency, Key, Order, TenantId, Time};
+use ledger::{AccountId, Amount, Command, Currency, Key, Order, OrderId, TenantId, Time};
 use products::Rate;
 use products::merchant::{Action, Body, RECEIVERS_MAX, State, Terms, is_trade_no};
 
@@ -90,22 +90,35 @@ pub(super) fn charged(
 impl ToIntent for v1::PayChargeRequest {
     fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
         let payer = ("payer_account", &*self.payer_account);
-        pay((&self.idempotency_key, &self.name), payer, self.amount.as_ref(), behalf)
+        pay(
+            (&self.idempotency_key, &self.name),
+            payer,
+            self.amount.as_ref(),
+            OrderId::payee,
+            behalf,
+        )
     }
 }
 
 impl ToIntent for v1::ReturnShareRequest {
     fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
         let partner = ("account", &*self.account);
-        pay((&self.idempotency_key, &self.name), partner, self.amount.as_ref(), behalf)
+        pay(
+            (&self.idempotency_key, &self.name),
+            partner,
+            self.amount.as_ref(),
+            OrderId::return_payee,
+            behalf,
+        )
     }
 }
 
-/// Money for a charge. What it is for, the charge knows: its payment comes first, and what comes after that is a share that comes back.
+/// Money for a charge. `payee` says what it is for: its payment, or a share that comes back.
 fn pay<'a>(
     (idempotency_key, name): (&str, &str),
     (field, payer): (&'static str, &str),
     amount: Option<&v1::Money>,
+    payee: fn(OrderId) -> AccountId,
     behalf: impl Into<Behalf<'a>>,
 ) -> Result<Intent, Refusal> {
     let behalf = behalf.into();
@@ -116,7 +129,7 @@ fn pay<'a>(
     let payer = fields.account(field, payer);
     let money = fields.money(amount);
     let ((charge, debit), (amount, currency)) = fields.done(charge.zip(payer).zip(money))?;
-    let credit = charge.order().payee();
+    let credit = payee(charge.order());
     Ok(intent(key, tenant, Command::Transfer { debit, credit, amount, currency }))
 }
 
