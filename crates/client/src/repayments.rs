@@ -66,6 +66,8 @@ pub enum RepaymentKind {
     Refund,
     /// The operator clears a bank's payment out of suspense.
     Clearing,
+    /// A bank's files lack a payment that was booked, or a part of it: that is in suspense.
+    Unlisted,
 }
 
 /// Where a repayment is in its life.
@@ -146,6 +148,7 @@ impl Repayment {
             v1::RepaymentKind::Unasked => RepaymentKind::Unasked,
             v1::RepaymentKind::Refund => RepaymentKind::Refund,
             v1::RepaymentKind::Clearing => RepaymentKind::Clearing,
+            v1::RepaymentKind::Unlisted => RepaymentKind::Unlisted,
         };
         let state = match repayment.state() {
             v1::RepaymentState::Unspecified => return None,
@@ -248,6 +251,31 @@ impl Client {
         self.insist(|left| {
             let (mut door, message) = (self.repayments_door(), message.clone());
             async move { door.write_down_payment(timed(message, left)).await }
+        })
+        .await
+    }
+
+    /// Books to suspense by how much a bank's files differ from a payment that is booked as made. `listed_minor` is 0 when none lists it.
+    ///
+    /// # Errors
+    /// As [`Self::resolve_repayment`]; [`Error::Rejected`] with `ORDER_EXISTS` when there is no more to book, and with `ORDER_NOT_FOUND` when no
+    /// such payment is booked.
+    pub async fn correct_repayment(
+        &self,
+        bank: &str,
+        (id, is_funding): (RepaymentId, bool),
+        listed_minor: u64,
+    ) -> Result<Posted, Error> {
+        let message = v1::CorrectRepaymentRequest {
+            idempotency_key: Uuid::now_v7().to_string(),
+            bank: bank.to_owned(),
+            name: repayment_name(id),
+            is_funding,
+            listed_minor,
+        };
+        self.insist(|left| {
+            let (mut door, message) = (self.repayments_door(), message.clone());
+            async move { door.correct_repayment(timed(message, left)).await }
         })
         .await
     }

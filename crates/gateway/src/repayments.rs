@@ -5,8 +5,8 @@ use products::repayment::Bank;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
 use wire::convert::{
-    Forbidden, Intent, NewClearing, Refusal, key, late_payment, new_repayment, repayment_id,
-    unasked_payment,
+    Forbidden, Intent, NewClearing, NewCorrection, Refusal, key, late_payment, new_repayment,
+    repayment_id, unasked_payment,
 };
 use wire::proto::v1;
 use wire::proto::v1::repayments_server::Repayments;
@@ -119,6 +119,25 @@ impl Repayments for Doors {
         grant.check_operates().map_err(refused)?;
         let intent = unasked_payment(call.get_ref(), grant.behalf(), &self.banks);
         self.carry_out(intent, caller).await.map(Response::new)
+    }
+
+    async fn correct_repayment(
+        &self,
+        call: Request<v1::CorrectRepaymentRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        grant.check_operates().map_err(refused)?;
+        let (behalf, fresh) = (grant.behalf(), (false, caller.deadline));
+        let new = NewCorrection::read(call.get_ref(), behalf, &self.banks).map_err(refused)?;
+        let (booked, ..) = self.reads.order(behalf, new.repayment, fresh).await?;
+        let first = match self.reads.order(behalf, new.first, fresh).await {
+            Ok((first, ..)) => Some(first),
+            Err(status) if status.code() == Code::NotFound => None,
+            Err(status) => return Err(status),
+        };
+        let make =
+            new.after(&booked, first.as_ref()).map_err(|why| status::rejection(&why, false))?;
+        self.send(make, caller).await.map(Response::new)
     }
 
     async fn clear_suspense(

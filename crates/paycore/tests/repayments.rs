@@ -12,14 +12,16 @@
 mod support;
 
 use std::collections::BTreeMap;
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::{TcpListener, TcpStream};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::{
     AccountId, Amount, Currency, Freshness, Money, NewRepayment, Posted, RepaymentState, Request,
 };
 use futures::StreamExt;
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use jiff::Timestamp;
 use ledger::{Shards, Time};
 use products::BusinessDate;
@@ -318,15 +320,88 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     let (_, found, _) = cluster.run(&reconcile);
     assert!(found.contains("booked apart"), "{found}");
 
+    let list = format!("repayment suspense --topology {}", topology.display());
     for name in names {
+        let is_listed = || cluster.run(&list).1.contains(name);
+        assert!(is_listed(), "{name}");
         let how = if name.starts_with("from_") { "" } else { " --collect" };
         let clear = format!("repayment clear sim {name} {lin}{how}");
         cluster.json(&clear);
         assert_eq!(cluster.run(&clear).0, 3, "{name} is cleared once");
+        assert!(!is_listed(), "{name}");
     }
     until("four are collected and three paid", || {
         (cluster.json(&format!("balance {lin}"))["balance"]["amount"] == 9_300).then_some(())
     });
     assert_eq!(cluster.json(&reconcile)["matched"], names.len());
+    assert_eq!(cluster.json("audit")["discrepancies"], serde_json::json!([]));
+}
+
+/// A bank that gives this file, whatever it is asked for.
+fn serve_file(address: &str, file: Arc<Mutex<String>>) {
+    let listener = TcpListener::bind(address).unwrap();
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            let head = lines.take_while(|line| !line.is_empty());
+            let shown: String = head.filter(|line| line.contains("PAYCORE-HMAC")).collect();
+            let (nonce, body) = (shown.split('.').nth(1).unwrap_or(""), file.lock().unwrap());
+            let mac = Hmac::<sha2::Sha256>::new_from_slice(b"known to the two of them").unwrap();
+            let mac = mac.chain_update(format!("{nonce}\n200\n{body}\n")).finalize().into_bytes();
+            let mac: String = mac.iter().map(|byte| format!("{byte:02x}")).collect();
+            let head = "HTTP/1.1 200 OK\r\nconnection: close";
+            drop(write!(stream, "{head}\r\npaycore-signature: {mac}\r\n\r\n{body}"));
+        }
+    });
+}
+
+/// Of three payments a bank's file has one with less, one with more, and one not at all.
+#[test]
+fn what_a_file_lacks_or_alters_goes_to_suspense_once() {
+    let address = free();
+    let cluster = cluster_with_a_bank((&address, 20), (3, SHARDS), &[]);
+    let sim = BankSim::start(&cluster, &address, "");
+    cluster.introduced();
+    let lin = cluster.json("account open --currency CNY --opening 100.00");
+    let lin = lin["account"].as_str().unwrap();
+    let [less, more, missing] = [(); 3].map(|()| {
+        let sent = cluster.json(&format!("repayment send {lin} sim/tok_lin 7.00 --currency CNY"));
+        let name = sent["repayment"].as_str().unwrap().to_owned();
+        assert_eq!(cluster.json(&format!("repayment show {name} --wait"))["state"], "done");
+        name
+    });
+    drop(sim);
+    // What was booked in a day's last five minutes is looked for on the next.
+    let now = Time(u64::try_from(Timestamp::now().as_millisecond()).unwrap());
+    let day = BusinessDate::at(now.plus_ms(300_000));
+    let (file, end) = (Arc::new(Mutex::new(String::new())), day.plus_days(1).start().0);
+    serve_file(&address, Arc::clone(&file));
+    let topology = format!("--topology {}", cluster.topology().display());
+    let cases = || cluster.json(&format!("repayment suspense {topology}"))["suspense"].take();
+    let reconcile = |rest: String, expected: &[i64]| {
+        *file.lock().unwrap() = format!("{less},650,CNY\n{more},720,CNY\n{rest}\n");
+        let runs =
+            [(); 2].map(|()| cluster.run(&format!("repayment reconcile sim {day} {topology}")));
+        let signed = |case: &Value| {
+            case["amount"]["amount"].as_i64().unwrap()
+                * if case["collect"] == true { -1 } else { 1 }
+        };
+        let mut open: Vec<i64> = cases().as_array().unwrap().iter().map(signed).collect();
+        open.sort_unstable();
+        assert_eq!(open, expected, "{runs:?}");
+        runs.map(|(code, ..)| code)
+    };
+    // Nothing is missing from a file that is not whole.
+    reconcile(format!("end,{},2", end - 1), &[-20, 50]);
+    assert_eq!(reconcile(format!("end,{end},2"), &[-20, 50, 700]), [1, 0]);
+    assert_eq!(reconcile(format!("{missing},700,CNY\nend,{end},3"), &[-700, -20, 50, 700]), [1, 0]);
+
+    for case in cases().as_array().unwrap() {
+        let how = if case["collect"] == true { " --collect" } else { "" };
+        let name = case["reference"].as_str().unwrap();
+        cluster.json(&format!("repayment clear sim {name} {lin}{how}"));
+    }
+    assert_eq!(cases(), serde_json::json!([]));
+    assert_eq!(cluster.json(&format!("balance {lin}"))["balance"]["amount"], 7_930);
     assert_eq!(cluster.json("audit")["discrepancies"], serde_json::json!([]));
 }

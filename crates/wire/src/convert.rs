@@ -42,8 +42,8 @@ pub use customers::{
     new_customer,
 };
 pub use derive::{
-    customer_of, derived_account, derived_charge, derived_envelope, derived_hold, derived_offer,
-    derived_repayment, endpoint_of, late_id, owner_slot, unasked_id,
+    clearing_id, correction_ids, customer_of, derived_account, derived_charge, derived_envelope,
+    derived_hold, derived_offer, derived_repayment, endpoint_of, late_id, owner_slot, unasked_id,
 };
 pub use directory::{api_key_intent, directory, read_time, scope, table};
 pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};
@@ -70,5 +70,5 @@ pub use repayments::{
 pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};
 pub use statement::{Page, WantedPostings, get_cursor, sixteen};
-pub use suspense::NewClearing;
+pub use suspense::{NewClearing, NewCorrection};
 pub use unclaimed::{unclaimed, unclaimed_id};

@@ -99,6 +99,8 @@ shown! {
         Refund,
         /// The operator clears a bank's payment out of suspense.
         Clearing,
+        /// A bank's files lack a payment that was booked, or a part of it: that is in suspense.
+        Unlisted,
     }
     /// How far a repayment has come.
     RepaymentStage {

@@ -133,6 +133,9 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
         let resolved = repayments.resolve_repayment(shown(&key, resolve)).await;
         let is_denied = resolved.is_err_and(|status| code(&status) == "PERMISSION_DENIED");
         assert_eq!(is_denied, expected.is_some(), "{scope:?}");
+        let correct = shown(&key, v1::CorrectRepaymentRequest::default());
+        let corrected = repayments.correct_repayment(correct).await.unwrap_err();
+        assert_eq!(code(&corrected), expected.unwrap_or("MISSING_KEY"), "{scope:?}");
         let clear = shown(&key, v1::ClearSuspenseRequest::default());
         let cleared = repayments.clear_suspense(clear).await.unwrap_err();
         assert_eq!(code(&cleared), expected.unwrap_or("MISSING_KEY"), "{scope:?}");

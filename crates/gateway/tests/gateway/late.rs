@@ -50,6 +50,13 @@ impl Run {
         cleared.map(|posted| posted.replayed).map_err(|why| why.code().unwrap().to_owned())
     }
 
+    /// What has booked the difference, or the code of the refusal.
+    async fn correct(&self, is_funding: bool, listed: u64) -> Result<String, String> {
+        let made = self.client.correct_repayment("sim", (self.order.into(), is_funding), listed);
+        let made = made.await.map_err(|why| why.code().unwrap().to_owned())?;
+        Ok(made.repayment.unwrap().to_string())
+    }
+
     fn total(&self, kind: AccountKind) -> i128 {
         let ledger = self.cluster.shared.ledger.lock().unwrap();
         ledger.audit().unwrap();
@@ -139,4 +146,36 @@ async fn what_was_taken_in_unasked_is_paid_out_once() {
     run.report().await;
     let late = RepaymentId::from(wire::convert::late_id(run.order, Bank::Payers)).to_string();
     assert_eq!(run.clear(&late, paid, "late").await.unwrap_err(), "ORDER_NOT_FOUND");
+}
+
+#[tokio::test]
+async fn a_difference_is_booked_and_cleared_once() {
+    let run = Run::new(&[(Bank::Payers, Word::Paid)]).await;
+    assert_eq!(run.correct(false, 0).await.unwrap_err(), "ORDER_NOT_FOUND", "it is under way");
+    run.report().await;
+    assert_eq!(run.correct(true, 510).await.unwrap_err(), "ORDER_EXISTS", "nothing differs");
+    let (short, long) =
+        (run.correct(true, 400).await.unwrap(), run.correct(false, 0).await.unwrap());
+    let kinds = [
+        AccountKind::BankIn(1),
+        AccountKind::BankOut(1),
+        AccountKind::Late,
+        AccountKind::Suspense,
+        AccountKind::Wallet,
+    ];
+    assert_eq!(kinds.map(|kind| run.total(kind)), [400, 0, 110, 500, 0]);
+    for (name, is_collected) in [(&long, false), (&short, true)] {
+        let wrong = run.clear(name, (run.account, !is_collected), "wrong way").await;
+        assert_eq!(wrong.unwrap_err(), "ORDER_NOT_FOUND");
+        assert_eq!(run.clear(name, (run.account, is_collected), "one").await, Ok(false));
+        let again = run.clear(name, (run.account, is_collected), "two").await;
+        assert_eq!(again.unwrap_err(), "ORDER_NOT_PAYABLE");
+    }
+    assert_eq!(run.correct(false, 0).await.unwrap_err(), "ORDER_EXISTS");
+    // The bank lists it after all.
+    run.correct(false, 500).await.unwrap();
+    for (is_funding, listed) in [(true, 400), (true, 0), (false, 0), (false, 500)] {
+        assert_eq!(run.correct(is_funding, listed).await.unwrap_err(), "ORDER_EXISTS");
+    }
+    assert_eq!(kinds.map(|kind| run.total(kind)), [400, 500, 500, 0, 390]);
 }

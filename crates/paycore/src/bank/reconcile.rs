@@ -2,7 +2,10 @@
 //!
 //! Both list the same payments under the same names. Where the bank has paid and the ledger has not heard of it, the ledger is told:
 //! either the card is repaid now; or the payer has his money back already, and what the bank has paid is booked apart, because somebody
-//! owes it. What differs then is for a person.
+//! owes it. Where the bank lists another amount than was booked, or nothing, the difference goes to suspense (`reconcile/correct.rs`). What
+//! differs then is for a person.
+
+mod correct;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -11,14 +14,14 @@ use std::time::Duration;
 
 use client::{
     AccountKind, Amount, Client, Currency, Error, Freshness, Money, RepaymentId, RepaymentState,
-    TenantId, Time,
+    Side, TenantId, Time,
 };
 use futures::stream::{self, StreamExt, TryStreamExt};
 use ledger::{OrderId, RETENTION_MS, Shards};
 use products::BusinessDate;
 use products::repayment::Bank;
 use serde::Serialize;
-use wire::convert::{late_id, unasked_id};
+use wire::convert::{correction_ids, late_id, unasked_id};
 
 use super::client::BankClient;
 use super::errands::now;
@@ -98,6 +101,9 @@ pub(crate) struct Difference {
     pub(crate) currency: String,
     /// What is the matter.
     pub(crate) what: What,
+    /// Under which name this run has booked the difference to suspense.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) suspense: Option<String>,
 }
 
 /// What is the matter with a payment.
@@ -162,6 +168,8 @@ struct Entry {
     at: Time,
     amount: u64,
     currency: Currency,
+    /// Whether it takes so much off the bank's account again.
+    is_reversal: bool,
 }
 
 impl Entry {
@@ -208,6 +216,7 @@ impl Reconciler {
         let repeated = file.repeated.iter().filter_map(|name| file.payments.get_key_value(name));
         differences.extend(repeated.map(|(name, listed)| difference(name, listed, What::Repeated)));
         differences.extend(self.unlisted(date, &file, &before).await?);
+        self.correct_all((date, &file), &mut differences).await?;
         differences.sort_by(|one, other| one.reference.cmp(&other.reference));
 
         let paid = |(reference, listed): (&String, &Listed)| {
@@ -223,6 +232,7 @@ impl Reconciler {
         let (mut matched, mut others) = (0_usize, Vec::new());
         for (reference, listed) in &file.payments {
             let booked = before.get(reference).or_else(|| before.get(&self.written_as(reference)));
+            let booked = correct::corrected(reference, booked.copied(), before);
             match booked.map(|entry| entry.is(listed)) {
                 Some(true) => matched = matched.saturating_add(1),
                 Some(false) => others.push(difference(reference, listed, What::Altered)),
@@ -294,7 +304,8 @@ impl Reconciler {
                 Err(why) if why.code() == Some("ACCOUNT_NOT_FOUND") => return Ok(booked),
                 Err(why) => return Err(why.into()),
             };
-            let entry = Entry { at: line.at, amount: line.amount.minor(), currency };
+            let is_reversal = (line.side == Side::Debit) == (side == Bank::Cards);
+            let entry = Entry { at: line.at, amount: line.amount.minor(), currency, is_reversal };
             let order = OrderId::of_payee(line.counter);
             booked.extend(order.map(|order| (reference(order, side), entry)));
         }
@@ -399,13 +410,17 @@ impl Reconciler {
         booked: &Booked,
     ) -> Result<Vec<Difference>, Failure> {
         let until = date.plus_days(1).start().0.min(file.through_ms).saturating_sub(APART_MS);
-        let here = booked.iter().filter(|(_, entry)| entry.at.0 < until);
+        let is_corrected = |name: &str| corrections(name).any(|name| booked.contains_key(&name));
+        let here = booked.iter().filter(|(name, entry)| {
+            entry.at.0 < until && !entry.is_reversal && !is_corrected(name)
+        });
         let mut missing: Vec<(String, Entry)> =
             here.map(|(name, entry)| (name.clone(), *entry)).collect();
         let lists = |file: &DayFile| {
             let names = file.payments.keys();
             let written = names.clone().map(|name| self.written_as(name));
-            names.cloned().chain(written).collect::<BTreeSet<String>>()
+            let corrections = names.clone().flat_map(|name| corrections(name));
+            names.cloned().chain(written).chain(corrections).collect::<BTreeSet<String>>()
         };
         if !missing.is_empty() {
             let listed = lists(file);
@@ -425,10 +440,18 @@ impl Reconciler {
         }
         let unlisted = |(reference, Entry { amount, currency, .. })| {
             let currency = currency.code().to_owned();
-            Difference { reference, amount, currency, what: What::Unlisted }
+            Difference { reference, amount, currency, what: What::Unlisted, suspense: None }
         };
         Ok(missing.into_iter().map(unlisted).collect())
     }
+}
+
+/// The names under which a payment's first and second correction stand in the books.
+fn corrections(name: &str) -> impl Iterator<Item = String> + use<> {
+    let both = |(id, side): (RepaymentId, Bank)| {
+        correction_ids(id.order(), side).map(|order| reference(order, side))
+    };
+    read_reference(name).into_iter().flat_map(both)
 }
 
 /// Whether a bank's name for a payment says that a card has paid.
@@ -443,7 +466,7 @@ fn no_file(date: BusinessDate) -> Failure {
 
 fn difference(reference: &str, listed: &Listed, what: What) -> Difference {
     let Listed { amount_minor: amount, currency } = listed.clone();
-    Difference { reference: reference.to_owned(), amount, currency, what }
+    Difference { reference: reference.to_owned(), amount, currency, what, suspense: None }
 }
 
 #[cfg(test)]
@@ -474,7 +497,12 @@ mod tests {
         let id = |bits| OrderId::new(AccountKind::Repayment, bits, Slot::of(0));
         let paid_on: BusinessDate = "2024-03-01".parse().unwrap();
         let booked_on = paid_on.plus_days(30);
-        let entry = Entry { at: booked_on.start(), amount: 500, currency: Currency::CNY };
+        let entry = Entry {
+            at: booked_on.start(),
+            amount: 500,
+            currency: Currency::CNY,
+            is_reversal: false,
+        };
         for side in [Bank::Payers, Bank::Cards] {
             let (home, name) = (tempfile::tempdir().unwrap(), reference(id(1 << 16), side));
             let reconciler = reconciler(home.path(), &name, paid_on.start()).await;

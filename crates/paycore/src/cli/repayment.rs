@@ -1,6 +1,7 @@
 //! `paycore repayment`: credit cards, repaid from an account.
 
 mod reconcile;
+mod suspense;
 
 use std::time::Duration;
 
@@ -37,6 +38,7 @@ enum Command {
     Show(ShowOne),
     Resolve(Resolve),
     Reconcile(reconcile::Args),
+    Suspense(suspense::Args),
     Clear(Clear),
 }
 
@@ -126,7 +128,7 @@ struct Clear {
     /// The bank, as the topology names it
     #[arg(value_name = "BANK")]
     bank: String,
-    /// The payment, as `paycore repayment reconcile` lists it
+    /// The payment, as `paycore repayment suspense` lists it
     #[arg(value_name = "REFERENCE")]
     reference: String,
     /// Whose it is: an alias, or an id
@@ -148,6 +150,7 @@ impl Args {
             Command::Show(args) => &args.reach,
             Command::Resolve(args) => &args.reach,
             Command::Reconcile(args) => &args.reach,
+            Command::Suspense(args) => &args.reach,
             Command::Clear(args) => &args.reach,
         }
     }
@@ -170,6 +173,7 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             teller.screen().show(&RepaymentView::new(&repayment, &teller))
         }),
         Command::Reconcile(args) => reconcile::run(args, around),
+        Command::Suspense(args) => suspense::run(args, around),
         Command::Clear(args) => {
             let whose = (teller.account(&args.account)?, args.collect);
             super::block_on(async {
@@ -305,6 +309,7 @@ impl RepaymentView {
             RepaymentKind::Unasked => "unasked",
             RepaymentKind::Refund => "refund",
             RepaymentKind::Clearing => "clearing",
+            RepaymentKind::Unlisted => "unlisted",
         };
         Self {
             kind,

@@ -60,7 +60,7 @@ pub(super) fn moves(
             (from, Some(named), cost.fee)
         }
         // Whoever pays says whom, and that is another question.
-        Kind::Payment | Kind::Unasked | Kind::Refund | Kind::Clearing => {
+        Kind::Payment | Kind::Unasked | Kind::Refund | Kind::Clearing | Kind::Unlisted => {
             return Err(Rejection::InvalidCommand);
         }
     };

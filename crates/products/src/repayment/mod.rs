@@ -17,5 +17,5 @@ pub use order::{
 };
 pub(crate) use order::{awaits, decide};
 pub(crate) use refunds::watches;
-pub use suspense::clearing;
 pub(crate) use suspense::payee;
+pub use suspense::{clearing, correction};

@@ -65,6 +65,8 @@ pub enum Kind {
     Refund,
     /// The operator clears a bank's payment out of suspense.
     Clearing,
+    /// A bank's files lack a payment that was booked, or a part of it: taken off the bank's account, into suspense.
+    Unlisted,
 }
 
 /// A card at its bank.
@@ -321,7 +323,7 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
     let terms = codec::get_hot::<Terms>(terms).map_err(|_| Rejection::InvalidCommand)?;
     let Terms { kind, account, amount, from, to, .. } = &terms;
-    if *kind == Kind::Unasked {
+    if matches!(kind, Kind::Unasked | Kind::Unlisted) {
         return unasked(terms, now);
     }
     if *kind == Kind::Clearing {
@@ -336,7 +338,7 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
         Kind::Withdrawal | Kind::Refund => are_there == (false, true, false),
         Kind::TopUp => are_there == (true, false, false),
         Kind::Payment => are_there == (true, false, true),
-        Kind::Unasked | Kind::Clearing => false,
+        Kind::Unasked | Kind::Clearing | Kind::Unlisted => false,
     };
     if !is_way || !from.iter().chain(to).all(BankCard::is_sound) {
         return Err(Rejection::InvalidCommand);
@@ -517,6 +519,9 @@ fn go_on(body: Body, now: Time) -> Step {
     let Some(course) = body.course else {
         if body.terms.kind == Kind::Clearing {
             return suspense::collected(body.terms.amount);
+        }
+        if body.terms.kind == Kind::Unlisted {
+            return suspense::unlisted(&body.terms);
         }
         if body.terms.kind == Kind::Unasked {
             return written_down(&body.terms);

@@ -3,6 +3,8 @@
 //! ```text
 //! the bank took in, nobody asked      Dr SUS, Cr WAL: released to an account
 //! the bank paid out, late or unasked  Dr WAL, Cr SUS: collected by a transfer to this order
+//! the bank took in less than booked   collected likewise
+//! the bank paid out less than booked  released likewise
 //! ```
 //!
 //! The order that booked the payment has ended, so an order of its own clears it. There is one for each payment; it waits until the whole
@@ -26,12 +28,59 @@ const CLEAR_MS: u64 = RETENTION_MS - DAY_MS;
 pub fn clearing(order: &Order, now: Time) -> Option<Terms> {
     order.ended_at.filter(|at| now < at.plus_ms(CLEAR_MS))?;
     let Body { terms, course, .. } = Body::of(order);
+    if terms.kind == Kind::Unlisted {
+        // What a bank has not taken in is owed like what it has paid out, and the other way round.
+        return Some(Terms { kind: Kind::Clearing, from: terms.to, to: terms.from, ..terms });
+    }
     let is_unasked = terms.kind == Kind::Unasked && terms.payee.is_none();
     if !is_unasked && course?.payment(Bank::Cards)?.fate() != Fate::PaidLate {
         return None;
     }
     let from = terms.from.filter(|_| is_unasked);
     Some(Terms { kind: Kind::Clearing, fee: 0, from, counted: None, ..terms })
+}
+
+/// The terms of the order that brings the books to what a bank's files list of a payment, in minor units; `None` when there is no more to
+/// book. `first` is its earlier correction: there is a second one only for a payment that was missing altogether and is listed after all.
+///
+/// # Errors
+/// [`Rejection::OrderNotFound`] unless it is booked as made by that bank, which is for ever.
+pub fn correction(
+    order: &Order,
+    (bank, side): (u16, Bank),
+    listed: u64,
+    first: Option<&Order>,
+) -> Result<Option<Terms>, Rejection> {
+    let Body { terms, course, .. } = Body::of(order);
+    let fate = course.and_then(|course| course.payment(side)).map(|payment| payment.fate());
+    let card = terms.card(side).filter(|card| card.bank == bank).cloned();
+    if card.is_none() || !matches!(fate, Some(Fate::Paid | Fate::PaidLate)) {
+        return Err(Rejection::OrderNotFound);
+    }
+    let (asked, from, to) = match side {
+        Bank::Payers => (terms.whole()?, card, None),
+        Bank::Cards => (terms.amount, None, card),
+    };
+    let booked = match first.map(|first| Body::of(first).terms) {
+        None => asked.minor(),
+        Some(first) if first.kind == Kind::Unlisted && first.amount == asked => 0,
+        Some(_) => return Ok(None),
+    };
+    if listed == booked {
+        return Ok(None);
+    }
+    let kind = if listed < booked { Kind::Unlisted } else { Kind::Unasked };
+    let amount = Amount::from_minor(listed.abs_diff(booked))?;
+    Ok(Some(Terms { kind, amount, fee: 0, from, to, payee: None, counted: None, ..terms }))
+}
+
+/// What a bank has not taken in somebody owes us, and what it has not paid out we owe somebody.
+pub(super) fn unlisted(Terms { from, to, amount, .. }: &Terms) -> Step {
+    let short = from.iter().map(|card| (AccountKind::Late, AccountKind::BankIn(card.bank)));
+    let long = to.iter().map(|card| (AccountKind::BankOut(card.bank), AccountKind::Suspense));
+    let clear =
+        |(debit, credit)| Clearing { debit: Some(debit), credit: Some(credit), amount: *amount };
+    Step { clears: short.chain(long).map(clear).collect(), ends: true, ..Step::default() }
 }
 
 /// Whom an action pays.

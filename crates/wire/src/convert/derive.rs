@@ -90,8 +90,20 @@ pub fn late_id(repayment: OrderId, side: Bank) -> OrderId {
     )
 }
 
+/// The first and the second order that may correct one side of a repayment by its bank's files, beside it.
+#[must_use]
+pub fn correction_ids(repayment: OrderId, side: Bank) -> [OrderId; 2] {
+    [0, 1].map(|number| {
+        let which = [u8::from(side == Bank::Payers), number];
+        let scope = [&repayment.to_u128().to_be_bytes()[..], &which].concat();
+        let hash = hash(b"paycore/diff", TenantId(0), &scope);
+        OrderId::new(AccountKind::Repayment, hash, repayment.slot())
+    })
+}
+
 /// The one order that clears what another has booked to suspense, beside it.
-pub(super) fn clearing_id(booked: OrderId) -> OrderId {
+#[must_use]
+pub fn clearing_id(booked: OrderId) -> OrderId {
     let hash = hash(b"paycore/susp", TenantId(0), &booked.to_u128().to_be_bytes());
     OrderId::new(AccountKind::Repayment, hash, booked.slot())
 }

@@ -166,6 +166,7 @@ fn word(happened: &Happened) -> String {
                 Kind::Unasked => "unasked",
                 Kind::Refund => "card_refund",
                 Kind::Clearing => "clearing",
+                Kind::Unlisted => "unlisted",
             };
             let state = match state {
                 State::Funding => "funding",

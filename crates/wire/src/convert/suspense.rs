@@ -1,11 +1,11 @@
 //! Money in suspense: what the operator wrote → where it may be booked, and what the ledger is asked.
 
-use ledger::{AccountId, Command, Key, Order, OrderId, TenantId, Time};
-use products::repayment::{Action, Bank, clearing};
+use ledger::{AccountId, Command, Key, Order, OrderId, Rejection, TenantId, Time};
+use products::repayment::{Action, Bank, clearing, correction};
 
 use super::answers::Made;
 use super::behalf::Behalf;
-use super::derive::{clearing_id, late_id, unasked_id};
+use super::derive::{clearing_id, correction_ids, late_id, unasked_id};
 use super::fields::Fields;
 use super::names::key;
 use super::refusal::Refusal;
@@ -66,5 +66,52 @@ impl NewClearing {
         };
         let made = Some(Made::Repayment(order.into()));
         Some([intent(key, booked.tenant, make), Intent { made, ..clear }])
+    }
+}
+
+/// What a bank's files list of a payment, whose booking has to be read first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct NewCorrection {
+    /// The repayment.
+    pub repayment: OrderId,
+    /// Its first correction, which may be there already.
+    pub first: OrderId,
+    second: OrderId,
+    key: Key,
+    bank: (u16, Bank),
+    listed: u64,
+}
+
+impl NewCorrection {
+    /// Reads a request.
+    ///
+    /// # Errors
+    /// When a field is wrong, the bank is not known or the key is missing.
+    pub fn read(
+        asked: &v1::CorrectRepaymentRequest,
+        behalf: Behalf<'_>,
+        banks: &Banks,
+    ) -> Result<Self, Refusal> {
+        let key = key(&asked.idempotency_key)?;
+        let mut fields = Fields::of(behalf);
+        let bank = banks.named(&mut fields, "bank", &asked.bank).map(|bank| bank.number);
+        let repayment = fields.repayment("name", &asked.name).map(|id| id.order());
+        let (bank, repayment) = fields.done(bank.zip(repayment))?;
+        let side = if asked.is_funding { Bank::Payers } else { Bank::Cards };
+        let [first, second] = correction_ids(repayment, side);
+        Ok(Self { repayment, first, second, key, bank: (bank, side), listed: asked.listed_minor })
+    }
+
+    /// Makes the order that books the difference. Two who have read the same make the same order, so one of them succeeds.
+    ///
+    /// # Errors
+    /// When no such payment is booked, or there is no more to book.
+    pub fn after(&self, booked: &Order, first: Option<&Order>) -> Result<Intent, Rejection> {
+        let terms = correction(booked, self.bank, self.listed, first)?;
+        let terms = terms.ok_or(Rejection::OrderExists)?.encode();
+        let order = if first.is_some() { self.second } else { self.first };
+        let make = Command::Make { order, currency: booked.currency, terms, chance: [0; 32] };
+        let made = Some(Made::Repayment(order.into()));
+        Ok(Intent { made, ..intent(self.key, booked.tenant, make) })
     }
 }

@@ -19,6 +19,8 @@ use crate::output::{Paint, Show, money};
 /// Where the bank has paid and the ledger has not heard of it, the ledger is told. If the payer had his money back already, what the bank
 /// has paid is booked apart: somebody owes it. Ends with 1 when something differs that a person has to see to. Operators only. All that
 /// is booked is compared; told is the ledger only of repayments of one tenant, which --tenant names.
+///
+/// Where the bank lists another amount than was booked, or nothing, the difference goes to suspense, once: see `paycore repayment suspense`.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment reconcile sim 2026-12-31 --topology cluster.toml"
@@ -75,6 +77,9 @@ impl Show for View {
                 .map(|currency| money(i128::from(difference.amount), currency));
             let amount = amount.unwrap_or_else(|_| difference.amount.to_string());
             text.push_str(&format!("\n  {}  {amount}  {words}", difference.reference));
+            if let Some(name) = &difference.suspense {
+                text.push_str(&format!("; the difference is in suspense as {name}"));
+            }
         }
         text
     }
