@@ -7,7 +7,7 @@ use wire::proto::v1::charges_server::Charges;
 
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::Doors;
+use crate::grpc::{Doors, method};
 
 impl Doors {
     /// Makes a charge.
@@ -79,6 +79,16 @@ impl Charges for Doors {
         call: Request<v1::SettleChargeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         self.one(call).await
+    }
+
+    async fn submit_payroll(
+        &self,
+        call: Request<v1::SubmitPayrollRequest>,
+    ) -> Result<Response<v1::SubmitPayrollResponse>, Status> {
+        let grant = self.mover(&call)?;
+        let caller = self.caller(call.metadata(), method::<v1::SubmitPayrollRequest>);
+        let outcomes = self.payroll(&grant, call.get_ref(), caller).await?;
+        Ok(Response::new(v1::SubmitPayrollResponse { outcomes }))
     }
 
     async fn get_charge(

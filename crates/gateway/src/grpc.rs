@@ -135,7 +135,7 @@ impl Doors {
     }
 
     /// Who asks for a change.
-    fn mover<T>(&self, call: &Request<T>) -> Result<Grant, Status> {
+    pub(crate) fn mover<T>(&self, call: &Request<T>) -> Result<Grant, Status> {
         let grant = self.access.grant_call(call.metadata()).map_err(refused)?;
         grant.check_moves().map_err(refused)?;
         Ok(grant)
@@ -149,7 +149,7 @@ impl Doors {
     }
 
     /// What a call that was let in is owed. Nobody else's is traced.
-    fn caller(&self, metadata: &MetadataMap, name: impl FnOnce() -> String) -> Caller {
+    pub(crate) fn caller(&self, metadata: &MetadataMap, name: impl FnOnce() -> String) -> Caller {
         let said = |name: &str| metadata.get(name).and_then(|said| said.to_str().ok());
         let trace = self.router.sampling().begin(said, || About::rpc(name()));
         let proof = said(PROOF).map(Arc::from);
@@ -158,7 +158,7 @@ impl Doors {
 }
 
 /// The full name of the method that takes this message: its last part is the message's, without `Request`.
-fn method<T>() -> String {
+pub(crate) fn method<T>() -> String {
     let message = std::any::type_name::<T>().rsplit("::").next().unwrap_or_default();
     let service = if ["Event", "Endpoint"].iter().any(|word| message.contains(word)) {
         EVENTS
@@ -174,7 +174,7 @@ fn method<T>() -> String {
         .any(|word| message.contains(word))
     {
         REPAYMENTS
-    } else if message.contains("Charge") {
+    } else if ["Charge", "Payroll"].iter().any(|word| message.contains(word)) {
         CHARGES
     } else if message == "PayRequest"
         || ["Card", "Autopay", "Customer", "Password", "PaymentCode"]

@@ -42,6 +42,7 @@ mod outcome;
 mod pages;
 mod passwords;
 mod payments;
+mod payroll;
 mod place;
 mod problem;
 mod repayments;

@@ -50,6 +50,7 @@ mod nodes;
 mod offers;
 mod passwords;
 mod payments;
+mod payroll;
 mod rate;
 mod read_all;
 mod reads;

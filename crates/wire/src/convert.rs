@@ -20,6 +20,7 @@ mod offers;
 mod page;
 mod passwords;
 mod payments;
+mod payroll;
 mod read_all;
 mod reads;
 mod refusal;
@@ -59,6 +60,7 @@ pub use offers::{new_offer, offer, offer_id};
 pub use page::PageToken;
 pub use passwords::{NewPassword, Password, PasswordOwner, new_password, shown_password};
 pub use payments::{CODE, NewPayment, collected_charge, given_up, new_payment};
+pub use payroll::{new_payroll, payroll_key, payroll_name};
 pub use read_all::{all_accounts, all_channels, all_holds, all_summary, wanted_currency};
 pub use reads::{
     account, account_id, hold, hold_id, named_account, page_size, position, posting, scoped_key,

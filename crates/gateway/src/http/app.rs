@@ -16,7 +16,7 @@ use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
     accounts, banks, batch, bills, charges, customers, envelopes, events, holds, offers, openapi,
-    outcome, pages, passwords, payments, repayments, statement, transfers,
+    outcome, pages, passwords, payments, payroll, repayments, statement, transfers,
 };
 use crate::grpc::Doors;
 
@@ -39,6 +39,7 @@ pub(super) fn app(
         .app_data(Data::new(scheme))
         .wrap(from_fn(around))
         .configure(resources)
+        .configure(businesses)
         .configure(documents)
         .default_service(web::to(not_found))
 }
@@ -105,7 +106,13 @@ fn resources(config: &mut ServiceConfig) {
         .service(post("/v1/accounts/{id:[^/:]+}/endpoint:set", events::set))
         .service(post("/v1/accounts/{id:[^/:]+}/endpoint:stop", events::stop))
         .service(post("/v1/accounts/{id:[^/:]+}/endpoint:rotate", events::rotate))
-        .service(post("/v1/accounts/{id:[^/:]+}/endpoint:replay", events::replay))
+        .service(post("/v1/accounts/{id:[^/:]+}/endpoint:replay", events::replay));
+}
+
+/// The part of it that merchants and banks call.
+fn businesses(config: &mut ServiceConfig) {
+    config
+        .service(post("/v1/payrolls", payroll::pay_all))
         .service(post("/v1/charges", charges::create))
         .service(post("/v1/charges:collect", payments::collect))
         .service(post("/v1/charges/{id:[^/:]+}:pay", charges::pay))

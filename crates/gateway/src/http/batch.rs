@@ -142,7 +142,7 @@ fn place(at: usize, method: &str, field: &str) -> Place {
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Outcomes {
     /// One for each request, in their order.
-    outcomes: Vec<Outcome>,
+    pub(super) outcomes: Vec<Outcome>,
 }
 
 /// The batches that may be under way at once.

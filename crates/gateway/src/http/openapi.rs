@@ -20,7 +20,7 @@ use wire::catalogue::{CATALOGUE, Entry};
 use super::problem::{self, PROBLEM_JSON};
 use super::{
     accounts, batch, bills, charges, customers, envelopes, events, holds, offers, outcome,
-    passwords, payments, repayments, statement, transfers,
+    passwords, payments, payroll, repayments, statement, transfers,
 };
 
 #[derive(OpenApi)]
@@ -48,7 +48,7 @@ use super::{
         charges::return_share, charges::settle, charges::show,
         bills::balance, bills::summary, bills::describe, bills::download,
         events::list, events::show, events::secret, events::set, events::stop, events::rotate, events::replay,
-        batch::submit, outcome::look_up,
+        batch::submit, payroll::pay_all, outcome::look_up,
     ),
     components(schemas(problem::Document, outcome::Operation, bills::BillKind)),
     modifiers(&Conventions),
@@ -90,7 +90,8 @@ impl Modify for Conventions {
                     Some(_) | None => {}
                 }
                 // A payment code is made anew each time, and a batch has a key for each request.
-                if path != "/v1/batches" && !path.ends_with(":create-payment-code") {
+                let is_batch = ["/v1/batches", "/v1/payrolls"].contains(&path.as_str());
+                if !is_batch && !path.ends_with(":create-payment-code") {
                     parameters(operation).push(idempotency_key().into());
                     replayed(operation);
                 }

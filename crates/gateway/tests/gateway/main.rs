@@ -20,6 +20,7 @@ mod keys;
 mod late;
 #[path = "../../../ledger/tests/mutants/mod.rs"]
 mod mutants;
+mod payroll;
 mod risk;
 mod sdk;
 mod shares;

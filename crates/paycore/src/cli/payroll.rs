@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use client::{AccountId, Client, Error, Freshness, Money, Operation, Posted, Request, Subject};
 use serde::{Deserialize, Serialize};
+use wire::convert::{payroll_key, payroll_name};
 use wire::limits::BATCH_REQUESTS_MAX;
 
 use super::invocation::Invocation;
@@ -16,9 +17,6 @@ use super::teller::{Teller, read_money};
 use super::views::{Amount, units};
 use crate::exit::Failure;
 use crate::output::{Paint, Show};
-
-/// Bytes of a batch's name and of a row's id at the most: both fit one key.
-const NAME_BYTES_MAX: usize = 64;
 
 /// Pay many wallets from one account, as a named batch
 ///
@@ -36,7 +34,7 @@ pub(crate) struct Args {
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// The batch's name: under it the payer pays each id once
-    #[arg(long, value_name = "NAME", value_parser = read_name)]
+    #[arg(long, value_name = "NAME", value_parser = payroll_name)]
     batch: String,
     /// What all rows must add up to
     #[arg(long, value_name = "AMOUNT")]
@@ -116,20 +114,14 @@ fn read(args: &Args, teller: &Teller<'_>) -> Result<Vec<Row>, Failure> {
             return Err(wrong("too many rows for one file"));
         }
         let Written { id, account, amount } = written.map_err(|why| wrong(&why.to_string()))?;
-        if !ids.insert(read_name(&id).map_err(wrong)?) {
+        if !ids.insert(payroll_name(&id).map_err(wrong)?) {
             return Err(wrong("its id is used twice"));
         }
         let money = read_money(&amount, &args.currency).map_err(|why| wrong(why.message()))?;
-        let key = format!("payroll {} {id}", args.batch);
+        let key = payroll_key(&args.batch, &id);
         rows.push(Row { id, account: teller.account(&account)?, money, key });
     }
     Ok(rows)
-}
-
-/// Without spaces, so that no two pairs of batch and id give the same key.
-fn read_name(text: &str) -> Result<String, &'static str> {
-    let is_one = (1..=NAME_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_whitespace);
-    is_one.then(|| text.to_owned()).ok_or("a name or an id has 1 to 64 bytes, and no spaces")
 }
 
 fn sum<'a>(rows: impl IntoIterator<Item = &'a Row>) -> i64 {

@@ -1,0 +1,81 @@
+//! Payroll: a named batch of transfers from one account.
+
+use actix_web::HttpResponse;
+use serde::Deserialize;
+use utoipa::ToSchema;
+use wire::limits::{BATCH_REQUESTS_MAX, MESSAGE_BYTES_MAX};
+use wire::proto::v1;
+
+use super::batch::{Outcomes, Room};
+use super::extract::{Body, Call, Document};
+use super::json::{Bounded, minor, object};
+use super::outcome::{Answer, Outcome};
+use super::place::Place;
+use super::requests::Money;
+
+/// Pays many wallets from one account.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, expecting = "an object")]
+pub(super) struct Payroll {
+    /// Who pays.
+    #[serde(default)]
+    #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
+    payer_account: String,
+    /// The batch's name: 1 to 64 bytes, without white space.
+    #[serde(default)]
+    #[schema(required = true, min_length = 1, max_length = 64)]
+    batch: String,
+    /// What these rows must add up to.
+    #[serde(default, deserialize_with = "object")]
+    #[schema(required = true, nullable = false)]
+    amount: Option<Money>,
+    /// 1 to 8,192 rows.
+    #[serde(default)]
+    #[schema(required = true, value_type = Vec<PayrollRow>, min_items = 1, max_items = 8192)]
+    rows: Bounded<PayrollRow, BATCH_REQUESTS_MAX>,
+}
+
+impl Document for Payroll {
+    const BYTES_MAX: usize = MESSAGE_BYTES_MAX;
+}
+
+/// One transfer of a payroll.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, expecting = "an object")]
+pub(super) struct PayrollRow {
+    /// Its name in the batch, such as an employee's number: 1 to 64 bytes, without white space.
+    #[serde(default)]
+    #[schema(required = true, min_length = 1, max_length = 64)]
+    id: String,
+    /// Who is paid.
+    #[serde(default)]
+    #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
+    account: String,
+    /// 1 to 10^15 whole minor units of the batch's currency.
+    #[serde(default, deserialize_with = "minor")]
+    #[schema(required = true, minimum = 1, maximum = 1_000_000_000_000_000_i64)]
+    units_minor: i64,
+}
+
+/// Pay many wallets from one account
+///
+/// A row is a transfer under the idempotency key `payroll BATCH ID`, as in `paycore payroll`: however often and in whichever order rows are
+/// sent, the payer pays each id of a batch once. Nothing is sent unless every row can be read, the rows add up to `amount`, and the payer has
+/// enough for those that have no outcome yet (`INVALID_FIELD` otherwise). Then each row has its own outcome. Send rows that failed again
+/// under the same ids, and without the others if they were past the rate; give a rejected one a new id, unless its code is `KEY_REUSED`.
+#[utoipa::path(
+    post, path = "/v1/payrolls", tag = "Batches",
+    request_body = Payroll,
+    responses((status = 200, description = "One outcome for each row, in order", body = Outcomes)),
+)]
+pub(super) async fn pay_all(call: Call, _room: Room, body: Body<Payroll>) -> Answer {
+    call.moves()?;
+    let Payroll { payer_account, batch, amount, rows } = body.0;
+    let row = |PayrollRow { id, account, units_minor }| v1::PayrollRow { id, account, units_minor };
+    let (amount, rows) = (amount.map(v1::Money::from), rows.kept.into_iter().map(row).collect());
+    let asked = v1::SubmitPayrollRequest { payer_account, batch, amount, rows };
+    let outcomes = call.doors.payroll(&call.grant, &asked, call.caller()).await?;
+    let show = |(at, outcome)| Outcome::shown(outcome, |_| Place::Body(format!("/rows/{at}")));
+    let outcomes = outcomes.into_iter().enumerate().map(show).collect();
+    Ok(HttpResponse::Ok().json(Outcomes { outcomes }))
+}

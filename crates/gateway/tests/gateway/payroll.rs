@@ -1,0 +1,57 @@
+//! A payroll's row is paid once, through whichever door it comes.
+
+use serde_json::json;
+use tonic::transport::Endpoint;
+use wire::proto::v1;
+use wire::proto::v1::charges_client::ChargesClient;
+
+use crate::support::http::Http;
+use crate::support::{Cluster, said, yuan};
+
+#[tokio::test]
+async fn each_row_is_paid_once() {
+    let mut cluster = Cluster::start().await;
+    let (shop, lin) = (cluster.wallet("shop", 300).await, cluster.wallet("lin", 1).await);
+    let mut http = Http::connect(&cluster.http).await;
+    let body = |ids: &[&str], total: i64, currency: &str| {
+        let row = |id| json!({ "id": id, "account": lin, "units_minor": 100 });
+        json!({ "payer_account": shop, "batch": "12", "rows": ids.iter().map(row).collect::<Vec<_>>(),
+            "amount": { "amount": total, "currency": currency } })
+    };
+    for (wrong, place) in [
+        (body(&["a", "b"], 201, "CNY"), "/amount/amount"),
+        (body(&["a", "b", "c", "d"], 400, "CNY"), "/amount/amount"),
+        (body(&["a"], 100, "USD"), "/amount/currency"),
+        (body(&["a", "a"], 200, "CNY"), "/rows/1/id"),
+        (body(&["a", "b c"], 200, "CNY"), "/rows/1/id"),
+        (body(&vec!["a"; 8_193], 100, "CNY"), "/rows"),
+    ] {
+        assert_eq!(http.post("/v1/payrolls", "", &wrong).await.places(), [place]);
+    }
+    assert_eq!(cluster.balance(&shop), 300);
+
+    // As the command line sends a row.
+    let amount = json!({ "amount": 100, "currency": "CNY" });
+    let first = json!({ "debit_account": shop, "credit_account": lin, "amount": amount });
+    let first = json!({ "requests": [{ "idempotency_key": "payroll 12 a", "transfer": first }] });
+    http.post("/v1/batches", "", &first).await;
+    let paid = http.post("/v1/payrolls", "", &body(&["b", "a"], 200, "CNY")).await.json();
+    assert_eq!(paid["outcomes"][1]["posted"]["replayed"], true, "{paid}");
+    assert_eq!(cluster.balance(&shop), 100);
+
+    let row = |(id, units_minor): (&str, _)| v1::PayrollRow {
+        id: id.into(),
+        account: lin.clone(),
+        units_minor,
+    };
+    let rows = [("a", 100), ("b", 101), ("c", 60)].map(row).to_vec();
+    let (payer_account, batch, amount) = (shop.clone(), "12".into(), Some(yuan(261)));
+    let asked = v1::SubmitPayrollRequest { payer_account, batch, amount, rows };
+    let gateway = Endpoint::from_shared(format!("http://{}", cluster.address)).unwrap();
+    let mut door = ChargesClient::new(gateway.connect_lazy());
+    for _ in 0..2 {
+        let outcomes = door.submit_payroll(asked.clone()).await.unwrap().into_inner().outcomes;
+        assert_eq!(said(&outcomes[1]), "KEY_REUSED");
+        assert_eq!((cluster.balance(&shop), cluster.balance(&lin)), (40, 261));
+    }
+}

@@ -1,0 +1,72 @@
+//! Payroll: a named batch → its transfers, under keys that are the same at every door and on the command line.
+
+use std::collections::BTreeSet;
+
+use ledger::Command;
+
+use super::behalf::Behalf;
+use super::fields::Fields;
+use super::names::key;
+use super::refusal::Refusal;
+use super::requests::{Intent, intent};
+use crate::limits::BATCH_REQUESTS_MAX;
+use crate::proto::v1;
+
+/// Bytes of a batch's name and of a row's id at the most: both fit one key.
+const NAME_BYTES_MAX: usize = 64;
+
+/// Reads a payroll: a transfer for each row.
+///
+/// # Errors
+/// When anything is wrong. Only the first wrong row is named: thousands would not fit a status.
+pub fn new_payroll(
+    asked: &v1::SubmitPayrollRequest,
+    behalf: Behalf<'_>,
+) -> Result<Vec<Intent>, Refusal> {
+    let mut fields = Fields::of(behalf);
+    let payer = fields.account("payer_account", &asked.payer_account);
+    let money = fields.money(asked.amount.as_ref());
+    if let Err(why) = payroll_name(&asked.batch) {
+        fields.wrong("batch", why);
+    }
+    if !(1..=BATCH_REQUESTS_MAX).contains(&asked.rows.len()) {
+        fields.wrong("rows", "1 to 8,192 rows");
+    }
+    let (debit, (total, currency)) = fields.done(payer.zip(money))?;
+    let (mut transfers, mut ids, mut sum) = (Vec::new(), BTreeSet::new(), 0_u64);
+    for (place, row) in asked.rows.iter().enumerate() {
+        let mut fields = Fields::of(behalf);
+        let is_new = |id| ids.insert(id).then_some(()).ok_or("an id that no other row has");
+        if let Err(why) = payroll_name(&row.id).and_then(is_new) {
+            fields.wrong(format!("rows[{place}].id"), why);
+        }
+        let credit = fields.account(format!("rows[{place}].account"), &row.account);
+        let amount = fields.amount(format!("rows[{place}].units_minor"), row.units_minor);
+        let (credit, amount) = fields.done(credit.zip(amount))?;
+        sum = sum.saturating_add(amount.minor());
+        let transfer = Command::Transfer { debit, credit, amount, currency };
+        transfers.push(intent(key(&payroll_key(&asked.batch, &row.id))?, behalf.tenant, transfer));
+    }
+    if sum != total.minor() {
+        return Err(Refusal::field(
+            "amount.units_minor",
+            format!("what the rows add up to: {sum}"),
+        ));
+    }
+    Ok(transfers)
+}
+
+/// The idempotency key of a row.
+#[must_use]
+pub fn payroll_key(batch: &str, id: &str) -> String {
+    format!("payroll {batch} {id}")
+}
+
+/// Reads a batch's name or a row's id. Without spaces, so that no two pairs of them give the same key.
+///
+/// # Errors
+/// What it should be.
+pub fn payroll_name(text: &str) -> Result<String, &'static str> {
+    let is_one = (1..=NAME_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_whitespace);
+    is_one.then(|| text.to_owned()).ok_or("a name or an id has 1 to 64 bytes, and no spaces")
+}
