@@ -336,6 +336,11 @@ pub trait Products: Debug + Send + Sync {
         None
     }
 
+    /// What somebody hears in the entry in which he cannot take an order's payment.
+    fn not_received(&self, _order: OrderId, _payout: Payout) -> Option<Report> {
+        None
+    }
+
     /// The group in which an open order can be read by others. It follows from the order alone, and once there is one it never changes.
     fn group(&self, _order: &Order) -> Option<u128> {
         None

@@ -76,8 +76,17 @@ impl Products for Business {
     }
 
     fn received(&self, order: OrderId, Payout { receiver, amount }: Payout) -> Option<Report> {
+        if order.kind() == Some(AccountKind::Unclaimed) {
+            return Happened::UnclaimedPaid { amount }.to(receiver);
+        }
         let is_share = order.kind() == Some(AccountKind::Envelope);
         if is_share { Happened::EnvelopeOpened { share: amount }.to(receiver) } else { None }
+    }
+
+    fn not_received(&self, order: OrderId, Payout { receiver, amount }: Payout) -> Option<Report> {
+        // It is offered again each day, and he hears of it once.
+        let is_again = order.kind() == Some(AccountKind::Unclaimed);
+        if is_again { None } else { Happened::UnclaimedKept { amount }.to(receiver) }
     }
 
     fn group(&self, order: &Order) -> Option<u128> {

@@ -157,6 +157,36 @@ pub enum Happened {
     },
     /// An account was closed.
     AccountClosed,
+    /// An envelope was not paid in time.
+    EnvelopeClosed {
+        /// How much.
+        amount: Amount,
+    },
+    /// An offer was not paid in time.
+    OfferClosed {
+        /// How much.
+        amount: Amount,
+    },
+    /// An account could not take what an order paid it: that waits as unclaimed money.
+    UnclaimedKept {
+        /// How much.
+        amount: Amount,
+    },
+    /// An account was paid unclaimed money.
+    UnclaimedPaid {
+        /// How much.
+        amount: Amount,
+    },
+    /// A bank's payment in suspense was released to an account.
+    SuspenseReleased {
+        /// How much.
+        amount: Amount,
+    },
+    /// A bank's payment in suspense was collected from an account.
+    SuspenseCollected {
+        /// How much.
+        amount: Amount,
+    },
 }
 
 impl Happened {

@@ -195,13 +195,13 @@ fn end(body: Body, balance: u64) -> Step {
     let Terms { sender, receiver, amount } = body.terms;
     let rest = Amount::from_minor(balance).ok();
     let pays = rest.map(|amount| Payout { receiver: sender, amount });
-    let happened = match body.state {
-        State::Open => Some(Happened::OfferExpired { amount }),
-        State::Returned => Some(Happened::OfferReturned { amount }),
-        // Nobody has heard of it.
-        State::Unpaid | State::Accepted => None,
+    let reports = match body.state {
+        State::Open => Happened::OfferExpired { amount }.to_both(receiver, sender),
+        State::Returned => Happened::OfferReturned { amount }.to_both(receiver, sender),
+        // Its receiver has not heard of it.
+        State::Unpaid => Happened::OfferClosed { amount }.to(sender),
+        State::Accepted => None,
     };
-    let reports = happened.and_then(|happened| happened.to_both(receiver, sender));
     let body = Body { state: State::Returned, ..body };
     let pays = pays.into_iter().collect();
     Step { pays, refunds: true, reports, ends: true, ..body.step() }

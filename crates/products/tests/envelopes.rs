@@ -397,9 +397,16 @@ impl Run {
                 Err(_) => Happened::EnvelopeEmptied { total: minor(*total) },
             };
             let mut told = self.told(*from, *id);
-            told.retain(|told| !matches!(told, Happened::EnvelopeOpened { .. }));
+            told.retain(|told| {
+                !matches!(told, Happened::EnvelopeOpened { .. } | Happened::UnclaimedKept { .. })
+            });
+            let closed = [Happened::EnvelopeClosed { amount: minor(*total) }];
             let life = [Happened::EnvelopePaid { total: minor(*total) }, end];
-            assert_eq!(told, if is_paid { &life[..] } else { &[] }, "{from} hears of {id} once");
+            assert_eq!(
+                told,
+                if is_paid { &life[..] } else { &closed },
+                "{from} hears of {id} once"
+            );
         }
         if refunded {
             self.met.push("refunded");

@@ -200,7 +200,9 @@ impl Run {
             (false, false) => Happened::OfferExpired { amount },
         });
         let opened = end.map(|_| Happened::OfferPaid { payer: person(from), amount });
-        assert_eq!(self.told(from, id), end.as_slice(), "{id}: its sender");
+        // An offer to oneself is never made.
+        let last = end.or((from != to).then_some(Happened::OfferClosed { amount }));
+        assert_eq!(self.told(from, id), last.as_slice(), "{id}: its sender");
         let heard: Vec<_> = opened.into_iter().chain(end).collect();
         assert_eq!(self.told(to, id), heard, "{id}: its receiver");
     }
@@ -210,7 +212,8 @@ impl Run {
         let world = &self.cluster.shards[usize::from(shards.shard(person(who).slot()))];
         let events = world.events(person(who), EventPlace::default()).into_iter();
         let of = events.filter(|(_, event)| event.order == offer);
-        of.map(|(_, event)| Happened::read(&event.what).unwrap()).collect()
+        let told = of.map(|(_, event)| Happened::read(&event.what).unwrap());
+        told.filter(|told| !matches!(told, Happened::UnclaimedKept { .. })).collect()
     }
 }
 

@@ -13,9 +13,10 @@ mod world;
 use cluster::{Cluster, SHARDS, person};
 use ledger::unclaimed::Action;
 use ledger::{
-    AccountId, AccountKind, Amount, Authority, Command, Currency, FreezeScope, OrderId, Rejection,
+    AccountId, AccountKind, Amount, Authority, Command, Currency, EventPlace, FreezeScope, OrderId,
+    Rejection,
 };
-use products::offer;
+use products::{Happened, offer};
 
 const OPENING: u64 = 500;
 
@@ -50,6 +51,15 @@ fn listed(cluster: &Cluster) -> Vec<OrderId> {
     cluster.shards[0].ledger.unclaimed(OrderId::from_u128(0)).map(|order| order.id).collect()
 }
 
+/// How often an account has heard that the money was kept, and that it was paid.
+fn heard(cluster: &mut Cluster, account: AccountId) -> [usize; 2] {
+    let events = cluster.at(account.to_u128()).events(account, EventPlace::default());
+    let amount = Amount::from_minor(OPENING).unwrap();
+    [Happened::UnclaimedKept { amount }, Happened::UnclaimedPaid { amount }].map(|wanted| {
+        events.iter().filter(|(_, event)| Happened::read(&event.what) == Some(wanted)).count()
+    })
+}
+
 fn release(cluster: &mut Cluster, order: OrderId, to: AccountId) -> Result<(), Rejection> {
     ask(cluster, Command::Act { order, action: Action::Release(to).encode() })
 }
@@ -74,6 +84,7 @@ fn money_for_a_closed_account_is_released_once() {
         }
         assert_eq!(cluster.at(heir.to_u128()).ledger.account(&heir).unwrap().posted, 1_000);
         assert_eq!(listed(&cluster), []);
+        assert_eq!([person(1), heir].map(|who| heard(&mut cluster, who)), [[1, 0], [0, 1]]);
     }
 }
 
@@ -84,4 +95,5 @@ fn money_for_a_frozen_account_stays_its_own() {
     let mut cluster = offered(Command::Freeze { account, scope, authority }, accept);
     let order = listed(&cluster)[0];
     assert_eq!(release(&mut cluster, order, person(3)), Err(Rejection::UnclaimedStillOwed));
+    assert_eq!(heard(&mut cluster, account), [1, 0]);
 }

@@ -1,6 +1,8 @@
 //! What becomes of envelopes and offers, as those hear it whom it concerns: at both doors.
 
-use client::{AccountId, Client, Currency, Event, Money, NewEnvelope, NewOffer, Request, Split};
+use client::{
+    AccountId, Client, Currency, Event, Money, NewEnvelope, NewOffer, NewRepayment, Request, Split,
+};
 use serde_json::json;
 
 use crate::support::Cluster;
@@ -74,4 +76,23 @@ async fn both_sides_hear_how_an_offer_ended_and_a_sender_that_his_envelope_is_em
     assert_eq!(story.heard(wang).await, [&paid[..], &ends, &[opened()]].concat());
     let life = [of_envelope("envelope.paid", 300), opened(), of_envelope("envelope.emptied", 300)];
     assert_eq!(story.heard(lin).await, [&ends[..], &life].concat());
+}
+
+#[tokio::test]
+async fn whoever_could_not_pay_hears_that_his_orders_are_over() {
+    let cluster = Cluster::start().await;
+    let client = Client::connect(format!("http://{}", cluster.address)).await.unwrap();
+    let story = Story { cluster, client };
+    let (lin, wang, client) = (story.open(1).await, story.open(1).await, &story.client);
+    client.send_offer(&NewOffer::new(lin, wang, yuan(300))).await.unwrap_err();
+    client.send_envelope(&NewEnvelope::new(lin, yuan(300), Split::Even(2))).await.unwrap_err();
+    client
+        .send_repayment(&NewRepayment::new(lin, "banks/sim/cards/tok_1", yuan(300)))
+        .await
+        .unwrap_err();
+    story.cluster.shared.pass(3_600_000);
+    let mut heard: Vec<_> = story.heard(lin).await.into_iter().map(|(word, ..)| word).collect();
+    heard.sort();
+    assert_eq!(heard, ["envelope.closed", "offer.closed", "repayment.not_funded"]);
+    assert_eq!(story.heard(wang).await, []);
 }

@@ -50,6 +50,12 @@ impl Ledger {
             Message::Pay(payment) => {
                 self.cuts.arrived(from, payment.currency, payment.amount.minor());
                 let refusal = self.take_payment(position, from, payment).err();
+                if let Some(why) = refusal
+                    && let Some(order) = OrderId::of_payee(payment.debit)
+                {
+                    let payout = Payout { receiver: payment.credit, amount: payment.amount };
+                    self.report_not_received(order, (payout, why.rejection()));
+                }
                 self.unanswered.push((from, *number, refusal));
             }
             Message::Settled { from: first, to: last, refused: back } => {

@@ -297,6 +297,7 @@ impl Ledger {
         let transfer = self.transfer_at(position);
         for (leg, refused) in left_over {
             self.keep_unclaimed((transfer, leg), (order.id, order.currency), refused);
+            self.report_not_received(order.id, refused);
         }
         for (leg, payout) in away {
             self.send_payout((transfer, leg), &order, (payout, kind));

@@ -6,6 +6,7 @@ use crate::id::OrderId;
 use crate::ledger::Ledger;
 use crate::order::{Payout, Report};
 use crate::outcome::Posted;
+use crate::rejection::Rejection;
 
 impl Command {
     /// Whether products are asked what to report when it is done.
@@ -31,6 +32,20 @@ impl Ledger {
     /// An order of any shard has paid an account of this one. The money is the notice, so nothing more goes over the channel.
     pub(crate) fn report_received(&mut self, order: OrderId, payout: Payout) {
         if let Some(report) = self.products.received(order, payout) {
+            self.report_here(order, report);
+        }
+    }
+
+    /// The same where the account could not take the money. An event is read in its account's currency, so another has none.
+    #[cold]
+    pub(crate) fn report_not_received(
+        &mut self,
+        order: OrderId,
+        (payout, why): (Payout, Rejection),
+    ) {
+        if why != Rejection::CurrencyMismatch
+            && let Some(report) = self.products.not_received(order, payout)
+        {
             self.report_here(order, report);
         }
     }

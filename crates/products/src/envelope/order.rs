@@ -178,6 +178,10 @@ fn open(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection
 fn expire(body: &Body, balance: u64) -> Step {
     let rest = Amount::from_minor(balance).ok();
     let pays = rest.map(|amount| Payout { receiver: body.sender, amount }).into_iter().collect();
-    let reports = rest.and_then(|rest| Happened::EnvelopeExpired { rest }.to(body.sender));
+    let reports = if body.is_paid {
+        rest.and_then(|rest| Happened::EnvelopeExpired { rest }.to(body.sender))
+    } else {
+        Happened::EnvelopeClosed { amount: body.envelope.total }.to(body.sender)
+    };
     Step { pays, refunds: true, reports, ends: true, ..Step::default() }
 }

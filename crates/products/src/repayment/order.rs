@@ -518,7 +518,7 @@ fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
 fn go_on(body: Body, now: Time) -> Step {
     let Some(course) = body.course else {
         if body.terms.kind == Kind::Clearing {
-            return suspense::collected(body.terms.amount);
+            return suspense::collected(&body.terms);
         }
         if body.terms.kind == Kind::Unlisted {
             return suspense::unlisted(&body.terms);
@@ -526,7 +526,9 @@ fn go_on(body: Body, now: Time) -> Step {
         if body.terms.kind == Kind::Unasked {
             return written_down(&body.terms);
         }
-        return Step { ends: true, ..body.step(now) };
+        let Terms { kind, account, amount, .. } = body.terms;
+        let reports = Happened::Repayment { kind, state: State::NotFunded, amount }.to(account);
+        return Step { reports, ends: true, ..body.step(now) };
     };
     if let Some(step) = pay_on(&body, course, now) {
         return step;

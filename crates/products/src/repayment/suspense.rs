@@ -19,6 +19,7 @@ use super::course::Bank;
 use super::order::{Action, Body, DAY_MS, Kind, Terms};
 use crate::appended::Appended;
 use crate::bank::Fate;
+use crate::event::Happened;
 
 /// For how long a payment can be cleared: the ledger must not have forgotten that it was.
 const CLEAR_MS: u64 = RETENTION_MS - DAY_MS;
@@ -110,7 +111,8 @@ pub(super) fn release(order: &Order, receiver: AccountId, now: Time) -> Result<S
     body.terms.account = receiver;
     let clears = vec![Clearing { debit: Some(AccountKind::Suspense), credit: None, amount }];
     let pays = vec![Payout { receiver, amount }];
-    Ok(Step { clears, pays, insists: true, ends: true, ..body.step(now) })
+    let reports = Happened::SuspenseReleased { amount }.to(receiver);
+    Ok(Step { clears, pays, reports, insists: true, ends: true, ..body.step(now) })
 }
 
 /// Somebody pays what a bank has paid out. It is due now, so the ledger books it in the same entry.
@@ -127,7 +129,8 @@ pub(super) fn collect(
     Ok(body.step(now))
 }
 
-pub(super) fn collected(amount: Amount) -> Step {
+pub(super) fn collected(&Terms { account, amount, .. }: &Terms) -> Step {
     let clears = vec![Clearing { debit: None, credit: Some(AccountKind::Late), amount }];
-    Step { clears, ends: true, ..Step::default() }
+    let reports = Happened::SuspenseCollected { amount }.to(account);
+    Step { clears, reports, ends: true, ..Step::default() }
 }

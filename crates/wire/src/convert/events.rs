@@ -91,6 +91,12 @@ pub fn event(
         | Happened::EnvelopeOpened { share: amount }
         | Happened::EnvelopeEmptied { total: amount }
         | Happened::EnvelopeExpired { rest: amount }
+        | Happened::EnvelopeClosed { amount }
+        | Happened::OfferClosed { amount }
+        | Happened::UnclaimedKept { amount }
+        | Happened::UnclaimedPaid { amount }
+        | Happened::SuspenseReleased { amount }
+        | Happened::SuspenseCollected { amount }
         | Happened::OfferAccepted { amount }
         | Happened::OfferReturned { amount }
         | Happened::OfferExpired { amount } => v1::Event { amount: money(amount.minor()), ..shown },
@@ -157,6 +163,12 @@ fn word(happened: &Happened) -> String {
         Happened::AccountFrozen { .. } => "account.frozen",
         Happened::AccountUnfrozen { .. } => "account.unfrozen",
         Happened::AccountClosed => "account.closed",
+        Happened::EnvelopeClosed { .. } => "envelope.closed",
+        Happened::OfferClosed { .. } => "offer.closed",
+        Happened::UnclaimedKept { .. } => "unclaimed.kept",
+        Happened::UnclaimedPaid { .. } => "unclaimed.paid",
+        Happened::SuspenseReleased { .. } => "suspense.released",
+        Happened::SuspenseCollected { .. } => "suspense.collected",
         Happened::Repayment { kind, state, .. } => {
             let kind = match kind {
                 Kind::Repayment => "repayment",
