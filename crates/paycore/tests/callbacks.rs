@@ -139,9 +139,13 @@ fn each_event_arrives_and_is_told_once() {
         webhook.verify(body.as_bytes(), &signed.collect()).unwrap();
         assert!(!body.contains("payer_account"), "what it says is sealed: {body}");
     }
-    let endpoint = shop.bank.client.endpoint(shop.merchant, Freshness::Linearizable);
-    let endpoint = shop.bank.runtime.block_on(endpoint).unwrap();
-    assert_eq!((endpoint.state, endpoint.retries.len()), (EndpointState::On, 0));
+    // The receiver knows of its last answer before the log does.
+    until("nothing waits to be sent again", || {
+        let endpoint = shop.bank.client.endpoint(shop.merchant, Freshness::Linearizable);
+        let endpoint = shop.bank.runtime.block_on(endpoint).unwrap();
+        assert_eq!(endpoint.state, EndpointState::On);
+        endpoint.retries.is_empty().then_some(())
+    });
     opened_by_others(
         &cluster,
         shop.merchant,
