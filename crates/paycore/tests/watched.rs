@@ -20,7 +20,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::os::unix::net::UnixDatagram;
-use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use support::{Cluster, PATIENCE, until};
@@ -69,18 +68,6 @@ fn ready(cluster: &Cluster) {
 fn open_two(cluster: &Cluster) {
     cluster.json("account open --currency CNY --opening 1000 --alias acc_a --idempotency-key a");
     cluster.json("account open --currency CNY --alias acc_b --idempotency-key b");
-}
-
-/// A load that goes on until its requests are through; its exit code says whether every one of them was accounted for.
-fn load(cluster: &Cluster, count: u64, name: &str) -> Child {
-    let out = cluster.home.path().join(name);
-    let words = format!(
-        "bench transfer-uniform --cluster {} --count {count} --accounts 100 --batch 50 --out {}",
-        cluster.endpoint,
-        out.display()
-    );
-    let mut command = cluster.command(&words);
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap()
 }
 
 #[test]
@@ -259,12 +246,12 @@ fn an_admin_port_is_not_held_up_and_says_what_there_is() {
 fn a_process_that_is_asked_to_stop_under_load_ends_well() {
     let mut cluster = Cluster::start("dev-3.toml", "");
     ready(&cluster);
-    let mut through = load(&cluster, 20_000, "through-a-leader-change");
+    // How many entries a load takes is up to the group commit, and how long a count takes up to the machine.
+    let mut through = cluster.begin_load("--duration 15s --rate 2000", "through");
     let moved = |cluster: &Cluster| {
-        let at = |id: u64| cluster.status(id).map(|status| status.applied_index);
-        cluster.ids().into_iter().filter_map(at).max().unwrap_or(0)
+        sum(&page(cluster, "gateway"), "paycore_gateway_requests_total", "posted")
     };
-    until("money moves", || (moved(&cluster) > 150).then_some(()));
+    until("money moves", || (moved(&cluster) > 2_000.0).then_some(()));
 
     let leader = cluster.leader();
     assert!(through.try_wait().unwrap().is_none(), "the load goes on");
@@ -275,13 +262,13 @@ fn a_process_that_is_asked_to_stop_under_load_ends_well() {
     assert!(took < STOP_MAX, "{took:?}");
     assert_ne!(cluster.leader(), leader);
     cluster.start_node(leader);
-    let output = through.wait_with_output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    cluster.end_load(through, "through");
     cluster.settled();
 
-    let mut cut_off = load(&cluster, 50_000, "cut-off");
+    let mut cut_off = cluster.begin_load("--duration 120s", "cut-off");
     let before = moved(&cluster);
-    until("money moves again", || (moved(&cluster) > before + 150).then_some(()));
+    until("money moves again", || (moved(&cluster) > before + 2_000.0).then_some(()));
+    assert!(cut_off.try_wait().unwrap().is_none(), "the load goes on");
     let begun = Instant::now();
     let ended = cluster.stop_gateway();
     let took = begun.elapsed();
