@@ -140,7 +140,8 @@ impl Ledger {
     fn prefetch<'a>(&self, requests: impl ExactSizeIterator<Item = &'a Request>) {
         let mut keys = Vec::with_capacity(requests.len());
         let mut accounts = Vec::with_capacity(requests.len().saturating_mul(2));
-        for request @ Request { command, .. } in requests {
+        for request in requests {
+            let command = request.command.bare();
             if let Command::Deliver { message, .. } = command {
                 if let Some((_, Message::Pay(payment))) = message {
                     accounts.push(Place::of(&payment.credit));
