@@ -18,8 +18,8 @@ use client::{
 use futures::TryStreamExt as _;
 
 use crate::history::{
-    AccountSeen, Answer, Call, Done, End, EnvelopeSeen, HoldSeen, HoldStage, LineKind, Picture,
-    Refusal, Share, StatementLine,
+    AccountSeen, Answer, Call, Done, End, EnvelopeSeen, HoldSeen, HoldStage, LARGE_MERCHANT,
+    LineKind, Picture, Refusal, Share, StatementLine,
 };
 
 pub(crate) use book::Book;
@@ -415,6 +415,7 @@ pub(crate) async fn open(
 ) -> anyhow::Result<()> {
     let request = Request::open_account(Currency::CNY).with_opening(money(opening)?.amount);
     let request = request.with_owner(format!("owner of {name}"));
+    let request = if name == LARGE_MERCHANT { request.with_buckets(8) } else { request };
     let client = client.clone().with_timeout(Duration::from_secs(30));
     let opened = client.send(&request).await.with_context(|| format!("opening {name}"))?;
     let id = opened.account.context("an opening names its account")?;

@@ -31,6 +31,9 @@ pub(crate) use seen::{
     LineKind, OfferSeen, OfferStage, Picture, RepaymentSeen, RepaymentStage, Share, StatementLine,
 };
 
+/// The merchant whose charges are spread over buckets.
+pub(crate) const LARGE_MERCHANT: &str = "m0";
+
 /// How a call ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum End {

@@ -28,6 +28,7 @@
 
 mod audit;
 mod bills;
+mod buckets;
 mod charges;
 mod client;
 mod credentials;
@@ -54,6 +55,7 @@ mod views;
 
 pub use audit::{Audit, AuditSum};
 pub use bills::{BillKind, BillPart, Summary as StatementSummary, SummaryLine};
+pub use buckets::{Bucket, PendingBalance};
 pub use charges::{Charge, ChargeRequest, ChargeState};
 pub use client::Client;
 pub use customers::{

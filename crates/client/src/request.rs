@@ -187,6 +187,16 @@ impl Request {
         self
     }
 
+    /// For an opening: the account's charges are spread over so many buckets, 1 to 64, for ever. With as many as there are shards, all of
+    /// them take a large merchant's payments. An account with several cannot be closed. Other requests stay as they are.
+    #[must_use]
+    pub const fn with_buckets(mut self, buckets: u32) -> Self {
+        if let Command::OpenAccount(open) = &mut self.command {
+            open.buckets = Some(buckets);
+        }
+        self
+    }
+
     /// For an opening: the account gets this id instead of one made from the key. Other requests stay as they are.
     #[must_use]
     pub fn with_account(mut self, account: AccountId) -> Self {

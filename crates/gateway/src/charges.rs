@@ -7,7 +7,7 @@ use wire::proto::v1::charges_server::Charges;
 
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, method};
+use crate::grpc::{Doors, method, refused};
 
 impl Doors {
     /// Makes a charge.
@@ -17,7 +17,9 @@ impl Doors {
         asked: &v1::CreateChargeRequest,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        self.carry_out(new_charge(asked, grant.behalf(), self.tariff), caller).await
+        let make = new_charge(asked, grant.behalf(), self.tariff).map_err(refused)?;
+        self.check_merchant(("merchant_account", &make), caller.deadline).await?;
+        self.carry_out(Ok(make), caller).await
     }
 }
 
@@ -57,7 +59,8 @@ impl Charges for Doors {
         &self,
         call: Request<v1::RefundChargeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.one(call).await
+        let (grant, caller) = self.moving(&call)?;
+        self.refund_charge(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
     async fn share_charge(
@@ -89,6 +92,17 @@ impl Charges for Doors {
         let caller = self.caller(call.metadata(), method::<v1::SubmitPayrollRequest>);
         let outcomes = self.payroll(&grant, call.get_ref(), caller).await?;
         Ok(Response::new(v1::SubmitPayrollResponse { outcomes }))
+    }
+
+    async fn get_pending_balance(
+        &self,
+        call: Request<v1::GetPendingBalanceRequest>,
+    ) -> Result<Response<v1::PendingBalance>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        self.reads
+            .pending_balance(grant.behalf(), call.get_ref(), deadline)
+            .await
+            .map(Response::new)
     }
 
     async fn get_charge(

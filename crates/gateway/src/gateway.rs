@@ -27,6 +27,7 @@ use wire::proto::v1::repayments_server::RepaymentsServer;
 
 use crate::audit::AdminDoors;
 use crate::auth::Access;
+use crate::buckets::Merchants;
 use crate::budget::Budget;
 use crate::callbacks::Callbacks;
 use crate::config::{ConfigError, GatewayConfig};
@@ -337,6 +338,7 @@ impl Gateway {
             passwords,
             risk,
             watchers,
+            merchants: Merchants::default(),
         })
     }
 }

@@ -21,6 +21,7 @@ use wire::session::Frame;
 use wire::{Failure, status};
 
 use crate::auth::{Access, Grant};
+use crate::buckets::Merchants;
 use crate::call::Caller;
 use crate::callbacks::Callbacks;
 use crate::customers::CardBanks;
@@ -54,6 +55,8 @@ pub(crate) struct Doors {
     pub(crate) risk: Option<RiskDesk>,
     /// Who watches events.
     pub(crate) watchers: Arc<Watchers>,
+    /// Who has buckets, as far as anybody has charged here.
+    pub(crate) merchants: Merchants,
 }
 
 impl Doors {
@@ -174,7 +177,10 @@ pub(crate) fn method<T>() -> String {
         .any(|word| message.contains(word))
     {
         REPAYMENTS
-    } else if ["Charge", "Payroll"].iter().any(|word| message.contains(word)) {
+    } else if ["Charge", "Payroll", "PendingBalance", "ReturnShare"]
+        .iter()
+        .any(|word| message.contains(word))
+    {
         CHARGES
     } else if message == "PayRequest"
         || ["Card", "Autopay", "Customer", "Password", "PaymentCode"]

@@ -43,6 +43,7 @@ mod pages;
 mod passwords;
 mod payments;
 mod payroll;
+mod pending;
 mod place;
 mod problem;
 mod repayments;

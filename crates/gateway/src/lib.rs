@@ -27,6 +27,7 @@ mod api_key;
 mod audit;
 mod auth;
 mod bills;
+mod buckets;
 mod budget;
 mod call;
 mod callbacks;

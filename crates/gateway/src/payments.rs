@@ -71,7 +71,7 @@ impl Doors {
     ) -> Result<v1::Posted, Status> {
         let new = new_payment(asked, grant.behalf(), self.tariff).map_err(refused)?;
         self.know_payer(grant, (&asked.idempotency_key, new.payer), &caller).await?;
-        let (paid, close) = self.charge_and_pay(new.order, caller).await?;
+        let (paid, close) = self.charge_and_pay(("payee", new.order), caller).await?;
         let code = is_rejected(&paid);
         // Under a key that was used before, the charge is an earlier request's. One that stays open waits for its payment as any other.
         if code.is_some_and(|code| code != Rejection::KeyReused.code()) {
@@ -108,7 +108,7 @@ impl Doors {
         let shown = read.ok_or_else(|| refused(wrong()))?;
         let new = collected_charge(asked, behalf, self.tariff, shown).map_err(refused)?;
         self.know_payer(grant, (&asked.idempotency_key, new.payer), &caller).await?;
-        let (paid, close) = self.charge_and_pay(new.order, caller).await?;
+        let (paid, close) = self.charge_and_pay(("merchant_account", new.order), caller).await?;
         let code = is_rejected(&paid);
         if code.is_some() {
             self.close_unpaid(close).await?;
@@ -142,7 +142,7 @@ impl Doors {
     /// Makes a charge, if there is to be one, and pays it: what became of the payment, and how to close the charge. An error is about the charge.
     async fn charge_and_pay(
         &self,
-        order: NewOrder,
+        (merchant_field, order): (&'static str, NewOrder),
         caller: Caller,
     ) -> Result<(Result<v1::Posted, Status>, Option<Intent>), Status> {
         let close = given_up(&order);
@@ -150,6 +150,7 @@ impl Doors {
         // What is denied is made and closed, too: it may have been paid before, by another code, and then that has to be said.
         let pay = self.judged(pay, &caller).await?;
         if let Some(make) = make {
+            self.check_merchant((merchant_field, &make), caller.deadline).await?;
             let made = self.send(make, caller.deadline.into()).await;
             let is_reused = is_rejected(&made) == Some(Rejection::KeyReused.code());
             // What merchants agree to may have changed since the first attempt. Whoever repeats a payment hears what became of it all the same.

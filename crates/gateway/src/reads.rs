@@ -9,7 +9,7 @@ use std::time::Duration;
 use ledger::directory::{Name, Record};
 use ledger::{
     Account, AccountId, Cut, Directory, Event, EventId, EventPlace, Hold, HoldId, Order, OrderId,
-    Rejection, ScopedKey, Slot, Time,
+    Rejection, ScopedKey, Slot, TenantId, Time,
 };
 use products::customer::{Body, Card, CardId};
 use runtime::{Instant, sleep, timeout, timeout_at};
@@ -21,8 +21,8 @@ use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_client::ShardClient;
 use wire::proto::cluster::{
     AccountQuestion, CutPage, CutPageQuestion, CutQuestion, DirectoryPage, DirectoryQuestion,
-    EventsQuestion, HoldQuestion, Leader, OrderQuestion, OutcomeQuestion, ReadReply, ReadRequest,
-    StatementQuestion, UnclaimedQuestion,
+    EventsQuestion, HoldQuestion, Leader, OrderQuestion, OutcomeQuestion, PendingBucket, ReadReply,
+    ReadRequest, StatementQuestion, UnclaimedQuestion,
 };
 use wire::proto::v1;
 use wire::status::Said;
@@ -80,21 +80,42 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Account, Status> {
         let id = convert::named_account("name", &asked.name, behalf).map_err(refused)?;
-        let question = Question::Account(AccountQuestion {
-            account: sixteen(id.to_u128()),
-            tenant: behalf.tenant.0,
-        });
-        let ask = Ask { link: self.link(id.slot()), stale_ok: asked.stale_ok, question, deadline };
-        let reply = self.ask(ask).await?;
+        let how = (asked.stale_ok, deadline);
+        let (account, position) = self.account_by_id((behalf.tenant, id), how).await?;
+        convert::account(&account, position).map_err(refused)
+    }
+
+    /// An account, and up to where that is true.
+    pub(crate) async fn account_by_id(
+        &self,
+        (TenantId(tenant), id): (TenantId, AccountId),
+        (stale_ok, deadline): (bool, Instant),
+    ) -> Result<(Account, v1::Position), Status> {
+        let question =
+            Question::Account(AccountQuestion { account: sixteen(id.to_u128()), tenant });
+        let reply =
+            self.ask(Ask { link: self.link(id.slot()), stale_ok, question, deadline }).await?;
         let position = convert::position(reply.index, Time(reply.time_ms));
         match reply.answer {
             Some(Answer::Account(bytes)) => {
-                let account: Account = read(ledger::codec::get_hot(&bytes).ok())?;
-                convert::account(&account, position).map_err(refused)
+                Ok((read(ledger::codec::get_hot(&bytes).ok())?, position))
             }
             None => Err(status::rejection(&Rejection::AccountNotFound, false)),
             Some(_) => read(None),
         }
+    }
+
+    /// The same of a merchant's bucket.
+    pub(crate) async fn bucket(
+        &self,
+        (TenantId(tenant), id): (TenantId, AccountId),
+        (stale_ok, deadline): (bool, Instant),
+    ) -> Result<(PendingBucket, v1::Position), Status> {
+        let question = Question::Bucket(AccountQuestion { account: sixteen(id.to_u128()), tenant });
+        let reply =
+            self.ask(Ask { link: self.link(id.slot()), stale_ok, question, deadline }).await?;
+        let Some(Answer::Bucket(bucket)) = reply.answer else { return read(None) };
+        Ok((bucket, convert::position(reply.index, Time(reply.time_ms))))
     }
 
     pub(crate) async fn hold(
@@ -330,12 +351,19 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Outcome, Status> {
         let scoped = convert::scoped_key(asked, behalf).map_err(refused)?;
-        let reply = self.ask_outcome(&scoped, deadline).await?;
-        match reply.answer {
+        Ok(convert::outcome(&self.final_reply(&scoped, deadline).await?, None))
+    }
+
+    /// What a shard keeps under a key.
+    pub(crate) async fn kept_reply(
+        &self,
+        scoped: &ScopedKey,
+        deadline: Instant,
+    ) -> Result<Reply, Status> {
+        match self.ask_outcome(scoped, deadline).await?.answer {
             Some(Answer::Outcome(bytes)) => {
                 let bytes = <&[u8; wire::reply::REPLY_BYTES]>::try_from(bytes.as_ref()).ok();
-                let reply: Reply = read(bytes.and_then(|bytes| wire::reply::get(bytes).ok()))?;
-                Ok(convert::outcome(&reply, None))
+                read(bytes.and_then(|bytes| wire::reply::get(bytes).ok()))
             }
             None => Err(refused(Refusal::OutcomeNotFound)),
             Some(_) => read(None),

@@ -21,11 +21,13 @@ pub enum Blocker {
     Offers,
     /// Money that it could not take, and that it is offered again.
     Unclaimed,
+    /// Buckets. Its shard cannot know what is pending in them, so this is never over.
+    Buckets,
 }
 
 impl Blocker {
     /// All of them, in the order of their bits.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Balance,
         Self::Holds,
         Self::Payments,
@@ -33,6 +35,7 @@ impl Blocker {
         Self::Repayments,
         Self::Offers,
         Self::Unclaimed,
+        Self::Buckets,
     ];
 
     /// What programs call it.
@@ -46,6 +49,7 @@ impl Blocker {
             Self::Repayments => "repayments",
             Self::Offers => "offers",
             Self::Unclaimed => "unclaimed",
+            Self::Buckets => "buckets",
         }
     }
 
@@ -59,6 +63,7 @@ impl Blocker {
             Self::Repayments => 1 << 4,
             Self::Offers => 1 << 5,
             Self::Unclaimed => 1 << 6,
+            Self::Buckets => 1 << 7,
         }
     }
 }
@@ -74,6 +79,7 @@ impl fmt::Display for Blocker {
             Self::Repayments => "repayments under way",
             Self::Offers => "offers to answer",
             Self::Unclaimed => "money that it could not take",
+            Self::Buckets => "buckets",
         })
     }
 }
@@ -124,7 +130,7 @@ mod tests {
     #[test]
     fn each_has_a_bit_of_its_own() {
         let bits = Blocker::ALL.map(|blocker| Blockers::from_iter([blocker]).bits());
-        assert_eq!(bits, [1, 2, 4, 8, 16, 32, 64]);
+        assert_eq!(bits, [1, 2, 4, 8, 16, 32, 64, 128]);
         let all: Blockers = Blocker::ALL.into_iter().collect();
         assert!(all.iter().eq(Blocker::ALL));
     }

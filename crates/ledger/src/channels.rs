@@ -35,7 +35,7 @@ use crate::plant::Plant;
 use crate::rejection::Rejection;
 use crate::waiting::Waiting;
 
-/// Payments on a channel that may be unsettled at once. The shard's leader proposes no more for that peer beyond this
+/// Payments and notices on a channel that may be unsettled at once. The shard's leader proposes no more for that peer beyond this
 /// (`PEER_BEHIND`); what is in the log already is applied all the same.
 pub const UNSETTLED_MAX: usize = 65_536;
 
@@ -208,6 +208,8 @@ pub(crate) struct Channel {
     late: Option<u64>,
     /// The numbers of the state markers among them, each with the inbox that it tells: derived.
     markers: VecDeque<(u64, u64)>,
+    /// How many notices are among them: derived.
+    notices: u64,
 }
 
 /// A channel's counters.
@@ -262,12 +264,15 @@ impl Channel {
             | Message::Notice(_) => None,
         });
         let markers = markers.collect();
+        let notices =
+            len(sent.iter().filter(|message| matches!(message, Message::Notice(_))).count());
         Self {
             cursors,
             sent,
             #[cfg(planted)]
             late: None,
             markers,
+            notices,
         }
     }
 
@@ -276,8 +281,16 @@ impl Channel {
         self.cursors.dropped.saturating_add(len(self.sent.len()))
     }
 
+    /// How many payments and notices wait for their answers.
+    pub(crate) const fn backlog(&self) -> u64 {
+        self.cursors.unsettled.saturating_add(self.notices)
+    }
+
     /// Sends a message.
     pub(crate) fn send(&mut self, message: Message) {
+        if matches!(message, Message::Notice(_)) {
+            self.notices = self.notices.saturating_add(1);
+        }
         if matches!(message, Message::Pay(_)) {
             self.cursors.unsettled = self.cursors.unsettled.saturating_add(1);
         }
@@ -413,7 +426,9 @@ impl Channel {
             if number > self.cursors.acked || !is_settled {
                 return;
             }
-            self.sent.pop_front();
+            if matches!(self.sent.pop_front(), Some(Message::Notice(_))) {
+                self.notices = self.notices.saturating_sub(1);
+            }
             self.cursors.dropped = number;
             if self.markers.front().is_some_and(|(marker, _)| *marker <= number) {
                 self.markers.pop_front();

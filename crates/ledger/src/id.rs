@@ -130,6 +130,9 @@ const CONTROL_BITS: u128 = 0xf << CONTROL_SHIFT;
 /// In the place of a charge's control number: the money is a share that comes back. No control account has this number.
 const RETURN_MARK: u128 = CONTROL_BITS;
 
+/// The same where a merchant funds a refund.
+const REFUND_MARK: u128 = 0xe << CONTROL_SHIFT;
+
 impl OrderId {
     /// The id of an order of this kind that is made of these bits, in a slot.
     ///
@@ -146,7 +149,7 @@ impl OrderId {
     #[must_use]
     pub fn of_payee(payee: AccountId) -> Option<Self> {
         let is_order = payee.0 & ORDER_MARK_BITS == ORDER_MARK && !AccountKind::reserves(payee);
-        if is_order && payee.0 & CONTROL_BITS == RETURN_MARK {
+        if is_order && matches!(payee.0 & CONTROL_BITS, RETURN_MARK | REFUND_MARK) {
             return Some(Self::new(AccountKind::Charge, payee.0, payee.slot()));
         }
         is_order.then_some(Self(payee.0))
@@ -156,6 +159,12 @@ impl OrderId {
     #[must_use]
     pub const fn return_payee(self) -> AccountId {
         AccountId(self.0 | RETURN_MARK)
+    }
+
+    /// The same of a transfer by which its merchant funds a refund.
+    #[must_use]
+    pub const fn refund_payee(self) -> AccountId {
+        AccountId(self.0 & !CONTROL_BITS | REFUND_MARK)
     }
 
     /// What a transfer that pays it names as its payee.

@@ -249,10 +249,10 @@ impl Ledger {
         self.channels.get(peer).map_or(0, |channel| channel.cursors().inbox)
     }
 
-    /// How many payments to a peer are not settled.
+    /// How many payments and notices to a peer are not settled.
     #[must_use]
     pub fn unsettled(&self, peer: u16) -> u64 {
-        self.channels.get(peer).map_or(0, |channel| channel.cursors().unsettled)
+        self.channels.get(peer).map_or(0, |channel| channel.backlog())
     }
 
     /// What was decided before this log time has been forgotten; the beginning of time, when nothing has. Volumes whose

@@ -32,6 +32,7 @@ mod apply;
 mod audit;
 pub mod batch;
 mod blockers;
+mod buckets;
 mod channels;
 pub mod codec;
 mod cold;
@@ -70,6 +71,7 @@ pub use apply::TIMERS_PER_BATCH_MAX;
 pub use audit::Violation;
 pub use batch::{Batch, BatchError, Command, Head, Leg, Request};
 pub use blockers::{Blocker, Blockers};
+pub use buckets::{Buckets, Unsettled};
 pub use channels::{Message, Numbered, Payment, PeerSet, Refusal, UNSETTLED_MAX};
 pub use cold::{
     ColdName, ColdRecord, ColdValue, Corrupt, Incoming, KeptOutcome, cold_digest, event_range,

@@ -313,6 +313,19 @@ pub trait Products: Debug + Send + Sync {
         Err(Rejection::OrderNotPayable)
     }
 
+    /// What becomes of a charge when somebody funds a refund of it ([`OrderId::refund_payee`]). The money is not in its balance yet.
+    ///
+    /// # Errors
+    /// When he is not its merchant, or there can be no such refund; nothing changes.
+    fn refund_funded(
+        &self,
+        _charge: &Order,
+        _refund: (AccountId, Amount),
+        _now: Time,
+    ) -> Result<Step, Rejection> {
+        Err(Rejection::OrderNotPayable)
+    }
+
     /// What somebody hears who makes an order again, under another key. Nothing changes either way.
     ///
     /// # Errors
@@ -326,7 +339,7 @@ pub trait Products: Debug + Send + Sync {
         Err(Rejection::OrderExists)
     }
 
-    /// What accounts of this shard hear of a command that is done, beside what its order reports, if it names one.
+    /// What accounts hear of a command that is done, beside what its order reports, if it names one.
     fn done(&self, _command: &Command, _posted: Posted, _order: Option<&Order>) -> Vec<Report> {
         Vec::new()
     }
@@ -352,7 +365,7 @@ pub trait Products: Debug + Send + Sync {
     }
 
     /// Whose account has to stay open for an order that has not ended: it will pay him, or may, or waits for his word. It is an account of
-    /// the order's own shard and tenant, and follows from the order alone.
+    /// the order's own shard and tenant, or a bucket there ([`AccountId::bucket`]), and follows from the order alone.
     fn awaits(&self, order: &Order) -> Option<AccountId>;
 }
 

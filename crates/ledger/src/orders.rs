@@ -8,6 +8,7 @@ use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 
 use crate::account::{Account, AccountKind};
+use crate::buckets::Unsettled;
 use crate::codec;
 use crate::hash::{self, Fixed};
 use crate::id::{AccountId, OrderId, TenantId, Time};
@@ -32,8 +33,8 @@ impl Record for Kept {
 /// An account that orders wait for, whose they are, and of which kind.
 type Awaited = (AccountId, TenantId, AccountKind);
 
-/// How many orders wait for each account: memory for each account that has some, and none for each order.
-type Counts = HashMap<Awaited, u32, Fixed>;
+/// How many orders wait for each account, and with how much: memory for each account that has some, and none for each order.
+type Counts = HashMap<Awaited, Unsettled, Fixed>;
 
 /// The orders that have not ended. The order by deadline and the accounts that they wait for are derived from the table and always agree
 /// with it.
@@ -108,6 +109,10 @@ impl Orders {
         let is_own = kind == AccountKind::Unclaimed;
         let tenant = if is_own { TenantId(0) } else { account.tenant };
         self.awaited.contains_key(&(account.id, tenant, kind))
+    }
+
+    pub(crate) fn unsettled(&self, awaited: &Awaited) -> Unsettled {
+        self.awaited.get(awaited).copied().unwrap_or_default()
     }
 
     pub(crate) fn get(&self, id: &OrderId) -> Option<&Order> {
@@ -216,8 +221,8 @@ impl Orders {
     }
 }
 
-/// Whom an order waits for.
-fn awaited(products: &dyn Products, order: &Order) -> Option<Awaited> {
+/// Whom an order waits for, and with how much.
+fn awaited(products: &dyn Products, order: &Order) -> Option<(Awaited, u64)> {
     let kind = order.kind();
     let account = if kind == AccountKind::Unclaimed {
         // Where there is no hope, nobody is offered anything.
@@ -225,22 +230,25 @@ fn awaited(products: &dyn Products, order: &Order) -> Option<Awaited> {
     } else {
         products.awaits(order)
     };
-    account.map(|account| (account, order.tenant, kind))
+    account.map(|account| ((account, order.tenant, kind), order.balance))
 }
 
 /// An order has waited for one account, and now waits for another, or for none.
-fn change(counts: &mut Counts, before: Option<Awaited>, after: Option<Awaited>) {
+fn change(counts: &mut Counts, before: Option<(Awaited, u64)>, after: Option<(Awaited, u64)>) {
     if before == after {
         return;
     }
-    if let Some(Entry::Occupied(mut orders)) = before.map(|before| counts.entry(before)) {
-        *orders.get_mut() = orders.get().saturating_sub(1);
-        if *orders.get() == 0 {
-            orders.remove();
+    if let Some((before, had)) = before
+        && let Entry::Occupied(mut entry) = counts.entry(before)
+    {
+        let Unsettled { orders, balance } = entry.get_mut();
+        (*orders, *balance) = (orders.saturating_sub(1), balance.saturating_sub(had.into()));
+        if *orders == 0 {
+            entry.remove();
         }
     }
-    if let Some(after) = after {
-        let orders = counts.entry(after).or_default();
-        *orders = orders.saturating_add(1);
+    if let Some((after, has)) = after {
+        let Unsettled { orders, balance } = counts.entry(after).or_default();
+        (*orders, *balance) = (orders.saturating_add(1), balance.saturating_add(has.into()));
     }
 }

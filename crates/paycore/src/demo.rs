@@ -267,7 +267,8 @@ async fn status(address: &str) -> Option<ReplicaStatus> {
         | Answer::Directory(_)
         | Answer::CutPage(_)
         | Answer::Order(_)
-        | Answer::Events(_) => None,
+        | Answer::Events(_)
+        | Answer::Bucket(_) => None,
     }
 }
 

@@ -18,7 +18,7 @@ use client::{
     Request,
 };
 use futures::StreamExt;
-use ledger::Shards;
+use ledger::{Buckets, Shards};
 
 use support::bank::Bank;
 use support::{Cluster, until};
@@ -95,6 +95,73 @@ fn ten_thousand_tries_take_no_more_than_was_paid() {
     }
 }
 
+#[test]
+fn refunds_that_a_large_merchant_funds_take_no_more_either() {
+    let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, "");
+    cluster.introduced();
+    let bank = Bank::open(&cluster.endpoint);
+    let shop = account(0).with_buckets(Buckets::new(6).unwrap());
+    let charges = settled_in_buckets(&cluster, &bank, shop);
+
+    // Each of them twice, under one key.
+    let ask = async |number: u64| {
+        let (place, _, minor, _) = attempt(number / 2, &charges);
+        let request = ChargeRequest::refund(charges[place], money(minor).amount)
+            .with_key((number / 2).to_string());
+        loop {
+            match bank.client.send_charge(&request).await {
+                Ok(_) => return minor,
+                Err(why) if why.code() == Some("REFUND_EXCEEDED") => return 0,
+                Err(why) => assert!(why.is_retryable(), "{why:?}"),
+            }
+        }
+    };
+    let (leader, mut told) = (cluster.leader_of(0), Vec::new());
+    let mut asking = futures::stream::iter((0..2_000).map(ask)).buffered(AT_ONCE);
+    while let Some(minor) = bank.runtime.block_on(asking.next()) {
+        told.push(minor);
+        if told.len() == 500 {
+            cluster.kill_node(leader);
+        }
+    }
+    assert!(told.chunks(2).all(|both| both[0] == both[1]), "one key, one answer");
+
+    let (mut refunded, mut fees) = (0, 0);
+    for id in &charges {
+        let read = || bank.runtime.block_on(bank.client.charge(*id, Freshness::Linearizable));
+        let found = until("the charge can be read", || read().ok());
+        assert!((signed(PAID / 2)..=signed(PAID)).contains(&found.refunded), "{found:?}");
+        (refunded, fees) = (refunded + found.refunded, fees + found.fee);
+    }
+    assert_eq!(refunded, signed(told.iter().sum::<u64>() / 2), "as was told");
+    let shops = signed(2 * CHARGES * PAID) - refunded - fees;
+    arrives(&bank, [(account(CUSTOMER), refunded), (shop, shops)]);
+}
+
+/// Opens a customer and a merchant, who is paid on every shard and settled with.
+fn settled_in_buckets(cluster: &Cluster, bank: &Bank, shop: AccountId) -> Vec<ChargeId> {
+    for who in [shop, account(CUSTOMER)] {
+        cluster.json(&format!("account open --currency CNY --opening 2000.00 --id {who}"));
+    }
+    let send = |request| bank.runtime.block_on(bank.client.send_charge(&request)).unwrap();
+    let charge = |number: u64| {
+        let create = ChargeRequest::create(shop, money(PAID), true).with_key(number.to_string());
+        let made = send(create).charge.unwrap();
+        send(ChargeRequest::pay(made, account(CUSTOMER), money(PAID)));
+        made
+    };
+    let charges: Vec<ChargeId> = (0..CHARGES).map(charge).collect();
+    let pending = cluster.json(&format!("charge pending {shop}"));
+    for shard in 0..SHARDS {
+        let mut buckets = pending["buckets"].as_array().unwrap().iter();
+        assert!(buckets.any(|one| one["shard"] == shard && one["charges"] != 0), "{pending}");
+    }
+    for charge in &charges {
+        send(ChargeRequest::settle(*charge));
+    }
+    charges
+}
+
 /// Opens a customer, a partner and merchants, each of whom is paid once.
 fn prepare(bank: &Bank) -> Vec<ChargeId> {
     let open = |number| {
@@ -134,17 +201,22 @@ fn judge(bank: &Bank, charges: &[ChargeId], told: &[(usize, bool, u64)]) {
         refunded += back;
         shared += out;
     }
-    for (who, expected) in [(CUSTOMER, refunded), (PARTNER, shared)] {
+    arrives(bank, [(account(CUSTOMER), signed(refunded)), (account(PARTNER), signed(shared))]);
+    eprintln!("{refunded} refunded and {shared} shared of {}", CHARGES * PAID);
+}
+
+/// Accounts come to have so much and no more, and the books stand.
+fn arrives(bank: &Bank, balances: [(AccountId, i64); 2]) {
+    for (who, expected) in balances {
         until("the money arrives", || {
-            let read = bank.client.account(account(who), Freshness::Linearizable);
+            let read = bank.client.account(who, Freshness::Linearizable);
             let has = bank.runtime.block_on(read).ok()?.posted;
-            assert!(has <= signed(expected), "{has} of {expected}");
-            (has == signed(expected)).then_some(())
+            assert!(has <= expected, "{has} of {expected}");
+            (has == expected).then_some(())
         });
     }
     let audit = until("the audit answers", || bank.runtime.block_on(bank.client.audit()).ok());
     assert_eq!(audit.discrepancies, [""; 0]);
-    eprintln!("{refunded} refunded and {shared} shared of {}", CHARGES * PAID);
 }
 
 fn signed(minor: u64) -> i64 {

@@ -50,6 +50,15 @@ impl Products for Business {
         merchant::take_back(charge, share, now)
     }
 
+    fn refund_funded(
+        &self,
+        charge: &Order,
+        refund: (AccountId, Amount),
+        now: Time,
+    ) -> Result<Step, Rejection> {
+        merchant::fund_refund(charge, refund, now)
+    }
+
     fn made_again(
         &self,
         order: &Order,

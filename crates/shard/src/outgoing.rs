@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 
 use ledger::{AccountId, Command, HoldId, Ledger, Rejection, Request, Shards, Time, UNSETTLED_MAX};
+use products::merchant::merchant_of;
 
 /// What the desk asks of the ledger.
 pub trait Books {
-    /// How many payments to a peer are not settled.
+    /// How many payments and notices to a peer are not settled.
     fn unsettled(&self, peer: u16) -> u64;
     /// Whom an active hold will pay.
     fn payee_of(&self, hold: HoldId) -> Option<AccountId>;
@@ -102,6 +103,10 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         Command::Act { order, action } => {
             products::receivers(*order, action, |receiver| pays_shard(shard(&receiver)));
         }
+        // A charge in a bucket will report to its merchant.
+        Command::Make { order, terms, .. } => {
+            merchant_of(*order, terms).iter().for_each(|merchant| pays_shard(shard(merchant)));
+        }
         // Who paid from another shard gets his money back there.
         Command::Reverse { transfer, .. } => pays_shard(transfer.shard),
         Command::Open { .. }
@@ -117,7 +122,6 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         | Command::Report { .. }
         | Command::WholeCut { .. }
         | Command::StateCut { .. }
-        | Command::Make { .. }
         | Command::Deny { .. }
         | Command::Allow(_) => {}
         #[cfg(next_level)]

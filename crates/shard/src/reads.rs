@@ -12,8 +12,8 @@ use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{
     AccountQuestion, CutPage, CutPageQuestion, CutQuestion, CutRows, DirectoryHeard, DirectoryPage,
     DirectoryQuestion, EventsPage, EventsQuestion, HoldQuestion, Leader, OrderQuestion,
-    OutcomeQuestion, ReadReply, ReadRequest, ReplicaStatus, StatementPage, StatementQuestion,
-    UnclaimedQuestion,
+    OutcomeQuestion, PendingBucket, ReadReply, ReadRequest, ReplicaStatus, StatementPage,
+    StatementQuestion, UnclaimedQuestion,
 };
 use wire::{Failure, Reply};
 
@@ -47,6 +47,7 @@ pub async fn answer(
         Question::Order(question) => order(replica, &question).await?,
         Question::Events(question) => events(replica, &question).await?,
         Question::Unclaimed(question) => Some(unclaimed(replica, &question)?),
+        Question::Bucket(question) => Some(bucket(replica, &question)?),
     };
     Ok(ReadReply { index, time_ms: time.0, answer })
 }
@@ -55,6 +56,16 @@ fn account(replica: &Replica, question: &AccountQuestion) -> Result<Option<Reply
     let id = AccountId::from_u128(read_u128(&question.account)?);
     let account = find_account(replica, id, TenantId(question.tenant));
     Ok(account.map(|account| ReplyAnswer::Account(account_bytes(&account))))
+}
+
+fn bucket(replica: &Replica, question: &AccountQuestion) -> Result<ReplyAnswer, Failure> {
+    let id = AccountId::from_u128(read_u128(&question.account)?);
+    let pending = replica.with_ledger(|ledger| ledger.pending_in(TenantId(question.tenant), id));
+    Ok(ReplyAnswer::Bucket(PendingBucket {
+        shard: replica.shard().into(),
+        charges: pending.orders,
+        units_minor: i64::try_from(pending.balance).unwrap_or(i64::MAX),
+    }))
 }
 
 fn find_account(replica: &Replica, id: AccountId, tenant: TenantId) -> Option<Account> {

@@ -1,7 +1,8 @@
 //! The accounts of a run: as many on each shard, in pairs that share a slot, each opened with the same sum.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Command, Currency, HoldId, Leg, Shards, Slot, TransferId,
+    AccountId, AccountKind, Amount, Buckets, Command, Currency, HoldId, Leg, Shards, Slot,
+    TransferId,
 };
 
 /// What each account is opened with, in fen.
@@ -14,14 +15,16 @@ const PER_SLOT: u16 = 3;
 /// What makes an id a UUIDv7.
 const UNIQUE: u128 = 0x0192_0000_0000_7000_8000_0000_0000_0000;
 
-/// All of them.
+/// All of them. The first of each shard is a large merchant, with a bucket on every shard.
 pub(crate) fn all(shards: Shards) -> Vec<AccountId> {
     let numbers = (0..shards.count()).flat_map(|shard| (0..PER_SHARD).map(move |n| (shard, n)));
     numbers
         .map(|(shard, n)| {
             let slot = shards.first_slot(shard).number().saturating_add(n / PER_SLOT);
             let slot = Slot::new(slot).expect("a shard has more slots than that");
+            let buckets = Buckets::new(shards.count().into()).filter(|_| n == 0);
             AccountId::in_slot(UNIQUE | u128::from(n) << 20 | u128::from(shard) << 40, slot)
+                .with_buckets(buckets.unwrap_or(Buckets::ONE))
         })
         .collect()
 }

@@ -224,6 +224,7 @@ impl Effects {
         for (posted, command) in &done {
             if let Command::Transfer { debit, credit, amount, .. } = command
                 && let Some(order) = OrderId::of_payee(*credit)
+                && *credit != order.refund_payee()
             {
                 match charges.get(&order).filter(|terms| terms.amount != *amount) {
                     // A share that came back. It goes on to the merchant, who was settled with before.
@@ -259,6 +260,7 @@ impl Effects {
                 self.change_charge((*order, action), (terms.merchant, *payer));
             }
         }
+        self.pay_funded_refunds(&done, &payers);
         self.end_offers(&done, &payers);
         for (payer, amount) in bank.paid_by_itself() {
             self.moves(payer, NOWHERE, amount);
@@ -310,6 +312,25 @@ impl Effects {
             self.moves(payer, NOWHERE, minor);
         }
         payers
+    }
+
+    /// What a merchant has sent a charge for a refund goes on to whoever paid it.
+    fn pay_funded_refunds(
+        &mut self,
+        done: &[(Posted, &Command)],
+        payers: &BTreeMap<OrderId, (AccountId, u64)>,
+    ) {
+        for (_, command) in done {
+            if let Command::Transfer { credit, amount, .. } = command
+                && let Some(order) = OrderId::of_payee(*credit)
+                && *credit == order.refund_payee()
+                && let Some((payer, _)) = payers.get(&order)
+            {
+                self.moves(*credit, *payer, amount.minor());
+                let (_, refunded) = self.charges.entry(order).or_default();
+                *refunded = refunded.saturating_add(amount.minor());
+            }
+        }
     }
 
     /// An offer that was paid goes to its receiver, or back: whoever asks again for the same hears the same.

@@ -7,6 +7,7 @@
 mod answers;
 mod audit;
 mod behalf;
+mod buckets;
 mod charges;
 mod customers;
 mod derive;
@@ -35,6 +36,7 @@ mod unclaimed;
 pub use answers::{Made, outcome, posted, timestamp};
 pub use audit::audit;
 pub use behalf::{Behalf, read_alias};
+pub use buckets::{FundedRefund, pending_balance};
 pub use charges::{ChargeTariff, charge, charge_id, new_charge};
 pub use products::customer::CardId;
 

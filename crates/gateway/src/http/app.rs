@@ -16,7 +16,7 @@ use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
     accounts, banks, batch, bills, charges, customers, envelopes, events, holds, offers, openapi,
-    outcome, pages, passwords, payments, payroll, repayments, statement, transfers,
+    outcome, pages, passwords, payments, payroll, pending, repayments, statement, transfers,
 };
 use crate::grpc::Doors;
 
@@ -122,6 +122,7 @@ fn businesses(config: &mut ServiceConfig) {
         .service(post("/v1/charges/{id:[^/:]+}:return-share", charges::return_share))
         .service(post("/v1/charges/{id:[^/:]+}:settle", charges::settle))
         .service(get("/v1/charges/{id:[^/:]+}", charges::show))
+        .service(get("/v1/accounts/{id:[^/:]+}/pending", pending::pending_balance))
         .service(post("/v1/banks/{id:[^/:]+}:notify", banks::notify));
 }
 

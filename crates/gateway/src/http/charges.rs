@@ -91,14 +91,6 @@ pub(super) struct RefundCharge {
 
 impl Document for RefundCharge {}
 
-impl Wanted for RefundCharge {
-    type Message = v1::RefundChargeRequest;
-
-    fn message(self, key: String, name: String) -> Self::Message {
-        v1::RefundChargeRequest { idempotency_key: key, name, units_minor: self.units_minor }
-    }
-}
-
 /// A part for somebody else.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "a part")]
@@ -310,7 +302,11 @@ pub(super) async fn refund(
     id: Id,
     body: Body<RefundCharge>,
 ) -> Answer {
-    call.carry_out(key, id.0, body.0).await
+    call.moves()?;
+    call.charge()?;
+    let RefundCharge { units_minor } = body.0;
+    let asked = v1::RefundChargeRequest { idempotency_key: key.0, name: id.0, units_minor };
+    Ok(done(call.doors.refund_charge(&call.grant, &asked, call.caller()).await?))
 }
 
 /// Share parts of a charge

@@ -20,7 +20,7 @@ use wire::catalogue::{CATALOGUE, Entry};
 use super::problem::{self, PROBLEM_JSON};
 use super::{
     accounts, batch, bills, charges, customers, envelopes, events, holds, offers, outcome,
-    passwords, payments, payroll, repayments, statement, transfers,
+    passwords, payments, payroll, pending, repayments, statement, transfers,
 };
 
 #[derive(OpenApi)]
@@ -45,7 +45,7 @@ use super::{
         passwords::set, passwords::check, payments::pay, payments::create_code, payments::collect,
         customers::set_level, customers::set_identity, customers::set_limit, customers::show, customers::card, customers::bill,
         charges::create, charges::pay, charges::close, charges::refund, charges::share,
-        charges::return_share, charges::settle, charges::show,
+        charges::return_share, charges::settle, charges::show, pending::pending_balance,
         bills::balance, bills::summary, bills::describe, bills::download,
         events::list, events::show, events::secret, events::set, events::stop, events::rotate, events::replay,
         batch::submit, payroll::pay_all, outcome::look_up,

@@ -108,6 +108,12 @@ pub(super) struct OpenAccount {
     /// What the account begins with, in its currency; nothing when absent.
     #[serde(default, deserialize_with = "object")]
     opening_balance: Option<Money>,
+    /// For a large merchant: over how many buckets his charges are spread, 1 to 64, for ever; one when absent. With as many as there are shards
+    /// all of them take his payments. An account with several cannot be closed. Their number is part of the derived id: send the same with every
+    /// retry, and not together with `account`.
+    #[serde(default)]
+    #[schema(minimum = 1, maximum = 64)]
+    buckets: Option<u32>,
 }
 
 impl Wanted for OpenAccount {
@@ -122,6 +128,7 @@ impl Wanted for OpenAccount {
             idempotency_key: key,
             account: self.account,
             owner: self.owner,
+            buckets: self.buckets,
             currency_code: self.currency_code,
             kind: kind.into(),
             opening_balance: self.opening_balance.map(v1::Money::from),

@@ -102,7 +102,8 @@ impl Search {
             | Answer::Directory(_)
             | Answer::CutPage(_)
             | Answer::Order(_)
-            | Answer::Events(_) => None,
+            | Answer::Events(_)
+            | Answer::Bucket(_) => None,
         }
     }
 

@@ -11,6 +11,7 @@
 
 mod bad_calls;
 mod both_doors;
+mod buckets;
 mod directory;
 mod doors;
 mod events;

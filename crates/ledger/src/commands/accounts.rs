@@ -3,6 +3,7 @@
 use crate::account::{Account, AccountKind, Authority, FreezeScope, Side};
 use crate::amount::{Amount, Currency};
 use crate::blockers::{Blocker, Blockers};
+use crate::buckets::Buckets;
 use crate::id::{AccountId, OrderId, TenantId};
 use crate::journal::{Journal, JournalKind, PostedLeg};
 use crate::ledger::Ledger;
@@ -91,6 +92,7 @@ impl Ledger {
             Blocker::Repayments => awaits(AccountKind::Repayment),
             Blocker::Offers => awaits(AccountKind::Offer),
             Blocker::Unclaimed => awaits(AccountKind::Unclaimed),
+            Blocker::Buckets => account.id.buckets() != Buckets::ONE,
         });
         found.collect()
     }

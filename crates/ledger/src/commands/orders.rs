@@ -31,6 +31,9 @@ const OFFER_EVERY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// How long an order that was due waits for a shard that is behind.
 const PEER_WAITS_MS: u64 = 60 * 1_000;
 
+/// How full orders that are due may make a channel: at midnight they leave a quarter of it to those who ask.
+const UNSETTLED_DUE_MAX: usize = UNSETTLED_MAX / 4 * 3;
+
 const ENOUGH: &str = "an order pays no more than it has";
 const UNBOUNDED: &str = "the shard's own accounts have no bound";
 const CHECKED: &str = "the account could pay before anything was written";
@@ -229,6 +232,8 @@ impl Ledger {
         let balance = balance.ok_or(Rejection::OrderNotPayable)?;
         let step = if credit == id.payee() {
             self.products.decide(order, Occasion::Paid { payer, amount }, self.present())
+        } else if credit == id.refund_payee() {
+            self.products.refund_funded(order, (payer, amount), self.now)
         } else {
             self.products.share_returned(order, (payer, amount), self.now)
         };
@@ -365,7 +370,7 @@ impl Ledger {
     }
 
     /// Says what an order has to say: at once to who lives here, and over the channel to others.
-    fn send_report(&mut self, order: &Order, Report { to, copy_to, what }: Report) {
+    pub(crate) fn send_report(&mut self, order: &Order, Report { to, copy_to, what }: Report) {
         assert!(what.len() <= REPORT_BYTES_MAX, "{}: its report is too long", order.id);
         let Order { id: order, tenant, currency, .. } = *order;
         let what: Arc<[u8]> = what.into();
@@ -475,7 +480,7 @@ impl Ledger {
 
     /// Whether an account's shard has so much unsettled that nobody is to pay it now. What is asked for, the leader holds back.
     fn is_behind(&self, receiver: &AccountId) -> bool {
-        let bound = u64::try_from(UNSETTLED_MAX).unwrap_or(u64::MAX);
+        let bound = u64::try_from(UNSETTLED_DUE_MAX).unwrap_or(u64::MAX);
         !self.is_here(receiver) && self.unsettled(self.shard_of(receiver)) >= bound
     }
 

@@ -25,7 +25,10 @@ impl Ledger {
         let posted = Posted { transfer: self.transfer_at(position), at: self.now };
         let subject = OrderId::from_u128(command.subject());
         for report in self.products.done(command, posted, self.order(&subject)) {
-            self.report_here(subject, report);
+            match self.order(&subject).filter(|_| !self.is_here(&report.to)).cloned() {
+                Some(order) => self.send_report(&order, report),
+                None => self.report_here(subject, report),
+            }
         }
     }
 

@@ -101,6 +101,7 @@ impl Opener<'_> {
             idempotency_key: String::from_utf8_lossy(&key).into_owned(),
             account: self.intents.account(account).to_string(),
             owner: String::new(),
+            buckets: None,
             currency_code: CURRENCY.to_owned(),
             kind: v1::AccountKind::Wallet.into(),
             opening_balance: Some(v1::Money { currency_code: CURRENCY.to_owned(), units_minor }),

@@ -45,6 +45,9 @@ struct Open {
     /// Whose it is: accounts of one owner live together, and pay one another at the least cost
     #[arg(long, value_name = "TEXT", conflicts_with = "id")]
     owner: Option<String>,
+    /// For a large merchant: spread his charges over so many buckets, best one for each shard. With several it can never be closed
+    #[arg(long, value_name = "N", conflicts_with = "id", value_parser = clap::value_parser!(u32).range(1..=64))]
+    buckets: Option<u32>,
     /// Its id, instead of one made from the key
     #[arg(long, value_name = "ID", value_parser = read_id)]
     id: Option<AccountId>,
@@ -177,6 +180,9 @@ fn open(args: &Open, teller: &Teller<'_>) -> Result<(), Failure> {
     }
     if let Some(owner) = &args.owner {
         request = request.with_owner(owner);
+    }
+    if let Some(buckets) = args.buckets {
+        request = request.with_buckets(buckets);
     }
     if let Some(id) = args.id {
         request = request.with_account(id);

@@ -1,5 +1,7 @@
 //! `paycore charge`: merchants charge, their customers pay, and what becomes of that.
 
+mod pending;
+
 use clap::Subcommand;
 use client::{Charge, ChargeId, ChargeRequest, ChargeState, Client};
 use ledger::{Currency, IdError};
@@ -37,6 +39,7 @@ enum Command {
     )]
     Settle(One),
     Show(ShowOne),
+    Pending(pending::Pending),
 }
 
 /// Charge somebody
@@ -228,6 +231,7 @@ impl Args {
             Command::Share(args) => &args.reach,
             Command::ReturnShare(args) => &args.reach,
             Command::Show(args) => &args.reach,
+            Command::Pending(args) => &args.reach,
         }
     }
 }
@@ -285,6 +289,7 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             let moved = Some((units(money.amount), money.currency));
             send("returned", (request, moved), &args.key, &teller)
         }
+        Command::Pending(args) => pending::run(args, &teller),
         Command::Show(args) => super::block_on(async {
             let client = teller.connect().await?;
             let charge = client.charge(args.charge, freshness(args.stale_ok)).await?;

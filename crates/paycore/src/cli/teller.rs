@@ -250,6 +250,9 @@ const fn way_out(blocker: Blocker) -> &'static str {
             "wait until the banks have said what they did: three days where one took nothing from a card"
         }
         Blocker::Offers => "answer the offers to it (`paycore offer accept`, `return`)",
+        Blocker::Buckets => {
+            "freeze it instead: one with buckets stays open (`paycore account freeze`)"
+        }
         Blocker::Unclaimed => {
             "have it unfrozen, and take within a day what it could not (`paycore account unfreeze`)"
         }

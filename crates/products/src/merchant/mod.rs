@@ -10,6 +10,7 @@
 //! Invariants (I9): refunds together are not above what was paid, and not more than [`REFUNDS_MAX`]; what is shared is not above the
 //! cap, and with the fee not above what is left of the payment.
 
+mod funded;
 mod order;
 
 use bincode::{Decode, Encode};
@@ -19,7 +20,8 @@ use crate::calendar::BusinessDate;
 use crate::rate::{Rate, half_up};
 use crate::refused::Refused;
 
-pub use order::{Action, Body, PAY_MS, SHARE_DAYS, State, Terms, is_trade_no};
+pub(crate) use funded::fund_refund;
+pub use order::{Action, Body, PAY_MS, SHARE_DAYS, State, Terms, is_trade_no, merchant_of};
 pub(crate) use order::{awaits, decide, made_again, receivers, take_back};
 
 /// Parts in which a payment may be refunded at the most.

@@ -8,10 +8,11 @@
 //!   └─closed, or 7 days─▶ over
 //! ```
 //!
-//! While his account can take nothing, it waits on.
+//! While his account can take nothing, it waits on; unless that is on another shard: then it is settled, and the money waits as unclaimed.
 //!
 //! Refunds go back to whoever paid, before and after. What the charge no longer has, its merchant pays, and of the fee that he was
-//! charged its part comes back to him. A charge lives with its merchant, so all of that is one entry.
+//! charged its part comes back to him. A charge lives with its merchant, so all of that is one entry; or in one of his buckets, and then
+//! he sends it the money (`funded.rs`).
 //!
 //! Whoever has a share of it gives it back by a transfer to [`OrderId::return_payee`]. The money stays with it, or goes on to its merchant
 //! once he was settled with. That is never taken for its payment, nor a payment for that.
@@ -22,6 +23,7 @@ use ledger::{
     Present, Rejection, Report, Step, Time, codec,
 };
 
+use super::funded::{self, Funded};
 use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS};
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
@@ -45,7 +47,7 @@ pub fn is_trade_no(text: &str) -> bool {
 /// What a charge is made with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// Who is paid. The charge lives with him.
+    /// Who is paid. The charge lives with him, or in one of his buckets.
     pub merchant: AccountId,
     /// How much.
     pub amount: Amount,
@@ -94,8 +96,8 @@ pub struct Body {
     pub fee_taken: u64,
     /// Who has a share of it, and how much, in minor units: [`PARTNERS_MAX`] at the most.
     pub partners: Vec<(AccountId, u64)>,
-    /// The merchant's own order number; empty when he gave none.
-    pub out_trade_no: Appended<String>,
+    /// What most charges do not have: the merchant's own order number, and refunds that he has funded.
+    rare: Appended<(String, Appended<Funded>)>,
 }
 
 impl Terms {
@@ -142,14 +144,53 @@ impl Body {
         }
     }
 
+    /// The merchant's own order number; empty when he gave none.
+    #[must_use]
+    pub fn out_trade_no(&self) -> &str {
+        let Appended((number, _)) = &self.rare;
+        number
+    }
+
+    pub(super) const fn funded_mut(&mut self) -> &mut Funded {
+        let Appended((_, Appended(funded))) = &mut self.rare;
+        funded
+    }
+
+    /// What of the charge's money is on its way to the payer, in minor units.
+    fn owed(&self) -> u64 {
+        let Appended((_, Appended(funded))) = &self.rare;
+        funded.owed()
+    }
+
+    /// The merchant, if the charge lives with him. That depends on slots alone, and so is the same with any number of shards.
+    fn merchant_beside(&self, charge: OrderId) -> Option<AccountId> {
+        Some(self.terms.merchant).filter(|merchant| merchant.slot() == charge.slot())
+    }
+
+    /// Counts a refund. Gives what the merchant has back of the fee for it, in minor units, and what he hears.
+    pub(super) fn count_refund(
+        &mut self,
+        amount: Amount,
+        now: Time,
+    ) -> Result<(u64, Option<Report>), Rejection> {
+        let (payer, payment) = self.paid.ok_or(Rejection::ChargeUnpaid)?;
+        // What its merchant could not take for so long can still go back.
+        let today = if payment.is_finished() { BusinessDate::at(now) } else { payment.paid_on() };
+        let after = payment.refund(amount, today)?;
+        let fee = after.fee_back().saturating_sub(payment.fee_back());
+        let fee = fee.min(self.fee_taken).min(amount.minor());
+        (self.paid, self.fee_taken) = (Some((payer, after)), self.fee_taken.saturating_sub(fee));
+        Ok((fee, self.report(Happened::ChargeRefunded { amount, refunded: after.refunded() })))
+    }
+
     /// Reports to the merchant, with his order number.
     fn report(&self, happened: Happened) -> Option<Report> {
         let mut report = happened.to(self.terms.merchant)?;
-        codec::put_hot(&self.out_trade_no, &mut report.what);
+        codec::put_hot(&Appended(self.out_trade_no()), &mut report.what);
         Some(report)
     }
 
-    fn step(&self, due: Time) -> Step {
+    pub(super) fn step(&self, due: Time) -> Step {
         Step { body: Some(encode(self)), due: Some(due), ..Step::default() }
     }
 }
@@ -167,11 +208,20 @@ pub(crate) fn receivers(action: &[u8], each: impl FnMut(AccountId)) {
     }
 }
 
-/// Its merchant, until he was settled with, and while it has money for him.
+/// Who is to be paid by an order that is made on these terms; `None` unless it is a charge.
+#[must_use]
+pub fn merchant_of(order: OrderId, terms: &[u8]) -> Option<AccountId> {
+    order.kind().filter(|kind| *kind == AccountKind::Charge)?;
+    let (terms, _): (Terms, Appended<String>) = codec::get_hot(terms).ok()?;
+    Some(terms.merchant)
+}
+
+/// Its merchant's bucket, until he was settled with, and while it has money for him.
 pub(crate) fn awaits(order: &Order) -> Option<AccountId> {
     let Body { terms, paid, .. } = Body::of(order);
     let is_settled = paid.is_some_and(|(_, payment)| payment.is_finished());
-    (!is_settled || order.balance > 0).then_some(terms.merchant)
+    (!is_settled || order.balance > 0)
+        .then(|| AccountId::in_slot(terms.merchant.to_u128(), order.id.slot()))
 }
 
 /// What becomes of a charge.
@@ -202,7 +252,7 @@ pub(crate) fn made_again(
     present: Present<'_>,
 ) -> Result<(), Rejection> {
     let (body, (terms, out_trade_no)) = (Body::of(order), read_terms(terms, present)?);
-    if out_trade_no.0.is_empty() || out_trade_no != body.out_trade_no {
+    if out_trade_no.0.is_empty() || out_trade_no.0 != body.out_trade_no() {
         return Err(Rejection::OrderExists);
     }
     // Rates are not the merchant's choice, and may have changed since.
@@ -239,13 +289,13 @@ fn make(id: OrderId, terms: &[u8], present: Present<'_>) -> Result<Step, Rejecti
     if AccountKind::reserves(merchant) || OrderId::of_payee(merchant).is_some() {
         return Err(Rejection::AccountNotFound);
     }
-    if merchant.slot() != id.slot() {
+    if !merchant.all_buckets().any(|bucket| bucket.slot() == id.slot()) {
         return Err(Rejection::InvalidCommand);
     }
     let until = now.plus_ms(PAY_MS);
-    let (paid, partners) = (None, Vec::new());
-    let step = Body { terms, until, paid, fee_taken: 0, partners, out_trade_no }.step(until);
-    Ok(Step { owner: Some(merchant), ..step })
+    let rare = Appended((out_trade_no.0, Appended::default()));
+    let body = Body { terms, until, paid: None, fee_taken: 0, partners: Vec::new(), rare };
+    Ok(Step { owner: body.merchant_beside(id), ..body.step(until) })
 }
 
 /// Anybody else pays exactly what it asks for, once.
@@ -258,9 +308,8 @@ fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result
     }
     let today = BusinessDate::at(now);
     let payment = Payment::new((amount, today), fee.of(amount.minor()), share_cap);
-    let days = if share_cap == Rate::ZERO { 1 } else { SHARE_DAYS };
     let reports = body.report(Happened::ChargePaid { payer, amount });
-    let step = Body { paid: Some((payer, payment)), ..body }.step(today.plus_days(days).start());
+    let step = Body { paid: Some((payer, payment)), ..body }.step(settlement(&payment));
     Ok(Step { reports, ..step })
 }
 
@@ -280,7 +329,7 @@ pub(crate) fn take_back(
     let happened = Happened::ShareReturned { partner, amount, shared: after.shared() };
     let reports = body.report(happened);
     let (due, owner) = if payment.is_finished() {
-        (Some(now), Some(body.terms.merchant))
+        (Some(now), body.merchant_beside(order.id))
     } else {
         (order.due, None)
     };
@@ -303,7 +352,7 @@ fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
         Action::Close => Err(Rejection::ChargePaid),
         Action::Refund(_) if is_over => Err(Rejection::RefundTooLate),
         Action::Share(_) | Action::Settle if is_over => Err(Rejection::SharingFinished),
-        Action::Refund(amount) => refund(order, body, (payer, payment, amount), now),
+        Action::Refund(amount) => refund(order, body, (payer, amount), now),
         Action::Share(shares) => share(order, body, (payer, payment), shares),
         Action::Settle => settle(order, body, (payer, payment), now),
     }
@@ -318,25 +367,20 @@ fn close(body: &Body, now: Time) -> Step {
 /// Gives money back to who paid: first what the charge still has, then the fee's part, then what the merchant has.
 fn refund(
     order: &Order,
-    body: Body,
-    (payer, payment, amount): (AccountId, Payment, Amount),
+    mut body: Body,
+    (payer, amount): (AccountId, Amount),
     now: Time,
 ) -> Result<Step, Rejection> {
-    // What its merchant could not take for so long can still go back.
-    let today = if payment.is_finished() { BusinessDate::at(now) } else { payment.paid_on() };
-    let after = payment.refund(amount, today)?;
-    let fee = after.fee_back().saturating_sub(payment.fee_back());
-    let fee = fee.min(body.fee_taken).min(amount.minor());
-    let missing = amount.minor().saturating_sub(fee).saturating_sub(order.balance);
-    let fee_taken = body.fee_taken.saturating_sub(fee);
-    let merchant = body.terms.merchant;
-    let draw = |amount| Draw { payer: merchant, amount };
+    let (fee, reports) = body.count_refund(amount, now)?;
+    let (available, requested) = (order.balance.saturating_sub(body.owed()), amount.minor());
+    let missing = requested.saturating_sub(fee).saturating_sub(available);
+    let merchant =
+        body.merchant_beside(order.id).ok_or(Rejection::Insufficient { available, requested });
+    let draw = |amount| merchant.map(|payer| Draw { payer, amount });
     let back = |amount| Clearing { debit: Some(AccountKind::Fees), credit: None, amount };
-    let body = Body { paid: Some((payer, after)), fee_taken, ..body };
-    let refunded = after.refunded();
     Ok(Step {
-        reports: body.report(Happened::ChargeRefunded { amount, refunded }),
-        draws: some(missing).map(draw),
+        reports,
+        draws: some(missing).map(draw).transpose()?,
         clears: some(fee).map(back).into_iter().collect(),
         pays: vec![Payout { receiver: payer, amount }],
         refunds: true,
@@ -387,7 +431,9 @@ fn settle(
     now: Time,
 ) -> Result<Step, Rejection> {
     let (after, fee) = payment.finish()?;
-    let net = order.balance.saturating_sub(fee);
+    let net = order.balance.saturating_sub(body.owed()).saturating_sub(fee);
+    // Log time may have jumped beyond its end already.
+    let due = if body.owed() > 0 { now } else { over(&payment).max(now.plus_ms(1)) };
     let receiver = body.terms.merchant;
     let earned = |amount| Clearing { debit: None, credit: Some(AccountKind::Fees), amount };
     let step = Body { paid: Some((payer, after)), fee_taken: fee, ..body };
@@ -396,9 +442,14 @@ fn settle(
         pays: some(net).map(|amount| Payout { receiver, amount }).into_iter().collect(),
         insists: true,
         reports: step.report(Happened::ChargeSettled { net, fee }),
-        // Log time may have jumped beyond that already.
-        ..step.step(over(&payment).max(now.plus_ms(1)))
+        ..step.step(due)
     })
+}
+
+/// When a payment is settled, unless its merchant asks before.
+fn settlement(payment: &Payment) -> Time {
+    let days = if payment.share_cap == Rate::ZERO { 1 } else { SHARE_DAYS };
+    payment.paid_on().plus_days(days).start()
 }
 
 /// From when on nobody can have a settled payment refunded.
@@ -406,10 +457,15 @@ fn over(payment: &Payment) -> Time {
     payment.paid_on().plus_days(REFUND_DAYS.saturating_add(1)).start()
 }
 
-/// Its time has come: nobody has paid it, its merchant is to have his money, or it can no longer be refunded.
+/// Its time has come: nobody has paid it, its payer or its merchant is to have his money, or it can no longer be refunded.
 fn go_on(order: &Order, now: Time) -> Step {
     let body = Body::of(order);
     match body.paid {
+        Some((payer, payment)) if body.owed() > 0 => {
+            // A share may have come back meanwhile, to a charge that is settled.
+            let next = if payment.is_finished() { now } else { settlement(&payment) };
+            funded::pay_out(body, payer, next.max(now.plus_ms(1)))
+        }
         Some((payer, payment)) if !payment.is_finished() => {
             settle(order, body, (payer, payment), now).expect("it was not settled yet")
         }

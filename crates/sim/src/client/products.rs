@@ -131,7 +131,7 @@ impl Client {
         let share_cap =
             if is_shared { Rate::from_ppm(900_000).expect("most of it") } else { Rate::ZERO };
         let terms = merchant::Terms { merchant, amount, fee: Rate::ZERO, share_cap }.encode();
-        let order = self.order(AccountKind::Charge, merchant.slot());
+        let order = self.order(AccountKind::Charge, merchant.bucket(self.asked.into()).slot());
         if self.session.chance.happens(200) {
             if self.make(order, terms).await {
                 self.pay_by_card(order, (payer, amount)).await;
@@ -156,8 +156,16 @@ impl Client {
         let requests: Vec<Request> =
             actions.into_iter().map(|action| self.request(act(action))).collect();
         self.all_at_once(requests).await;
-        if !shares.is_empty() {
-            self.return_shares(order, &shares).await;
+        // The first share twice.
+        let returns = shares.iter().chain(shares.first());
+        let mut legs: Vec<Leg> = returns
+            .map(|&(debit, amount)| Leg { debit, credit: order.return_payee(), amount })
+            .collect();
+        if order.slot() != merchant.slot() {
+            legs.extend([Leg { debit: merchant, credit: order.refund_payee(), amount }; 3]);
+        }
+        if !legs.is_empty() {
+            self.pay_settled(order, &legs).await;
         }
     }
 
@@ -182,19 +190,17 @@ impl Client {
         let _remembered = self.session.ask(close).await;
     }
 
-    /// Partners give back what they have of a charge, or some of it, or more than that. Its merchant is settled with before: where that money ends
-    /// does not depend on what came first then.
-    async fn return_shares(&mut self, order: OrderId, shares: &[(AccountId, Amount)]) {
+    /// Partners give back shares of a charge, and its merchant funds refunds: each up to its leg's amount, and together often too much. He is
+    /// settled with before: where that money ends does not depend on what came first then.
+    async fn pay_settled(&mut self, order: OrderId, legs: &[Leg]) {
         let action = merchant::Action::Settle.encode();
         let settle = self.request(Command::Act { order, action });
         if !matches!(self.session.ask(settle).await, Ok(_) | Err(Rejection::SharingFinished)) {
             return;
         }
         let mut requests = Vec::new();
-        // The first of them twice.
-        for &(debit, share) in shares.iter().chain(shares.first()) {
-            let amount = self.amount(share.minor());
-            let leg = Leg { debit, credit: order.return_payee(), amount };
+        for most in legs {
+            let leg = Leg { amount: self.amount(most.amount.minor()), ..*most };
             requests.push(self.request(accounts::transfer(leg)));
         }
         self.all_at_once(requests).await;

@@ -227,6 +227,6 @@ pub fn charge(order: &Order, now: Time, position: v1::Position) -> v1::Charge {
         fee: money(body.fee_taken),
         expire_time: Some(timestamp(body.until)),
         position: Some(position),
-        out_trade_no: body.out_trade_no.0,
+        out_trade_no: body.out_trade_no().to_owned(),
     }
 }

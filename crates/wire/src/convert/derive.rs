@@ -122,17 +122,21 @@ pub fn endpoint_of(tenant: TenantId, account: AccountId) -> OrderId {
     OrderId::new(AccountKind::Endpoint, hash, account.slot())
 }
 
-/// The charge that a `CreateCharge` makes. It lives with its merchant.
+/// The charge that a `CreateCharge` makes. It lives in a bucket of its merchant.
 #[must_use]
 pub fn derived_charge(tenant: TenantId, key: Key, merchant: AccountId) -> OrderId {
     let scope = [key.to_u128().to_be_bytes(), merchant.to_u128().to_be_bytes()].concat();
-    OrderId::new(AccountKind::Charge, hash(b"paycore/chrg", tenant, &scope), merchant.slot())
+    charge_of(merchant, hash(b"paycore/chrg", tenant, &scope))
 }
 
 /// The one charge that a merchant has under an order number of his own.
 pub(super) fn numbered_charge(tenant: TenantId, merchant: AccountId, number: &str) -> OrderId {
     let scope = [&merchant.to_u128().to_be_bytes()[..], number.as_bytes()].concat();
-    OrderId::new(AccountKind::Charge, hash(b"paycore/trno", tenant, &scope), merchant.slot())
+    charge_of(merchant, hash(b"paycore/trno", tenant, &scope))
+}
+
+fn charge_of(merchant: AccountId, hash: u128) -> OrderId {
+    OrderId::new(AccountKind::Charge, hash, merchant.bucket(hash).slot())
 }
 
 /// Where an owner's things live.

@@ -142,7 +142,7 @@ pub fn given_up(NewOrder { make, .. }: &NewOrder) -> Option<Intent> {
     Some(intent(key, made.tenant, Command::Act { order, action }))
 }
 
-fn derived(purpose: &[u8; 12], of: &[u128]) -> Key {
+pub(super) fn derived(purpose: &[u8; 12], of: &[u128]) -> Key {
     let hash = of.iter().fold(Sha256::new().chain_update(purpose), |hash, part| {
         hash.chain_update(part.to_be_bytes())
     });

@@ -1,7 +1,7 @@
 //! Requests: what a caller wrote → what the ledger is asked.
 
 use ledger::batch::{HOLD_MS_MAX, LEGS_MAX};
-use ledger::{AccountId, AccountKind, Command, HoldId, Key, Leg, Request, TenantId};
+use ledger::{AccountId, AccountKind, Buckets, Command, HoldId, Key, Leg, Request, TenantId};
 use prost_types::Duration;
 
 use super::answers::Made;
@@ -200,8 +200,16 @@ impl ToIntent for v1::OpenAccountRequest {
             fields.wrong("owner", "at most 255 bytes");
         }
         let account = if self.account.is_empty() {
-            Some(derived_account(tenant, key, &self.owner))
+            let buckets = Buckets::new(self.buckets.unwrap_or(1));
+            if buckets.is_none() {
+                fields.wrong("buckets", "1 to 64");
+            }
+            buckets.map(|buckets| derived_account(tenant, key, &self.owner).with_buckets(buckets))
         } else {
+            if self.buckets.is_some() {
+                fields
+                    .wrong("buckets", "not together with an account: its id says how many it has");
+            }
             if !self.owner.is_empty() {
                 fields.wrong("owner", "not together with an account: its id says where it lives");
             }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Kind, Story, Verdict};
-use crate::history::{ChargeSeen, ChargeStage, History, LineKind, Product};
+use crate::history::{ChargeSeen, ChargeStage, History, LARGE_MERCHANT, LineKind, Product};
 
 /// Every payer has each payment and each refund once, and every merchant what is left of what he was settled with.
 pub(super) fn check(history: &History, stories: &BTreeMap<&str, Story<'_>>, verdict: &mut Verdict) {
@@ -74,5 +74,8 @@ fn left_to_merchant(story: &Story<'_>) -> (i64, i64) {
         return (amount.saturating_sub(gone), 0);
     }
     let ever = story.possible(Kind::Share, u64::MAX).map(|share| share.amount);
-    (0, ever.fold(0, i64::saturating_add).min(*refunded))
+    let ever = ever.fold(0, i64::saturating_add);
+    // Where a charge in a bucket lacks a part of a refund, he sends it the whole.
+    let is_large = story.made.is_some_and(|(merchant, _)| merchant == LARGE_MERCHANT);
+    (0, if is_large && ever > 0 { *refunded } else { ever.min(*refunded) })
 }

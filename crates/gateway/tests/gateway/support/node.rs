@@ -201,6 +201,18 @@ impl Doors {
                 let events = ledger.events(id, after, asked.limit as usize);
                 Some(Told::Events(EventsPage::from(&EventPage { events, shard: 0, currency })))
             }
+            Question::Bucket(asked) => {
+                let id = AccountId::from_u128(u128::from_be_bytes(
+                    asked.account[..].try_into().unwrap(),
+                ));
+                let found = ledger.pending_in(ledger::TenantId(asked.tenant), id);
+                let (charges, units_minor) = (found.orders, found.balance.try_into().unwrap());
+                Some(Told::Bucket(wire::proto::cluster::PendingBucket {
+                    shard: 0,
+                    charges,
+                    units_minor,
+                }))
+            }
             Question::Unclaimed(_) => Some(Told::CutPage(CutPage::default())),
             Question::Status(_) => Some(Told::Status(ReplicaStatus {
                 node_id: self.id,

@@ -1,0 +1,62 @@
+//! Refunds that a merchant funds by a transfer, because their charge lives in one of his buckets and cannot draw on his account.
+//!
+//! ```text
+//! funded  Dr MAV r, Cr MPN r: a transfer to the charge's refund payee. The refund counts from here, or the money goes back
+//! due     Dr MPN r, Cr payer r; and Dr IFE x, Cr MAV x for the fee's part
+//! ```
+//!
+//! An order pays nothing in answer to a payment, so there are two steps, mostly in one entry. Between them that money is the payer's: it is
+//! neither settled nor refunded again.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, AccountKind, Amount, Clearing, Order, Payout, Rejection, Step, Time};
+
+use super::order::Body;
+
+/// Refunds that are funded and not paid out yet.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Funded {
+    /// [`super::REFUNDS_MAX`] at the most, so they fit one journal.
+    refunds: Vec<Amount>,
+    /// What the merchant has back of the fee for them, in minor units.
+    fee: u64,
+}
+
+impl Funded {
+    /// What the payer is owed, in minor units.
+    pub(super) fn owed(&self) -> u64 {
+        self.refunds.iter().map(|refund| refund.minor()).fold(0, u64::saturating_add)
+    }
+}
+
+/// The merchant sends the whole of a refund. It is due now, so the ledger asks at once what to do.
+pub(crate) fn fund_refund(
+    order: &Order,
+    (from, amount): (AccountId, Amount),
+    now: Time,
+) -> Result<Step, Rejection> {
+    let mut body = Body::of(order);
+    if from != body.terms.merchant {
+        return Err(Rejection::OrderNotPayable);
+    }
+    let (fee, reports) = body.count_refund(amount, now)?;
+    let funded = body.funded_mut();
+    funded.refunds.push(amount);
+    funded.fee = funded.fee.saturating_add(fee);
+    Ok(Step { reports, ..body.step(now) })
+}
+
+/// Pays them out, and is due again at a time.
+pub(super) fn pay_out(mut body: Body, payer: AccountId, due: Time) -> Step {
+    let Funded { refunds, fee } = std::mem::take(body.funded_mut());
+    let fee = Amount::from_minor(fee).ok();
+    let from_fees = |amount| Clearing { debit: Some(AccountKind::Fees), credit: None, amount };
+    let to_payer = refunds.into_iter().map(|amount| Payout { receiver: payer, amount });
+    let to_merchant = fee.map(|amount| Payout { receiver: body.terms.merchant, amount });
+    Step {
+        clears: fee.map(from_fees).into_iter().collect(),
+        pays: to_payer.chain(to_merchant).collect(),
+        refunds: true,
+        ..body.step(due)
+    }
+}
