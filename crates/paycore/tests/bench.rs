@@ -99,11 +99,12 @@ fn a_rush_for_envelopes_outlives_its_leader() {
 }
 
 #[test]
-fn checkouts_and_repayments_are_judged_by_what_became_of_them() {
+fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
     let home = tempfile::tempdir().unwrap();
     let number = |value: &Value| value.as_u64().unwrap();
     for (workload, chaos) in [
         ("checkout", "leader-kill@500ms,gateway-kill@4s"),
+        ("offer", "leader-kill@500ms"),
         ("repayment", "leader-kill@500ms,bank-kill@3s"),
     ] {
         let out = home.path().join(workload);

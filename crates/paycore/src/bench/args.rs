@@ -49,11 +49,11 @@ pub(crate) struct Args {
     /// How many accounts take part.
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(2..=100_000_000))]
     pub(super) accounts: u32,
-    /// Requests in one frame at the most. 8192 if nothing is said; 1 for transfer-single, checkout and repayment, 64 for
+    /// Requests in one frame at the most. 8192 if nothing is said; 1 for transfer-single, checkout, offer and repayment, 64 for
     /// envelope-rush and spring-festival.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=8_192))]
     pub(super) batch: Option<u16>,
-    /// How many connections. 4 if nothing is said; 256 for transfer-single, 64 for checkout and repayment, 50 for envelope-rush and
+    /// How many connections. 4 if nothing is said; 256 for transfer-single, 64 for checkout, offer and repayment, 50 for envelope-rush and
     /// spring-festival.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=4_096))]
     pub(super) connections: Option<u16>,
@@ -90,7 +90,7 @@ pub(crate) struct Args {
     /// midnight: how many things fall due at once, 20 seconds after the beginning.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(2..=1_000_000))]
     pub(super) due: u32,
-    /// How requests are carried. Single calls for transfer-single, checkout and repayment, else a session.
+    /// How requests are carried. Single calls for transfer-single, checkout, offer and repayment, else a session.
     #[arg(long, value_enum)]
     pub(super) door: Option<Door>,
     /// What idempotency keys look like: UUIDv7 in the order of time, or free-form without any order.
@@ -138,6 +138,8 @@ pub(super) enum Workload {
     SpringFestival,
     /// Merchants charge, customers pay, and merchants are settled with; one customer in ten has everything back.
     Checkout,
+    /// Transfers that their receivers confirm; one in ten is returned.
+    Offer,
     /// Credit cards are repaid at a bank of the run's own, which errs.
     Repayment,
     /// Transfers between any two accounts, while as many things fall due at once as --due says: cards that are repaid by themselves, and

@@ -231,6 +231,7 @@ const fn connections_single(flow: Option<Flow>, single: bool) -> u16 {
 fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
     let flow = match args.workload {
         Workload::Checkout => Flow::Checkout,
+        Workload::Offer => Flow::Offer,
         Workload::Repayment => Flow::Repayment,
         Workload::TransferUniform
         | Workload::TransferHot
@@ -241,11 +242,11 @@ fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
     };
     if args.cluster.is_some() || args.door.is_some_and(|door| door != Door::Unary) {
         return Err(exit::Failure::usage(
-            "checkout and repayment are for a cluster that the run starts, and know no other door than unary",
+            "checkout, offer and repayment are for a cluster that the run starts, and know no other door than unary",
         ));
     }
     if args.count.is_some_and(|count| count > CALLS_MAX) {
-        let why = format!("checkout and repayment make {CALLS_MAX} requests at the most");
+        let why = format!("checkout, offer and repayment make {CALLS_MAX} requests at the most");
         return Err(exit::Failure::usage(why));
     }
     Ok(Some(flow))
@@ -304,7 +305,8 @@ fn target(args: &Args, settings: &Client) -> Result<Target, exit::Failure> {
             | Workload::TransferSingle
             | Workload::EnvelopeRush
             | Workload::SpringFestival
-            | Workload::Checkout => None,
+            | Workload::Checkout
+            | Workload::Offer => None,
         };
         let nodes = args.spawn.unwrap_or(3);
         return Ok(Target::Spawn { nodes, store: args.store, bank_errors });

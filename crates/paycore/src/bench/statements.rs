@@ -333,6 +333,7 @@ pub(super) struct Reader {
     audit: MethodHead,
     envelope: MethodHead,
     charge: MethodHead,
+    offer: MethodHead,
     repayment: MethodHead,
 }
 
@@ -348,6 +349,7 @@ impl Reader {
             audit: MethodHead::new(gate, "/paycore.v1.Admin/Audit")?,
             envelope: MethodHead::new(gate, ENVELOPE_PATH)?,
             charge: MethodHead::new(gate, "/paycore.v1.Charges/GetCharge")?,
+            offer: MethodHead::new(gate, "/paycore.v1.Offers/GetOffer")?,
             repayment: MethodHead::new(gate, "/paycore.v1.Repayments/GetRepayment")?,
         })
     }
@@ -381,6 +383,12 @@ impl Reader {
     pub(super) async fn charge(&self, name: &str) -> anyhow::Result<Option<v1::Charge>> {
         let question = v1::GetChargeRequest { name: name.to_owned(), stale_ok: false };
         self.ask(&self.charge, &question).await
+    }
+
+    /// An offer; `None` when there is no such one.
+    pub(super) async fn offer(&self, name: &str) -> anyhow::Result<Option<v1::Offer>> {
+        let question = v1::GetOfferRequest { name: name.to_owned(), stale_ok: false };
+        self.ask(&self.offer, &question).await
     }
 
     /// A repayment; `None` when there is no such one.

@@ -1,4 +1,4 @@
-//! One who pays merchants, or repays cards, one after the other.
+//! One who pays merchants, offers money, or repays cards, one after the other.
 
 use std::rc::Rc;
 
@@ -13,7 +13,7 @@ use crate::bench::lane::Lane;
 use crate::bench::template::{CURRENCY, Transfer};
 use crate::bench::unary::Caller;
 
-/// One customer in so many brings back what he has paid for: those whose amount is a multiple of it.
+/// One customer in so many brings back what he has paid for, or has his offer returned: those whose amount is a multiple of it.
 const RETURNS: u64 = 10;
 
 /// One of many customers who share a connection.
@@ -31,13 +31,16 @@ struct Methods {
     pay: MethodHead,
     refund: MethodHead,
     settle: MethodHead,
+    offer: MethodHead,
+    accept: MethodHead,
+    give_back: MethodHead,
     repay: MethodHead,
 }
 
 /// What became of a request, and what it made.
 pub(super) struct Made {
     pub(super) heard: Heard,
-    /// `charges/chg_…` or `repayments/rep_…`; empty when nobody has said.
+    /// `charges/chg_…`, `offers/off_…` or `repayments/rep_…`; empty when nobody has said.
     pub(super) name: String,
 }
 
@@ -52,6 +55,9 @@ impl Customer {
             pay: lane.method("/paycore.v1.Charges/PayCharge")?,
             refund: lane.method("/paycore.v1.Charges/RefundCharge")?,
             settle: lane.method("/paycore.v1.Charges/SettleCharge")?,
+            offer: lane.method("/paycore.v1.Offers/CreateOffer")?,
+            accept: lane.method("/paycore.v1.Offers/AcceptOffer")?,
+            give_back: lane.method("/paycore.v1.Offers/ReturnOffer")?,
             repay: lane.method("/paycore.v1.Repayments/CreateRepayment")?,
         };
         Ok(Self { lane: Rc::clone(lane), methods: Rc::new(methods), flow, intents })
@@ -61,6 +67,7 @@ impl Customer {
     pub(super) async fn make(&self, transfer: &Transfer) -> Made {
         let made = match self.flow {
             Flow::Checkout => self.check_out(transfer).await,
+            Flow::Offer => self.offer(transfer).await,
             Flow::Repayment => self.repay(transfer).await,
         };
         made.unwrap_or_else(|heard| Made { heard, name: String::new() })
@@ -100,6 +107,29 @@ impl Customer {
             Err(heard) => return Err(doubtful(heard)),
         }
         Ok(Made { heard: heard(&paid), name })
+    }
+
+    async fn offer(&self, transfer: &Transfer) -> Result<Made, Heard> {
+        let (idempotency_key, receiver_account) = (key(transfer), transfer.credit.to_string());
+        let offer = v1::CreateOfferRequest {
+            idempotency_key: idempotency_key.clone(),
+            sender_account: transfer.debit.to_string(),
+            receiver_account: receiver_account.clone(),
+            amount: Some(money(transfer.amount)),
+            is_within_limits: false,
+        };
+        let paid = self.ask(&self.methods.offer, &offer).await?;
+        let name = paid.resource.clone();
+        let heard = if transfer.amount.is_multiple_of(RETURNS) {
+            let give_back = v1::ReturnOfferRequest { idempotency_key, name };
+            self.ask(&self.methods.give_back, &give_back).await.map_err(doubtful)?;
+            Heard::Rejected { code: REFUNDED.to_owned(), replayed: paid.replayed }
+        } else {
+            let accept = v1::AcceptOfferRequest { idempotency_key, name, receiver_account };
+            self.ask(&self.methods.accept, &accept).await.map_err(doubtful)?;
+            heard(&paid)
+        };
+        Ok(Made { heard, name: paid.resource })
     }
 
     async fn repay(&self, transfer: &Transfer) -> Result<Made, Heard> {

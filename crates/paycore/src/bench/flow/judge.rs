@@ -1,4 +1,4 @@
-//! What became of every checkout or repayment, by the ledger's own record and by the bank's, as a history of transfers.
+//! What became of every checkout, offer or repayment, by the ledger's own record and by the bank's, as a history of transfers.
 //!
 //! Every request is made once more, under its key: whoever made it before hears the same, and the answer names what it made. That is
 //! read until it has ended. Then accounts and cards must have what follows from it.
@@ -109,7 +109,7 @@ pub(in crate::bench) async fn judge(judge: Judge<'_>, flow: Flow) -> anyhow::Res
     let mut last = history::last(&told(&tale.known), books)?;
     let reconciled = match flow {
         Flow::Repayment if is_decided => Some(judge.reconcile((&again, &ends), &mut last).await?),
-        Flow::Repayment | Flow::Checkout => None,
+        Flow::Repayment | Flow::Checkout | Flow::Offer => None,
     };
     let path = judge.files.history();
     history::write(&path, &load.calls, &told(&tale.endings), BTreeMap::new(), &last)?;
@@ -290,6 +290,7 @@ impl Judge<'_> {
                     | v1::ChargeState::Unspecified => Ok(End::Open),
                 }
             }
+            Flow::Offer => self.end_of_offer(name).await,
             Flow::Repayment => {
                 let found = self.reader.repayment(name).await?;
                 let found = found.context("a repayment that was made")?;
@@ -307,6 +308,21 @@ impl Judge<'_> {
                 }
             }
         }
+    }
+
+    async fn end_of_offer(&self, name: &str) -> anyhow::Result<End> {
+        let offer = self.reader.offer(name).await?.context("an offer that was made")?;
+        Ok(match offer.state() {
+            v1::OfferState::Accepted => End::Moved(Wanted {
+                debit: self.account(&offer.sender_account)?,
+                credit: self.account(&offer.receiver_account)?,
+                amount: u64::try_from(offer.amount.context("an offer's amount")?.units_minor)?,
+            }),
+            v1::OfferState::Returned => End::Returned,
+            v1::OfferState::Open | v1::OfferState::Unpaid | v1::OfferState::Unspecified => {
+                End::Open
+            }
+        })
     }
 
     fn account(&self, name: &str) -> anyhow::Result<u32> {
@@ -330,7 +346,7 @@ impl Judge<'_> {
         for (_, Wanted { debit, credit, amount }) in journal {
             let minor = i64::try_from(*amount)?;
             add(*debit, minor.saturating_neg());
-            if flow == Flow::Checkout {
+            if flow != Flow::Repayment {
                 add(*credit, minor);
             }
         }

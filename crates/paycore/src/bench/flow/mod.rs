@@ -1,8 +1,8 @@
-//! `checkout` and `repayment`: requests that take several calls, or whose end somebody else decides.
+//! `checkout`, `offer` and `repayment`: requests that take several calls, or whose end somebody else decides.
 //!
 //! Request `n` is drawn like a transfer: so much from one account to another. At a checkout the other is a merchant, who charges, is paid
-//! and settled with; a repayment goes into one of the [`CARDS`] at the run's own bank, which errs as often as it is told to. Each either
-//! moves its money once or comes to nothing: some customers bring everything back, and some banks decline.
+//! and settled with; an offer he accepts; a repayment goes into one of the [`CARDS`] at the run's own bank, which errs as often as it is told to.
+//! Each either moves its money once or comes to nothing: some customers bring everything back, and some banks decline.
 //!
 //! So what a run leaves is a history of transfers, and it is [judged](mod@judge) like one.
 
@@ -29,6 +29,8 @@ const REFUNDED: &str = "REFUNDED";
 pub(crate) enum Flow {
     /// They pay merchants.
     Checkout,
+    /// They offer one another money.
+    Offer,
     /// They repay credit cards.
     Repayment,
 }
@@ -37,7 +39,7 @@ impl Flow {
     /// Whom a history calls the payee of a request that is drawn as a transfer to this account.
     pub(super) fn payee(self, account: u32) -> String {
         match self {
-            Self::Checkout => super::history::name(account),
+            Self::Checkout | Self::Offer => super::history::name(account),
             Self::Repayment => format!("card:{}", card(account)),
         }
     }
@@ -45,7 +47,7 @@ impl Flow {
     /// Whom it pays beside the run's accounts. They begin with nothing.
     pub(super) fn others(self) -> Vec<String> {
         match self {
-            Self::Checkout => Vec::new(),
+            Self::Checkout | Self::Offer => Vec::new(),
             Self::Repayment => (0..CARDS).map(|card| self.payee(card)).collect(),
         }
     }
