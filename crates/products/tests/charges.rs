@@ -83,6 +83,18 @@ proptest! {
     }
 }
 
+#[test]
+fn a_small_entry_does_little_of_what_falls_due_at_once() {
+    let mut run = Run::new();
+    for _ in 0..300 {
+        run.make(&terms(MERCHANTS[0], 100, 0)).1.unwrap();
+    }
+    run.world.at = run.world.at.plus_ms(PAY_MS);
+    let one = request(1_000, Command::Close { account: person(0) });
+    let entries = [vec![one], Vec::new(), Vec::new()];
+    assert_eq!(entries.map(|entry| run.world.decide(entry).settled), [10, 256, 34]);
+}
+
 /// A charge, and what was told about it.
 struct Made {
     id: OrderId,

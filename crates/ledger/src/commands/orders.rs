@@ -34,9 +34,22 @@ const PEER_WAITS_MS: u64 = 60 * 1_000;
 /// How full orders that are due may make a channel: at midnight they leave a quarter of it to those who ask.
 const UNSETTLED_DUE_MAX: usize = UNSETTLED_MAX / 4 * 3;
 
+/// Orders that are due in an entry: so many in any, and for each request as many more as it mostly makes due itself.
+const DUE_MIN: usize = 8;
+const DUE_PER_REQUEST: usize = 2;
+
 const ENOUGH: &str = "an order pays no more than it has";
 const UNBOUNDED: &str = "the shard's own accounts have no bound";
 const CHECKED: &str = "the account could pay before anything was written";
+
+/// How many orders that are due an entry brings up to date beside so many requests. Many small entries are under way at once, and a request
+/// waits for all before it: so each does about as much for time as for its requests. An entry without any is made only when nobody waits.
+fn due_beside(requests: usize) -> usize {
+    if requests == 0 {
+        return TIMERS_PER_BATCH_MAX;
+    }
+    requests.saturating_mul(DUE_PER_REQUEST).saturating_add(DUE_MIN).min(TIMERS_PER_BATCH_MAX)
+}
 
 impl Ledger {
     /// With products, whose orders it then keeps.
@@ -429,7 +442,7 @@ impl Ledger {
     /// how many they were.
     pub(crate) fn settle_due(&mut self, requests: usize) -> u16 {
         let first = u16::try_from(requests).expect("a batch has at most 2,048 requests");
-        let places = (first..).take(TIMERS_PER_BATCH_MAX);
+        let places = (first..).take(due_beside(requests));
         let mut settled = 0_u16;
         for position in places {
             let Some(id) = self.orders.first_due(self.now) else { break };
