@@ -49,6 +49,7 @@ mod placement;
 mod raft;
 mod reads;
 mod rebuild;
+mod reclaim;
 mod register;
 mod replica;
 mod roster;

@@ -6,10 +6,11 @@ use std::{
     num::NonZeroU64,
     os::unix::fs::FileExt,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use super::disk::{Disk, DiskFile};
+use crate::reclaim::{self, Handle, Removed};
 
 /// A directory on a real disk.
 ///
@@ -19,6 +20,8 @@ pub struct RealDisk {
     path: PathBuf,
     dir: File,
     is_writable: bool,
+    /// Segments that were removed since the directory was synced: one that came back shorter would be taken for damaged.
+    removed: Mutex<Vec<Removed>>,
 }
 
 impl RealDisk {
@@ -52,7 +55,7 @@ impl RealDisk {
     pub fn look(path: impl Into<PathBuf>) -> io::Result<Self> {
         let path = path.into();
         let dir = File::open(&path)?;
-        Ok(Self { path, dir, is_writable: false })
+        Ok(Self { path, dir, is_writable: false, removed: Mutex::default() })
     }
 
     /// The directory.
@@ -60,26 +63,29 @@ impl RealDisk {
     pub fn path(&self) -> &Path {
         &self.path
     }
+
+    fn removed(&self) -> MutexGuard<'_, Vec<Removed>> {
+        self.removed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl Disk for RealDisk {
     fn create(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
-        let file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .create_new(true)
-            .open(self.path.join(name))?;
-        Ok(Arc::new(RealFile(file)))
+        let mut options = OpenOptions::new();
+        options.read(true).write(true).create_new(true);
+        Ok(Arc::new(RealFile(Handle::open(&self.path.join(name), &options)?)))
     }
 
     fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
         let mut options = OpenOptions::new();
-        let file = options.read(true).write(self.is_writable).open(self.path.join(name))?;
-        Ok(Arc::new(RealFile(file)))
+        options.read(true).write(self.is_writable);
+        Ok(Arc::new(RealFile(Handle::open(&self.path.join(name), &options)?)))
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
-        std::fs::remove_file(self.path.join(name))
+        let removed = reclaim::remove(&self.path.join(name))?;
+        self.removed().extend(removed);
+        Ok(())
     }
 
     fn list(&self) -> io::Result<Vec<String>> {
@@ -88,7 +94,10 @@ impl Disk for RealDisk {
     }
 
     fn sync_dir(&self) -> io::Result<()> {
-        self.dir.sync_all()
+        let removed = std::mem::take(&mut *self.removed());
+        self.dir.sync_all()?;
+        removed.into_iter().for_each(Removed::reclaim);
+        Ok(())
     }
 }
 
@@ -96,7 +105,7 @@ impl Disk for RealDisk {
 /// blocks of the folio that it touches.
 const FILL_BYTES: usize = 64 << 10;
 
-struct RealFile(File);
+struct RealFile(Handle);
 
 impl DiskFile for RealFile {
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
@@ -123,6 +132,6 @@ impl DiskFile for RealFile {
     fn forget(&self, offset: u64, len: u64) {
         let Some(len) = NonZeroU64::new(len) else { return };
         // Only advice, and a refusal of it no failure.
-        let _ = rustix::fs::fadvise(&self.0, offset, Some(len), rustix::fs::Advice::DontNeed);
+        let _ = rustix::fs::fadvise(&*self.0, offset, Some(len), rustix::fs::Advice::DontNeed);
     }
 }

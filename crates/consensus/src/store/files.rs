@@ -13,6 +13,7 @@ use std::{
 };
 
 use super::StoreError;
+use crate::reclaim::{self, Handle};
 
 /// A tree of files.
 pub trait Files: Send + Sync + fmt::Debug {
@@ -28,7 +29,7 @@ pub trait Files: Send + Sync + fmt::Debug {
     fn create_dir(&self, path: &Path) -> Result<(), StoreError>;
     /// Gives a file another name, replacing the file of that name.
     fn rename(&self, from: &Path, to: &Path) -> Result<(), StoreError>;
-    /// Removes a file.
+    /// Removes a file. Until its directory is synced it may come back, whole or shorter.
     fn remove(&self, path: &Path) -> Result<(), StoreError>;
     /// Removes an empty directory.
     fn remove_dir(&self, path: &Path) -> Result<(), StoreError>;
@@ -76,7 +77,7 @@ pub struct Entry {
 pub struct RealFiles;
 
 struct RealFile {
-    file: fs::File,
+    file: Handle,
     path: PathBuf,
 }
 
@@ -90,18 +91,19 @@ pub(super) fn io<'a>(
 
 impl Files for RealFiles {
     fn create(&self, path: &Path) -> Result<Box<dyn FileWriter>, StoreError> {
-        let file = fs::OpenOptions::new().write(true).create_new(true).open(path);
+        let file = Handle::open(path, fs::File::options().write(true).create_new(true));
         let file = file.map_err(io("create", path))?;
         Ok(Box::new(RealFile { file, path: path.to_path_buf() }))
     }
 
     fn append(&self, path: &Path) -> Result<Box<dyn FileWriter>, StoreError> {
-        let file = fs::OpenOptions::new().append(true).open(path).map_err(io("open", path))?;
+        let file =
+            Handle::open(path, fs::File::options().append(true)).map_err(io("open", path))?;
         Ok(Box::new(RealFile { file, path: path.to_path_buf() }))
     }
 
     fn open(&self, path: &Path) -> Result<Box<dyn FileReader>, StoreError> {
-        let file = fs::File::open(path).map_err(io("open", path))?;
+        let file = Handle::open(path, fs::File::options().read(true)).map_err(io("open", path))?;
         Ok(Box::new(RealFile { file, path: path.to_path_buf() }))
     }
 
@@ -136,7 +138,10 @@ impl Files for RealFiles {
     }
 
     fn remove(&self, path: &Path) -> Result<(), StoreError> {
-        fs::remove_file(path).map_err(io("remove", path))
+        if let Some(removed) = reclaim::remove(path).map_err(io("remove", path))? {
+            removed.reclaim();
+        }
+        Ok(())
     }
 
     fn remove_dir(&self, path: &Path) -> Result<(), StoreError> {
@@ -150,7 +155,7 @@ impl Files for RealFiles {
 
 impl FileWriter for RealFile {
     fn write(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
-        io::Write::write_all(&mut self.file, bytes).map_err(io("write", &self.path))
+        io::Write::write_all(&mut &*self.file, bytes).map_err(io("write", &self.path))
     }
 
     fn sync(&mut self) -> Result<(), StoreError> {
