@@ -300,7 +300,9 @@ impl Replica {
         let upper = oldest.map_or(past_all, |oldest| ColdName::Posting(oldest).key());
         let shard = &self.host.shard;
         let cold = shard.checkpoints.cold();
-        let scanned = shard.offload.run(move || cold.scan_rev(&upper, &lower, left)).await;
+        let sought = Some(of_account(account));
+        let scanned =
+            shard.offload.run(move || cold.scan_rev((&upper, &lower), sought, left)).await;
         for (key, value) in scanned.map_err(|error| self.failed(error))? {
             postings.push(Posting::from_cold(&key, &value).map_err(|error| self.corrupt(error))?);
         }

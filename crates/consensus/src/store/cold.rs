@@ -43,19 +43,22 @@ impl Cold {
         self.volumes().iter().filter_map(|volume| volume.facts().newest).max()
     }
 
-    /// Up to `limit` records below `upper` down to and with `lower`, downwards over all volumes.
+    /// Up to `limit` records below `upper` down to and with `lower`, downwards over all volumes; where all of them are `sought` by
+    /// the same, over those whose filters know it.
     ///
     /// Keys of the range must rise from volume to volume, as an account's do, which hold the log index
     /// behind the account: then the newest volume's come first and nothing needs merging. Keys that do
     /// not are a bug of the caller, and refused.
     pub fn scan_rev(
         &self,
-        upper: &[u8],
-        lower: &[u8],
+        (upper, lower): (&[u8], &[u8]),
+        sought: Option<Sought>,
         limit: usize,
     ) -> Result<Vec<Page>, StoreError> {
         let mut found: Vec<Page> = Vec::new();
-        for volume in self.volumes().iter().rev() {
+        let volumes = self.volumes();
+        let may_have = |volume: &&Arc<Volume>| sought.is_none_or(|it| volume.may_contain(it));
+        for volume in volumes.iter().rev().filter(may_have) {
             for record in volume.range_rev(upper, lower) {
                 if found.len() >= limit {
                     return Ok(found);
