@@ -1,27 +1,30 @@
 //! Merges a shard's volumes beside its checkpoints: of all that a node does it is what can wait longest.
 //!
-//! A merge may rewrite gigabytes. Done at once, by all replicas at the same time, it would take a fifth of what they can post.
-//! So one shard of a node merges at a time, and only while the processors have nothing better to do. Until then there are more
-//! volumes for a look-up to ask. The more they are, the more merging is worth, also that which has begun: a machine that never
-//! rests must not collect them for ever.
+//! A merge may rewrite gigabytes. Done at once, by all replicas at the same time, it takes all that their disks can do for a minute, and
+//! the log waits behind it; a low priority for the processor does not change that. So one shard of a node merges at a time, and rests after
+//! each small step, the longer the longer the step took. Until it is done there are more volumes for a look-up to ask. The more they are,
+//! the less it rests: it comes to work just as fast as checkpoints bring volumes, whatever the machine.
 
 use std::io;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::sync::{Semaphore, watch};
 
 use crate::checkpoint::Keeper;
 use crate::store::StoreError;
 
-/// How little a step of a merge is worth beside what the node does for somebody, with so many volumes waiting to become one: a
-/// seventieth, a third, and as much.
-const fn nice(volumes: usize) -> i32 {
-    match volumes {
-        ..16 => 19,
-        16..24 => 5,
-        24.. => 0,
-    }
+/// With so many volumes waiting a merge does not rest. With the eight of which a run begins it works an eighth of the time.
+const BACKLOG_MAX: u32 = 64;
+
+/// The longest rest: whoever ends the shard waits for it.
+const REST_MAX: Duration = Duration::from_millis(250);
+
+/// How long a merge rests after a step, so that its share of the time is the backlog's of [`BACKLOG_MAX`].
+fn rest_after(step: Duration, backlog: usize) -> Duration {
+    let backlog = u32::try_from(backlog).unwrap_or(u32::MAX);
+    let rest = step.saturating_mul(BACKLOG_MAX.saturating_sub(backlog)).checked_div(backlog);
+    rest.unwrap_or_default().min(REST_MAX)
 }
 
 /// Merges the volumes of one shard.
@@ -75,12 +78,11 @@ impl Merger {
                 (self.ends.clone(), room.has_room.clone(), shard.offload);
             let begun = Instant::now();
             let merging = move || {
-                checkpoints.merge_once(&mut |step| {
-                    let goes_on = !*ends.borrow() && *has_room.borrow();
-                    if goes_on {
-                        offload.run_behind(nice(checkpoints.merge_due().len()), step);
-                    }
-                    goes_on
+                let mut step_began = Instant::now();
+                checkpoints.merge_once(&mut |_bytes| {
+                    offload.rest(rest_after(step_began.elapsed(), checkpoints.merge_backlog()));
+                    step_began = Instant::now();
+                    !*ends.borrow() && *has_room.borrow()
                 })
             };
             match shard.offload.run(merging).await {
@@ -93,5 +95,18 @@ impl Merger {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_merge_rests_less_the_more_it_is_behind() {
+        let ms = Duration::from_millis;
+        let rests = [8, 16, 32, 64, 1_000].map(|backlog| rest_after(ms(2), backlog));
+        assert_eq!(rests, [14, 6, 2, 0, 0].map(ms));
+        assert_eq!(rest_after(ms(10_000), 8), REST_MAX);
     }
 }

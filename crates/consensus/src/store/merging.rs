@@ -2,32 +2,40 @@
 
 use std::{ops, sync::Arc};
 
-use super::{Checkpoints, RunStep, StoreError, Volume, VolumeFacts, volume};
+use super::{Checkpoints, Pace, StoreError, Volume, VolumeFacts, volume};
 
 impl Checkpoints {
-    /// The volumes that the next merge makes one of: none when none is due. How many they are says how far merging is behind.
+    /// The volumes that the next merge makes one of: none when none is due.
     pub(crate) fn merge_due(&self) -> Vec<VolumeFacts> {
         let facts: Vec<_> = self.cold.volumes().iter().map(|volume| *volume.facts()).collect();
         volume::due(&facts).and_then(|run| facts.get(run)).unwrap_or_default().to_vec()
     }
 
+    /// How many volumes wait to be merged, in the next run and in those after it: how far merging is behind.
+    pub(crate) fn merge_backlog(&self) -> usize {
+        let mut facts: Vec<_> = self.cold.volumes().iter().map(|volume| *volume.facts()).collect();
+        let runs = std::iter::from_fn(|| {
+            let run = volume::due(&facts)?;
+            facts.truncate(run.start);
+            Some(run.len())
+        });
+        runs.sum()
+    }
+
     /// Merges the next run that is due, if any, and returns the new volume. Call it again until there is
-    /// none. Blocks for as long as the run takes to be read and written, which `run_step` does step by step. When it says no, or
+    /// none. Blocks for as long as the run takes to be read and written, step by step, at a `pace`. When it says no, or
     /// the directory is closed, the run stays as it is.
     ///
     /// The new volume takes the run's place in every checkpoint that names all of it; a checkpoint that
     /// names a part keeps its own. An error about the run's bytes stops the node, like any other read.
-    pub fn merge_once(
-        &self,
-        run_step: &mut RunStep<'_>,
-    ) -> Result<Option<VolumeFacts>, StoreError> {
+    pub fn merge_once(&self, pace: &mut Pace<'_>) -> Result<Option<VolumeFacts>, StoreError> {
         let _turn = self.turn("merge")?;
         let volumes = self.cold.volumes();
         let facts: Vec<_> = volumes.iter().map(|volume| *volume.facts()).collect();
         let Some(run) = volume::due(&facts).and_then(|run| volumes.get(run)) else {
             return Ok(None);
         };
-        let merged = match self.merge_run(run, run_step) {
+        let merged = match self.merge_run(run, pace) {
             Err(StoreError::GivenUp) => return Ok(None),
             Err(StoreError::Unsorted { path }) => {
                 // A name that was forgotten and used anew: the newest volume is asked first, so they may stay as they are.
@@ -62,15 +70,11 @@ impl Checkpoints {
     }
 
     /// Writes the union of a run, lasting but not named.
-    fn merge_run(
-        &self,
-        run: &[Arc<Volume>],
-        run_step: &mut RunStep<'_>,
-    ) -> Result<Volume, StoreError> {
+    fn merge_run(&self, run: &[Arc<Volume>], pace: &mut Pace<'_>) -> Result<Volume, StoreError> {
         let number = self.state().take_number();
         let files = &*self.parts.files;
-        let run_step: &mut RunStep<'_> = &mut |step| !self.is_closed() && run_step(step);
-        let facts = volume::merge(files, &self.dir, run, (number, self.parts.filter_of), run_step)?;
+        let pace: &mut Pace<'_> = &mut |bytes| !self.is_closed() && pace(bytes);
+        let facts = volume::merge(files, &self.dir, run, (number, self.parts.filter_of), pace)?;
         files.sync_dir(&self.dir)?;
         Volume::open(files, &self.dir, &facts)
     }

@@ -336,15 +336,21 @@ fn a_merge_that_is_given_up_leaves_the_run_as_it_was() {
     writer.finish(summary(8)).expect("a whole disk");
     let before = disk.content();
     let mut steps = 0;
-    let merged = checkpoints.merge_once(&mut |step| {
+    let merged = checkpoints.merge_once(&mut |_bytes| {
         steps += 1;
-        steps == 1 && at_once(step)
+        steps == 1
     });
     assert!(merged.expect("nothing is wrong").is_none());
     assert_eq!(steps, 2, "there was more to do");
     assert_eq!(disk.content(), before, "nothing of it stays");
     assert_eq!(checkpoints.cold().volumes().len(), 8);
     checkpoints.merge_once(&mut at_once).expect("mergeable").expect("it is still due");
+}
+
+#[test]
+fn the_backlog_counts_every_run_that_is_due() {
+    let backlog = |volumes| shard(&SimFiles::default(), volumes).merge_backlog();
+    assert_eq!([7, 8, 39, 41].map(backlog), [0, 8, 32, 41]);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use super::{
     FilterOf, Interval, Volume, VolumeFacts, VolumePlan, VolumeWriter, format::corrupt,
     range::Cursor,
 };
-use crate::store::{Files, StoreError};
+use crate::store::{Files, Pace, StoreError};
 
 /// At least so many neighbours become one volume. A record is rewritten about as often as volumes grow
 /// eightfold, and fifty gigabytes lie in two dozen volumes.
@@ -48,23 +48,19 @@ pub(in crate::store) fn due(volumes: &[VolumeFacts]) -> Option<ops::Range<usize>
 /// How many bytes of records a step merges, at the least.
 const STEP_LEN: usize = 256 << 10;
 
-/// Runs one step of a merge, when and where it sees fit. It says no, and has not run it, when the merge is to be given up.
-pub type RunStep<'a> = dyn FnMut(&mut (dyn FnMut() + Send)) -> bool + 'a;
-
-/// The [`RunStep`] of whoever has nothing better to do.
-pub fn at_once(step: &mut (dyn FnMut() + Send)) -> bool {
-    step();
+/// The [`Pace`] of whoever has nothing better to do.
+pub fn at_once(_bytes: u64) -> bool {
     true
 }
 
-/// Writes the union of a run, in log order, to a new file in `dir`. When `run_step` says no, or two volumes have the same name,
-/// nothing of it stays.
+/// Writes the union of a run, in log order, to a new file in `dir`. `pace` is asked before each step; when it says no, or two volumes
+/// have the same name, nothing of it stays.
 pub(in crate::store) fn merge(
     files: &dyn Files,
     dir: &Path,
     run: &[Arc<Volume>],
     (number, filter_of): (u64, FilterOf),
-    run_step: &mut RunStep<'_>,
+    pace: &mut Pace<'_>,
 ) -> Result<VolumeFacts, StoreError> {
     let facts = || run.iter().map(|volume| *volume.facts());
     let Some(interval) = facts().map(|facts| facts.interval).reduce(Interval::until) else {
@@ -73,7 +69,7 @@ pub(in crate::store) fn merge(
     let filter_items_max = facts().fold(0_u64, |sum, facts| sum.saturating_add(facts.filter_items));
     let plan = VolumePlan { number, interval, filter_of, filter_items_max };
     let mut writer = VolumeWriter::create(files, dir, plan)?;
-    if let Err(error) = add_all(&mut writer, run, run_step) {
+    if let Err(error) = add_all(&mut writer, run, pace) {
         drop(writer);
         if matches!(error, StoreError::GivenUp | StoreError::Unsorted { .. }) {
             files.remove(&dir.join(plan.file_name()))?;
@@ -91,7 +87,7 @@ pub(in crate::store) fn merge(
 fn add_all(
     writer: &mut VolumeWriter,
     run: &[Arc<Volume>],
-    run_step: &mut RunStep<'_>,
+    pace: &mut Pace<'_>,
 ) -> Result<(), StoreError> {
     let mut cursors = Vec::with_capacity(run.len());
     for volume in run {
@@ -103,19 +99,19 @@ fn add_all(
     // Highest key first: the next record is at the end, and finding a cursor's new place takes few
     // comparisons.
     cursors.sort_by(|a, b| b.key().cmp(a.key()));
+    let mut added = 0;
     while !cursors.is_empty() {
-        let mut done = Ok(());
-        if !run_step(&mut || done = add_some(writer, &mut cursors)) {
+        if !pace(added as u64) {
             return Err(StoreError::GivenUp);
         }
-        done?;
+        added = add_some(writer, &mut cursors)?;
         cursors.iter_mut().for_each(Cursor::forget_behind);
     }
     Ok(())
 }
 
-/// One step: adds the next records, until they are enough or there are none.
-fn add_some(writer: &mut VolumeWriter, cursors: &mut Vec<Cursor>) -> Result<(), StoreError> {
+/// One step: adds the next records, until they are enough or there are none. Says how many bytes they had.
+fn add_some(writer: &mut VolumeWriter, cursors: &mut Vec<Cursor>) -> Result<usize, StoreError> {
     let mut added = 0_usize;
     while let Some(mut cursor) = cursors.pop() {
         // An account's records of one volume follow each other, and so do most outcomes.
@@ -138,5 +134,5 @@ fn add_some(writer: &mut VolumeWriter, cursors: &mut Vec<Cursor>) -> Result<(), 
             break;
         }
     }
-    Ok(())
+    Ok(added)
 }

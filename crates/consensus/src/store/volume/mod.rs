@@ -36,7 +36,7 @@ pub(super) use format::PREFIX;
 pub use format::{
     FilterItem, FilterOf, Interval, LogIndex, LogTimeMs, MadeMs, Sought, VolumeFacts,
 };
-pub use merge::{RunStep, at_once};
+pub use merge::at_once;
 pub(super) use merge::{due, merge};
 pub use range::{Range, RangeRev};
 pub use reader::Volume;
