@@ -106,11 +106,17 @@ pub(super) fn take<'a>(bytes: &mut &'a [u8], len: usize) -> Option<&'a [u8]> {
 }
 
 /// How many leading bytes two keys share.
+#[inline]
 pub(super) fn shared_len(one: &[u8], other: &[u8]) -> usize {
     // Eight at a time: names share most of theirs.
-    let (words, others) = (one.as_chunks::<8>().0, other.as_chunks::<8>().0);
-    let words = words.iter().zip(others).take_while(|(a, b)| a == b).count();
-    let shared = words.saturating_mul(8);
+    let mut shared = 0_usize;
+    for (a, b) in one.as_chunks().0.iter().zip(other.as_chunks().0) {
+        let differing = u64::from_be_bytes(*a) ^ u64::from_be_bytes(*b);
+        shared = shared.wrapping_add(differing.leading_zeros() as usize / 8);
+        if differing != 0 {
+            return shared;
+        }
+    }
     let rest = one.iter().skip(shared).zip(other.iter().skip(shared));
     shared.saturating_add(rest.take_while(|(a, b)| a == b).count())
 }

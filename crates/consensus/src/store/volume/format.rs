@@ -149,28 +149,29 @@ pub(super) struct Footer {
 }
 
 /// Appends a record: the length of what its key shares with the one before, the rest, the value.
-pub(super) fn put_record(block: &mut Vec<u8>, key_before: &[u8], record: (&[u8], &[u8])) {
-    let (key, value) = record;
-    let shared = encoding::shared_len(key_before, key);
+#[inline]
+pub(super) fn put_record(block: &mut Vec<u8>, shared: usize, (key, value): (&[u8], &[u8])) {
     let rest = key.get(shared..).unwrap_or_default();
-    encoding::put_varint(block, shared as u64);
-    encoding::put_varint(block, rest.len() as u64);
-    encoding::put_varint(block, value.len() as u64);
+    let lens = [shared, rest.len(), value.len()];
+    if shared | rest.len() | value.len() < 0x80 {
+        block.extend_from_slice(&lens.map(|len| len.to_le_bytes()[0]));
+    } else {
+        lens.into_iter().for_each(|len| encoding::put_varint(block, len as u64));
+    }
     block.extend_from_slice(rest);
     block.extend_from_slice(value);
 }
 
 /// Steps over the record at `at`: makes `key` its key, and returns where its value lies.
 /// `None`: the block makes no sense there.
+#[inline]
 pub(super) fn next_record(
     block: &[u8],
     at: &mut usize,
     key: &mut Vec<u8>,
 ) -> Option<ops::Range<usize>> {
     let mut rest = block.get(*at..)?;
-    let shared = encoding::take_varint(&mut rest)?;
-    let key_len = encoding::take_varint(&mut rest)?;
-    let value_len = encoding::take_varint(&mut rest)?;
+    let [shared, key_len, value_len] = take_lens(&mut rest)?;
     if shared > key.len() {
         return None;
     }
@@ -180,6 +181,18 @@ pub(super) fn next_record(
     encoding::take(&mut rest, value_len)?;
     *at = block.len().checked_sub(rest.len())?;
     Some(value_at..*at)
+}
+
+/// The three lengths in front of a record: nearly always a byte each.
+#[inline]
+fn take_lens(bytes: &mut &[u8]) -> Option<[usize; 3]> {
+    let (lens @ [shared, key_len, value_len], rest) = bytes.split_first_chunk()?;
+    if shared | key_len | value_len < 0x80 {
+        *bytes = rest;
+        return Some(lens.map(usize::from));
+    }
+    let mut take = || encoding::take_varint(bytes);
+    Some([take()?, take()?, take()?])
 }
 
 /// One block, as the index knows it. The block's first key lies in a string shared by all.

@@ -36,6 +36,7 @@ impl Cursor {
     }
 
     /// Steps to the next record; `false` at the end.
+    #[inline]
     pub(super) fn advance(&mut self) -> Result<bool, StoreError> {
         while self.at >= self.block.len() {
             if self.next_block >= self.volume.index().blocks.len() {

@@ -154,6 +154,7 @@ impl Volume {
     }
 
     /// Steps over a record of a block, see [`format::next_record`].
+    #[inline]
     pub(super) fn step(
         &self,
         number: usize,

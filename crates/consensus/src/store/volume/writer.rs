@@ -16,7 +16,7 @@ const WRITE_LEN: usize = 256 << 10;
 
 /// How much is written before it is synced. A disk that is given hundreds of megabytes at once lets the log wait for them, and
 /// everybody who waits for the log.
-const SYNC_LEN: usize = 8 << 20;
+const SYNC_LEN: usize = 2 << 20;
 
 /// What must be known of a volume before its first record.
 #[derive(Clone, Copy, Debug)]
@@ -92,16 +92,16 @@ impl VolumeWriter {
         if len > RECORD_LEN_MAX {
             return Err(StoreError::TooLong { what: "a record", len, len_max: RECORD_LEN_MAX });
         }
-        if self.records > 0 && key <= self.last_key.as_slice() {
+        let shared = encoding::shared_len(&self.last_key, key);
+        if self.records > 0 && key.get(shared) <= self.last_key.get(shared) {
             return Err(StoreError::Unsorted { path: self.out.path.clone() });
         }
         let before = self.block.len();
-        let key_before = if before == 0 { &[] } else { self.last_key.as_slice() };
-        format::put_record(&mut self.block, key_before, (key, value));
+        format::put_record(&mut self.block, if before == 0 { 0 } else { shared }, (key, value));
         if before > 0 && self.block.len() > BLOCK_LEN_MAX {
             self.block.truncate(before);
             self.end_block()?;
-            format::put_record(&mut self.block, &[], (key, value));
+            format::put_record(&mut self.block, 0, (key, value));
         }
         if self.block_key.is_none() {
             self.block_key = Some(key.to_vec());
