@@ -39,7 +39,7 @@ impl Holds {
         self.active.values()
     }
 
-    pub(crate) fn image(&self) -> Vec<std::sync::Arc<Page<Hold>>> {
+    pub(crate) fn image(&mut self) -> Vec<std::sync::Arc<Page<Hold>>> {
         self.active.image()
     }
 

@@ -77,7 +77,13 @@ impl Index {
     /// The row at a place that is the right one.
     #[inline]
     pub(crate) fn find(&self, place: Place, is_it: impl Fn(u32) -> bool) -> Option<u32> {
-        self.part(place).find(place.hash, is_it).map(|(_, row)| row)
+        self.find_map(place, |row| is_it(row).then_some(row))
+    }
+
+    /// What `read` makes of the first row at a place of which it makes anything.
+    #[inline]
+    pub(crate) fn find_map<T>(&self, place: Place, read: impl Fn(u32) -> Option<T>) -> Option<T> {
+        self.part(place).find(place.hash, read).map(|(_, found)| found)
     }
 
     /// Adds a row, whose name has none.
@@ -92,7 +98,7 @@ impl Index {
     /// Takes out a row.
     pub(crate) fn remove(&mut self, place: Place, row: u32) {
         let part = self.part_mut(place);
-        if let Some((at, _)) = part.find(place.hash, |other| other == row) {
+        if let Some((at, ())) = part.find(place.hash, |other| (other == row).then_some(())) {
             part.take_out(at);
         }
     }
@@ -129,14 +135,16 @@ impl Part {
         Self { slots: vec![FREE; slots], len: 0 }
     }
 
-    /// The slot and the row of a name.
+    /// The slot of a name, and what `read` has made of its row.
     #[inline]
-    fn find(&self, wanted: u32, is_it: impl Fn(u32) -> bool) -> Option<(usize, u32)> {
+    fn find<T>(&self, wanted: u32, read: impl Fn(u32) -> Option<T>) -> Option<(usize, T)> {
         let mut at = self.home(wanted);
         loop {
             let [hash, row] = self.taken(at)?;
-            if hash == wanted && is_it(row) {
-                return Some((at, row));
+            if hash == wanted
+                && let Some(found) = read(row)
+            {
+                return Some((at, found));
             }
             at = self.after(at);
         }

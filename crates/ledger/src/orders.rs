@@ -128,7 +128,7 @@ impl Orders {
         ids.filter_map(|id| self.get(id))
     }
 
-    pub(crate) fn image(&self) -> Vec<Arc<Page<Kept>>> {
+    pub(crate) fn image(&mut self) -> Vec<Arc<Page<Kept>>> {
         self.open.image()
     }
 

@@ -1,8 +1,8 @@
 //! A table of records by id, in pages that a checkpoint can keep while the ledger goes on.
 //!
 //! Records lie in pages of [`PAGE_ROWS`]; an image of the table is a copy of the pages' handles, and a page is copied
-//! only when it is written while an image still holds it. So taking an image of ten million accounts costs about a
-//! millisecond, and each page then costs one copy of a few kilobytes, once.
+//! only when it is written while an image still holds it. So taking an image of ten million accounts costs a few
+//! milliseconds, and each page then costs one copy of a few kilobytes, once.
 
 use std::hash::Hash;
 use std::hint::black_box;
@@ -16,6 +16,51 @@ pub(crate) const PAGE_ROWS: usize = 128;
 /// One page: a row is empty after its record was removed.
 pub(crate) type Page<V> = Vec<Option<V>>;
 
+/// A page as its table has it. One that is the table's own is reached without a count of its holders in between, which in a large
+/// table is one more wait for memory, and for a write an atomic operation too.
+#[derive(Clone, Debug)]
+enum Leaf<V> {
+    Own(Page<V>),
+    /// An image has it too, or had.
+    Shared(Arc<Page<V>>),
+}
+
+impl<V: Clone> Leaf<V> {
+    #[inline]
+    fn page(&self) -> &Page<V> {
+        match self {
+            Self::Own(page) => page,
+            Self::Shared(page) => page,
+        }
+    }
+
+    #[inline]
+    fn page_mut(&mut self) -> &mut Page<V> {
+        if let Self::Shared(_) = self {
+            self.take_back();
+        }
+        let Self::Own(page) = self else { unreachable!("it was taken back") };
+        page
+    }
+
+    /// Copies the page if an image still has it.
+    #[cold]
+    fn take_back(&mut self) {
+        if let Self::Shared(page) = std::mem::replace(self, Self::Own(Vec::new())) {
+            *self = Self::Own(Arc::unwrap_or_clone(page));
+        }
+    }
+
+    fn share(&mut self) -> Arc<Page<V>> {
+        let page = match self {
+            Self::Own(page) => Arc::new(std::mem::take(page)),
+            Self::Shared(page) => return Arc::clone(page),
+        };
+        *self = Self::Shared(Arc::clone(&page));
+        page
+    }
+}
+
 /// What has an id of its own.
 pub(crate) trait Record: Clone {
     type Id: Hash + Eq + Copy;
@@ -27,7 +72,7 @@ pub(crate) trait Record: Clone {
 #[derive(Clone, Debug)]
 pub(crate) struct Table<V> {
     index: Index,
-    pages: Vec<Arc<Page<V>>>,
+    pages: Vec<Leaf<V>>,
     free: Vec<u32>,
     len: usize,
 }
@@ -46,7 +91,7 @@ impl<V: Record> Table<V> {
     }
 
     pub(crate) fn get(&self, id: &V::Id) -> Option<&V> {
-        in_row(&self.pages, self.row(id)?)
+        self.find(id).map(|(_, record)| record)
     }
 
     /// Brings the records of some ids into the processor's cache, all of them before any is asked for. They lie all over the memory: a
@@ -60,7 +105,9 @@ impl<V: Record> Table<V> {
         let mut rows = Vec::with_capacity(ids.len());
         rows.extend(ids.iter().filter_map(|id| self.index.find(*id, |_| true)).map(place));
         let mut cells: Vec<&Option<V>> = Vec::with_capacity(ids.len());
-        cells.extend(rows.into_iter().filter_map(|(page, row)| self.pages.get(page)?.get(row)));
+        cells.extend(
+            rows.into_iter().filter_map(|(page, row)| self.pages.get(page)?.page().get(row)),
+        );
         for cell in cells {
             black_box(*cell);
         }
@@ -82,7 +129,7 @@ impl<V: Record> Table<V> {
         let mut records = records.into_iter();
         while records.len() > 0 {
             let before = self.page_with_room().saturating_mul(PAGE_ROWS);
-            let page = Arc::make_mut(self.pages.last_mut().expect("just made sure of one"));
+            let page = self.pages.last_mut().expect("just made sure of one").page_mut();
             let room = PAGE_ROWS.saturating_sub(page.len());
             for record in records.by_ref().take(room) {
                 self.index.insert(Place::of(&record.id()), row_number(before, page.len()));
@@ -117,17 +164,25 @@ impl<V: Record> Table<V> {
 
     /// All records, in the order of their rows.
     pub(crate) fn values(&self) -> impl Iterator<Item = &V> {
-        self.pages.iter().flat_map(|page| page.iter().flatten())
+        self.pages.iter().flat_map(|leaf| leaf.page().iter().flatten())
     }
 
     /// The pages as they are now: cheap, and unchanged by what is written later.
-    pub(crate) fn image(&self) -> Vec<Arc<Page<V>>> {
-        self.pages.clone()
+    pub(crate) fn image(&mut self) -> Vec<Arc<Page<V>>> {
+        self.pages.iter_mut().map(Leaf::share).collect()
     }
 
     fn row(&self, id: &V::Id) -> Option<u32> {
-        let is_it = |row| in_row(&self.pages, row).is_some_and(|record| record.id() == *id);
-        self.index.find(Place::of(id), is_it)
+        self.find(id).map(|(row, _)| row)
+    }
+
+    #[inline]
+    fn find(&self, id: &V::Id) -> Option<(u32, &V)> {
+        self.index.find_map(Place::of(id), |row| {
+            let (page, inside) = place(row);
+            let record = self.pages.get(page)?.page().get(inside)?.as_ref()?;
+            (record.id() == *id).then_some((row, record))
+        })
     }
 
     fn free_row(&mut self) -> u32 {
@@ -135,7 +190,7 @@ impl<V: Record> Table<V> {
             return row;
         }
         let before = self.page_with_room().saturating_mul(PAGE_ROWS);
-        let page = Arc::make_mut(self.pages.last_mut().expect("just made sure of one"));
+        let page = self.pages.last_mut().expect("just made sure of one").page_mut();
         let row = row_number(before, page.len());
         page.push(None);
         row
@@ -143,9 +198,9 @@ impl<V: Record> Table<V> {
 
     /// Makes sure that the last page has room for a row, and says which page that is.
     fn page_with_room(&mut self) -> usize {
-        let is_full = self.pages.last().is_none_or(|page| page.len() == PAGE_ROWS);
+        let is_full = self.pages.last().is_none_or(|leaf| leaf.page().len() == PAGE_ROWS);
         if is_full {
-            self.pages.push(Arc::new(Vec::with_capacity(PAGE_ROWS)));
+            self.pages.push(Leaf::Own(Vec::with_capacity(PAGE_ROWS)));
         }
         self.pages.len().saturating_sub(1)
     }
@@ -153,7 +208,7 @@ impl<V: Record> Table<V> {
     fn cell(&mut self, row: u32) -> &mut Option<V> {
         let (page, row) = place(row);
         let page = self.pages.get_mut(page).expect("a row lies in a page");
-        Arc::make_mut(page).get_mut(row).expect("a row lies in its page")
+        page.page_mut().get_mut(row).expect("a row lies in its page")
     }
 }
 
