@@ -140,6 +140,7 @@ impl Ledger {
     fn prefetch<'a>(&self, requests: impl ExactSizeIterator<Item = &'a Request>) {
         let mut keys = Vec::with_capacity(requests.len());
         let mut accounts = Vec::with_capacity(requests.len().saturating_mul(2));
+        let mut oldest = Some(Time(u64::MAX));
         for request in requests {
             let command = request.command.bare();
             if let Command::Deliver { message, .. } = command {
@@ -149,6 +150,7 @@ impl Ledger {
                 continue;
             }
             keys.push(Place::of(&request.scoped_key()));
+            oldest = oldest.min(request.key.time());
             if let Command::Transfer { debit, credit, .. } | Command::Hold { debit, credit, .. } =
                 command
             {
@@ -158,7 +160,7 @@ impl Ledger {
                 accounts.push(Place::of(account));
             }
         }
-        self.recent.prefetch(&keys);
+        self.recent.prefetch(&keys, oldest);
         self.channels.waiting().prefetch(&keys);
         self.accounts.prefetch(&accounts);
     }

@@ -72,16 +72,27 @@ struct Outcomes {
     /// Rows before this one are forgotten.
     first: usize,
     index: Index,
+    /// When the youngest key was made, of those that tell.
+    newest: Option<Time>,
 }
 
 impl Outcomes {
     /// With room for `expected` keys in the index: growing means hashing all anew.
     fn new(expected: usize) -> Self {
-        Self { rows: List::new(), first: 0, index: Index::new(expected) }
+        Self { rows: List::new(), first: 0, index: Index::new(expected), newest: None }
+    }
+
+    /// Whether a key that was made then, or does not tell, may be here. Of a frozen chunk that is hardly ever so for a new key, which then
+    /// need not wait for its index.
+    fn may_have(&self, made: Option<Time>) -> bool {
+        made <= self.newest
     }
 
     /// The outcome of a key, whose place in any index this is.
     fn get(&self, scoped: &ScopedKey, place: Place) -> Option<KeptOutcome> {
+        if !self.may_have(scoped.key.time()) {
+            return None;
+        }
         let is_it = |row| self.row(row).is_some_and(|row| row.scoped() == *scoped);
         let row = self.index.find(place, is_it)?;
         self.row(row).map(OutcomeRow::kept)
@@ -89,6 +100,7 @@ impl Outcomes {
 
     fn insert(&mut self, row: OutcomeRow) {
         let place = Place::of(&row.scoped());
+        self.newest = self.newest.max(row.key.time());
         let number = u32::try_from(self.rows.push(row)).expect("a chunk is far below 2^32 rows");
         self.index.insert(place, number);
     }
@@ -321,9 +333,12 @@ impl Recent {
         self.chunks().find_map(|chunk| chunk.outcomes.get(scoped, place))
     }
 
-    /// Brings near where some keys are looked for, and where they will be kept.
-    pub(crate) fn prefetch(&self, keys: &[Place]) {
-        self.chunks().for_each(|chunk| chunk.outcomes.index.prefetch(keys));
+    /// Brings near where some keys are looked for, and where they will be kept. `oldest` is when the oldest was made, if all tell.
+    pub(crate) fn prefetch(&self, keys: &[Place], oldest: Option<Time>) {
+        self.open.outcomes.index.prefetch(keys);
+        for chunk in self.frozen.iter().filter(|chunk| chunk.outcomes.may_have(oldest)) {
+            chunk.outcomes.index.prefetch(keys);
+        }
     }
 
     pub(crate) fn hold(&self, hold: &HoldId) -> Option<&Hold> {

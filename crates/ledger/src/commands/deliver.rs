@@ -132,7 +132,7 @@ impl Ledger {
         if let Some((_, first)) = payments.first() {
             let keys = self.channels.waiting().keys_from(&first.transfer, payments.len());
             self.channels.waiting().prefetch(&keys);
-            self.recent.prefetch(&keys);
+            self.recent.prefetch(&keys, None);
         }
         let mut returned = Vec::new();
         let mut refused = refused.iter().peekable();
