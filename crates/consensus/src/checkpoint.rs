@@ -275,7 +275,7 @@ impl RaftSnapshotBuilder<Group> for Builder {
         let (life, number) = (frozen.life, frozen.image.number());
         let checkpoints = Arc::clone(&shard.checkpoints);
         let begun = Instant::now();
-        let written = shard.offload.run(move || write(&checkpoints, &frozen, &meta)).await;
+        let written = shard.offload.run(move || write(&checkpoints, frozen, &meta)).await;
         let made = written.map(|published| {
             shard.state.is_durable(life, number);
             Mark::of(&published.checkpoint, published.purge_upto)
@@ -301,10 +301,10 @@ impl RaftSnapshotBuilder<Group> for Builder {
 /// Writes pages and volume, and names them. Blocks.
 pub(crate) fn write(
     checkpoints: &Checkpoints,
-    frozen: &Frozen,
+    frozen: Frozen,
     meta: &Meta,
 ) -> Result<Published, StoreError> {
-    let image = &frozen.image;
+    let Frozen { mut image, bytes, .. } = frozen;
     let log_index = LogIndex(meta.last_log_id.map_or(0, |last| last.index));
     let before = checkpoints.newest().map_or(0, |newest| newest.log_index.0.saturating_add(1));
     let (first_at, last_at) = image.times().unwrap_or_default();
@@ -314,9 +314,9 @@ pub(crate) fn write(
         first_ms: LogTimeMs(first_at.0),
         last_ms: LogTimeMs(last_at.0),
     };
-    let items_max = (frozen.bytes / REQUEST_BYTES_PER_ITEM).saturating_add(ITEMS_MIN);
+    let items_max = (bytes / REQUEST_BYTES_PER_ITEM).saturating_add(ITEMS_MIN);
     let mut writer = checkpoints.begin(interval, items_max)?;
-    for (name, value) in image.pages() {
+    for (name, value) in image.take_pages() {
         writer.page(name, value)?;
     }
     image.each_cold_record(|record| writer.record(&record.key, &record.value))?;

@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use bincode::{Decode, Encode};
 
-use crate::account::Account;
 use crate::account::AccountKind;
 use crate::amount::Currency;
 use crate::channels::{Channel, Cursors, Message, Pending};
@@ -30,6 +29,8 @@ use crate::retention::Retention;
 use crate::slots::Shards;
 use crate::table::Page;
 
+mod accounts;
+mod grouping;
 mod records;
 
 /// The ledger's own facts, beside its records.
@@ -49,6 +50,9 @@ struct Facts {
 }
 
 const FACTS: &[u8] = b"f";
+
+/// Pages of the ledger's table of accounts in one page: about 16 KiB, and 64 KiB at the most.
+const PAGE_ACCOUNT_PAGES: usize = 5;
 
 /// Messages, or waiting requests, in one page.
 const PAGE_MESSAGES: usize = 128;
@@ -192,10 +196,16 @@ impl Image {
 
     /// The pages of the generation, in the order of their names.
     pub fn pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
-        let accounts = (0_u32..).zip(&self.accounts).map(|(number, page)| {
-            let rows: Vec<Account> = page.iter().flatten().map(|stored| stored.account).collect();
-            (page_name(b'a', number), page_bytes(&rows))
-        });
+        account_pages(self.accounts.clone()).chain(self.other_pages())
+    }
+
+    /// As [`Self::pages`], for whoever reads them once: the image lets go of its accounts as they are read, so that the ledger need not
+    /// copy them any more. Afterwards it has none, and is good for its volume only.
+    pub fn take_pages(&mut self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        account_pages(std::mem::take(&mut self.accounts)).chain(self.other_pages())
+    }
+
+    fn other_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         let holds = (0_u32..).zip(&self.holds).map(|(number, page)| {
             let rows: Vec<Hold> = page.iter().flatten().copied().collect();
             (page_name(b'h', number), page_bytes(&rows))
@@ -206,8 +216,7 @@ impl Image {
             .map(|(number, waiting)| (page_name(b'w', number), page_bytes(&waiting.to_vec())));
         let cuts = Some(&self.cuts).filter(|cuts| !cuts.is_empty());
         let cuts = cuts.map(|cuts| (page_name(b'k', 0), page_bytes(cuts)));
-        accounts
-            .chain(self.channel_pages())
+        self.channel_pages()
             .chain(self.directory_pages())
             .chain(facts)
             .chain(holds)
@@ -253,6 +262,16 @@ impl Image {
             std::iter::once(cursors).chain(pages)
         })
     }
+}
+
+fn account_pages(pages: Vec<Arc<Page<Stored>>>) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+    let mut pages = pages.into_iter();
+    let written = std::iter::from_fn(move || {
+        let some: Vec<_> = pages.by_ref().take(PAGE_ACCOUNT_PAGES).collect();
+        let stored = some.iter().flat_map(|page| page.iter().flatten());
+        (!some.is_empty()).then(|| accounts::write(stored.map(|stored| &stored.account)))
+    });
+    (0_u32..).zip(written).map(|(number, page)| (page_name(b'a', number), page))
 }
 
 fn page_name(kind: u8, number: u32) -> Vec<u8> {
@@ -308,8 +327,7 @@ impl ImagePage {
         if name.first() != Some(&b'a') {
             return Ok(Self(Content::Other { name: name.to_vec(), value: value.to_vec() }));
         }
-        let accounts = read_page::<Vec<Account>>(value)?.into_iter();
-        let stored = accounts.map(|account| {
+        let stored = accounts::read(value)?.into_iter().map(|account| {
             let part = hash::word(&account);
             Stored { account, last_line: LinePlace::NOWHERE, part }
         });

@@ -225,15 +225,18 @@ impl Chunk {
         u64::try_from(records.saturating_add(self.outcomes.rows.len())).unwrap_or(u64::MAX)
     }
 
-    /// The keys that have an outcome here, each with the number of its row.
-    pub(crate) fn outcome_keys(&self) -> impl Iterator<Item = (u32, ScopedKey)> {
-        let rows = (0..).zip(self.outcomes.rows.iter()).skip(self.outcomes.first);
-        rows.map(|(number, row)| (number, row.scoped()))
+    /// The outcomes that are not forgotten, in the order of their execution.
+    pub(crate) fn outcomes(&self) -> impl Iterator<Item = &OutcomeRow> {
+        self.outcomes.iter()
     }
 
-    /// An outcome by the number of its row.
-    pub(crate) fn outcome_at(&self, row: u32) -> Option<&OutcomeRow> {
-        self.outcomes.row(row)
+    pub(crate) fn outcomes_len(&self) -> usize {
+        self.outcomes.rows.len().saturating_sub(self.outcomes.first)
+    }
+
+    /// One of [`Self::outcomes`], by its place among them.
+    pub(crate) fn outcome_at(&self, place: usize) -> Option<&OutcomeRow> {
+        self.outcomes.rows.get(self.outcomes.first.checked_add(place)?)
     }
 
     /// What a row of this chunk knows of elsewhere.

@@ -9,11 +9,11 @@
 
 mod world;
 
-use ledger::codec::{get_cold, put_cold};
 use ledger::{
-    Account, AccountKind, Amount, Books, Command, Currency, Image, Ledger, Request, Restore, Shards,
+    AccountKind, Amount, Books, Command, Currency, Image, ImagePage, Key, Ledger, Request, Restore,
+    Shards,
 };
-use world::{BOOKS, World, account, request};
+use world::{BOOKS, START, World, account, request};
 
 fn open(number: u64) -> Request {
     let (currency, kind) = (Currency::CNY, AccountKind::Wallet);
@@ -75,15 +75,44 @@ fn a_damaged_generation_is_refused() {
         assert!(restore_pages(kept.map(|(_, page)| page)).is_err(), "page {left_out} is missing");
     }
 
-    // A page that reads well, and differs in what no sum of money shows.
+    // Pages that read well, of which some differ in what no sum of money shows: an id, a version, a time.
     let (name, value) = &pages[0];
-    let mut accounts: Vec<Account> = get_cold(&value[1..]).unwrap();
-    accounts[1].version += 1;
-    let mut changed = value[..1].to_vec();
-    put_cold(&accounts, &mut changed);
-    let changed = (name.clone(), changed);
-    let others = pages.iter().skip(1);
-    assert!(restore_pages(std::iter::once(&changed).chain(others)).is_err(), "another version");
+    let mut read_well = 0;
+    for at in 0..100 {
+        let mut changed = (name.clone(), value.clone());
+        changed.1[at] ^= 2;
+        read_well += usize::from(ImagePage::read(name, &changed.1).is_ok());
+        let others = pages.iter().skip(1);
+        assert!(restore_pages(std::iter::once(&changed).chain(others)).is_err(), "byte {at}");
+    }
+    assert!(read_well > 50, "only {read_well} were left for the digest to find");
+}
+
+#[test]
+fn an_image_whose_pages_were_taken_still_has_its_volume() {
+    let mut world = World::new();
+    world.apply((0..2_000).map(open).collect());
+    let mut image = world.ledger.freeze();
+    let pages: Vec<_> = image.pages().collect();
+    let records: Vec<_> = image.cold_records().collect();
+    world.apply((2_000..2_100).map(open).collect());
+    assert!(image.take_pages().eq(pages));
+    assert!(image.cold_records().eq(records));
+}
+
+/// A chunk that is being written is not searched for keys that are younger than all it has.
+#[test]
+fn a_frozen_chunk_remembers_keys_of_every_age() {
+    let made_at = |ms: u64| {
+        let bits = u128::from(START.0 + ms) << 80 | 7 << 76 | 0b10 << 62;
+        Request { key: Key::from_uuid_v7(bits).unwrap(), ..open(ms) }
+    };
+    let timeless = Request { key: Key::from_digest([9; 16]), ..open(9) };
+    let requests = vec![made_at(2), made_at(3), timeless, made_at(1)];
+    let mut world = World::new();
+    world.apply(requests.clone());
+    world.freeze();
+    assert!(world.apply(requests).iter().all(|answer| answer.replayed));
 }
 
 fn restore(image: &Image, books: Books) -> Result<Ledger, ledger::Corrupt> {

@@ -176,7 +176,7 @@ impl Beginning<'_> {
         ledger.settle_in(&nodes.collect(), &placements.collect());
         for _ in 0..2 {
             let frozen = Frozen { image: ledger.freeze(), bytes: 0, life: 0 };
-            checkpoint::write(checkpoints, &frozen, meta)?;
+            checkpoint::write(checkpoints, frozen, meta)?;
         }
         Ok(())
     }

@@ -36,8 +36,9 @@ impl Sample {
                 let frozen = Frozen { image: ledger.freeze(), bytes: 4_096, life: 0 };
                 let last_log_id = Some(log_id(1, ledger.index()));
                 let meta = Meta { last_log_id, ..Meta::default() };
-                checkpoint::write(&checkpoints, &frozen, &meta).unwrap();
-                ledger.evict(frozen.image.number());
+                let number = frozen.image.number();
+                checkpoint::write(&checkpoints, frozen, &meta).unwrap();
+                ledger.evict(number);
             }
             apply(&mut ledger, 30);
         }

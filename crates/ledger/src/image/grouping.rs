@@ -1,0 +1,153 @@
+//! Brings millions of records together by what they belong to, without moving them: only their numbers are put in order.
+//!
+//! Where the groups are few they are counted, in one pass that numbers the groups and one that puts each record in its place. Else
+//! they are sorted.
+
+use std::hash::Hash;
+use std::hint::black_box;
+
+use hashbrown::HashMap;
+
+use crate::hash::Fixed;
+
+/// Groups that are counted at the most: with more, their table leaves the processor's caches and sorting is faster.
+const GROUPS_MAX: usize = 1 << 17;
+
+/// How many records are looked up one after the other, with nothing between them.
+const AT_ONCE: usize = 256;
+
+/// A 128-bit id in halves: as one number it would be aligned to 16 bytes, and make what holds it a third larger.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Halves([u64; 2]);
+
+impl Halves {
+    pub(super) fn of(bits: u128) -> Self {
+        let half = |bits: u128| u64::try_from(bits & u128::from(u64::MAX)).expect("64 bits fit");
+        Self([half(bits), half(bits >> 64)])
+    }
+
+    fn whole(self) -> u128 {
+        let Self([low, high]) = self;
+        u128::from(high) << 64 | u128::from(low)
+    }
+}
+
+impl Ord for Halves {
+    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
+        self.whole().cmp(&other.whole())
+    }
+}
+
+impl PartialOrd for Halves {
+    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
+
+    /// What sorting asks. As one number it takes no branch, of which half would be guessed wrongly.
+    fn lt(&self, other: &Self) -> bool {
+        self.whole() < other.whole()
+    }
+}
+
+/// The numbers of `len` records at the most, in the order of their groups, and rising in each. `records` has them rising, and may be
+/// asked twice.
+pub(super) fn by_group<G, I>(len: usize, records: impl Fn() -> I) -> Vec<u32>
+where
+    G: Copy + Ord + Hash,
+    I: Iterator<Item = (G, u32)>,
+{
+    counted(len, records()).unwrap_or_else(|| sorted(len, records()))
+}
+
+fn sorted<G: Copy + Ord>(len: usize, records: impl Iterator<Item = (G, u32)>) -> Vec<u32> {
+    let mut named = Vec::with_capacity(len);
+    records.for_each(|record| named.push(record));
+    named.sort_unstable_by_key(|(group, _)| *group);
+    let mut numbers = Vec::with_capacity(named.len());
+    for group in named.chunk_by_mut(|(one, _), (other, _)| one == other) {
+        group.sort_unstable_by_key(|(_, number)| *number);
+        numbers.extend(group.iter().map(|(_, number)| *number));
+    }
+    numbers
+}
+
+/// `None` with more than [`GROUPS_MAX`] groups.
+fn counted<G>(len: usize, mut records: impl Iterator<Item = (G, u32)>) -> Option<Vec<u32>>
+where
+    G: Copy + Ord + Hash,
+{
+    let mut groups: HashMap<G, u32, Fixed> = HashMap::with_hasher(Fixed);
+    let mut sizes: Vec<u32> = Vec::new();
+    let mut members: Vec<[u32; 2]> = Vec::with_capacity(len);
+    records.try_for_each(|(group, number)| {
+        let group = *groups.entry(group).or_insert_with(|| {
+            sizes.push(0);
+            u32::try_from(sizes.len()).expect("groups have a bound").wrapping_sub(1)
+        });
+        let size = sizes.get_mut(group as usize).expect("it was pushed");
+        *size = size.saturating_add(1);
+        members.push([group, number]);
+        (sizes.len() <= GROUPS_MAX).then_some(())
+    })?;
+    let mut groups: Vec<(G, u32)> = groups.into_iter().collect();
+    groups.sort_unstable();
+    // From here on, instead of a group's size: where its next record belongs.
+    let (mut places, mut end) = (sizes, 0_u32);
+    for (_, group) in groups {
+        let place = places.get_mut(group as usize).expect("each has its size");
+        (*place, end) = (end, end.saturating_add(*place));
+    }
+    let mut numbers = vec![0; members.len()];
+    for [group, number] in members {
+        let place = places.get_mut(group as usize).expect("each has its place");
+        *numbers.get_mut(*place as usize).expect("there is room for each") = number;
+        *place = place.saturating_add(1);
+    }
+    Some(numbers)
+}
+
+/// The same things, whose rows are in the processor's cache when their turn comes. They lie all over the memory: a processor that has
+/// only look-ups to do waits for many of them at once, and for each alone when it has other work between.
+pub(super) fn prefetched<T: Copy, R>(
+    mut things: impl Iterator<Item = T>,
+    read: impl Fn(T) -> R,
+) -> impl Iterator<Item = T> {
+    let gather = std::iter::from_fn(move || {
+        let mut some = Vec::with_capacity(AT_ONCE);
+        some.extend(things.by_ref().take(AT_ONCE));
+        for thing in &some {
+            black_box(read(*thing));
+        }
+        (!some.is_empty()).then_some(some)
+    });
+    gather.flatten()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn counting_and_sorting_come_to_the_same(groups in vec((0..3_u128, 0..3_u128), 0..100)) {
+            let ids: Vec<u128> = groups.into_iter().map(|(high, low)| high << 64 | low).collect();
+            let records = || ids.iter().map(|id| Halves::of(*id)).zip(0..);
+            let mut expected: Vec<u32> = (0..).take(ids.len()).collect();
+            expected.sort_by_key(|number| ids[*number as usize]);
+            prop_assert_eq!(&counted(0, records()).unwrap(), &expected);
+            prop_assert_eq!(sorted(0, records()), expected);
+        }
+    }
+
+    #[test]
+    fn too_many_groups_are_sorted() {
+        let records = || (0..=GROUPS_MAX).rev().zip(0..);
+        assert_eq!(counted(0, records()), None);
+        assert!(
+            by_group(0, records).into_iter().eq((0..=u32::try_from(GROUPS_MAX).unwrap()).rev())
+        );
+    }
+}
