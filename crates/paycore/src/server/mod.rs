@@ -4,6 +4,7 @@ mod admin;
 pub(crate) mod gateway;
 mod life;
 mod logging;
+mod memory;
 pub(crate) mod node;
 mod signals;
 mod sockets;

@@ -80,10 +80,8 @@ pub(crate) struct Args {
 /// Runs the node until it is asked to stop, or must.
 pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let settings = &around.settings;
+    super::memory::keep_what_is_freed();
     super::begin_logging(&settings.log)?;
-    // A gateway uses the same few megabytes again and again, and is faster with huge pages. A node gives back a gigabyte with each
-    // checkpoint, and would have them cleared whole for a part that it uses. Where this is refused, it only takes more memory.
-    let _refused = rustix::thread::disable_transparent_huge_pages(true);
     let topology = args.topology.as_ref().unwrap_or(&settings.cluster.topology);
     let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
     let id = args
