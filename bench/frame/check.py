@@ -9,7 +9,7 @@ import xml.etree.ElementTree
 from pathlib import Path
 
 import rows
-from frame import environment, ours, plot, proc, table
+from frame import environment, ours, plot, proc, steady, table
 from peers import common, etcd, postgres, redis, tigerbeetle
 
 SAMPLES = Path(__file__).resolve().parents[1] / "samples"
@@ -158,8 +158,30 @@ class Tables(unittest.TestCase):
             self.assertLessEqual({word for word in row["ours"] if word.startswith("--")}, flags, row["name"])
 
 
+class LongRuns(unittest.TestCase):
+    """What `bench/steady` makes of a run."""
+
+    @staticmethod
+    def holding(last_per_s=100, last_rss=10, disk=200, slowest=9):
+        """Which checks hold of two minutes."""
+        first = {"per_s": 100, "p99_ms": 1.0, "rss_bytes": 10, "disk_bytes": 1}
+        seconds = [first] * 60 + [first | {"per_s": last_per_s, "rss_bytes": last_rss}] * 61
+        summary = {"posted": 10, "disk_bytes": {"n1": 1, "n2": disk * 10}, "latency_us": {"p99": 1, "max": slowest}}
+        return [holds for _, _, holds in steady.checks(steady.minutes(seconds), summary)]
+
+    def test_each_check_fails_by_itself(self):
+        self.assertEqual(self.holding(), [True] * 4)
+        for place, broken in enumerate([{"last_per_s": 94}, {"last_rss": 13}, {"disk": 301}, {"slowest": 11}]):
+            self.assertEqual(self.holding(**broken), [other != place for other in range(4)])
+
+    def test_a_second_is_read(self):
+        line = "  61 s  posted    99012/s  attempts    99012/s  rejected      0/s  failed      0/s  p50     12.5 ms  p99     40.1 ms  open 7"
+        self.assertEqual(steady.parse_second(line), {"s": 61, "per_s": 99_012, "p50_ms": 12.5, "p99_ms": 40.1})
+        self.assertIsNone(steady.parse_second("opening 10000 accounts …"))
+
+
 def main():
-    suite = unittest.TestSuite(unittest.defaultTestLoader.loadTestsFromTestCase(case) for case in (Parsers, Tables))
+    suite = unittest.TestSuite(unittest.defaultTestLoader.loadTestsFromTestCase(case) for case in (Parsers, Tables, LongRuns))
     result = unittest.TextTestRunner(verbosity=1).run(suite)
     failed = len(result.failures) + len(result.errors)
     print(f"{result.testsRun - failed} passed, {failed} failed")

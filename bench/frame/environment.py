@@ -28,6 +28,12 @@ def gather(data):
     }
 
 
+def words(about):
+    """The machine, for the head of a table."""
+    return (f"{about['cpu_model']}, {about['cores']} cores, {about['memory_bytes'] / 2**30:.0f} GiB, Linux {about['kernel']}, "
+            f"{about['file_system']}")
+
+
 def commit():
     """Of the work tree; what is changed and not committed is said."""
     def git(*words):

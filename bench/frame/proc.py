@@ -10,6 +10,7 @@ import os
 import subprocess
 import threading
 import time
+from contextlib import suppress
 
 TICKS = os.sysconf("SC_CLK_TCK")
 SECTOR = 512  # Bytes, whatever the disk's own sectors are.
@@ -40,6 +41,28 @@ def tree(root):
 def cpu_s(process):
     """What the tree under a process has used."""
     return sum(tree(process.pid).values())
+
+
+def children(parent):
+    """The ids of a process's children."""
+    return [int(child) for child in subprocess.check_output(["pgrep", "-P", str(parent)], text=True).split()]
+
+
+def memory(pid):
+    """Resident bytes of a process: now, and the most that it has had."""
+    with open(f"/proc/{pid}/status", encoding="utf-8") as file:
+        fields = dict(line.split(":", 1) for line in file)
+    return {name: int(fields[field].split()[0]) * 1024 for name, field in (("now", "VmRSS"), ("most", "VmHWM"))}
+
+
+def bytes_under(folder):
+    """What the files under a folder take of the disk, while they come and go."""
+    total = 0
+    for inside, _, names in os.walk(folder):
+        for name in names:
+            with suppress(FileNotFoundError):
+                total += os.stat(os.path.join(inside, name)).st_blocks * SECTOR
+    return total
 
 
 def parse_disk(text):

@@ -2,6 +2,8 @@
 
 from statistics import median
 
+from . import environment
+
 
 def spread(values):
     """Least, middle and greatest; None where nothing is known."""
@@ -90,8 +92,7 @@ def markdown(result):
     lines = [
         f"# {about['started'][:10]}, commit {about['commit']}",
         "",
-        f"{about['cpu_model']}, {about['cores']} cores, {about['memory_bytes'] / 2**30:.0f} GiB, Linux {about['kernel']}, "
-        f"{about['file_system']}. Load average at the beginning: {about['load_average']}. "
+        f"{environment.words(about)}. Load average at the beginning: {about['load_average']}. "
         f"{result['rounds']} rounds of {result['seconds']:g} s each, in turn. Every commit is synced.",
         "",
         "The ratio is ours to the peer's by their medians, or to another row of ours: transfers a second (more is better), and CPU "
