@@ -383,7 +383,7 @@ fn nothing_grows_without_a_bound() {
     {
         assert!(largest[what] <= most, "{what}: {largest:?}");
     }
-    // From eight on they are made one, and from two dozen on at once, however busy the machine is.
+    // From eight on they are made one, and such small ones in a few steps, however busy the machine is.
     assert!(largest["volumes"] <= 32, "{largest:?}");
     // The log's cache, sled's, and what threads keep of what they freed.
     assert!(resident.iter().all(|bytes| *bytes < 640 << 20), "it grows: {resident:?}");
