@@ -12,7 +12,7 @@
 //!           traits      tenant, currency, kind, freezes, closed; left out where they are those of the one before
 //! ```
 //!
-//! Numbers are LEB128, signed ones after the zigzag mapping of Protocol Buffers. An account takes about 20 bytes, and took 55 in the
+//! Numbers are LEB128, signed ones after the zigzag mapping of Protocol Buffers. An account takes about 20 bytes, and took 46 in the
 //! first format, which is still read.
 
 use super::read_page;
