@@ -3,7 +3,7 @@
 //! A merge may rewrite gigabytes. Done at once, by all replicas at the same time, it takes all that their disks can do for a minute, and
 //! the log waits behind it; a low priority for the processor does not change that. So one shard of a node merges at a time, and rests after
 //! each small step, the longer the longer the step took. Until it is done there are more volumes for a look-up to ask. The more they are,
-//! the less it rests: it comes to work just as fast as checkpoints bring volumes, whatever the machine.
+//! the less it rests: a machine that never rests must not collect them for ever.
 
 use std::io;
 use std::sync::Arc;
