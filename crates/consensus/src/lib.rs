@@ -59,6 +59,7 @@ pub mod simulated;
 mod snapshot;
 mod space;
 mod state;
+mod statements;
 mod stop;
 pub mod store;
 mod transport;

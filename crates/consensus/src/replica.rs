@@ -423,12 +423,12 @@ impl Replica {
         image.send(take).map_err(|error| self.failed(error))
     }
 
-    fn failed(&self, error: StoreError) -> ReadError {
+    pub(crate) fn failed(&self, error: StoreError) -> ReadError {
         let _stopping = self.host.shard.store_failed(error);
         ReadError::Stopped
     }
 
-    fn corrupt(&self, error: ledger::Corrupt) -> ReadError {
+    pub(crate) fn corrupt(&self, error: ledger::Corrupt) -> ReadError {
         self.host.shard.stop.stop(StopReason::Record { shard: self.shard(), error });
         ReadError::Stopped
     }

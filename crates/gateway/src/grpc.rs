@@ -323,6 +323,14 @@ impl Payments for Doors {
         self.reads.postings(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
     }
 
+    async fn batch_list_postings(
+        &self,
+        call: Request<v1::BatchListPostingsRequest>,
+    ) -> Result<Response<v1::BatchListPostingsResponse>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        self.reads.statements(&grant, &call.into_inner(), deadline).await.map(Response::new)
+    }
+
     async fn lookup_outcome(
         &self,
         call: Request<v1::LookupOutcomeRequest>,

@@ -3,6 +3,8 @@
 //! A read changes nothing, so it is asked again, at whoever leads now, until somebody answers or its caller stops
 //! waiting.
 
+mod statements;
+
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -268,7 +268,8 @@ async fn status(address: &str) -> Option<ReplicaStatus> {
         | Answer::CutPage(_)
         | Answer::Order(_)
         | Answer::Events(_)
-        | Answer::Bucket(_) => None,
+        | Answer::Bucket(_)
+        | Answer::Statements(_) => None,
     }
 }
 

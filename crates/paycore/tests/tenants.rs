@@ -157,6 +157,20 @@ impl Caller {
         self.client.clone().list_postings(self.call(asked)).await.map(tonic::Response::into_inner)
     }
 
+    /// The newest page of each; without its position, which moves by itself.
+    async fn statements(
+        &self,
+        parents: &[String],
+        page_size: i32,
+        stale_ok: bool,
+    ) -> Result<Vec<Option<v1::ListPostingsResponse>>, Status> {
+        let asked = v1::BatchListPostingsRequest { parents: parents.to_vec(), page_size, stale_ok };
+        let answer = self.client.clone().batch_list_postings(self.call(asked)).await?;
+        let pages = answer.into_inner().statements.into_iter().map(|statement| statement.page);
+        let timeless = |page| v1::ListPostingsResponse { position: None, ..page };
+        Ok(pages.map(|page| page.map(timeless)).collect())
+    }
+
     async fn outcome(
         &self,
         subject: &str,
@@ -429,6 +443,9 @@ async fn nobody_reads(wang: &Caller, lin: &Caller, scene: &Scene) {
             assert_eq!(code(wang.account(account, stale_ok).await), not_found);
             assert_eq!(code(wang.statement(account, (0, ""), stale_ok).await), not_found);
         }
+        let mixed = [&scene.lin, &scene.wang, &scene.lin_frozen].map(String::clone);
+        let pages = wang.statements(&mixed, 0, stale_ok).await.unwrap();
+        assert_eq!(pages.iter().map(Option::is_some).collect::<Vec<_>>(), [false, true, false]);
         let token = (1, page.next_page_token.as_str());
         assert_eq!(code(wang.statement(&scene.lin, token, stale_ok).await), not_found);
         let other = wang.statement(&scene.wang, token, stale_ok).await;
@@ -468,6 +485,7 @@ async fn strangers_and_readers(cluster: &Cluster, clerk: &Caller, scene: &Scene)
         assert_eq!(code(caller.account(&scene.lin, true).await), reads);
         assert_eq!(code(caller.hold(&scene.hold, true).await), reads);
         assert_eq!(code(caller.statement(&scene.lin, (0, ""), true).await), reads);
+        assert_eq!(code(caller.statements(std::slice::from_ref(&scene.lin), 0, true).await), reads);
         let outcome = caller.outcome(&scene.lin, v1::Operation::Transfer, "inner").await;
         assert_eq!(code(outcome), reads);
     }
@@ -475,6 +493,41 @@ async fn strangers_and_readers(cluster: &Cluster, clerk: &Caller, scene: &Scene)
     assert_eq!(refused.code(), Code::Unauthenticated);
     let refused = clerk.one(close("k", &scene.lin_empty)).await.unwrap_err();
     assert_eq!(refused.code(), Code::PermissionDenied);
+}
+
+#[test]
+fn many_statements_at_once_are_those_read_alone_on_every_shard() {
+    let cluster = Cluster::start_of("dev-1.toml", 4, "");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async {
+        let of = |tenant| Caller { key: None, tenant: Some(tenant), ..Caller::new(&cluster, "") };
+        let (lin, wang) = (of(1), of(2));
+        let id = |number: u32, slot: u32| {
+            format!("accounts/acc_019200000000700080000000{number:05x}{slot:03x}")
+        };
+        let mut parents = Vec::new();
+        for (transfers, slot) in [(3, 0xf00), (0, 0x100), (1, 0x900), (2, 0x500)] {
+            let [payer, payee, foreign, nobodys] = [4, 2, 3, 1].map(|number| id(number, slot));
+            for (owner, account, opening) in
+                [(&lin, &payer, 100), (&lin, &payee, 0), (&wang, &foreign, 100)]
+            {
+                owner.one(open("open", account, opening)).await.unwrap();
+            }
+            for n in 1..=transfers {
+                lin.one(transfer(&format!("t{n}"), &payer, &payee, n)).await.unwrap();
+            }
+            parents.extend([payer.clone(), foreign, payee, nobodys, payer]);
+        }
+        for (page_size, stale_ok) in [(0, false), (2, false), (1, true)] {
+            let mut alone = Vec::new();
+            for parent in &parents {
+                let page = lin.statement(parent, (page_size, ""), false).await.ok();
+                alone.push(page.map(|page| v1::ListPostingsResponse { position: None, ..page }));
+            }
+            assert_eq!(alone.iter().flatten().count(), 12);
+            assert_eq!(lin.statements(&parents, page_size, stale_ok).await.unwrap(), alone);
+        }
+    });
 }
 
 #[test]

@@ -6,14 +6,14 @@ use ledger::{
     Account, AccountId, Answer, ColdName, ColdValue, CutImage, EventId, EventPlace, Hold, HoldId,
     Ledger, Order, OrderId, ScopedKey, TenantId, Time, codec,
 };
-use wire::convert::{EventPage, Page, get_cursor};
+use wire::convert::{EventPage, Page, batch_page_size, get_cursor};
 use wire::proto::cluster::read_reply::Answer as ReplyAnswer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{
     AccountQuestion, CutPage, CutPageQuestion, CutQuestion, CutRows, DirectoryHeard, DirectoryPage,
-    DirectoryQuestion, EventsPage, EventsQuestion, HoldQuestion, Leader, OrderQuestion,
+    DirectoryQuestion, EventsPage, EventsQuestion, HoldQuestion, Leader, NewestPage, OrderQuestion,
     OutcomeQuestion, PendingBucket, ReadReply, ReadRequest, ReplicaStatus, StatementPage,
-    StatementQuestion, UnclaimedQuestion,
+    StatementPages, StatementQuestion, StatementsQuestion, UnclaimedQuestion,
 };
 use wire::{Failure, Reply};
 
@@ -48,6 +48,7 @@ pub async fn answer(
         Question::Events(question) => events(replica, &question).await?,
         Question::Unclaimed(question) => Some(unclaimed(replica, &question)?),
         Question::Bucket(question) => Some(bucket(replica, &question)?),
+        Question::Statements(question) => Some(statements(replica, &question).await?),
     };
     Ok(ReadReply { index, time_ms: time.0, answer })
 }
@@ -176,6 +177,33 @@ async fn statement(
         currency: account.currency,
     };
     Ok(Some(ReplyAnswer::Statement(StatementPage::from(&page))))
+}
+
+async fn statements(
+    replica: &Replica,
+    question: &StatementsQuestion,
+) -> Result<ReplyAnswer, Failure> {
+    let (ids, rest) = question.accounts.as_chunks::<16>();
+    let is_bounded = (1..=wire::limits::BATCH_ACCOUNTS_MAX).contains(&ids.len());
+    if !is_bounded || !rest.is_empty() || !ids.is_sorted_by(|one, next| one < next) {
+        return Err(Failure::InvalidRecord);
+    }
+    let limit = batch_page_size(question.limit, ids.len());
+    let limit = usize::try_from(limit).map_err(|_| Failure::InvalidRecord)?;
+    let find = |id: &[u8; 16]| {
+        let id = AccountId::from_u128(u128::from_be_bytes(*id));
+        find_account(replica, id, TenantId(question.tenant)).map(|account| (id, account.currency))
+    };
+    let accounts: Vec<_> = ids.iter().map(find).collect();
+    let found: Vec<AccountId> = accounts.iter().flatten().map(|(id, _)| *id).collect();
+    let mut read = replica.newest_postings(&found, limit).await.map_err(failure)?.into_iter();
+    let mut page = |(_, currency)| {
+        let postings = read.next().expect("every account that was found has its postings");
+        let more = postings.len() == limit;
+        StatementPage::from(&Page { postings, more, shard: replica.shard(), currency })
+    };
+    let pages = accounts.into_iter().map(|account| NewestPage { page: account.map(&mut page) });
+    Ok(ReplyAnswer::Statements(StatementPages { pages: pages.collect() }))
 }
 
 async fn events(

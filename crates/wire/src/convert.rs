@@ -28,6 +28,7 @@ mod refusal;
 mod repayments;
 mod requests;
 mod statement;
+mod statements;
 mod suspense;
 #[cfg(test)]
 mod tests;
@@ -74,5 +75,6 @@ pub use repayments::{
 pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};
 pub use statement::{Page, WantedPostings, get_cursor, sixteen};
+pub use statements::{WantedStatements, batch_page_size};
 pub use suspense::{NewClearing, NewCorrection};
 pub use unclaimed::{unclaimed, unclaimed_id};

@@ -21,6 +21,12 @@ pub const PAGE_SIZE_MAX: u32 = 1_000;
 /// Postings of one page when the caller does not say.
 pub const PAGE_SIZE_DEFAULT: u32 = 100;
 
+/// Accounts whose statements are asked for at once at the most: a node finds their lines in memory in a millisecond or two.
+pub const BATCH_ACCOUNTS_MAX: usize = 1_000;
+
+/// Postings of all their pages together at the most: in public the longest has less than 240 bytes, so they fit a message.
+pub const BATCH_POSTINGS_MAX: usize = 16_000;
+
 /// Accounts, or holds, of one page of a whole cut at the most: about half a megabyte in public.
 pub const CUT_PAGE_MAX: u32 = 2_048;
 

@@ -227,6 +227,13 @@ impl Payments for Script {
         Err(unplayed())
     }
 
+    async fn batch_list_postings(
+        &self,
+        _: Request<v1::BatchListPostingsRequest>,
+    ) -> Result<Response<v1::BatchListPostingsResponse>, Status> {
+        Err(unplayed())
+    }
+
     async fn lookup_outcome(
         &self,
         _: Request<v1::LookupOutcomeRequest>,

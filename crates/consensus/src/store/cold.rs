@@ -9,7 +9,8 @@
 
 use std::sync::{Arc, PoisonError, RwLock};
 
-use super::{LogIndex, MadeMs, Page, Sought, StoreError, Volume};
+use super::volume::Sweep;
+use super::{LogIndex, MadeMs, Page, Sought, StoreError, Stretch, Volume};
 
 /// The cold part of one shard's state.
 #[derive(Debug, Default)]
@@ -68,6 +69,22 @@ impl Cold {
                     return Err(volume.unsorted());
                 }
                 found.push(record);
+            }
+        }
+        Ok(found)
+    }
+
+    /// What [`Self::scan_rev`] finds of each of many stretches, for which no block is read twice.
+    ///
+    /// # Panics
+    /// When the stretches do not rise, or overlap.
+    pub fn scan_rev_each(&self, stretches: &[Stretch]) -> Result<Vec<Vec<Page>>, StoreError> {
+        assert!(stretches.is_sorted_by(|one, next| one.upper <= next.lower), "stretches rise");
+        let mut found = vec![Vec::new(); stretches.len()];
+        for volume in self.volumes().iter().rev() {
+            let mut sweep = Sweep::above(volume);
+            for (stretch, found) in stretches.iter().zip(&mut found).rev() {
+                sweep.take(stretch, found)?;
             }
         }
         Ok(found)

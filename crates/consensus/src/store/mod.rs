@@ -83,6 +83,6 @@ pub use state_store::{
     BATCH_LEN_MAX, GenerationReader, GenerationWriter, PAGE_LEN_MAX, Page, StateStore,
 };
 pub use volume::{
-    FilterItem, FilterOf, Interval, LogIndex, LogTimeMs, MadeMs, Range, RangeRev, Sought, Volume,
-    VolumeFacts, VolumePlan, VolumeWriter, at_once,
+    FilterItem, FilterOf, Interval, LogIndex, LogTimeMs, MadeMs, Range, RangeRev, Sought, Stretch,
+    Volume, VolumeFacts, VolumePlan, VolumeWriter, at_once,
 };

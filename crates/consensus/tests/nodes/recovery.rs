@@ -80,6 +80,37 @@ async fn a_restart_begins_at_the_checkpoint_and_the_log_is_purged_up_to_the_olde
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn many_statements_at_once_are_those_read_alone_from_memory_and_volumes() {
+    let cluster = cluster(1).await;
+    let opened = (1..=300).map(|number| open(key(number.into(), NOON), number, 1_000));
+    cluster.propose(0, &batch(NOON, opened.collect())).await;
+    let replica = cluster.replica(1, 0);
+    // The first and the last of these do not exist.
+    let accounts: Vec<_> = (0..=301).map(account).collect();
+    for round in 1..=4_u16 {
+        let pay = |payer: u16| transfer(key((round * 1_000 + payer).into(), NOON), payer, 1, 1);
+        let paid = (2..=300).filter(|payer| payer % round == 0).map(pay);
+        cluster.propose(0, &batch(NOON, paid.collect())).await;
+        for limit in [1, 3, 100, 1_000] {
+            let mut alone = Vec::new();
+            for account in &accounts {
+                alone.push(replica.postings(*account, None, limit).await.unwrap());
+            }
+            assert_eq!(alone[12].len(), limit.min(usize::from(round) + 1));
+            assert_eq!(replica.newest_postings(&accounts, limit).await.unwrap(), alone);
+        }
+        // While lines leave memory, none is missed and none is doubled.
+        let before = replica.newest_postings(&accounts, 1_000).await.unwrap();
+        let reading = async {
+            for _ in 0..20 {
+                assert_eq!(replica.newest_postings(&accounts, 1_000).await.unwrap(), before);
+            }
+        };
+        tokio::join!(replica.checkpoint(), reading).0.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bad_checkpoint_falls_back_to_the_one_before() {
     let mut cluster = cluster(1).await;
     history(&cluster, 10, 20).await;

@@ -54,6 +54,7 @@ fn resources(config: &mut ServiceConfig) {
         .service(post("/v1/multi-transfers", transfers::multi_transfer))
         .service(post("/v1/accounts", accounts::open))
         .service(get("/v1/outcomes", outcome::look_up))
+        .service(post("/v1/postings:batch-list", statement::batch_list))
         .service(get("/v1/accounts/{id:[^/:]+}", accounts::show))
         .service(get("/v1/accounts/{id:[^/:]+}/postings", statement::postings))
         .service(post("/v1/accounts/{id:[^/:]+}:freeze", accounts::freeze))

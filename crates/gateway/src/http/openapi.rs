@@ -36,6 +36,7 @@ use super::{
     servers((url = "/", description = "This gateway")),
     paths(
         accounts::open, accounts::show, accounts::freeze, accounts::unfreeze, accounts::close, statement::postings,
+        statement::batch_list,
         transfers::transfer, transfers::multi_transfer, transfers::reverse,
         holds::place, holds::show, holds::post, holds::void,
         envelopes::create, envelopes::claim, envelopes::show,
@@ -89,8 +90,9 @@ impl Modify for Conventions {
                     }
                     Some(_) | None => {}
                 }
-                // A payment code is made anew each time, and a batch has a key for each request.
-                let is_batch = ["/v1/batches", "/v1/payrolls"].contains(&path.as_str());
+                // A payment code is made anew each time, a batch has a key for each request, and a question needs none.
+                let is_batch = ["/v1/batches", "/v1/payrolls", "/v1/postings:batch-list"]
+                    .contains(&path.as_str());
                 if !is_batch && !path.ends_with(":create-payment-code") {
                     parameters(operation).push(idempotency_key().into());
                     replayed(operation);

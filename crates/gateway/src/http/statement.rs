@@ -2,10 +2,12 @@
 
 use actix_web::http::header::LINK;
 use actix_web::{HttpRequest, HttpResponse};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 use wire::convert::Refusal;
 use wire::proto::v1;
 
-use super::extract::{Call, Id, Parameters};
+use super::extract::{Body, Call, Document, Id, Parameters};
 use super::outcome::Answer;
 use super::views::{JournalKind, Statement};
 
@@ -62,4 +64,62 @@ pub(super) async fn postings(call: Call, id: Id, request: HttpRequest) -> Answer
         response.insert_header((LINK, next));
     }
     Ok(response.json(page))
+}
+
+/// Whose statements are asked for.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, expecting = "an object")]
+pub(super) struct BatchListPostings {
+    /// 1 to 1,000 accounts, in any order: `accounts/acc_…`, or the bare id.
+    #[serde(default)]
+    #[schema(required = true, min_items = 1, max_items = 1000)]
+    parents: Vec<String>,
+    /// How many postings of each at the most: 1 to 1,000; 100 when absent or 0. More than 1,000, or than 16,000 divided by
+    /// the number of accounts, is read as that.
+    #[serde(default)]
+    #[schema(minimum = 0)]
+    limit: u32,
+    /// Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question.
+    #[serde(default)]
+    stale_ok: bool,
+}
+
+impl Document for BatchListPostings {
+    /// A thousand of the longest aliases take two thirds of it.
+    const BYTES_MAX: usize = 128 << 10;
+}
+
+/// The newest page of many statements. Each is true by itself: together they may show one side of a transfer alone.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct Statements {
+    /// One for each account, in the order of `parents`. When the tenant's rate allows only the first ones, at least one, the
+    /// list ends after them: ask again for the others.
+    data: Vec<AccountPostings>,
+}
+
+/// The beginning of one account's statement.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct AccountPostings {
+    /// Null when the tenant has no account of this id or name.
+    #[schema(required = true)]
+    page: Option<Statement>,
+}
+
+/// Read many statements
+///
+/// The newest page of each; `GET /v1/accounts/{id}/postings` goes on from its `next_cursor`. Each account counts as one
+/// request against the tenant's rate. It changes nothing, and needs no key.
+#[utoipa::path(
+    post, path = "/v1/postings:batch-list", tag = "Accounts", request_body = BatchListPostings,
+    responses((status = 200, description = "A page for each account", body = Statements)),
+)]
+pub(super) async fn batch_list(call: Call, Body(body): Body<BatchListPostings>) -> Answer {
+    let BatchListPostings { parents, limit, stale_ok } = body;
+    let page_size = i32::try_from(limit).unwrap_or(i32::MAX);
+    let asked = v1::BatchListPostingsRequest { parents, page_size, stale_ok };
+    call.charge()?;
+    let read = call.doors.reads.statements(&call.grant, &asked, call.deadline).await?;
+    let shown = |one: v1::AccountPostings| AccountPostings { page: one.page.map(Statement::from) };
+    let data = read.statements.into_iter().map(shown).collect();
+    Ok(HttpResponse::Ok().json(Statements { data }))
 }

@@ -103,7 +103,8 @@ impl Search {
             | Answer::CutPage(_)
             | Answer::Order(_)
             | Answer::Events(_)
-            | Answer::Bucket(_) => None,
+            | Answer::Bucket(_)
+            | Answer::Statements(_) => None,
         }
     }
 

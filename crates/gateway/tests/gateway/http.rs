@@ -265,7 +265,8 @@ async fn the_door_describes_itself_without_a_network() {
             assert_eq!(examples["NO_LEADER"]["value"]["code"], "NO_LEADER", "{method} {path}");
             let named = operation["parameters"].as_array().unwrap().iter();
             let is_keyed = named.filter(|named| named["name"] == "Idempotency-Key").count() == 1;
-            let has_none = ["/v1/batches", "/v1/payrolls"].contains(&path.as_str())
+            let has_none = ["/v1/batches", "/v1/payrolls", "/v1/postings:batch-list"]
+                .contains(&path.as_str())
                 || path.ends_with(":create-payment-code");
             assert_eq!(is_keyed, method == "post" && !has_none, "{method} {path}");
         }

@@ -84,6 +84,18 @@ async fn what_is_past_the_rate_is_refused_before_anything_is_proposed() {
 }
 
 #[tokio::test]
+async fn each_of_many_statements_counts_against_the_rate() {
+    let key = ApiKey::random().unwrap();
+    let (_source, keys) = watch::channel(ring(&key, Scope::Read, 100));
+    let mut cluster = Cluster::start_with_keys(keys).await;
+    let parents = (1..=300).map(|n| format!("acc_{n:032x}")).collect();
+    let asked = v1::BatchListPostingsRequest { parents, ..Default::default() };
+    let answer = cluster.client.batch_list_postings(shown(&key, asked)).await.unwrap();
+    let passed = answer.into_inner().statements.len();
+    assert!((100..300).contains(&passed), "{passed}");
+}
+
+#[tokio::test]
 async fn a_session_ends_when_its_key_does() {
     let key = ApiKey::random().unwrap();
     let (source, keys) = watch::channel(ring(&key, Scope::Tenant, 100));

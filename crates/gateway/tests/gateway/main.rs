@@ -25,5 +25,6 @@ mod payroll;
 mod risk;
 mod sdk;
 mod shares;
+mod statements;
 mod support;
 mod trade_numbers;

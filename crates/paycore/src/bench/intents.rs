@@ -26,7 +26,7 @@ pub(crate) const OPENING: u64 = 10_000_000_000;
 const AMOUNT_MAX: u32 = 1_000;
 
 /// The merchant's account in transfer-hot.
-const MERCHANT: u32 = 0;
+pub(super) const MERCHANT: u32 = 0;
 
 const NUMBER_SHIFT: u32 = 12;
 const VERSION_7: u128 = 7 << 76;
@@ -160,6 +160,20 @@ impl Intents {
         let time = u128::from(self.began_ms) << 80;
         let bits = time | VERSION_7 | VARIANT | hash & RANDOM | u128::from(number) << NUMBER_SHIFT;
         AccountId::in_slot(bits, self.slot(number, hash))
+    }
+
+    /// The numbers of a shard's accounts, in the order of their ids.
+    pub(super) fn in_order(&self, shard: u16) -> Vec<u32> {
+        // The 64 bits above the slot decide the order of a run's ids, and they end with the number.
+        let place = |number| {
+            let bits = self.account(number).to_u128() >> NUMBER_SHIFT & u128::from(u64::MAX);
+            u64::try_from(bits).expect("64 bits fit")
+        };
+        let numbers = (u32::from(shard)..self.accounts).step_by(self.shards.into());
+        let mut places: Vec<u64> = numbers.map(place).collect();
+        places.sort_unstable();
+        let number = |place: &u64| u32::try_from(place & u64::from(u32::MAX)).expect("32 bits fit");
+        places.iter().map(number).collect()
     }
 
     /// An account's shard.

@@ -14,6 +14,7 @@
 mod accounts;
 mod answers;
 mod args;
+mod batches;
 mod chaos;
 mod cluster;
 mod codes;

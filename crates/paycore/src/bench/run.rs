@@ -51,6 +51,10 @@ use crate::verify::{
 /// Those who look at envelopes over one connection.
 const VIEWERS: usize = 16;
 
+/// Accounts of a run of transfers that is kept as a history at the most: its last line names every balance, and is made in
+/// memory, where a million take about 100 MB.
+const HISTORY_ACCOUNTS_MAX: u32 = 1_000_000;
+
 /// What surrounds a run.
 pub(super) struct Stage<'a> {
     /// What is to be done.
@@ -374,12 +378,12 @@ impl Stage<'_> {
             audit(&scene.reader, &mut verdict).await;
             return Ok((verdict, rush::sizes(&record)));
         }
-        let keep = if load.calls.are_whole() {
+        let keep = if load.calls.are_whole() && load.intents.accounts <= HISTORY_ACCOUNTS_MAX {
             Keep::Books(Books::default())
         } else {
             Keep::File(StatementWriter::create(&self.files.statements())?)
         };
-        match statements::check(whose, &kept, load.intents, keep, &mut verdict).await? {
+        match statements::check(whose, &kept, keep, self.screen, &mut verdict).await? {
             Keep::Books(books) => {
                 let told = told(load);
                 let books = history::last(&told, books)?;

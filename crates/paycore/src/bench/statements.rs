@@ -1,7 +1,8 @@
 //! The ledger's own record, read back through the public door: every line of every account of the run.
 //!
-//! Accounts are read many at a time, each page by page from its newest line to its opening balance. Each page goes
-//! straight to the checkers; nothing is gathered but what the run's files keep.
+//! The newest pages of many accounts come in one answer ([`batches`] says of which), and most statements end there. The
+//! others are read on, many at a time, page by page to their opening balances. Each page goes straight to the checkers;
+//! nothing is gathered but what the run's files keep.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -13,12 +14,13 @@ use futures::StreamExt;
 use futures::stream;
 use ledger::AccountId;
 use prost::Message;
-use wire::convert::{EnvelopeId, envelope_name};
+use wire::convert::{EnvelopeId, account_id, envelope_name};
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
 use wire::status::Said;
 
 use super::answers::read_transfer;
+use super::batches;
 use super::gate::Gate;
 use super::grpc::{CallError, MethodHead, encoded};
 use super::history::Books;
@@ -27,6 +29,7 @@ use super::lane::{Lane, RECONNECT_AFTER};
 use super::load::LIVENESS;
 use super::trial::{self, Before};
 use crate::exit::Failure;
+use crate::output::Screen;
 use crate::verify::{
     Balances, Chain, Check, Kept, Line, Once, Requests, StatementWriter, TransferIndex,
     TransferNumber, Verdict, report_shared,
@@ -43,6 +46,23 @@ pub(super) const CONCURRENT: usize = 64;
 
 /// Accounts whose balance is also asked for by name; of more, evenly spread, as many. Statements of all are read.
 const BALANCES_MAX: u32 = 100_000;
+
+/// How often a person who waits is told how far the reading is.
+const PROGRESS_EVERY: Duration = Duration::from_secs(10);
+
+/// As `BatchListPostingsResponse`.
+#[derive(Clone, PartialEq, Message)]
+struct BatchAnswer {
+    #[prost(message, repeated, tag = "1")]
+    statements: Vec<StatementAnswer>,
+}
+
+/// As `AccountPostings`.
+#[derive(Clone, PartialEq, Message)]
+struct StatementAnswer {
+    #[prost(message, optional, tag = "1")]
+    page: Option<PageAnswer>,
+}
 
 /// As `ListPostingsResponse`, with what the checkers need.
 #[derive(Clone, PartialEq, Message)]
@@ -105,10 +125,11 @@ pub(super) struct Whose<'a> {
 pub(super) async fn check(
     Whose { reader, before }: Whose<'_>,
     kept: &Kept,
-    intents: Intents,
     keep: Keep,
+    screen: Screen,
     verdict: &mut Verdict,
 ) -> anyhow::Result<Keep> {
+    let intents = kept.intents();
     let openings = vec![i64::try_from(OPENING)?; usize::try_from(intents.accounts)?];
     let findings = RefCell::new(Findings {
         intents,
@@ -123,13 +144,17 @@ pub(super) async fn check(
         keep,
         error: None,
     });
-    let step = intents.accounts.div_ceil(BALANCES_MAX).max(1);
-    let accounts = (0..intents.accounts).map(|account| {
-        let ask_balance = account.checked_rem(step) == Some(0);
-        read_account(reader, &findings, account, ask_balance)
-    });
-    // Every account's reader ends by itself; what it could not read is counted.
-    stream::iter(accounts).buffer_unordered(CONCURRENT).for_each(|()| async {}).await;
+    let batches = batches::of(intents, kept.count());
+    // Where a shard has only a few accounts, more batches make up for it.
+    let longest = batches.iter().map(Vec::len).max().unwrap_or(1);
+    let at_once = CONCURRENT.div_ceil(longest).max(batches::CONCURRENT);
+    // Every batch's reader ends by itself; what it could not read is counted.
+    let reading = stream::iter(batches)
+        .for_each_concurrent(at_once, |batch| read_batch(reader, &findings, batch));
+    tokio::select! {
+        () = reading => {}
+        () = tell_progress(&findings, screen) => unreachable!("it tells until it is dropped"),
+    }
 
     let findings = findings.into_inner();
     let totals = findings.totals;
@@ -161,19 +186,46 @@ struct Findings<'a> {
     error: Option<anyhow::Error>,
 }
 
-/// Reads one account. When it cannot be read its balance is not taken, and so it counts as undecided.
+async fn tell_progress(findings: &RefCell<Findings<'_>>, screen: Screen) {
+    loop {
+        tokio::time::sleep(PROGRESS_EVERY).await;
+        let findings = findings.borrow();
+        let (all, lines) = (findings.intents.accounts, findings.chains.facts);
+        let read = u64::from(all).saturating_sub(findings.balances.unread());
+        screen.say(format_args!("read {read} of {all} statements, {lines} lines …"));
+    }
+}
+
+/// Reads some accounts. The balance of one that cannot be read is not taken, and so it counts as undecided.
+async fn read_batch(reader: &Reader, findings: &RefCell<Findings<'_>>, batch: Vec<u32>) {
+    let intents = findings.borrow().intents;
+    let mut left = batch.as_slice();
+    while !left.is_empty() {
+        let ids = left.iter().map(|account| intents.account(*account));
+        let Ok(pages) = reader.newest_pages(ids).await else { return };
+        // A tenant's rate may let only the first ones through.
+        let Some((answered, rest)) = left.split_at_checked(pages.len()) else { return };
+        left = rest;
+        stream::iter(answered.iter().zip(pages))
+            .for_each_concurrent(CONCURRENT / batches::CONCURRENT, |(account, newest)| {
+                read_account(reader, findings, *account, newest.page)
+            })
+            .await;
+    }
+}
+
+/// Reads one account on from its newest page; `None` when there is no such account.
 async fn read_account(
     reader: &Reader,
     findings: &RefCell<Findings<'_>>,
     account: u32,
-    ask_balance: bool,
+    mut page: Option<PageAnswer>,
 ) {
-    let id = findings.borrow().intents.account(account);
+    let intents = findings.borrow().intents;
+    let id = intents.account(account);
     let mut statement =
         Statement { account, chain: Chain::default(), lines: Vec::new(), opened: false };
-    let mut token = String::new();
     loop {
-        let Ok(page) = reader.page(id, token).await else { return };
         let Some(PageAnswer { postings, next_page_token }) = page else {
             let why = || format!("account {account} was opened, and is not there");
             findings.borrow_mut().chains.broken(why);
@@ -187,9 +239,12 @@ async fn read_account(
         if next_page_token.is_empty() {
             break;
         }
-        token = next_page_token;
+        // On the heap: most accounts need no call of their own, and would be as large as one, and be copied so.
+        let Ok(next) = Box::pin(reader.page(id, next_page_token)).await else { return };
+        page = next;
     }
-    let named = if ask_balance { reader.balance(id).await } else { Ok(None) };
+    let ask_balance = account.is_multiple_of(intents.accounts.div_ceil(BALANCES_MAX).max(1));
+    let named = if ask_balance { Box::pin(reader.balance(id)).await } else { Ok(None) };
     if let Ok(named) = named {
         findings.borrow_mut().end(&statement, named);
     }
@@ -248,8 +303,7 @@ impl Findings<'_> {
 
     /// The number of the account on the other side. The bank's own accounts have none in the run.
     fn counter(&self, name: &str) -> anyhow::Result<Option<u32>> {
-        let id: AccountId = name.strip_prefix("accounts/").unwrap_or(name).parse()?;
-        Ok(self.intents.number(id))
+        Ok(self.intents.number(account_id("counter_account", name)?))
     }
 
     fn move_money(&mut self, statement: &mut Statement, transfer: TransferNumber, line: Line) {
@@ -329,6 +383,7 @@ pub(super) struct Reader {
     /// How long a question is asked. Once nobody answered one for so long, the others are asked only once.
     patience: Cell<Duration>,
     postings: MethodHead,
+    batch: MethodHead,
     account: MethodHead,
     audit: MethodHead,
     envelope: MethodHead,
@@ -345,6 +400,7 @@ impl Reader {
             next: Cell::new(0),
             patience: Cell::new(LIVENESS),
             postings: MethodHead::new(gate, "/paycore.v1.Payments/ListPostings")?,
+            batch: MethodHead::new(gate, "/paycore.v1.Payments/BatchListPostings")?,
             account: MethodHead::new(gate, "/paycore.v1.Payments/GetAccount")?,
             audit: MethodHead::new(gate, "/paycore.v1.Admin/Audit")?,
             envelope: MethodHead::new(gate, ENVELOPE_PATH)?,
@@ -352,6 +408,21 @@ impl Reader {
             offer: MethodHead::new(gate, "/paycore.v1.Offers/GetOffer")?,
             repayment: MethodHead::new(gate, "/paycore.v1.Repayments/GetRepayment")?,
         })
+    }
+
+    /// The newest page of each account, or of the first ones: of one at least.
+    async fn newest_pages(
+        &self,
+        ids: impl Iterator<Item = AccountId>,
+    ) -> anyhow::Result<Vec<StatementAnswer>> {
+        let question = v1::BatchListPostingsRequest {
+            parents: ids.map(|id| id.to_string()).collect(),
+            page_size: i32::try_from(PAGE_SIZE_MAX)?,
+            stale_ok: false,
+        };
+        let answer: Option<BatchAnswer> = self.ask(&self.batch, &question).await?;
+        let pages = answer.map(|answer| answer.statements);
+        pages.filter(|pages| !pages.is_empty()).context("an answer without a statement")
     }
 
     /// A page; `None` when there is no such account.

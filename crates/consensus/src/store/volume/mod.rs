@@ -26,6 +26,7 @@ mod format;
 mod merge;
 mod range;
 mod reader;
+mod sweep;
 mod writer;
 
 #[cfg(test)]
@@ -40,4 +41,6 @@ pub use merge::at_once;
 pub(super) use merge::{due, merge};
 pub use range::{Range, RangeRev};
 pub use reader::Volume;
+pub use sweep::Stretch;
+pub(super) use sweep::Sweep;
 pub use writer::{VolumePlan, VolumeWriter};

@@ -7,7 +7,7 @@ use super::{
     FilterItem, Interval, LogIndex, LogTimeMs, Sought, Volume, VolumeFacts, VolumePlan, at_once,
     merge,
 };
-use crate::store::{Files, StoreError, VolumeWriter, sim_files::SimFiles};
+use crate::store::{Cold, Files, StoreError, Stretch, VolumeWriter, sim_files::SimFiles};
 
 type Model = BTreeMap<Vec<u8>, Vec<u8>>;
 
@@ -306,4 +306,40 @@ fn many_checkpoints_leave_few_volumes_and_little_rewriting() {
     }
     assert!(most <= 30, "{most} volumes for {} GiB", added >> 30);
     assert!(rewritten <= 3 * added, "{} GiB rewritten", rewritten >> 30);
+}
+
+#[test]
+fn many_stretches_at_once_are_found_as_each_alone() {
+    fn owner(key: &[u8], _: &[u8]) -> Option<Sought> {
+        Some(item(&key[..2]))
+    }
+    // Most owners have a few records in a volume, or none; some have several blocks of them.
+    let files = SimFiles::default();
+    let volumes = (1..=3_u8).map(|number| {
+        let plan = VolumePlan { filter_of: owner, ..plan(number.into(), 400) };
+        let mut writer = VolumeWriter::create(&files, dir(), plan).expect("a new file");
+        for who in 5..395_u16 {
+            let [high, low] = who.to_be_bytes();
+            let lines = if who % 97 == 0 { 250 } else { xxh3_64(&[high, low, number]) % 4 };
+            for line in 0..u8::try_from(lines).expect("few") {
+                writer.add(&[high, low, number, line], &[low ^ line; 200]).expect("in order");
+            }
+        }
+        open(&files, &writer.finish(0).expect("sealable"))
+    });
+    let cold = Cold::default();
+    cold.set(volumes.collect());
+    for (step, limit, below) in [(1, 1_000, 9), (1, 2, 9), (1, 300, 3), (97, 90, 9), (7, 0, 9)] {
+        let stretch = |who: u16| {
+            let [high, low] = who.to_be_bytes();
+            let (upper, lower) = (vec![high, low, below, 1], vec![high, low]);
+            Stretch { upper, sought: item(&lower), lower, limit }
+        };
+        let stretches: Vec<_> = (0..400).step_by(step).map(stretch).collect();
+        let alone =
+            |it: &Stretch| cold.scan_rev((&it.upper, &it.lower), None, limit).expect("readable");
+        let expected: Vec<_> = stretches.iter().map(alone).collect();
+        assert_eq!(expected.iter().map(Vec::len).max(), Some(limit.min(750)));
+        assert!(cold.scan_rev_each(&stretches).expect("readable") == expected, "{step} {limit}");
+    }
 }

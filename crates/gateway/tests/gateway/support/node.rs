@@ -17,8 +17,9 @@ use wire::proto::cluster::read_reply::Answer as Told;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_server::{Shard, ShardServer};
 use wire::proto::cluster::{
-    CutPage, CutPageQuestion, CutRows, DirectoryPage, EventsPage, Frame, FrameAnswer, ReadReply,
-    ReadRequest, ReplicaStatus, StatementPage, StatementQuestion,
+    CutPage, CutPageQuestion, CutRows, DirectoryPage, EventsPage, Frame, FrameAnswer, NewestPage,
+    ReadReply, ReadRequest, ReplicaStatus, StatementPage, StatementPages, StatementQuestion,
+    StatementsQuestion,
 };
 use wire::{Failure, Reply, reply, status};
 
@@ -172,6 +173,7 @@ impl Doors {
                 Some(Told::Outcome(bytes.into()))
             }
             Question::Statement(asked) => statement(&ledger, &asked).map(Told::Statement),
+            Question::Statements(asked) => Some(Told::Statements(statements(&ledger, &asked))),
             Question::Cut(asked) => {
                 put_cold(ledger.cut_of(asked.cut)?, &mut bytes);
                 Some(Told::Cut(bytes.into()))
@@ -267,4 +269,14 @@ fn statement(ledger: &ledger::Ledger, asked: &StatementQuestion) -> Option<State
     let more = postings.len() == limit;
     let page = Page { postings, more, shard: 0, currency: account.currency };
     Some(StatementPage::from(&page))
+}
+
+fn statements(ledger: &ledger::Ledger, asked: &StatementsQuestion) -> StatementPages {
+    assert!(asked.accounts.chunks(16).is_sorted_by(|one, next| one < next));
+    let page = |id: &[u8]| {
+        let (account, limit) = (id.to_vec().into(), asked.limit);
+        let one = StatementQuestion { account, limit, ..StatementQuestion::default() };
+        NewestPage { page: statement(ledger, &one) }
+    };
+    StatementPages { pages: asked.accounts.chunks(16).map(page).collect() }
 }

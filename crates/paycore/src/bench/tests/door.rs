@@ -377,6 +377,24 @@ impl Payments for Shop {
         }))
     }
 
+    async fn batch_list_postings(
+        &self,
+        call: Request<v1::BatchListPostingsRequest>,
+    ) -> Result<Response<v1::BatchListPostingsResponse>, Status> {
+        let v1::BatchListPostingsRequest { parents, page_size, .. } = call.into_inner();
+        let mut statements = Vec::new();
+        // Only the first ones are answered here, as under a rate, so that the others are asked for again.
+        for parent in parents.into_iter().take(13) {
+            let one = v1::ListPostingsRequest { parent, page_size, ..Default::default() };
+            let page = match self.list_postings(Request::new(one)).await {
+                Err(status) if status.code() == tonic::Code::NotFound => None,
+                answer => Some(answer?.into_inner()),
+            };
+            statements.push(v1::AccountPostings { page });
+        }
+        Ok(Response::new(v1::BatchListPostingsResponse { statements }))
+    }
+
     async fn open_account(
         &self,
         _: Request<v1::OpenAccountRequest>,

@@ -1,0 +1,71 @@
+//! Many statements at once: one question to each shard that has any of the accounts, all at the same time.
+
+use std::collections::BTreeMap;
+
+use futures::future::try_join_all;
+use ledger::{AccountId, Time};
+use runtime::Instant;
+use tonic::Status;
+use wire::convert::{self, Page, PageToken, WantedStatements};
+use wire::proto::cluster::StatementsQuestion;
+use wire::proto::cluster::read_reply::Answer;
+use wire::proto::cluster::read_request::Question;
+use wire::proto::v1;
+
+use super::{Ask, Reads, read, refused, show};
+use crate::auth::Grant;
+
+impl Reads {
+    /// The newest page of each account. The call has been counted against the caller's rate, which pays for the first
+    /// account; the others are counted here, and those past the rate are left out.
+    pub(crate) async fn statements(
+        &self,
+        grant: &Grant,
+        asked: &v1::BatchListPostingsRequest,
+        deadline: Instant,
+    ) -> Result<v1::BatchListPostingsResponse, Status> {
+        let WantedStatements { mut accounts, limit } =
+            WantedStatements::read(asked, grant.behalf()).map_err(refused)?;
+        accounts.truncate(grant.charge(accounts.len().saturating_sub(1)).saturating_add(1));
+
+        let shards = self.router.shards();
+        let mut by_shard: BTreeMap<u16, Vec<(AccountId, usize)>> = BTreeMap::new();
+        for (place, account) in accounts.iter().enumerate() {
+            let Some(account) = *account else { continue };
+            by_shard.entry(shards.shard(account.slot())).or_default().push((account, place));
+        }
+        let asking = by_shard.into_iter().map(|(shard, mut places)| async move {
+            places.sort_unstable();
+            let each_once = places.chunk_by(is_same_account).filter_map(<[_]>::first);
+            let accounts = each_once.flat_map(|(account, _)| account.to_u128().to_be_bytes());
+            let (accounts, tenant) = (accounts.collect(), grant.tenant.0);
+            let question = Question::Statements(StatementsQuestion { accounts, tenant, limit });
+            let link = self.link(shards.first_slot(shard));
+            let reply =
+                self.ask(Ask { link, stale_ok: asked.stale_ok, question, deadline }).await?;
+            Ok::<_, Status>((places, reply))
+        });
+
+        let mut statements = vec![v1::AccountPostings::default(); accounts.len()];
+        for (places, reply) in try_join_all(asking).await? {
+            let Some(Answer::Statements(answer)) = reply.answer else { return read(None) };
+            let position = convert::position(reply.index, Time(reply.time_ms));
+            let mut pages = answer.pages.into_iter();
+            for same in places.chunk_by(is_same_account) {
+                let Some(page) = read(pages.next())?.page else { continue };
+                for &(account, place) in same {
+                    let next = PageToken { account, cursor: page.next.to_vec() };
+                    let shown = show(&read(Page::read(&page, account))?, account, &next, position)?;
+                    statements.get_mut(place).expect("every account has its place").page =
+                        Some(shown);
+                }
+            }
+        }
+        Ok(v1::BatchListPostingsResponse { statements })
+    }
+}
+
+/// An account may be named twice, by its id and by an alias perhaps; its shard is asked for it once.
+fn is_same_account(one: &(AccountId, usize), next: &(AccountId, usize)) -> bool {
+    one.0 == next.0
+}

@@ -1,0 +1,59 @@
+//! Many statements at once, at both doors: their bounds, and how one goes on.
+
+use crate::support::http::Http;
+use crate::support::{Cluster, code, transfer};
+use serde_json::json;
+use wire::proto::v1;
+
+fn many(parents: Vec<String>, page_size: i32) -> v1::BatchListPostingsRequest {
+    v1::BatchListPostingsRequest { parents, page_size, stale_ok: false }
+}
+
+#[tokio::test]
+async fn accounts_share_an_answer_and_each_statement_goes_on_alone() {
+    let mut cluster = Cluster::start().await;
+    let lin = cluster.wallet("open lin", 1_000).await;
+    let wang = cluster.wallet("open wang", 0).await;
+    for n in 1..=20 {
+        cluster.client.transfer(transfer(&format!("t{n}"), &lin, &wang, n)).await.unwrap();
+    }
+    let mut parents = vec![wang.clone(); 998];
+    parents.extend(["acc_nobody".to_owned(), format!("acc_{:032x}", 1)]);
+    let answer = cluster.client.batch_list_postings(many(parents, 1_000)).await.unwrap();
+    let pages: Vec<_> = answer.into_inner().statements.into_iter().map(|one| one.page).collect();
+    assert_eq!(pages[998..], [None, None]);
+    assert!(pages[..998].iter().all(|page| page.as_ref().unwrap().postings.len() == 16));
+
+    let first = pages[0].clone().unwrap();
+    let page_token = first.next_page_token;
+    let rest = v1::ListPostingsRequest { parent: wang.clone(), page_token, ..Default::default() };
+    let rest = cluster.client.list_postings(rest).await.unwrap().into_inner();
+    let postings = first.postings.into_iter().chain(rest.postings);
+    assert!(postings.map(|posting| posting.amount.unwrap().units_minor).eq((1..=20).rev()));
+
+    let mut http = Http::connect(&cluster.http).await;
+    let alone = http.get(&format!("/v1/{wang}/postings?limit=3"), &[]).await.json();
+    let body = json!({ "parents": ["acc_nobody", wang], "limit": 3 });
+    let both = http.post("/v1/postings:batch-list", "", &body).await.json();
+    assert_eq!(both, json!({ "data": [{ "page": null }, { "page": alone }] }));
+}
+
+#[tokio::test]
+async fn too_few_too_many_and_what_is_no_account_are_refused() {
+    let mut cluster = Cluster::start().await;
+    let mut http = Http::connect(&cluster.http).await;
+    let id = format!("acc_{:032x}", 1);
+    for (parents, field) in [
+        (Vec::new(), "parents: "),
+        (vec![id.clone(); 1_001], "parents: "),
+        (vec![id.clone(), "hold_1".to_owned()], "parents[1]: "),
+    ] {
+        let answer = http.post("/v1/postings:batch-list", "", &json!({ "parents": parents })).await;
+        assert_eq!((answer.status, answer.code().as_str()), (400, "INVALID_FIELD"));
+        let refused = cluster.client.batch_list_postings(many(parents, 0)).await.unwrap_err();
+        assert_eq!(code(&refused), "INVALID_FIELD");
+        assert!(refused.message().contains(field), "{refused:?}");
+    }
+    let refused = cluster.client.batch_list_postings(many(vec![id], -1)).await.unwrap_err();
+    assert_eq!(code(&refused), "INVALID_FIELD");
+}
