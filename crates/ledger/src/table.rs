@@ -1,8 +1,7 @@
 //! A table of records by id, in pages that a checkpoint can keep while the ledger goes on.
 //!
-//! Records lie in pages of [`PAGE_ROWS`]; an image of the table is a copy of the pages' handles, and a page is copied
-//! only when it is written while an image still holds it. So taking an image of ten million accounts costs a few
-//! milliseconds, and each page then costs one copy of a few kilobytes, once.
+//! Records lie in pages of [`PAGE_ROWS`]; an image of the table is a copy of the pages' handles, so taking one of ten million accounts
+//! costs a few milliseconds. While an image holds a page, what is written to it is kept beside it ([`leaf`]).
 
 use std::hash::Hash;
 use std::hint::black_box;
@@ -10,56 +9,15 @@ use std::sync::Arc;
 
 use crate::index::{Index, Place};
 
-/// Rows in a page: about 16 KiB of accounts, and what one copy on write moves.
+mod leaf;
+
+use leaf::Leaf;
+
+/// Rows in a page: 12 KiB of accounts.
 pub(crate) const PAGE_ROWS: usize = 128;
 
 /// One page: a row is empty after its record was removed.
 pub(crate) type Page<V> = Vec<Option<V>>;
-
-/// A page as its table has it. One that is the table's own is reached without a count of its holders in between, which in a large
-/// table is one more wait for memory, and for a write an atomic operation too.
-#[derive(Clone, Debug)]
-enum Leaf<V> {
-    Own(Page<V>),
-    /// An image has it too, or had.
-    Shared(Arc<Page<V>>),
-}
-
-impl<V: Clone> Leaf<V> {
-    #[inline]
-    fn page(&self) -> &Page<V> {
-        match self {
-            Self::Own(page) => page,
-            Self::Shared(page) => page,
-        }
-    }
-
-    #[inline]
-    fn page_mut(&mut self) -> &mut Page<V> {
-        if let Self::Shared(_) = self {
-            self.take_back();
-        }
-        let Self::Own(page) = self else { unreachable!("it was taken back") };
-        page
-    }
-
-    /// Copies the page if an image still has it.
-    #[cold]
-    fn take_back(&mut self) {
-        if let Self::Shared(page) = std::mem::replace(self, Self::Own(Vec::new())) {
-            *self = Self::Own(Arc::unwrap_or_clone(page));
-        }
-    }
-
-    fn share(&mut self) -> Arc<Page<V>> {
-        let page = match self {
-            Self::Own(page) => Arc::new(std::mem::take(page)),
-            Self::Shared(page) => return Arc::clone(page),
-        };
-        *self = Self::Shared(Arc::clone(&page));
-        page
-    }
-}
 
 /// What has an id of its own.
 pub(crate) trait Record: Clone {
@@ -105,9 +63,7 @@ impl<V: Record> Table<V> {
         let mut rows = Vec::with_capacity(ids.len());
         rows.extend(ids.iter().filter_map(|id| self.index.find(*id, |_| true)).map(place));
         let mut cells: Vec<&Option<V>> = Vec::with_capacity(ids.len());
-        cells.extend(
-            rows.into_iter().filter_map(|(page, row)| self.pages.get(page)?.page().get(row)),
-        );
+        cells.extend(rows.into_iter().filter_map(|(page, row)| self.pages.get(page)?.cell(row)));
         for cell in cells {
             black_box(*cell);
         }
@@ -164,7 +120,7 @@ impl<V: Record> Table<V> {
 
     /// All records, in the order of their rows.
     pub(crate) fn values(&self) -> impl Iterator<Item = &V> {
-        self.pages.iter().flat_map(|leaf| leaf.page().iter().flatten())
+        self.pages.iter().flat_map(Leaf::cells).flatten()
     }
 
     /// The pages as they are now: cheap, and unchanged by what is written later.
@@ -180,7 +136,7 @@ impl<V: Record> Table<V> {
     fn find(&self, id: &V::Id) -> Option<(u32, &V)> {
         self.index.find_map(Place::of(id), |row| {
             let (page, inside) = place(row);
-            let record = self.pages.get(page)?.page().get(inside)?.as_ref()?;
+            let record = self.pages.get(page)?.cell(inside)?.as_ref()?;
             (record.id() == *id).then_some((row, record))
         })
     }
@@ -198,9 +154,9 @@ impl<V: Record> Table<V> {
 
     /// Makes sure that the last page has room for a row, and says which page that is.
     fn page_with_room(&mut self) -> usize {
-        let is_full = self.pages.last().is_none_or(|leaf| leaf.page().len() == PAGE_ROWS);
+        let is_full = self.pages.last().is_none_or(|leaf| leaf.len() == PAGE_ROWS);
         if is_full {
-            self.pages.push(Leaf::Own(Vec::with_capacity(PAGE_ROWS)));
+            self.pages.push(Leaf::new());
         }
         self.pages.len().saturating_sub(1)
     }
@@ -208,7 +164,7 @@ impl<V: Record> Table<V> {
     fn cell(&mut self, row: u32) -> &mut Option<V> {
         let (page, row) = place(row);
         let page = self.pages.get_mut(page).expect("a row lies in a page");
-        page.page_mut().get_mut(row).expect("a row lies in its page")
+        page.cell_mut(row)
     }
 }
 
