@@ -53,7 +53,7 @@ impl Before {
 
 /// Writes a page.
 pub(super) fn write<'a>(accounts: impl Iterator<Item = &'a Account>) -> Vec<u8> {
-    let mut page = Vec::with_capacity(16 << 10);
+    let mut page = Vec::with_capacity(48 << 10);
     page.push(FORMAT);
     let mut before = Before::default();
     for account in accounts {
@@ -142,6 +142,16 @@ const fn signed(zigzag: u128) -> i128 {
 
 #[inline]
 fn put(mut number: u128, page: &mut Vec<u8>) {
+    // Without a branch on its length, which is guessed wrongly as often as not.
+    if let Ok(small) = u32::try_from(number) {
+        let small = u64::from(small);
+        let spread = (0..5).fold(0, |all, byte| all | (small << byte & 0x7f << (byte << 3)));
+        let more = (small | 1).ilog2() / 7;
+        let marks = 0x80_8080_8080 & (1_u64 << (more << 3)).wrapping_sub(1);
+        page.extend_from_slice(&(spread | marks).to_le_bytes());
+        page.truncate(page.len().wrapping_sub(7).wrapping_add(more as usize));
+        return;
+    }
     while number >= 0x80 {
         page.push(number.to_le_bytes()[0] | 0x80);
         number >>= 7;
@@ -207,6 +217,14 @@ mod tests {
         fn what_is_written_is_read(accounts in vec(account(), 0..20)) {
             prop_assert_eq!(&read(&write(accounts.iter())).unwrap(), &accounts);
             prop_assert_eq!(read(&super::super::page_bytes(&accounts)).unwrap(), accounts);
+        }
+
+        #[test]
+        fn a_number_takes_seven_bits_to_a_byte(bits: u128, shift in 0..128_u32) {
+            let (number, mut bytes) = (bits >> shift, Vec::new());
+            put(number, &mut bytes);
+            prop_assert_eq!(bytes.len(), ((number | 1).ilog2() / 7).saturating_add(1) as usize);
+            prop_assert_eq!(take(&mut bytes.as_slice()), Some(number));
         }
 
         #[test]
