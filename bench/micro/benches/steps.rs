@@ -182,23 +182,25 @@ impl Kept {
             first_ms: LogTimeMs(NOW.0),
             last_ms: LogTimeMs(NOW.0),
         };
-        let mut writer = self.checkpoints.begin(interval, 1 << 20).expect("nobody else writes");
+        let history = image.history();
+        let spilled = self.checkpoints.spill(interval, history.records_max(), |volume| {
+            history.each_record(|record| volume.add(&record.key, &record.value))?;
+            Ok(history.digest())
+        });
+        spilled.expect("the disk works");
+        let mut writer = self.checkpoints.begin().expect("nobody else writes");
         for (name, value) in image.pages() {
             writer.page(name, value).expect("the disk works");
-        }
-        for record in image.cold_records() {
-            writer.record(&record.key, &record.value).expect("in order");
         }
         let summary = Summary {
             log_index: LogIndex(self.index),
             meta: Vec::new(),
             records: image.records(),
             digest: image.digest(),
-            volume_digest: image.cold_digest(),
             level: image.level(),
         };
         writer.finish(summary).expect("the disk works");
-        self.ledger.evict(image.number());
+        self.ledger.evict(image.history().number());
     }
 }
 

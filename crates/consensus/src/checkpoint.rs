@@ -1,8 +1,8 @@
 //! Checkpoints: the ledger written to disk while it goes on, and the log let go behind it.
 //!
 //! A checkpoint is what openraft calls a snapshot: one mechanism, not two. Its image is taken by the state machine's
-//! task, in the order of the log; pages and volume are written elsewhere; when `CURRENT` names them, the records of the
-//! volume leave memory and the log may go up to the older of the two checkpoints that are kept.
+//! task, in the order of the log; its history is [spilled](crate::spill) and its pages are written elsewhere; when `CURRENT` names
+//! them, the log may go up to the older of the two checkpoints that are kept.
 //!
 //! [`Keeper`] decides when: the shards of a node take turns, each when enough log has gathered since its last one.
 
@@ -14,8 +14,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use ledger::{
-    AccountId, Books, ColdName, ColdValue, ImagePage, LEVEL_MAX, Ledger, Plant, Restore, made_at,
-    posting_filter,
+    AccountId, Books, ColdName, ColdValue, Image, ImagePage, LEVEL_MAX, Ledger, Plant, Restore,
+    made_at, posting_filter,
 };
 use openraft::async_runtime::WatchReceiver;
 use openraft::storage::RaftSnapshotBuilder;
@@ -30,10 +30,11 @@ use crate::raft::{Group, LogId, Raft, Snapshot, SnapshotMeta, StoredMembership};
 use crate::runtime;
 use crate::snapshot::Source;
 use crate::space::Room;
-use crate::state::Frozen;
+use crate::spill;
+use crate::state::Writing;
 use crate::store::{
-    Checkpoint, Checkpoints, FilterItem, Interval, LogIndex, LogTimeMs, MadeMs, Opened, Page,
-    Parts, Published, Sought, StoreError, Summary,
+    Checkpoint, Checkpoints, FilterItem, LogIndex, MadeMs, Opened, Page, Parts, Published, Sought,
+    StoreError, Summary,
 };
 
 /// When a shard's next checkpoint is due.
@@ -48,9 +49,11 @@ pub struct CheckpointOptions {
     pub replay_bytes_max: u64,
     /// In any case when the shard's oldest entry keeps so many bytes of the node's log from being removed.
     pub log_held_bytes_max: u64,
-    /// So many bytes of batches since the last image, and twice what makes the next one due, are all that memory is given: then
+    /// So many bytes of batches since the last image, and twice what makes the next one due, are all that a restart is given: then
     /// the leader takes nothing more until it is written.
     pub gathered_bytes_max: u64,
+    /// Before that, history is spilled after so many bytes of batches. 64 MiB: it takes nearly three times as many in memory.
+    pub spill_bytes: u64,
     /// How often this is looked at.
     pub look_every: Duration,
 }
@@ -63,6 +66,7 @@ impl Default for CheckpointOptions {
             replay_bytes_max: 320 << 20,
             log_held_bytes_max: 1 << 30,
             gathered_bytes_max: 1 << 30,
+            spill_bytes: 64 << 20,
             look_every: Duration::from_millis(250),
         }
     }
@@ -116,10 +120,6 @@ impl From<Meta> for SnapshotMeta {
     }
 }
 
-/// The bytes of a request that stand for one item of the volume's filter, at the least: a transfer of 87 bytes leaves an
-/// outcome and two postings, each leg of 40 bytes two postings.
-const REQUEST_BYTES_PER_ITEM: u64 = 20;
-
 /// Bytes on disk for a byte of a request, about: a transfer leaves one, what ends a hold more.
 const DISK_BYTES_PER_REQUEST_BYTE: u64 = 2;
 
@@ -132,11 +132,8 @@ const DISK_BYTES_MIN: u64 = 1 << 20;
 /// Every so many looks it is said again that a checkpoint lacks room: once a minute.
 const SAY_AGAIN_AFTER: u32 = 240;
 
-/// Pages that are read before they are taken in: a few megabytes.
-const PAGES_AHEAD: usize = 256;
-
-/// Items beside the requests': holds that expired by themselves.
-const ITEMS_MIN: u64 = 4_096;
+/// Pages that are read before they are taken in: a dozen megabytes.
+const PAGES_AHEAD: usize = 64;
 
 /// What a filter knows a record by. All postings and events of an account share an item, so that a statement skips volumes.
 pub(crate) fn filter_of(key: &[u8], value: &[u8]) -> Option<Sought> {
@@ -210,7 +207,7 @@ pub(crate) fn read(
     if checkpoint.level > LEVEL_MAX {
         return Err(StoreError::Newer { level: checkpoint.level, level_max: LEVEL_MAX });
     }
-    let ledger = take_in(books, pages)?;
+    let ledger = take_in(Restore::with_room(books, checkpoint.records), pages)?;
     if ledger.digest() != checkpoint.digest {
         return Err(StoreError::Refused { what: "the ledger's digest is not the checkpoint's" });
     }
@@ -219,13 +216,12 @@ pub(crate) fn read(
 
 /// While one thread reads pages, another one puts what they have where it is found again: both take about as long.
 fn take_in(
-    books: Books,
+    mut restore: Restore,
     pages: impl IntoIterator<Item = Result<Page, StoreError>>,
 ) -> Result<Ledger, StoreError> {
     thread::scope(|scope| {
         let (sender, read) = mpsc::sync_channel::<ImagePage>(PAGES_AHEAD);
         let taking = scope.spawn(move || {
-            let mut restore = Restore::new(books);
             read.into_iter().try_for_each(|page| restore.take(page))?;
             restore.finish()
         });
@@ -253,13 +249,13 @@ fn refused(error: &ledger::Corrupt) -> StoreError {
 pub(crate) struct Builder {
     shard: Shard,
     meta: Meta,
-    frozen: Option<Frozen>,
+    frozen: Option<(Image, Writing)>,
 }
 
 impl Builder {
     /// Takes the image. Called by the state machine's task, between two batches.
-    pub(crate) fn new(shard: Shard, meta: Meta) -> Self {
-        let frozen = Some(shard.state.freeze());
+    pub(crate) async fn new(shard: Shard, meta: Meta) -> Self {
+        let frozen = Some(shard.state.freeze().await);
         Self { shard, meta, frozen }
     }
 }
@@ -268,23 +264,21 @@ impl RaftSnapshotBuilder<Group> for Builder {
     type SnapshotData = Source;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
-        let Some(frozen) = self.frozen.take() else {
+        let Some((image, writing)) = self.frozen.take() else {
             return Err(io::Error::other("an image is written once"));
         };
         let (shard, meta) = (self.shard.clone(), self.meta.clone());
-        let (life, number) = (frozen.life, frozen.image.number());
-        let checkpoints = Arc::clone(&shard.checkpoints);
+        let (checkpoints, state) = (Arc::clone(&shard.checkpoints), Arc::clone(&shard.state));
         let begun = Instant::now();
-        let written = shard.offload.run(move || write(&checkpoints, frozen, &meta)).await;
-        let made = written.map(|published| {
-            shard.state.is_durable(life, number);
-            Mark::of(&published.checkpoint, published.purge_upto)
-        });
+        let work = move || write(&checkpoints, image, &meta, || state.is_written(writing));
+        let written = shard.offload.run(work).await;
+        let made = written.map(|published| Mark::of(&published.checkpoint, published.purge_upto));
         let mark = match made {
             Ok(mark) => {
                 let mark = mark?;
                 shard.meter.checkpoint(shard.number, begun.elapsed());
-                tracing::info!(shard = shard.number, index = mark.index, "checkpoint");
+                let took = begun.elapsed();
+                tracing::info!(shard = shard.number, index = mark.index, ?took, "checkpoint");
                 shard.state.set_mark(mark.clone());
                 Some(mark)
             }
@@ -298,40 +292,31 @@ impl RaftSnapshotBuilder<Group> for Builder {
     }
 }
 
-/// Writes pages and volume, and names them. Blocks.
+/// Writes an image's history, says so, writes its pages, and names both. Blocks.
 pub(crate) fn write(
     checkpoints: &Checkpoints,
-    frozen: Frozen,
+    mut image: Image,
     meta: &Meta,
+    is_spilled: impl FnOnce(),
 ) -> Result<Published, StoreError> {
-    let Frozen { mut image, bytes, .. } = frozen;
     let log_index = LogIndex(meta.last_log_id.map_or(0, |last| last.index));
-    let before = checkpoints.newest().map_or(0, |newest| newest.log_index.0.saturating_add(1));
-    let (first_at, last_at) = image.times().unwrap_or_default();
-    let interval = Interval {
-        first: LogIndex(before),
-        last: log_index,
-        first_ms: LogTimeMs(first_at.0),
-        last_ms: LogTimeMs(last_at.0),
-    };
-    let items_max = (bytes / REQUEST_BYTES_PER_ITEM).saturating_add(ITEMS_MIN);
-    let mut writer = checkpoints.begin(interval, items_max)?;
+    spill::write(checkpoints, image.take_history(), log_index)?;
+    is_spilled();
+    let mut writer = checkpoints.begin()?;
     for (name, value) in image.take_pages() {
         writer.page(name, value)?;
     }
-    image.each_cold_record(|record| writer.record(&record.key, &record.value))?;
     writer.finish(Summary {
         log_index,
         meta: codec::encode(meta).into(),
         records: image.records(),
         digest: image.digest(),
-        volume_digest: image.cold_digest(),
         level: image.level(),
     })
 }
 
-/// What a checkpoint takes on the disk, about, after the newest one and so many bytes of batches.
-fn bytes_of(newest: Option<&Mark>, since: u64) -> u64 {
+/// What a checkpoint takes on the disk, about, after the newest one and with the history of so many bytes of batches.
+pub(crate) fn bytes_of(newest: Option<&Mark>, since: u64) -> u64 {
     let image = newest.map_or(0, |mark| mark.image_bytes);
     DISK_BYTES_MIN
         .saturating_add(image.saturating_mul(DISK_BYTES_PER_IMAGE_BYTE))
@@ -389,7 +374,7 @@ impl Keeper {
         by_image.min(most).max(self.options.log_bytes_min)
     }
 
-    /// Whether so much has gathered since the last image that memory would not hold more of it.
+    /// Whether so much has gathered since the last image that nothing more must be taken.
     pub(crate) fn is_behind(&self) -> bool {
         let state = &self.shard.state;
         let gathered = state.bytes_since_image();
@@ -426,7 +411,7 @@ impl Keeper {
     /// What the next checkpoint takes on the disk, about. The older ones go only when it is there.
     pub(crate) fn bytes_needed(&self) -> u64 {
         let state = &self.shard.state;
-        bytes_of(state.mark().as_ref(), state.bytes_since_image())
+        bytes_of(state.mark().as_ref(), state.bytes_since_history())
     }
 
     /// What it will take when it falls due, about.

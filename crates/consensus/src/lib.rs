@@ -58,6 +58,7 @@ mod runtime;
 pub mod simulated;
 mod snapshot;
 mod space;
+mod spill;
 mod state;
 mod statements;
 mod stop;

@@ -1,7 +1,7 @@
 //! openraft's state machine: committed entries become changes of the ledger.
 //!
 //! One task applies, entry by entry: decode once, fetch what the batch names and memory lacks, apply, answer. Between
-//! two batches it lets records leave memory that a checkpoint has; so what a batch names stays where its fetch saw it.
+//! two batches it lets records leave memory that a volume has; so what a batch names stays where its fetch saw it.
 //!
 //! Whatever goes wrong here stops the node: an error of a disk must never become an outcome, or replicas part.
 
@@ -25,6 +25,7 @@ use crate::offload::Offload;
 use crate::raft::{Answers, Entry, Group, LogId, Snapshot, SnapshotMeta, StoredMembership};
 use crate::roster::Roster;
 use crate::snapshot::Source;
+use crate::spill::Spiller;
 use crate::state::State;
 use crate::stop::{StopReason, StopSwitch};
 use crate::store::{Checkpoints, Cold, MadeMs, StoreError};
@@ -84,6 +85,8 @@ pub(crate) struct Machine {
     membership: StoredMembership,
     /// Who is in the group, for failpoints.
     crew: Crew,
+    /// Without one, history stays in memory until a checkpoint comes.
+    spiller: Option<Spiller>,
 }
 
 impl Machine {
@@ -92,10 +95,22 @@ impl Machine {
         let at = shard.state.mark().map(|mark| mark.meta).unwrap_or_default();
         let cold = shard.checkpoints.cold();
         let membership = StoredMembership::default();
-        let mut machine =
-            Self { shard, cold, roster, applied: None, membership, crew: Crew::default() };
+        let mut machine = Self {
+            shard,
+            cold,
+            roster,
+            applied: None,
+            membership,
+            crew: Crew::default(),
+            spiller: None,
+        };
         machine.stand_at(at);
         machine
+    }
+
+    /// Has history spilled as it gathers, also while the log is applied again after a start.
+    pub(crate) fn with_spiller(self, spiller: Spiller) -> Self {
+        Self { spiller: Some(spiller), ..self }
     }
 
     /// Lets go of what a checkpoint has, when no batch comes to do it in passing.
@@ -141,6 +156,9 @@ impl Machine {
         };
         self.applied = Some(log_id);
         self.shard.state.applied(codec::term(log_id), log_id.index, bytes);
+        if let Some(spiller) = &self.spiller {
+            spiller.begin_if_due();
+        }
         Ok(decided)
     }
 
@@ -263,7 +281,7 @@ impl RaftStateMachine<Group> for Machine {
     }
 
     async fn get_snapshot_builder(&mut self) -> Builder {
-        Builder::new(self.shard.clone(), self.meta())
+        Builder::new(self.shard.clone(), self.meta()).await
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: Source) -> io::Result<()> {

@@ -52,13 +52,14 @@ pub struct Node(Arc<Site>);
 #[derive(Debug)]
 struct Turns {
     checkpoint: Arc<Semaphore>,
+    spill: Arc<Semaphore>,
     merge: Arc<Semaphore>,
 }
 
 impl Default for Turns {
     fn default() -> Self {
         let one = || Arc::new(Semaphore::new(1));
-        Self { checkpoint: one(), merge: one() }
+        Self { checkpoint: one(), spill: one(), merge: one() }
     }
 }
 

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use ledger::{CUT_IMAGE_MS_MAX, Image, Ledger, Time};
+use ledger::{CUT_IMAGE_MS_MAX, History, Image, Ledger, Time};
 use products::Business;
-use tokio::sync::watch;
+use tokio::sync::{OwnedMutexGuard, watch};
 
 use crate::backup::StateImage;
 use crate::checkpoint::Mark;
@@ -22,8 +22,10 @@ pub(crate) struct State {
     ledger: Mutex<Ledger>,
     /// Changes when a snapshot replaces the ledger: what was frozen before is of another life.
     life: AtomicU64,
-    /// The image whose volume is durable, and the life it was taken in.
-    durable: Mutex<Option<(u64, u64)>>,
+    /// Held from when history is frozen until it is written: the next one would have the same records once more.
+    writing: Arc<tokio::sync::Mutex<()>>,
+    /// The life in which a history was frozen that a volume has now, and its number.
+    written: Mutex<Option<(u64, u64)>>,
     /// The newest checkpoint. The store knows it too, behind a lock that it holds while it waits for the disk.
     mark: Mutex<Option<Mark>>,
     /// The term of the last entry applied.
@@ -33,6 +35,8 @@ pub(crate) struct State {
     pub(crate) images_written: watch::Sender<u64>,
     /// Bytes of batches applied since the last image was taken.
     bytes_since_image: AtomicU64,
+    /// And since history was last frozen, with an image or without.
+    bytes_since_history: AtomicU64,
     /// What the last state cut found, for a while.
     state_image: Mutex<Option<Arc<StateImage>>>,
     digests: Mutex<Digests>,
@@ -49,11 +53,13 @@ impl State {
             mark: Mutex::new(mark),
             ledger: Mutex::new(ledger.with_products(&Business)),
             life: AtomicU64::new(0),
-            durable: Mutex::new(None),
+            writing: Arc::default(),
+            written: Mutex::new(None),
             applied_term: watch::Sender::new(0),
             applied_index: AtomicU64::new(0),
             images_written: watch::Sender::new(0),
             bytes_since_image: AtomicU64::new(0),
+            bytes_since_history: AtomicU64::new(0),
             state_image: Mutex::default(),
             digests: Mutex::default(),
             voters: Mutex::default(),
@@ -119,6 +125,7 @@ impl State {
         self.applied_index.store(index, Ordering::Release);
         let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
         self.bytes_since_image.fetch_add(bytes, Ordering::Relaxed);
+        self.bytes_since_history.fetch_add(bytes, Ordering::Relaxed);
         self.show_term(term);
         if crate::digest::is_compared(index) {
             let digest = self.ledger().digest();
@@ -140,11 +147,35 @@ impl State {
         self.bytes_since_image.load(Ordering::Relaxed)
     }
 
-    /// Takes an image, how many bytes of batches went into the interval behind it, and the life it belongs to.
-    pub(crate) fn freeze(&self) -> Frozen {
+    pub(crate) fn bytes_since_history(&self) -> u64 {
+        self.bytes_since_history.load(Ordering::Relaxed)
+    }
+
+    /// Takes an image, once no spill is being written. Called between two batches.
+    pub(crate) async fn freeze(&self) -> (Image, Writing) {
+        let turn = Arc::clone(&self.writing).lock_owned().await;
+        self.evict();
         let image = self.ledger().freeze();
-        let bytes = self.bytes_since_image.swap(0, Ordering::Relaxed);
-        Frozen { image, bytes, life: self.life.load(Ordering::Acquire) }
+        self.bytes_since_image.store(0, Ordering::Relaxed);
+        let writing = self.begin_writing(image.history(), turn);
+        (image, writing)
+    }
+
+    /// Freezes history alone, and says up to which log index. `None` while the one before is being written or has not left memory.
+    pub(crate) fn freeze_history(&self) -> Option<(History, u64, Writing)> {
+        let turn = Arc::clone(&self.writing).try_lock_owned().ok()?;
+        if self.written().is_some() {
+            return None;
+        }
+        let mut ledger = self.ledger();
+        let history = ledger.freeze_history();
+        let writing = self.begin_writing(&history, turn);
+        Some((history, ledger.index(), writing))
+    }
+
+    fn begin_writing(&self, history: &History, turn: OwnedMutexGuard<()>) -> Writing {
+        self.bytes_since_history.store(0, Ordering::Relaxed);
+        Writing { life: self.life.load(Ordering::Acquire), history: history.number(), _turn: turn }
     }
 
     /// Keeps what a state cut found, in the place of what an earlier one did, and not in that of a later one.
@@ -175,27 +206,35 @@ impl State {
         self.state_image.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// An image is durable: its records may leave memory, between two batches.
-    pub(crate) fn is_durable(&self, life: u64, image: u64) {
-        *self.durable.lock().unwrap_or_else(PoisonError::into_inner) = Some((life, image));
+    /// Look-ups find a history in a volume: it may leave memory, between two batches.
+    pub(crate) fn is_written(&self, writing: Writing) {
+        *self.written() = Some((writing.life, writing.history));
+        drop(writing);
     }
 
-    /// Lets go of what is durable. Called between two batches, so that nothing a batch names leaves memory between its
+    fn written(&self) -> MutexGuard<'_, Option<(u64, u64)>> {
+        self.written.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Lets go of what is written. Called between two batches, so that nothing a batch names leaves memory between its
     /// fetch and its apply.
     pub(crate) fn evict(&self) {
-        let durable = self.durable.lock().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some((life, image)) = durable
+        let mut written = self.written();
+        if let Some((life, history)) = written.take()
             && life == self.life.load(Ordering::Acquire)
         {
-            self.ledger().evict(image);
+            self.ledger().evict(history);
         }
     }
 
     /// Puts another ledger in the place of this one.
     pub(crate) fn replace(&self, ledger: Ledger) {
-        *self.ledger() = ledger.with_products(&Business);
+        // Whoever freezes sees a ledger with its own life.
+        let mut current = self.ledger();
+        *current = ledger.with_products(&Business);
         self.life.fetch_add(1, Ordering::AcqRel);
         self.bytes_since_image.store(0, Ordering::Relaxed);
+        self.bytes_since_history.store(0, Ordering::Relaxed);
     }
 
     fn show_term(&self, term: u64) {
@@ -203,10 +242,10 @@ impl State {
     }
 }
 
-/// An image on its way to the disk.
+/// A history on its way to the disk. While there is one, no other is frozen.
 #[derive(Debug)]
-pub(crate) struct Frozen {
-    pub(crate) image: Image,
-    pub(crate) bytes: u64,
-    pub(crate) life: u64,
+pub(crate) struct Writing {
+    life: u64,
+    history: u64,
+    _turn: OwnedMutexGuard<()>,
 }

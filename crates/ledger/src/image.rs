@@ -1,9 +1,8 @@
 //! An image of the ledger at one log index, taken in a moment and written at leisure.
 //!
 //! It has two parts. The *generation* is what still changes: accounts, active holds, and the ledger's own facts, in
-//! pages. The *volume* is what never changes again: the outcomes, postings, ended holds and reversals of the chunks that
-//! no volume has yet. An image shares its pages with the ledger, which copies a page before it writes one that an image
-//! holds.
+//! pages. Its [`History`] is what never changes again, and no volume has yet. An image shares its pages with the ledger, which
+//! writes beside a page that an image holds.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,20 +17,18 @@ use crate::cold::Corrupt;
 use crate::cuts::Cuts;
 use crate::directory::{Directory, Head, Row};
 use crate::hash;
+use crate::history::History;
 use crate::hold::Hold;
 use crate::id::{Time, TransferId};
 use crate::journal::LinePlace;
 use crate::ledger::{Books, Ledger, Stored};
 use crate::order::Order;
 use crate::orders::Kept;
-use crate::recent::Chunk;
 use crate::retention::Retention;
 use crate::slots::Shards;
-use crate::table::Page;
+use crate::table::{Page, Table};
 
 mod accounts;
-mod grouping;
-mod records;
 
 /// The ledger's own facts, beside its records.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -51,8 +48,8 @@ struct Facts {
 
 const FACTS: &[u8] = b"f";
 
-/// Pages of the ledger's table of accounts in one page: about 16 KiB, and 64 KiB at the most.
-const PAGE_ACCOUNT_PAGES: usize = 5;
+/// Pages of the ledger's table of accounts in one page: about 40 KiB, and 200 KiB at the most. Smaller ones cost sled half as much again.
+const PAGE_ACCOUNT_PAGES: usize = 16;
 
 /// Messages, or waiting requests, in one page.
 const PAGE_MESSAGES: usize = 128;
@@ -62,6 +59,9 @@ const PAGE_ORDERS: usize = 32;
 
 /// Rows of the directory in one page: with the longest tables it takes a fifth of a mebibyte.
 const PAGE_ROWS: usize = 64;
+
+/// Accounts for which room is made before they are read, at the most: their number is a claim until then.
+const ROOM_MAX: u64 = 1 << 26;
 
 /// The ledger at one log index.
 #[derive(Debug)]
@@ -74,16 +74,14 @@ pub struct Image {
     pending: Vec<(TransferId, Pending)>,
     cuts: Cuts,
     directory: Arc<Directory>,
-    chunks: Vec<Arc<Chunk>>,
-    shard: u16,
+    history: History,
 }
 
 impl Ledger {
     /// Takes an image. What happens from now on gathers in a new chunk.
     pub fn freeze(&mut self) -> Image {
         let digest = self.digest();
-        let chunks = self.recent.freeze();
-        let sealing = chunks.iter().fold(0_u128, |sum, chunk| sum.wrapping_add(chunk.digest));
+        let history = self.freeze_history();
         let totals = self.totals.iter().map(|((currency, kind), sum)| (*currency, *kind, *sum));
         let count = |len: usize| u64::try_from(len).expect("a length fits");
         let facts = Facts {
@@ -95,12 +93,11 @@ impl Ledger {
             totals: totals.collect(),
             accounts: count(self.accounts.len()),
             holds: count(self.holds.len()),
-            sealed: self.sealed.wrapping_add(sealing),
+            sealed: self.sealed.wrapping_add(history.digest()),
             next_chunk: self.recent.open_number(),
             digest,
         };
         Image {
-            shard: self.books.shard,
             facts,
             accounts: self.accounts.image(),
             holds: self.holds.image(),
@@ -113,14 +110,8 @@ impl Ledger {
             pending: self.channels.all_pending(),
             cuts: self.cuts.clone(),
             directory: Arc::clone(&self.directory),
-            chunks,
+            history,
         }
-    }
-
-    /// Lets go of the records that an image's volume has, once it is durable.
-    pub fn evict(&mut self, image: u64) {
-        self.evictions = self.evictions.saturating_add(1);
-        self.sealed = self.sealed.wrapping_add(self.recent.evict(image));
     }
 }
 
@@ -131,10 +122,15 @@ impl Image {
         self.facts.index
     }
 
-    /// Its number: what to tell [`Ledger::evict`] when it is durable.
+    /// What its volume will have.
     #[must_use]
-    pub fn number(&self) -> u64 {
-        self.facts.next_chunk.saturating_sub(1)
+    pub const fn history(&self) -> &History {
+        &self.history
+    }
+
+    /// As [`Self::history`], for whoever writes it first: the image lets go of it, and is good for its pages only.
+    pub fn take_history(&mut self) -> History {
+        self.history.take()
     }
 
     /// How many records the generation has.
@@ -162,17 +158,11 @@ impl Image {
         self.facts.retention.cut_off()
     }
 
-    /// The digest of the records that this image's volume will have.
-    #[must_use]
-    pub fn cold_digest(&self) -> u128 {
-        self.chunks.iter().fold(0, |sum: u128, chunk| sum.wrapping_add(chunk.digest))
-    }
-
     /// The digest of the records that lay in volumes when it was taken: what is neither in its generation nor in its
     /// volume.
     #[must_use]
     pub fn sealed_before(&self) -> u128 {
-        self.facts.sealed.wrapping_sub(self.cold_digest())
+        self.facts.sealed.wrapping_sub(self.history.digest())
     }
 
     /// Log time when it was taken.
@@ -181,26 +171,13 @@ impl Image {
         self.facts.now
     }
 
-    /// A bound on the records of the volume: there are never more.
-    #[must_use]
-    pub fn cold_records_max(&self) -> u64 {
-        self.chunks.iter().map(|chunk| chunk.records_max()).fold(0, u64::saturating_add)
-    }
-
-    /// The log times of the first and the last record of the volume; `None` when it would be empty.
-    #[must_use]
-    pub fn times(&self) -> Option<(Time, Time)> {
-        let times = self.chunks.iter().filter_map(|chunk| chunk.times);
-        times.reduce(|(first, _), (_, last)| (first, last))
-    }
-
     /// The pages of the generation, in the order of their names.
     pub fn pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         account_pages(self.accounts.clone()).chain(self.other_pages())
     }
 
     /// As [`Self::pages`], for whoever reads them once: the image lets go of its accounts as they are read, so that the ledger need not
-    /// copy them any more. Afterwards it has none, and is good for its volume only.
+    /// copy them any more. Afterwards it has none, and its pages are not to be asked for again.
     pub fn take_pages(&mut self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         account_pages(std::mem::take(&mut self.accounts)).chain(self.other_pages())
     }
@@ -356,6 +333,15 @@ impl Restore {
             messages: BTreeMap::new(),
             directory_head: Head::default(),
         }
+    }
+
+    /// The same, with room in its index for the [`Image::records`] that will come: growing takes as long again, and leaves as much behind.
+    #[must_use]
+    pub fn with_room(books: Books, records: u64) -> Self {
+        let mut restore = Self::new(books);
+        let records = usize::try_from(records.min(ROOM_MAX)).unwrap_or_default();
+        restore.ledger.accounts = Table::with_room(records);
+        restore
     }
 
     /// Reads a page and takes it in.

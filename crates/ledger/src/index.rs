@@ -59,6 +59,14 @@ impl Index {
         Self { parts: slots.map(Part::with_slots).collect() }
     }
 
+    /// As large as it would grow with so many rows.
+    pub(crate) fn grown_for(rows: usize) -> Self {
+        let needed = (rows / PARTS / 5).saturating_mul(8);
+        let slots = (0..PARTS).map(slots_min);
+        let slots = slots.map(|min| min.saturating_mul(needed.div_ceil(min).next_power_of_two()));
+        Self { parts: slots.map(Part::with_slots).collect() }
+    }
+
     /// Brings the slots of some places into the processor's cache. Nothing here waits for what was read before, so the processor waits
     /// for dozens of them at once.
     pub(crate) fn prefetch(&self, places: &[Place]) {

@@ -21,7 +21,8 @@
 //!    shard's answer ([`Decided::finals`]).
 //! 8. After the requests, a bounded number of records that fell due without being asked for are brought up to date.
 //! 9. From time to time [`Ledger::freeze`] takes an [`Image`], which somebody writes to disk while the ledger goes on;
-//!    then [`Ledger::evict`] lets what can no longer change leave memory. [`Restore`] is the way back.
+//!    then [`Ledger::evict`] lets what can no longer change leave memory. [`Restore`] is the way back. Between two images
+//!    [`Ledger::freeze_history`] takes that part alone.
 //!
 //! Every state a replica can be in is a function of the log's entries, so all replicas agree, and [`Ledger::digest`]
 //! says whether they do.
@@ -43,6 +44,7 @@ pub mod directory;
 mod event;
 mod fetched;
 mod hash;
+mod history;
 mod hold;
 mod holds;
 mod id;
@@ -84,6 +86,7 @@ pub use cuts::{CUT_MS_MAX, CUTS_MAX, Cut, Discrepancy, compare};
 pub use directory::{Directory, LEVEL_MAX, LevelUnknown};
 pub use event::{Event, EventId, EventKey, EventPlace, Notice, REPORT_BYTES_MAX};
 pub use fetched::Fetched;
+pub use history::History;
 pub use hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldState};
 pub use id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
 pub use image::{Image, ImagePage, Restore};

@@ -40,6 +40,11 @@ impl<V: Record> Table<V> {
         Self { index: Index::new(0), pages: Vec::new(), free: Vec::new(), len: 0 }
     }
 
+    /// With an index for so many records.
+    pub(crate) fn with_room(records: usize) -> Self {
+        Self { index: Index::grown_for(records), ..Self::new() }
+    }
+
     pub(crate) const fn len(&self) -> usize {
         self.len
     }
@@ -82,13 +87,15 @@ impl<V: Record> Table<V> {
     /// # Panics
     /// At 2^32 records.
     pub(crate) fn append(&mut self, records: Vec<V>) {
-        let mut records = records.into_iter();
+        let places: Vec<Place> = records.iter().map(|record| Place::of(&record.id())).collect();
+        self.index.prefetch(&places);
+        let mut records = records.into_iter().zip(places);
         while records.len() > 0 {
             let before = self.page_with_room().saturating_mul(PAGE_ROWS);
             let page = self.pages.last_mut().expect("just made sure of one").page_mut();
             let room = PAGE_ROWS.saturating_sub(page.len());
-            for record in records.by_ref().take(room) {
-                self.index.insert(Place::of(&record.id()), row_number(before, page.len()));
+            for (record, place) in records.by_ref().take(room) {
+                self.index.insert(place, row_number(before, page.len()));
                 self.len = self.len.saturating_add(1);
                 page.push(Some(record));
             }

@@ -104,7 +104,7 @@ fn pages_of_checkpoints() {
 fn names_and_values_of_volumes() {
     let mut world = lived_in();
     let image = world.ledger.freeze();
-    let filed: Vec<_> = image.cold_records().collect();
+    let filed: Vec<_> = image.history().records().collect();
     let mut keys = Mutants::of(filed.iter().map(|record| record.key.clone()));
     let mut values = Mutants::of(filed.iter().map(|record| record.value.clone()));
     let mut read = 0_usize;

@@ -163,7 +163,7 @@ fn check_world(golden: &mut Golden) {
         golden.check(&format!("page/{}", String::from_utf8_lossy(&name[..1])), &value);
         kinds.insert(name[0], ());
     }
-    for (number, record) in image.cold_records().enumerate() {
+    for (number, record) in image.history().records().enumerate() {
         let kind = char::from(record.key[0]);
         golden.check(&format!("cold/{number:02}/{kind}/key"), &record.key);
         golden.check(&format!("cold/{number:02}/{kind}/value"), &record.value);

@@ -36,15 +36,15 @@ fn an_image_lets_go_of_what_it_has_and_of_nothing_else() {
     let remembered = |ledger: &Ledger| [1, 2, 3].map(|number| is_remembered(ledger, &open(number)));
     assert_eq!(remembered(&world.ledger), [true, true, true]);
     let digest = world.ledger.digest();
-    world.ledger.evict(older.number());
+    world.ledger.evict(older.history().number());
     assert_eq!(remembered(&world.ledger), [false, true, true]);
-    world.ledger.evict(newer.number());
+    world.ledger.evict(newer.history().number());
     assert_eq!(remembered(&world.ledger), [false, false, true]);
     assert_eq!(world.ledger.digest(), digest);
 
     // A ledger that begins with an image counts on from its number: no image before it can take anything from it.
     let mut restored = restore(&newer, BOOKS()).unwrap();
-    assert!(restored.freeze().number() > newer.number());
+    assert!(restored.freeze().history().number() > newer.history().number());
 }
 
 /// More accounts than the digest counts lazily.
@@ -94,10 +94,10 @@ fn an_image_whose_pages_were_taken_still_has_its_volume() {
     world.apply((0..2_000).map(open).collect());
     let mut image = world.ledger.freeze();
     let pages: Vec<_> = image.pages().collect();
-    let records: Vec<_> = image.cold_records().collect();
+    let records: Vec<_> = image.history().records().collect();
     world.apply((2_000..2_100).map(open).collect());
     assert!(image.take_pages().eq(pages));
-    assert!(image.cold_records().eq(records));
+    assert!(image.history().records().eq(records));
 }
 
 /// A chunk that is being written is not searched for keys that are younger than all it has.

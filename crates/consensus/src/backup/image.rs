@@ -70,7 +70,7 @@ impl StateImage {
             return Ok(());
         }
         let mut recent = 0_u64;
-        let frames = self.image.cold_records().map(|record| {
+        let frames = self.image.history().records().map(|record| {
             recent = recent.saturating_add(1);
             store::frame(&(record.key, record.value))
         });
@@ -82,7 +82,7 @@ impl StateImage {
 
     fn head(&self) -> Head {
         let image = &self.image;
-        let (first, last) = image.times().unwrap_or_default();
+        let (first, last) = image.history().times().unwrap_or_default();
         Head {
             shard: self.shard,
             cut: self.cut,
@@ -91,8 +91,8 @@ impl StateImage {
             digest: image.digest(),
             volumes: self.volumes.iter().map(|volume| *volume.facts()).collect(),
             recent_ms: (first.0, last.0),
-            recent_digest: image.cold_digest(),
-            recent_max: image.cold_records_max(),
+            recent_digest: image.history().digest(),
+            recent_max: image.history().records_max(),
             level: image.level(),
         }
     }

@@ -30,7 +30,6 @@ use crate::placement::voters;
 use crate::raft::{LogId, Member, Membership, StoredMembership, log_id};
 use crate::register::Register;
 use crate::roster::{Known, Roster};
-use crate::state::Frozen;
 use crate::store::{Checkpoints, Files, RealFiles, StoreError};
 
 /// Says that a directory is only half made.
@@ -175,8 +174,7 @@ impl Beginning<'_> {
         let placements = (0..).zip(self.folders).map(placement);
         ledger.settle_in(&nodes.collect(), &placements.collect());
         for _ in 0..2 {
-            let frozen = Frozen { image: ledger.freeze(), bytes: 0, life: 0 };
-            checkpoint::write(checkpoints, frozen, meta)?;
+            checkpoint::write(checkpoints, ledger.freeze(), meta, || ())?;
         }
         Ok(())
     }

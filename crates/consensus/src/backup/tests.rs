@@ -11,7 +11,6 @@ use crate::checkpoint::{self, Meta};
 use crate::config::NodeConfig;
 use crate::node::{Ground, Node, OpenError};
 use crate::raft::log_id;
-use crate::state::Frozen;
 use crate::store::{RealFiles, SledStore, Volume};
 
 /// A group with something of everything: volumes, records that no volume has yet, accounts.
@@ -33,11 +32,11 @@ impl Sample {
         if group == 0 {
             for round in 1..=2 {
                 apply(&mut ledger, round * 10);
-                let frozen = Frozen { image: ledger.freeze(), bytes: 4_096, life: 0 };
+                let image = ledger.freeze();
                 let last_log_id = Some(log_id(1, ledger.index()));
                 let meta = Meta { last_log_id, ..Meta::default() };
-                let number = frozen.image.number();
-                checkpoint::write(&checkpoints, frozen, &meta).unwrap();
+                let number = image.history().number();
+                checkpoint::write(&checkpoints, image, &meta, || ()).unwrap();
                 ledger.evict(number);
             }
             apply(&mut ledger, 30);

@@ -39,9 +39,7 @@ fn write_at(dir: &Path, (index, level): (u64, u32)) {
     let mut ledger = opened.image.map_or_else(|| Ledger::new(books()), |(_, ledger)| ledger);
     let image = ledger.freeze();
     let meta = Meta { last_log_id: Some(log_id(1, index)), ..Meta::default() };
-    let (at, nothing) = (LogTimeMs(0), LogIndex(index));
-    let interval = Interval { first: nothing, last: nothing, first_ms: at, last_ms: at };
-    let mut writer = checkpoints.begin(interval, 0).unwrap();
+    let mut writer = checkpoints.begin().unwrap();
     for (name, value) in image.pages() {
         writer.page(name, value).unwrap();
     }
@@ -50,7 +48,6 @@ fn write_at(dir: &Path, (index, level): (u64, u32)) {
         meta: codec::encode(&meta).into(),
         records: image.records(),
         digest: image.digest(),
-        volume_digest: 0,
         level,
     };
     writer.finish(summary).unwrap();

@@ -30,6 +30,7 @@ use crate::rebuild::Rebuild;
 use crate::replica::Replica;
 use crate::runtime;
 use crate::space::{self, Room};
+use crate::spill::Spiller;
 use crate::stop::StopReason;
 use crate::transport::{GroupPeers, Kind, Lane, Message};
 use crate::witness::Kept;
@@ -204,9 +205,20 @@ impl Site {
         let config = raft_config(group, &self.config).map_err(|error| refused(&error))?;
         let (peers, flushed) = (Arc::clone(&self.peers), log.flushed());
         let network = GroupPeers { group, peers, flushed };
-        let machine = Machine::new(shard, Arc::clone(&self.peers.roster));
+        let turns = Arc::clone(&self.turns.spill);
+        let spiller = Spiller::new(shard.clone(), self.config.checkpoint, turns, self.room());
+        let machine = Machine::new(shard, Arc::clone(&self.peers.roster)).with_spiller(spiller);
         let raft = Raft::build(self.config.node_id, Arc::new(config), network, log, machine).await;
         raft.map_err(|fatal| refused(&fatal))
+    }
+
+    fn room(&self) -> Room {
+        Room {
+            dir: self.config.data_dir.clone(),
+            offload: self.offload,
+            options: self.config.space,
+            has_room: self.has_room.subscribe(),
+        }
     }
 
     pub(super) fn run_group(&self, raft: Raft, log: LogStore, shard: Shard) {
@@ -219,19 +231,13 @@ impl Site {
         self.desk.open(Arc::clone(&host));
         let (shown, leadership) = watch::channel(Leadership::default());
         runtime::spawn(leadership::follow(Arc::clone(&host), shown, host.ends.subscribe()));
-        let room = Room {
-            dir: self.config.data_dir.clone(),
-            offload: self.offload,
-            options: self.config.space,
-            has_room: self.has_room.subscribe(),
-        };
         let keeper = Arc::new(Keeper {
             shard,
             raft: raft.clone(),
             log,
             options: self.config.checkpoint,
             turns: Arc::clone(&self.turns.checkpoint),
-            room,
+            room: self.room(),
             merges: Notify::new(),
         });
         let (turns, ends) = (Arc::clone(&self.turns.merge), host.ends.subscribe());

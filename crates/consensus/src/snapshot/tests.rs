@@ -46,7 +46,7 @@ async fn checkpoint_at(shard: &Shard, index: u64) {
     }
     let meta =
         Meta { last_log_id: Some(log_id(2, index)), last_membership: StoredMembership::default() };
-    Builder::new(shard.clone(), meta).build_snapshot().await.unwrap();
+    Builder::new(shard.clone(), meta).await.build_snapshot().await.unwrap();
 }
 
 fn piece(of: &crate::store::Snapshot, Next(wanted): Next) -> (Bytes, Vec<u8>) {

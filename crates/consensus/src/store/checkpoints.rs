@@ -3,7 +3,7 @@
 //! ```text
 //! CURRENT                 names the last two checkpoints, see `current.rs`
 //! gen-000017/             the whole state, sealed by the state store
-//! vol-<first>-<last>-<n>  what left memory between two log indexes
+//! vol-<first>-<last>-<n>  what left memory between two log indexes; the newest may not be named yet, see `spill.rs`
 //! incoming/               a snapshot on its way in, see `install.rs`
 //! bad/                    what turned out bad, kept for study, see `aside.rs`
 //! ```
@@ -14,7 +14,7 @@
 //! - **Invariant:** the log may be purged up to the older of two named checkpoints, no further: if the
 //!   newer turns out bad, the older and the log still make the whole state.
 //!
-//! Writing ([`Checkpoints::begin`]), merging ([`Checkpoints::merge_once`]) and installing block for
+//! Writing ([`Checkpoints::spill`], [`Checkpoints::begin`]), merging ([`Checkpoints::merge_once`]) and installing block for
 //! seconds: each belongs on a thread of the caller's. They exclude each other only while they publish.
 //! A failed publication is final: from then on this directory is only read.
 //!
@@ -33,6 +33,7 @@ use super::{
     VolumeFacts, aside,
     current::{self, GENERATIONS_MAX, Manifest},
     pages::{self, Generation},
+    sweep::{sweep, sweep_below},
 };
 
 /// What the store is built on.
@@ -71,8 +72,8 @@ pub(super) struct State {
     has_failed: bool,
     /// Nobody takes a turn any more.
     is_closed: bool,
-    /// Files lie here that no checkpoint names and that nobody has looked at; the next one to be named replaces them.
-    is_anew: bool,
+    /// Files with numbers below this lie here that no checkpoint names and that nobody has looked at; the next one to be named replaces them.
+    leftovers_below: Option<u64>,
 }
 
 /// The volumes that a snapshot on its way need not bring.
@@ -153,7 +154,7 @@ impl Checkpoints {
         };
         let checkpoints = Self::new(dir, parts, manifest);
         if passed_over.is_empty() && !is_older_gone {
-            checkpoints.cold.set(volumes);
+            checkpoints.cold.set(volumes, &checkpoints.state().manifest);
         } else {
             for bad in bad {
                 aside::set_aside(&checkpoints.parts, dir, &bad)?;
@@ -184,7 +185,7 @@ impl Checkpoints {
         let last = names.filter_map(|name| current::number_of(&name)).max();
         let next_number = last.unwrap_or(0).saturating_add(1);
         let checkpoints = Self::new(dir, parts, Manifest { next_number, checkpoints: Vec::new() });
-        checkpoints.state().is_anew = true;
+        checkpoints.state().leftovers_below = Some(next_number);
         Ok(checkpoints)
     }
 
@@ -211,7 +212,7 @@ impl Checkpoints {
             under_way: Vec::new(),
             has_failed: false,
             is_closed: false,
-            is_anew: false,
+            leftovers_below: None,
         };
         let (dir, cold, state) = (dir.to_path_buf(), Arc::default(), Mutex::new(state));
         Self { dir, parts, cold, state, turn_ended: Condvar::new(), open: Mutex::default() }
@@ -271,11 +272,18 @@ impl Checkpoints {
         current::write(&*self.parts.files, &self.dir, &next)?;
         state.has_failed = false;
         let before = mem::replace(&mut state.manifest, next.clone());
-        let is_anew = mem::take(&mut state.is_anew);
-        self.cold.set(volumes);
+        let leftovers_below = state.leftovers_below.take();
+        let (_, mut overtaken) = self.cold.named_and_spilled();
+        overtaken.retain(|spilled| !volumes.iter().any(|kept| Arc::ptr_eq(kept, spilled)));
+        self.cold.set(volumes, &next);
         drop(state);
+        for spilled in overtaken {
+            self.discard(&spilled.facts().file_name());
+        }
         self.retire(&before, &next);
-        if is_anew && let Err(error) = sweep(&self.parts, &self.dir, &next) {
+        if let Some(below) = leftovers_below
+            && let Err(error) = sweep_below(&self.parts, &self.dir, &next, below)
+        {
             tracing::warn!(%error, "what was there before stays until the next start");
         }
         Ok(())
@@ -312,7 +320,7 @@ impl Checkpoints {
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         let (newest, volumes) = {
             let state = self.state();
-            (state.manifest.newest().cloned(), self.cold.volumes())
+            (state.manifest.newest().cloned(), self.cold.named().into())
         };
         let Some(checkpoint) = newest else {
             return Ok(None);
@@ -451,23 +459,6 @@ fn drop_absent(parts: &Parts, dir: &Path, manifest: &mut Manifest) -> Result<boo
         is_there || Some(checkpoint.number) == newest
     });
     Ok(manifest.checkpoints.len() < named)
-}
-
-/// Removes what a crash, or a bad checkpoint, left behind.
-fn sweep(parts: &Parts, dir: &Path, manifest: &Manifest) -> Result<(), StoreError> {
-    for entry in parts.files.list(dir)? {
-        if !entry.is_dir && current::is_leftover_file(manifest, &entry.name) {
-            parts.files.remove(&dir.join(&entry.name))?;
-        }
-    }
-    let named = manifest.dir_names();
-    for name in parts.store.list(dir)? {
-        let is_generation = name.starts_with(current::GENERATION_PREFIX);
-        if is_generation && !named.contains(&name) {
-            parts.store.remove(&dir.join(name))?;
-        }
-    }
-    parts.files.sync_dir(dir)
 }
 
 #[cfg(test)]

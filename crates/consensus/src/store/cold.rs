@@ -1,4 +1,4 @@
-//! What left memory, for fetch and for statements: the volumes of the newest checkpoint.
+//! What left memory, for fetch and for statements: the volumes of the newest checkpoint, and those spilled since.
 //!
 //! One view per shard, shared by every thread. A reader takes the list of volumes under a lock held for
 //! two instructions, then reads without any; a checkpoint or a merge swaps the list. A list that is
@@ -9,14 +9,22 @@
 
 use std::sync::{Arc, PoisonError, RwLock};
 
+use super::current::Manifest;
 use super::volume::Sweep;
 use super::{LogIndex, MadeMs, Page, Sought, StoreError, Stretch, Volume};
 
 /// The cold part of one shard's state.
 #[derive(Debug, Default)]
 pub struct Cold {
+    list: RwLock<List>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct List {
     /// Oldest first.
-    volumes: RwLock<Arc<[Arc<Volume>]>>,
+    volumes: Arc<[Arc<Volume>]>,
+    /// How many of them, from the first on, the newest checkpoint names.
+    named: usize,
 }
 
 impl Cold {
@@ -119,11 +127,27 @@ impl Cold {
     /// The volumes as they are now, oldest first.
     #[must_use]
     pub fn volumes(&self) -> Arc<[Arc<Volume>]> {
-        self.volumes.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.list.read().unwrap_or_else(PoisonError::into_inner).volumes.clone()
     }
 
-    pub(super) fn set(&self, volumes: Vec<Arc<Volume>>) {
-        *self.volumes.write().unwrap_or_else(PoisonError::into_inner) = volumes.into();
+    /// Those of them that the newest checkpoint names, and those that were spilled since.
+    pub(super) fn named_and_spilled(&self) -> (Vec<Arc<Volume>>, Vec<Arc<Volume>>) {
+        let List { volumes, named } =
+            self.list.read().unwrap_or_else(PoisonError::into_inner).clone();
+        let (named, spilled) = volumes.split_at(named);
+        (named.to_vec(), spilled.to_vec())
+    }
+
+    /// Those that the newest checkpoint names.
+    pub(super) fn named(&self) -> Vec<Arc<Volume>> {
+        self.named_and_spilled().0
+    }
+
+    /// Shows these volumes, of which the newest checkpoint of `manifest` names the first ones.
+    pub(super) fn set(&self, volumes: Vec<Arc<Volume>>, manifest: &Manifest) {
+        let named = manifest.newest().map_or(0, |newest| newest.volumes.len());
+        let list = List { volumes: volumes.into(), named };
+        *self.list.write().unwrap_or_else(PoisonError::into_inner) = list;
     }
 }
 

@@ -46,6 +46,22 @@ fn checkpoint_script(disk: &SimFiles, promised: &mut Promised) -> Result<(), Sto
     Ok(())
 }
 
+/// A checkpoint at every third step, and spills between.
+fn spill_script(disk: &SimFiles, promised: &mut Promised) -> Result<(), StoreError> {
+    let (checkpoints, _) = sample::open(sim_parts(disk), &dir())?;
+    for step in 1..=STEPS {
+        if step % 3 == 0 {
+            promised.begun = step;
+            let published = sample::write(&checkpoints, step)?;
+            promised.step = step;
+            promised.purged_upto = published.purge_upto.map_or(0, |index| index.0 / STEP);
+        } else {
+            sample::spill(&checkpoints, step)?;
+        }
+    }
+    checkpoints.merge_once(&mut at_once).map(drop)
+}
+
 /// A replica three steps old gets a snapshot of twelve.
 fn install_script(disk: &SimFiles, promised: &mut Promised) -> Result<(), StoreError> {
     let (checkpoints, _) = sample::open(sim_parts(disk), &dir())?;
@@ -82,6 +98,11 @@ fn receive(receiver: &Checkpoints, sender: &Checkpoints) -> Result<(), StoreErro
 #[test]
 fn a_power_cut_in_checkpoints_and_merges_loses_nothing_promised() {
     assert!(enumerate(checkpoint_script) > 150, "the script is as long as it was meant");
+}
+
+#[test]
+fn a_power_cut_among_spills_leaves_the_last_checkpoint() {
+    assert!(enumerate(spill_script) > 60, "the script is as long as it was meant");
 }
 
 #[test]

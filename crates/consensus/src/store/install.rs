@@ -64,7 +64,7 @@ impl Checkpoints {
         prepare(files, &dir, &offer)?;
         // No merge may end between the look at the volumes and the word that they are awaited.
         let mut state = self.state();
-        let volumes = self.cold.volumes();
+        let volumes = self.cold.named();
         let held = |facts: &VolumeFacts| {
             volumes.iter().find(|volume| volume.facts().is_same_file(facts)).cloned()
         };

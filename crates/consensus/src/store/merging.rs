@@ -1,4 +1,4 @@
-//! Keeps the number of volumes small: merges a run of neighbours when one is due.
+//! Keeps the number of volumes small: merges a run of neighbours when one is due. What no checkpoint names yet is left alone.
 
 use std::{ops, sync::Arc};
 
@@ -7,13 +7,13 @@ use super::{Checkpoints, Pace, StoreError, Volume, VolumeFacts, volume};
 impl Checkpoints {
     /// The volumes that the next merge makes one of: none when none is due.
     pub(crate) fn merge_due(&self) -> Vec<VolumeFacts> {
-        let facts: Vec<_> = self.cold.volumes().iter().map(|volume| *volume.facts()).collect();
+        let facts: Vec<_> = self.cold.named().iter().map(|volume| *volume.facts()).collect();
         volume::due(&facts).and_then(|run| facts.get(run)).unwrap_or_default().to_vec()
     }
 
     /// How many volumes wait to be merged, in the next run and in those after it: how far merging is behind.
     pub(crate) fn merge_backlog(&self) -> usize {
-        let mut facts: Vec<_> = self.cold.volumes().iter().map(|volume| *volume.facts()).collect();
+        let mut facts: Vec<_> = self.cold.named().iter().map(|volume| *volume.facts()).collect();
         let runs = std::iter::from_fn(|| {
             let run = volume::due(&facts)?;
             facts.truncate(run.start);
@@ -30,7 +30,7 @@ impl Checkpoints {
     /// names a part keeps its own. An error about the run's bytes stops the node, like any other read.
     pub fn merge_once(&self, pace: &mut Pace<'_>) -> Result<Option<VolumeFacts>, StoreError> {
         let _turn = self.turn("merge")?;
-        let volumes = self.cold.volumes();
+        let volumes = self.cold.named();
         let facts: Vec<_> = volumes.iter().map(|volume| *volume.facts()).collect();
         let Some(run) = volume::due(&facts).and_then(|run| volumes.get(run)) else {
             return Ok(None);
@@ -55,10 +55,10 @@ impl Checkpoints {
             }
         }
         let mut volumes = self.cold.volumes().to_vec();
-        let named: Vec<_> = volumes.iter().map(|volume| *volume.facts()).collect();
+        let shown: Vec<_> = volumes.iter().map(|volume| *volume.facts()).collect();
         let mut awaited = state.awaited.iter().flat_map(|awaited| &awaited.volumes);
         let is_awaited = awaited.any(|number| run.iter().any(|volume| volume.number == *number));
-        let Some(place) = place_of(&run, &named).filter(|_| !is_awaited) else {
+        let Some(place) = place_of(&run, &shown).filter(|_| !is_awaited) else {
             // A snapshot was installed meanwhile, or is on its way.
             drop(state);
             self.discard(&facts.file_name());

@@ -6,7 +6,7 @@
 //! ```text
 //! Checkpoints ── CURRENT names ──▶ generations (the whole state, behind StateStore: sled, redb)
 //!      │                     └───▶ volumes     (what left memory, sorted, immutable; merged at leisure)
-//!      ├── Cold: look-ups and statements over the newest checkpoint's volumes, from any thread
+//!      ├── Cold: look-ups and statements over all volumes, from any thread
 //!      └── Snapshot ─ chunks ─▶ Install: the same files, on another replica
 //! ```
 //!
@@ -36,8 +36,10 @@ mod redb;
 mod scrub;
 mod sled;
 mod snapshot;
+mod spill;
 mod state_store;
 mod sums;
+mod sweep;
 mod volume;
 
 #[cfg(test)]

@@ -95,15 +95,35 @@ pub(super) fn open(parts: Parts, dir: &Path) -> Result<(Checkpoints, Opened<Reco
 
 /// Writes the checkpoint of a step.
 pub(super) fn write(checkpoints: &Checkpoints, step: u64) -> Result<Published, StoreError> {
-    let mut writer = checkpoints.begin(interval(step), STEP * ACCOUNTS)?;
+    spill(checkpoints, step)?;
+    write_image(checkpoints, step)
+}
+
+/// Writes the image of a step, whatever has become of its history.
+pub(super) fn write_image(checkpoints: &Checkpoints, step: u64) -> Result<Published, StoreError> {
+    let mut writer = checkpoints.begin()?;
     // In the order in which copying on write would bring them: none.
     for (key, value) in image(step).into_iter().rev() {
         writer.page(key, value)?;
     }
-    for (key, value) in history(step) {
-        writer.record(&key, &value)?;
-    }
     writer.finish(summary(step))
+}
+
+/// Writes the history of a step without its image.
+pub(super) fn spill(checkpoints: &Checkpoints, step: u64) -> Result<(), StoreError> {
+    spill_records(checkpoints, step, &history(step))
+}
+
+/// Writes other records as the history of a step.
+pub(super) fn spill_records(
+    checkpoints: &Checkpoints,
+    step: u64,
+    records: &Records,
+) -> Result<(), StoreError> {
+    checkpoints.spill(interval(step), records.len() as u64, |volume| {
+        records.iter().try_for_each(|(key, value)| volume.add(key, value))?;
+        Ok(digest(records))
+    })
 }
 
 pub(super) fn summary(step: u64) -> Summary {
@@ -112,7 +132,6 @@ pub(super) fn summary(step: u64) -> Summary {
         meta: format!("members at {step}").into_bytes(),
         records: image(step).len() as u64,
         digest: digest(&image(step)),
-        volume_digest: digest(&history(step)),
         level: 1,
     }
 }

@@ -25,7 +25,7 @@ use super::{
 };
 
 /// Memory for pages of one open generation: enough to write and to scan, whatever its size.
-const CACHE_LEN: u64 = 64 << 20;
+const CACHE_LEN: u64 = 16 << 20;
 
 /// How long to wait for sled's threads to let go of a closed generation: it takes microseconds, or a
 /// flush of what they still hold.

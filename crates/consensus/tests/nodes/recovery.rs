@@ -187,6 +187,38 @@ async fn checkpoints_are_made_by_themselves_when_enough_log_has_gathered() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_was_spilled_is_neither_done_again_nor_lost_with_a_restart() {
+    let mut cluster = Cluster::planned(1, 1).await;
+    let look_every = std::time::Duration::from_millis(1);
+    cluster.checkpoint =
+        CheckpointOptions { spill_bytes: 500, look_every, ..CheckpointOptions::default() };
+    let mut cluster = cluster.started().await;
+    history(&cluster, 10, 40).await;
+    let again = || batch(NOON + 10, vec![transfer(key(10, NOON + 10), 1, 2, 1)]);
+    for makes_checkpoint in [false, true, false] {
+        // Repetitions count as log, and are where memory lets go.
+        soon("history leaves memory", async {
+            loop {
+                assert!(answers(&cluster.propose(0, &again()).await)[0].replayed);
+                let kept = |ledger: &ledger::Ledger| ledger.postings(&account(1), None, 1);
+                if cluster.replica(1, 0).with_ledger(kept).is_empty() {
+                    break;
+                }
+            }
+        })
+        .await;
+        assert!(answers(&cluster.propose(0, &again()).await)[0].replayed);
+        let statement = cluster.replica(1, 0).postings(account(1), None, 100).await.unwrap();
+        assert_eq!((statement.len(), statement[0].balance), (41, 1_000_000 - 40));
+        if makes_checkpoint {
+            cluster.replica(1, 0).checkpoint().await.unwrap();
+        }
+        cluster.stop(1).await;
+        cluster.start(1).await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_disk_that_went_backwards_is_noticed_before_it_votes() {
     let mut cluster = cluster(3).await;
     let early = history(&cluster, 10, 5).await;

@@ -433,7 +433,7 @@ pub(crate) fn write_image() -> String {
     for (name, value) in image.pages() {
         writeln!(text, "page {} {}", hex::write(&name), hex::write(&value)).unwrap();
     }
-    for record in image.cold_records() {
+    for record in image.history().records() {
         writeln!(text, "cold {} {}", hex::write(&record.key), hex::write(&record.value)).unwrap();
     }
     for (request, answer) in said {

@@ -117,7 +117,7 @@ fn stored() -> Vec<(Vec<u8>, Vec<u8>)> {
     samples::live(&mut world);
     let image = world.ledger.freeze();
     let mut stored: Vec<(Vec<u8>, Vec<u8>)> = image.pages().collect();
-    for record in image.cold_records() {
+    for record in image.history().records() {
         stored.push((record.key.clone(), record.value));
         stored.push((Vec::new(), record.key));
     }

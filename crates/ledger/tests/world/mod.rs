@@ -134,10 +134,11 @@ impl World {
     /// Finishes writing the image, if there is one: from now on it is durable, and memory lets go of its records.
     pub(crate) fn seal(&mut self) {
         let Some(image) = self.image.take() else { return };
-        let volume_newest = image.cold_records().filter_map(|record| made_at(&record.key)).max();
+        let volume_newest =
+            image.history().records().filter_map(|record| made_at(&record.key)).max();
         let mut sum = 0_u128;
         let mut before = Vec::new();
-        for record in image.cold_records() {
+        for record in image.history().records() {
             assert!(record.key > before, "records come in the order of their names, each once");
             before.clone_from(&record.key);
             sum = sum.wrapping_add(cold_digest(&record.key, &record.value).unwrap());
@@ -147,7 +148,7 @@ impl World {
                 assert!(at < self.ledger.cut_off(), "only a forgotten name is used anew");
             }
         }
-        assert_eq!(sum, image.cold_digest());
+        assert_eq!(sum, image.history().digest());
         self.generations.push(Generation {
             pages: image.pages().collect(),
             cold: self.cold.clone(),
@@ -158,7 +159,7 @@ impl World {
             self.generations.remove(0);
         }
         let digest = self.ledger.digest();
-        self.ledger.evict(image.number());
+        self.ledger.evict(image.history().number());
         assert_eq!(self.ledger.digest(), digest, "what leaves memory stays in the digest");
     }
 

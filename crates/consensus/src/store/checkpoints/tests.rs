@@ -5,8 +5,8 @@ use crate::store::{
     Backend, DiskStore, FileNumber, GenerationReader, GenerationWriter, MadeMs, MemoryStore, Page,
     RealFiles, Sought, Summary, at_once,
     sample::{
-        self, ACCOUNTS, Records, STEP, all_of, dir, filter_of, histories, history, image, interval,
-        item, key, memory_parts, sim_parts, step_of, summary, write,
+        self, ACCOUNTS, Records, STEP, all_of, dir, filter_of, histories, history, image, item,
+        key, memory_parts, sim_parts, step_of, summary, write,
     },
     sim_files::SimFiles,
 };
@@ -66,7 +66,7 @@ fn two_are_named_and_the_log_goes_up_to_the_older() {
 fn closing_waits_for_whoever_writes_and_lets_nobody_begin() {
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 1);
-    let writer = checkpoints.begin(interval(2), 8).expect("nobody else writes");
+    let writer = checkpoints.begin().expect("nobody else writes");
     std::thread::scope(|scope| {
         let closing = scope.spawn(|| checkpoints.close());
         while !checkpoints.state().is_closed {
@@ -145,10 +145,10 @@ fn a_bad_newest_falls_back_and_is_forgotten() {
         assert!(!disk.content().contains_key(&path(&newest)));
 
         // Its interval is written anew, with another end.
-        let mut writer = checkpoints.begin(interval(3), 0).expect("free");
-        writer.record(b"another", b"history").expect("in order");
+        let another = Records::from([(b"another".to_vec(), b"history".to_vec())]);
+        sample::spill_records(&checkpoints, 3, &another).expect("a whole disk");
         let summary = Summary { records: 0, digest: 7, ..summary(3) };
-        writer.finish(summary).expect("a whole disk");
+        checkpoints.begin().expect("free").finish(summary).expect("a whole disk");
         drop(checkpoints);
         let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
         assert!(opened.passed_over.is_empty());
@@ -296,7 +296,7 @@ fn a_merge_takes_the_place_of_the_run_wherever_all_of_it_is_named() {
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 8);
     let merged = checkpoints.merge_once(&mut at_once).expect("mergeable").expect("eight are a run");
-    assert_eq!(merged.interval, interval(1).until(interval(8)));
+    assert_eq!(merged.interval, sample::interval(1).until(sample::interval(8)));
     let digests = (1..=8).map(|step| sample::digest(&history(step)));
     assert_eq!(merged.digest, digests.fold(0, u128::wrapping_add));
     {
@@ -315,9 +315,7 @@ fn a_merge_takes_the_place_of_the_run_wherever_all_of_it_is_named() {
 
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 8);
-    let mut writer = checkpoints.begin(interval(9), 0).expect("free");
-    image(9).into_iter().for_each(|(key, value)| writer.page(key, value).expect("writable"));
-    writer.finish(Summary { volume_digest: 0, ..summary(9) }).expect("a whole disk");
+    sample::write_image(&checkpoints, 9).expect("a whole disk");
     checkpoints.merge_once(&mut at_once).expect("mergeable").expect("eight are a run");
     let state = checkpoints.state();
     assert!(state.manifest.checkpoints.iter().all(|c| c.volumes == [c.volumes[0]]), "in both");
@@ -329,11 +327,10 @@ fn a_merge_takes_the_place_of_the_run_wherever_all_of_it_is_named() {
 fn a_merge_that_is_given_up_leaves_the_run_as_it_was() {
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 7);
-    let large = (0..2_000_u32).map(|n| ([[8; 8].as_slice(), &n.to_be_bytes()].concat(), [7; 200]));
-    let mut writer = checkpoints.begin(interval(8), 2_000).expect("free");
-    image(8).into_iter().for_each(|(key, value)| writer.page(key, value).expect("writable"));
-    large.for_each(|(key, value)| writer.record(&key, &value).expect("in order"));
-    writer.finish(summary(8)).expect("a whole disk");
+    let large =
+        (0..2_000_u32).map(|n| ([[8; 8].as_slice(), &n.to_be_bytes()].concat(), vec![7; 200]));
+    sample::spill_records(&checkpoints, 8, &large.collect()).expect("a whole disk");
+    sample::write_image(&checkpoints, 8).expect("a whole disk");
     let before = disk.content();
     let mut steps = 0;
     let merged = checkpoints.merge_once(&mut |_bytes| {
@@ -437,10 +434,9 @@ fn one_at_a_time_and_what_is_dropped_leaves_nothing() {
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 1);
     let before = disk.content();
-    let mut writer = checkpoints.begin(interval(2), 10).expect("free");
-    assert!(matches!(checkpoints.begin(interval(2), 10), Err(StoreError::Busy { .. })));
+    let mut writer = checkpoints.begin().expect("free");
+    assert!(matches!(checkpoints.begin(), Err(StoreError::Busy { .. })));
     writer.page(b"p".to_vec(), b"v".to_vec()).expect("writable");
-    writer.record(b"r", b"v").expect("writable");
     drop(writer);
     assert_eq!(disk.content(), before);
     write(&checkpoints, 2).expect("free again");
@@ -453,14 +449,10 @@ fn a_checkpoint_never_goes_back() {
     let before = disk.content();
     assert!(matches!(write(&checkpoints, 2), Err(StoreError::Superseded)));
     assert!(matches!(write(&checkpoints, 3), Err(StoreError::Superseded)), "the interval overlaps");
-    let mut writer = checkpoints.begin(interval(5), 1).expect("free");
-    writer.record(b"from the future", b"").expect("writable");
-    let refused = writer.finish(summary(4));
-    assert!(matches!(refused, Err(StoreError::Superseded)), "the interval ends past the image");
-    let refused = checkpoints.begin(interval(2), 0).expect("free").finish(summary(2));
+    let refused = checkpoints.begin().expect("free").finish(summary(2));
     assert!(matches!(refused, Err(StoreError::Superseded)), "an older image, without history");
     assert_eq!(disk.content(), before);
-    let published = checkpoints.begin(interval(4), 0).expect("free").finish(summary(3));
+    let published = checkpoints.begin().expect("free").finish(summary(3));
     assert!(published.is_ok(), "the same index again, without history");
 }
 
@@ -530,9 +522,7 @@ fn a_directory_is_opened_anew_and_what_was_there_goes_when_something_is_named() 
         let why = sample::open(sim_parts(&disk), &dir()).map(|_| ()).expect_err("nothing whole");
         let checkpoints =
             Checkpoints::open_anew(&dir(), sim_parts(&disk), &why).expect("a whole disk");
-        let mut writer = checkpoints.begin(interval(1), 0).expect("free");
-        image(5).into_iter().for_each(|(key, value)| writer.page(key, value).expect("writable"));
-        writer.finish(Summary { volume_digest: 0, ..summary(5) }).expect("a whole disk");
+        sample::write_image(&checkpoints, 5).expect("a whole disk");
         assert_eq!(
             names(&disk).len(),
             3,

@@ -4,8 +4,8 @@ use crate::store::{
     Checkpoints, Chunk, FileNumber, Files, Install, LogIndex, MemoryStore, Offer, RealFiles,
     SledStore, Snapshot, StoreError, at_once,
     sample::{
-        self, Records, STEP, all_of, dir, histories, image, interval, memory_parts, sim_parts,
-        step_of, summary, write,
+        self, Records, STEP, all_of, dir, histories, image, memory_parts, sim_parts, step_of,
+        summary, write,
     },
     sim_files::SimFiles,
 };
@@ -246,8 +246,8 @@ fn an_unfinished_a_refused_and_an_older_snapshot_change_nothing() {
 fn a_checkpoint_begun_before_an_install_is_not_named_after_it() {
     let sender = shard(&SimFiles::default(), 5);
     let receiver = shard(&SimFiles::default(), 2);
-    let mut writer = receiver.begin(interval(6), 1).expect("free");
-    writer.record(b"of another past", b"").expect("writable");
+    sample::spill(&receiver, 6).expect("a whole disk");
+    let writer = receiver.begin().expect("free");
     let snapshot = snapshot(&sender);
     let mut install = begin(&receiver, &snapshot);
     send(&mut install, &snapshot, usize::MAX);

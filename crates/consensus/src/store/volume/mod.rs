@@ -2,7 +2,7 @@
 //!
 //! History, outcomes and closed orders are written once and asked for rarely, at a million records a
 //! second: a row each in a tree would cost more than the transfer. A volume is the interval between two
-//! checkpoints, sorted by key, and later a run of such intervals merged into one.
+//! spills, sorted by key, and later a run of such intervals merged into one.
 //!
 //! ```text
 //! head      magic, version

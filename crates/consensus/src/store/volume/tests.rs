@@ -328,7 +328,7 @@ fn many_stretches_at_once_are_found_as_each_alone() {
         open(&files, &writer.finish(0).expect("sealable"))
     });
     let cold = Cold::default();
-    cold.set(volumes.collect());
+    cold.set(volumes.collect(), &crate::store::current::Manifest::default());
     for (step, limit, below) in [(1, 1_000, 9), (1, 2, 9), (1, 300, 3), (97, 90, 9), (7, 0, 9)] {
         let stretch = |who: u16| {
             let [high, low] = who.to_be_bytes();

@@ -38,8 +38,8 @@ impl VolumePlan {
     }
 }
 
-/// A volume being written. It is nothing until [`VolumeWriter::finish`] has returned and a checkpoint
-/// names it.
+/// A volume being written. It is nothing until [`VolumeWriter::finish`] has returned, and outlives its process only
+/// when a checkpoint names it.
 pub struct VolumeWriter {
     out: Out,
     plan: VolumePlan,

@@ -1,4 +1,4 @@
-//! The records of an image's volume, in the order of their names.
+//! The records of a volume, in the order of their names.
 //!
 //! There are millions, and memory has them in the order of the log. They are not sorted by comparing names: postings and outcomes
 //! are brought together by their accounts ([`super::grouping`]), and then are in order, or nearly.
@@ -8,7 +8,7 @@ use std::iter::once_with;
 
 use bincode::Encode;
 
-use super::Image;
+use super::History;
 use super::grouping::{Halves, by_group, prefetched};
 use crate::batch::Leg;
 use crate::cold::{ColdName, ColdRecord, Incoming};
@@ -49,9 +49,9 @@ impl Source<'_> {
     }
 }
 
-impl Image {
+impl History {
     /// The records of the volume, in the order of their names.
-    pub fn cold_records(&self) -> impl Iterator<Item = ColdRecord> {
+    pub fn records(&self) -> impl Iterator<Item = ColdRecord> {
         self.sources().map(|source| {
             let mut record =
                 ColdRecord { key: Vec::with_capacity(40), value: Vec::with_capacity(64) };
@@ -60,11 +60,11 @@ impl Image {
         })
     }
 
-    /// Shows [`Self::cold_records`] one after the other in the same memory, for whoever keeps none of them.
+    /// Shows [`Self::records`] one after the other in the same memory, for whoever keeps none of them.
     ///
     /// # Errors
     /// The first of `take`.
-    pub fn each_cold_record<E>(
+    pub fn each_record<E>(
         &self,
         mut take: impl FnMut(&ColdRecord) -> Result<(), E>,
     ) -> Result<(), E> {

@@ -1,0 +1,118 @@
+use crate::store::{
+    Checkpoints, Files, LogIndex, StoreError, at_once,
+    sample::{
+        self, STEP, all_of, dir, histories, history, interval, sim_parts, spill, step_of, write,
+    },
+    sim_files::SimFiles,
+};
+
+/// A shard with a checkpoint for each step up to `named`, and what is spilled of those up to `spilled`.
+fn shard(disk: &SimFiles, named: u64, spilled: u64) -> Checkpoints {
+    let (checkpoints, _) = sample::open(sim_parts(disk), &dir()).expect("a whole disk");
+    (1..=named).for_each(|step| drop(write(&checkpoints, step).expect("a whole disk")));
+    (named + 1..=spilled).for_each(|step| spill(&checkpoints, step).expect("a whole disk"));
+    checkpoints
+}
+
+fn volume_files(disk: &SimFiles) -> usize {
+    let entries = disk.list(&dir()).expect("a list");
+    entries.iter().filter(|entry| entry.name.starts_with("vol-")).count()
+}
+
+fn receive(receiver: &Checkpoints, sender: &Checkpoints) {
+    let snapshot = sender.snapshot().expect("readable").expect("there is a checkpoint");
+    let mut install = receiver.install(snapshot.offer().clone()).expect("free");
+    while let Some(wanted) = install.wanted() {
+        let chunk = snapshot.chunk(wanted.file, wanted.offset, 700).expect("readable");
+        install.write(&chunk).expect("intact");
+    }
+    install.finish(sample::read).expect("whole");
+}
+
+#[test]
+fn what_is_spilled_is_read_at_once_and_promises_nothing() {
+    let disk = SimFiles::default();
+    let checkpoints = shard(&disk, 2, 4);
+    assert_eq!(all_of(&checkpoints.cold()), histories(4));
+    assert_eq!(checkpoints.written_upto(), Some(LogIndex(4 * STEP)));
+    assert_eq!(checkpoints.purge_upto(), Some(LogIndex(STEP)));
+    drop(checkpoints);
+    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    assert_eq!((step_of(&checkpoints, &opened), volume_files(&disk)), (2, 2));
+}
+
+#[test]
+fn the_next_checkpoint_names_it() {
+    let disk = SimFiles::default();
+    write(&shard(&disk, 0, 3), 4).expect("a whole disk");
+    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    assert_eq!(step_of(&checkpoints, &opened), 4);
+}
+
+#[test]
+fn a_checkpoint_names_nothing_of_its_future() {
+    let disk = SimFiles::default();
+    let checkpoints = shard(&disk, 1, 4);
+    sample::write_image(&checkpoints, 3).expect("a whole disk");
+    assert_eq!(all_of(&checkpoints.cold()), histories(4));
+    drop(checkpoints);
+    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    assert_eq!(step_of(&checkpoints, &opened), 3);
+}
+
+#[test]
+fn it_is_not_swept_away_with_what_an_earlier_life_has_left() {
+    let disk = SimFiles::default();
+    drop(shard(&disk, 2, 2));
+    let why = StoreError::Refused { what: "all of it" };
+    let checkpoints = Checkpoints::open_anew(&dir(), sim_parts(&disk), &why).expect("a whole disk");
+    (1..=3).for_each(|step| spill(&checkpoints, step).expect("a whole disk"));
+    for step in [1, 3] {
+        sample::write_image(&checkpoints, step).expect("a whole disk");
+    }
+    drop(checkpoints);
+    assert_eq!(volume_files(&disk), 3);
+    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    assert_eq!(step_of(&checkpoints, &opened), 3);
+}
+
+#[test]
+fn no_part_of_the_log_is_written_twice() {
+    let disk = SimFiles::default();
+    let checkpoints = shard(&disk, 1, 3);
+    for step in 1..=3 {
+        assert!(matches!(spill(&checkpoints, step), Err(StoreError::Superseded)), "{step}");
+        assert!(matches!(write(&checkpoints, step), Err(StoreError::Superseded)), "{step}");
+    }
+    assert_eq!((all_of(&checkpoints.cold()), volume_files(&disk)), (histories(3), 3));
+}
+
+#[test]
+fn a_merge_leaves_it_alone_and_in_sight() {
+    assert!(shard(&SimFiles::default(), 7, 12).merge_due().is_empty());
+    let checkpoints = shard(&SimFiles::default(), 8, 10);
+    let merged = checkpoints.merge_once(&mut at_once).expect("mergeable").expect("a run");
+    assert_eq!(merged.interval.last, LogIndex(8 * STEP));
+    assert_eq!(all_of(&checkpoints.cold()), histories(10));
+    assert_eq!(write(&checkpoints, 11).expect("a whole disk").checkpoint.volumes.len(), 4);
+}
+
+#[test]
+fn a_snapshot_neither_brings_it_nor_leaves_it() {
+    let disk = SimFiles::default();
+    let receiver = shard(&disk, 1, 3);
+    receive(&receiver, &shard(&SimFiles::default(), 5, 7));
+    assert_eq!((all_of(&receiver.cold()), volume_files(&disk)), (histories(5), 5));
+}
+
+#[test]
+fn a_snapshot_overtakes_a_spill_that_is_under_way() {
+    let disk = SimFiles::default();
+    let receiver = shard(&disk, 1, 1);
+    let spilled = receiver.spill(interval(2), 8, |volume| {
+        receive(&receiver, &shard(&SimFiles::default(), 5, 5));
+        history(2).iter().try_for_each(|(key, value)| volume.add(key, value)).map(|()| 0)
+    });
+    assert!(matches!(spilled, Err(StoreError::Superseded)));
+    assert_eq!((all_of(&receiver.cold()), volume_files(&disk)), (histories(5), 5));
+}
