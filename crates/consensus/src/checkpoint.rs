@@ -282,8 +282,13 @@ impl RaftSnapshotBuilder<Group> for Builder {
                 shard.state.set_mark(mark.clone());
                 Some(mark)
             }
-            // A snapshot came in between: it is the newer checkpoint.
-            Err(StoreError::Superseded) => shard.state.mark(),
+            // A snapshot came in between: it is the newer checkpoint, which the store knows before the state does.
+            Err(StoreError::Superseded) => {
+                let newest = shard.checkpoints.newest();
+                newest
+                    .map(|newest| Mark::of(&newest, shard.checkpoints.purge_upto()))
+                    .transpose()?
+            }
             Err(error) => return Err(shard.store_failed(error)),
         };
         shard.state.images_written.send_modify(|count| *count = count.saturating_add(1));
@@ -431,6 +436,7 @@ impl Keeper {
             let why = format!("the disk has no room for the {bytes} bytes that it takes, about");
             return Err(io::Error::new(io::ErrorKind::StorageFull, why));
         }
+        self.shard.state.make_way_for_image().await;
         let mut written = self.shard.state.images_written.subscribe();
         let mut running = self.raft.server_metrics();
         self.raft.trigger().snapshot().await.map_err(io::Error::other)?;

@@ -11,7 +11,8 @@
 //!                            ▼
 //!                         machine: decode once ─▶ fetch what memory lacks ─▶ Ledger::apply ─▶ answers
 //!                            │
-//!                            └──▶ checkpoint: image ─▶ store: pages and volume ─▶ log purged, memory let go
+//!                            ├──▶ spill: history ─▶ store: a volume ─▶ memory let go
+//!                            └──▶ checkpoint: image ─▶ store: pages, and the volumes' names ─▶ log purged
 //! ```
 //!
 //! - **Invariant:** nothing is answered before a majority has synced it (A8), and nothing is applied twice.

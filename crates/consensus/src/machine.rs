@@ -113,7 +113,7 @@ impl Machine {
         Self { spiller: Some(spiller), ..self }
     }
 
-    /// Lets go of what a checkpoint has, when no batch comes to do it in passing.
+    /// Lets go of what a volume has, when no batch comes to do it in passing.
     pub(crate) fn evict(&self) {
         self.shard.state.evict();
     }

@@ -85,7 +85,7 @@ pub enum Refused {
     /// Make room on the disk, or move the leader.
     #[error("the disk is nearly full (DISK_FULL)")]
     DiskFull,
-    /// Propose it again later: more has gathered in memory than checkpoints write.
+    /// Propose it again later: more log has gathered than checkpoints let go.
     #[error("checkpoints are too far behind (OVERLOADED)")]
     Behind,
     /// Find out which replica is right; nothing is written before that.

@@ -58,9 +58,9 @@ impl Spiller {
     async fn spill(&self) {
         let Shard { number: shard, state, checkpoints, offload, stop, .. } = &self.shard;
         let Ok(_turn) = self.turns.acquire().await else { return };
-        // It must not take the room of the checkpoint that names it. That there is none is said when one is due.
+        // It must not take the room of a checkpoint, its own shard's or another's. That there is none is said when one is due.
         let bytes = checkpoint::bytes_of(state.mark().as_ref(), state.bytes_since_history());
-        if !self.room.fits(bytes).await {
+        if !self.room.fits_beside(bytes).await {
             return;
         }
         // A checkpoint may have taken it meanwhile.

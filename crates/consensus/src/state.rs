@@ -15,8 +15,8 @@ use crate::messages::DigestAt;
 
 /// The ledger and what is known about it outside of it.
 ///
-/// The lock is held for one batch or one read at a time, and never across an await. Only the state machine's task takes
-/// it for writing, so it is all but uncontended.
+/// The lock is held for one batch or one read at a time, and never across an await. Only the state machine's task changes
+/// what it says, so it is all but uncontended.
 #[derive(Debug)]
 pub(crate) struct State {
     ledger: Mutex<Ledger>,
@@ -24,6 +24,8 @@ pub(crate) struct State {
     life: AtomicU64,
     /// Held from when history is frozen until it is written: the next one would have the same records once more.
     writing: Arc<tokio::sync::Mutex<()>>,
+    /// An image is about to be taken: no spill begins, for the shard would wait for its end.
+    is_image_wanted: AtomicBool,
     /// The life in which a history was frozen that a volume has now, and its number.
     written: Mutex<Option<(u64, u64)>>,
     /// The newest checkpoint. The store knows it too, behind a lock that it holds while it waits for the disk.
@@ -54,6 +56,7 @@ impl State {
             ledger: Mutex::new(ledger.with_products(&Business)),
             life: AtomicU64::new(0),
             writing: Arc::default(),
+            is_image_wanted: AtomicBool::new(false),
             written: Mutex::new(None),
             applied_term: watch::Sender::new(0),
             applied_index: AtomicU64::new(0),
@@ -151,9 +154,16 @@ impl State {
         self.bytes_since_history.load(Ordering::Relaxed)
     }
 
+    /// Returns when no spill is being written, and lets none begin before the next image: then [`Self::freeze`] holds up no batch.
+    pub(crate) async fn make_way_for_image(&self) {
+        self.is_image_wanted.store(true, Ordering::Release);
+        drop(self.writing.lock().await);
+    }
+
     /// Takes an image, once no spill is being written. Called between two batches.
     pub(crate) async fn freeze(&self) -> (Image, Writing) {
         let turn = Arc::clone(&self.writing).lock_owned().await;
+        self.is_image_wanted.store(false, Ordering::Release);
         self.evict();
         let image = self.ledger().freeze();
         self.bytes_since_image.store(0, Ordering::Relaxed);
@@ -161,10 +171,11 @@ impl State {
         (image, writing)
     }
 
-    /// Freezes history alone, and says up to which log index. `None` while the one before is being written or has not left memory.
+    /// Freezes history alone, and says up to which log index. `None` while the one before is being written or has not left memory, or an
+    /// image is wanted.
     pub(crate) fn freeze_history(&self) -> Option<(History, u64, Writing)> {
         let turn = Arc::clone(&self.writing).try_lock_owned().ok()?;
-        if self.written().is_some() {
+        if self.written().is_some() || self.is_image_wanted.load(Ordering::Acquire) {
             return None;
         }
         let mut ledger = self.ledger();
@@ -248,4 +259,38 @@ pub(crate) struct Writing {
     life: u64,
     history: u64,
     _turn: OwnedMutexGuard<()>,
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+    use ledger::{Books, Shards};
+
+    use super::*;
+
+    fn state() -> State {
+        State::new(Ledger::new(Books { shard: 0, shards: Shards::new(1).unwrap() }), None)
+    }
+
+    #[test]
+    fn no_history_is_frozen_while_memory_has_the_one_before() {
+        let state = state();
+        let (.., writing) = state.freeze_history().unwrap();
+        assert!(state.freeze_history().is_none() && state.freeze().now_or_never().is_none());
+        state.is_written(writing);
+        assert!(state.freeze_history().is_none());
+        state.evict();
+        assert!(state.freeze_history().is_some());
+    }
+
+    #[test]
+    fn who_wants_an_image_waits_for_a_spill_so_that_the_shard_need_not() {
+        let state = state();
+        let (.., writing) = state.freeze_history().unwrap();
+        assert!(state.make_way_for_image().now_or_never().is_none());
+        drop(writing);
+        assert!(state.freeze_history().is_none(), "no other begins");
+        assert!(state.freeze().now_or_never().is_some());
+        assert!(state.freeze_history().is_some());
+    }
 }

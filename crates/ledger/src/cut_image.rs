@@ -1,7 +1,7 @@
 //! What a whole cut keeps of a shard beside the totals: every account and every active hold, as the cut found them.
 //!
-//! The pages are the ledger's own, which copies one before it writes it. So keeping an image stops nobody: it is a copy of
-//! the pages' handles, and then one copy of each page that is written while it is kept. Records are read in the order of
+//! The pages are the ledger's own, which writes beside them. So keeping an image stops nobody: it is a copy of
+//! the pages' handles, and then of what is written while it is kept. Records are read in the order of
 //! their ids, which is the same on every replica: a reader may go on at another one. That order is made by the first
 //! reader, on its own thread, and not by `apply`.
 //!

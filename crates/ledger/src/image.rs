@@ -177,7 +177,7 @@ impl Image {
     }
 
     /// As [`Self::pages`], for whoever reads them once: the image lets go of its accounts as they are read, so that the ledger need not
-    /// copy them any more. Afterwards it has none, and its pages are not to be asked for again.
+    /// write beside them any more. Afterwards it has none, and its pages are not to be asked for again.
     pub fn take_pages(&mut self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         account_pages(std::mem::take(&mut self.accounts)).chain(self.other_pages())
     }

@@ -230,7 +230,7 @@ impl Ledger {
     }
 
     /// All of the state as a state cut found it, with the cut's number: once, for whoever asks first after the batch that
-    /// met the cut. It shares its pages with the ledger, which copies one before it writes it.
+    /// met the cut. It shares its pages with the ledger, which writes beside them.
     pub fn take_state_image(&mut self) -> Option<(u64, Image)> {
         self.state_image.take()
     }

@@ -1,10 +1,10 @@
-//! What has happened since the last checkpoints, still in memory: outcomes, rows of history, events, ended holds and
+//! What has happened since the last volumes, still in memory: outcomes, rows of history, events, ended holds and
 //! orders, reversals.
 //!
-//! Records here never change. They gather in an open *chunk*; a checkpoint freezes it, writes it into a volume, and
+//! Records here never change. They gather in an open *chunk*; somebody freezes it, writes it into a volume, and
 //! then lets it go. A look-up asks the open chunk, then the frozen ones; what none of them has may be in a volume.
 //!
-//! Outcomes, ended holds and ended orders that are forgotten before any checkpoint came are taken out, so that their names can be used
+//! Outcomes, ended holds and ended orders that are forgotten before any volume has them are taken out, so that their names can be used
 //! anew and no volume ever has a name twice.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -173,7 +173,7 @@ impl Arrivals {
     }
 }
 
-/// What happened between two checkpoints.
+/// What happened between two freezes.
 #[derive(Clone, Debug)]
 pub(crate) struct Chunk {
     pub(crate) number: u64,
@@ -509,7 +509,7 @@ impl Recent {
         self.open.count(at, cold_part(name, value));
     }
 
-    /// Freezes the open chunk, and says which chunks a checkpoint must write.
+    /// Freezes the open chunk, and says which chunks the next volume must have.
     pub(crate) fn freeze(&mut self) -> Vec<Arc<Chunk>> {
         // The next one will hold about as much as this one.
         let outcomes = self.open.outcomes.rows.len();

@@ -232,7 +232,7 @@ impl Checkpoints {
         self.state().is_closed
     }
 
-    /// The cold part of the state, as of the newest checkpoint; it follows each later one.
+    /// The cold part of the state, as far as it is spilled; it follows what comes later.
     #[must_use]
     pub fn cold(&self) -> Arc<Cold> {
         self.cold.clone()

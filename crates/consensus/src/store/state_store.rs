@@ -11,13 +11,13 @@ use std::{fmt, path::Path};
 
 use super::{Pace, StoreError};
 
-/// One key and its value, about 16 KiB of records.
+/// One key and its value, some tens of KiB of records.
 pub type Page = (Vec<u8>, Vec<u8>);
 
 /// Longest batch in bytes: sled holds a batch in memory several times over.
 pub const BATCH_LEN_MAX: usize = 1 << 20;
 
-/// Longest page in bytes. Aim at 16 KiB: pages of 128 KiB cost sled twice the disk.
+/// Longest page in bytes. Aim at 16 to 64 KiB: pages of 128 KiB cost sled twice the disk.
 pub const PAGE_LEN_MAX: usize = 256 << 10;
 
 /// A backend. `path` is the generation's own directory; nothing else lies in it.

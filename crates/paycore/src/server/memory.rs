@@ -1,6 +1,6 @@
 //! How a node has its memory: in huge pages, and what it frees it keeps for a while.
 //!
-//! A busy node frees most of a gigabyte with each checkpoint, and needs it again within the minute. mimalloc would give it back to the
+//! A busy node frees some hundred megabytes with each spill, and needs them again within seconds. mimalloc would give it back to the
 //! system after a second, which then has every page faulted in and cleared anew; in a virtual machine its host may do the same. Huge pages
 //! it asks for by itself, and they pay only where they stay.
 

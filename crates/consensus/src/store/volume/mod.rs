@@ -19,7 +19,7 @@
 //! - **Invariant:** keys rise strictly within a volume, and a key lies in at most one volume of a
 //!   checkpoint. Merging refuses a key that comes twice.
 //! - **Invariant:** volumes of a checkpoint lie in log order, and their intervals do not overlap.
-//! - **Invariant:** a volume is never changed. It is dropped when no checkpoint names it.
+//! - **Invariant:** a volume is never changed. It is dropped when no checkpoint names it, and none will.
 
 mod filter;
 mod format;
