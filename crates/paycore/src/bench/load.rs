@@ -535,6 +535,17 @@ mod tests {
     }
 
     #[test]
+    fn a_run_of_so_long_makes_what_is_due_before_its_end_and_nothing_after() {
+        for (now, due) in [(1_499_999_999, 3_000), (1_500_000_000, 0)] {
+            let mut load = load(Until::Time(Duration::from_millis(1_500)), Some(2_000));
+            while let Turn::Wait(start) = load.next_start(now) {
+                load.begin(start, now);
+            }
+            assert_eq!(load.count(), due);
+        }
+    }
+
+    #[test]
     fn what_failed_is_sent_again_and_stays_doubtful() {
         let mut load = load(Until::Count(1), None);
         let mut items = Vec::new();

@@ -3,7 +3,6 @@
 mod door;
 
 use std::path::Path;
-use std::time::Duration;
 
 use door::{Door as FakeDoor, Lie};
 use tokio::task::LocalSet;
@@ -127,12 +126,14 @@ fn a_run_too_long_for_a_history_is_checked_again_offline() {
 #[test]
 fn an_open_loop_keeps_its_rate() {
     let (summary, json, _dir) = run(Lie::None, |plan| {
-        plan.until = Until::Time(Duration::from_millis(1_500));
+        plan.until = Until::Count(3_000);
         plan.rate = Some(2_000);
     });
     assert!(summary.verdict.ok, "{:#?}", summary.verdict.lines());
-    let posted = json["posted"].as_u64().unwrap();
-    assert!((2_900..=3_000).contains(&posted), "{posted}");
+    assert_eq!(json["posted"], 3_000);
+    // None begins before its time, and most begin soon after: whoever begins late has waited.
+    assert!(json["duration_s"].as_f64().unwrap() >= 1.499, "{json}");
+    assert!(json["latency_us"]["p50"].as_u64().unwrap() < 500_000, "{json}");
     assert_eq!(json["loop"], "open");
 }
 
