@@ -312,7 +312,7 @@ async fn read_all(client: &Client, book: &RefCell<Book>) -> Result<Picture, Erro
                         | AccountKind::Endpoint => {
                             picture.suspense = picture.suspense.saturating_add(account.posted);
                         }
-                        AccountKind::Late | AccountKind::BankIn(_) => {
+                        AccountKind::Late | AccountKind::BankIn(_) | AccountKind::Reserve(_) => {
                             picture.suspense = picture.suspense.saturating_sub(account.posted);
                         }
                         AccountKind::Opening | AccountKind::DueTo(_) | AccountKind::DueFrom(_) => {}

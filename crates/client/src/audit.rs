@@ -32,12 +32,24 @@ pub struct AuditSum {
     pub suspense: i64,
     /// What was in envelopes, offers, repayments and charges, or waited for receivers who could not take it.
     pub orders: i64,
-    /// What banks have paid out for customers.
+    /// What banks have paid out for customers, less what they have taken in; settled or not.
     pub banks: i64,
+    /// What banks have settled into the reserve, less what out of it. So they are still owed this and `banks` together.
+    pub reserve: i64,
     /// What was earned by fees.
     pub fees: i64,
     /// The sum of the opening balances.
     pub opening: i64,
+}
+
+impl AuditSum {
+    /// By how much customers are owed more than there is for them: in the reserve, from opening balances, and at banks that have not settled
+    /// (I11). It is 0 unless banks have paid what nobody has covered, beyond the fees: the operator's own funds must make that good.
+    #[must_use]
+    pub fn uncovered(&self) -> i64 {
+        let owed = self.customers.saturating_add(self.under_way).saturating_add(self.orders);
+        owed.saturating_sub(self.opening.saturating_sub(self.banks)).max(0)
+    }
 }
 
 impl Client {
@@ -63,6 +75,7 @@ impl Audit {
                 suspense: sum.suspense_minor,
                 orders: sum.orders_minor,
                 banks: sum.banks_minor,
+                reserve: sum.reserve_minor,
                 fees: sum.fees_minor,
                 opening: sum.opening_minor,
             })

@@ -68,6 +68,8 @@ pub enum RepaymentKind {
     Clearing,
     /// A bank's files lack a payment that was booked, or a part of it: that is in suspense.
     Unlisted,
+    /// A bank has settled one side of a business day.
+    Settlement,
 }
 
 /// Where a repayment is in its life.
@@ -149,6 +151,7 @@ impl Repayment {
             v1::RepaymentKind::Refund => RepaymentKind::Refund,
             v1::RepaymentKind::Clearing => RepaymentKind::Clearing,
             v1::RepaymentKind::Unlisted => RepaymentKind::Unlisted,
+            v1::RepaymentKind::Settlement => RepaymentKind::Settlement,
         };
         let state = match repayment.state() {
             v1::RepaymentState::Unspecified => return None,
@@ -251,6 +254,31 @@ impl Client {
         self.insist(|left| {
             let (mut door, message) = (self.repayments_door(), message.clone());
             async move { door.write_down_payment(timed(message, left)).await }
+        })
+        .await
+    }
+
+    /// Books that a bank has settled what it took from cards (`is_funding`), or paid out, on a business day such as `2026-12-31`. Said again, it
+    /// changes nothing.
+    ///
+    /// # Errors
+    /// As [`Self::resolve_repayment`]; [`Error::Rejected`] with `ORDER_EXISTS` when that was settled with another amount.
+    pub async fn settle_bank_day(
+        &self,
+        (bank, date): (&str, &str),
+        amount: Money,
+        is_funding: bool,
+    ) -> Result<Posted, Error> {
+        let message = v1::SettleBankDayRequest {
+            idempotency_key: Uuid::now_v7().to_string(),
+            bank: bank.to_owned(),
+            date: date.to_owned(),
+            amount: Some(amount.into()),
+            is_funding,
+        };
+        self.insist(|left| {
+            let (mut door, message) = (self.repayments_door(), message.clone());
+            async move { door.settle_bank_day(timed(message, left)).await }
         })
         .await
     }

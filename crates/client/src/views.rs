@@ -138,6 +138,7 @@ impl Account {
             v1::AccountKind::Customer => AccountKind::Customer,
             v1::AccountKind::BankIn => AccountKind::BankIn(AccountKind::peer_of(id)),
             v1::AccountKind::Endpoint => AccountKind::Endpoint,
+            v1::AccountKind::Reserve => AccountKind::Reserve(AccountKind::peer_of(id)),
         };
         let closed = match account.state() {
             v1::AccountState::Unspecified => return None,

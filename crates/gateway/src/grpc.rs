@@ -172,7 +172,7 @@ pub(crate) fn method<T>() -> String {
         ENVELOPES
     } else if message.contains("Offer") {
         OFFERS
-    } else if ["Repayment", "TopUp", "Withdrawal", "WriteDown"]
+    } else if ["Repayment", "TopUp", "Withdrawal", "WriteDown", "BankDay"]
         .iter()
         .any(|word| message.contains(word))
     {

@@ -1,12 +1,14 @@
 //! Credit-card repayments at the gRPC door.
 
-use ledger::Rejection;
+use std::time::SystemTime;
+
+use ledger::{Rejection, Time};
 use products::repayment::Bank;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
 use wire::convert::{
-    Forbidden, Intent, NewClearing, NewCorrection, Refusal, key, late_payment, new_repayment,
-    repayment_id, unasked_payment,
+    Forbidden, Intent, NewClearing, NewCorrection, Refusal, bank_settlement, key, late_payment,
+    new_repayment, repayment_id, unasked_payment,
 };
 use wire::proto::v1;
 use wire::proto::v1::repayments_server::Repayments;
@@ -154,6 +156,18 @@ impl Repayments for Doors {
             made?;
         }
         self.send(clear, caller).await.map(Response::new)
+    }
+
+    async fn settle_bank_day(
+        &self,
+        call: Request<v1::SettleBankDayRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        grant.check_operates().map_err(refused)?;
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let now = Time(u64::try_from(now.as_millis()).unwrap_or(0));
+        let intent = bank_settlement(call.get_ref(), &self.banks, now);
+        self.carry_out(intent, caller).await.map(Response::new)
     }
 
     async fn get_repayment(

@@ -65,6 +65,9 @@ pub enum AccountKind {
     BankIn(u16),
     /// Where accounts' events are sent: records that never have money.
     Endpoint,
+    /// What the banks have settled, inwards less outwards (NOS 备付金), by the bank: grows by debits. What accounts were opened with is not in
+    /// it, so it has no bound.
+    Reserve(u16),
 }
 
 impl AccountKind {
@@ -84,7 +87,9 @@ impl AccountKind {
             | Self::Fees
             | Self::Customer
             | Self::Endpoint => Side::Credit,
-            Self::Opening | Self::DueFrom(_) | Self::Late | Self::BankIn(_) => Side::Debit,
+            Self::Opening | Self::DueFrom(_) | Self::Late | Self::BankIn(_) | Self::Reserve(_) => {
+                Side::Debit
+            }
         }
     }
 
@@ -107,7 +112,8 @@ impl AccountKind {
             | Self::Fees
             | Self::Customer
             | Self::BankIn(_)
-            | Self::Endpoint => false,
+            | Self::Endpoint
+            | Self::Reserve(_) => false,
         }
     }
 
@@ -130,7 +136,8 @@ impl AccountKind {
             | Self::Fees
             | Self::Customer
             | Self::BankIn(_)
-            | Self::Endpoint => true,
+            | Self::Endpoint
+            | Self::Reserve(_) => true,
         }
     }
 
@@ -164,7 +171,8 @@ impl AccountKind {
             | Self::BankOut(_)
             | Self::Late
             | Self::Fees
-            | Self::BankIn(_) => None,
+            | Self::BankIn(_)
+            | Self::Reserve(_) => None,
         }
     }
 
@@ -189,6 +197,7 @@ impl AccountKind {
             Self::Customer => (13, 0),
             Self::BankIn(bank) => (14, bank),
             Self::Endpoint => (15, 0),
+            Self::Reserve(bank) => (16, bank),
         };
         let marked = SYSTEM_MARK << SYSTEM_MARK_SHIFT | 0b10 << 62;
         let currency = u128::from(currency.number());

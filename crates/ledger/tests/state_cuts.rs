@@ -298,6 +298,7 @@ impl Run {
                     | AccountKind::Fees
                     | AccountKind::Customer
                     | AccountKind::BankIn(_)
+                    | AccountKind::Reserve(_)
                     | AccountKind::Endpoint => {}
                 }
             }

@@ -313,7 +313,14 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
             "currency": "CNY", "is_declined": false, "pays_at_ms": now });
         format!("{paid}\n")
     });
-    std::fs::write(cluster.home.path().join("bank.jsonl"), lines.concat()).unwrap();
+    let before = now - 2 * 86_400_000;
+    let earlier = [("from_4", 300), ("hand-4", 500), ("hand-5", 400)].map(|(name, minor)| {
+        let paid = serde_json::json!({ "reference": name, "card": "tok_lin", "amount_minor": minor,
+            "currency": "CNY", "is_declined": false, "pays_at_ms": before });
+        format!("{paid}\n")
+    });
+    let book = earlier.concat() + &lines.concat();
+    std::fs::write(cluster.home.path().join("bank.jsonl"), book).unwrap();
     let _sim = BankSim::start(&cluster, &address, "");
     let (today, topology) = (BusinessDate::at(Time(now)), cluster.topology());
     let reconcile = format!("repayment reconcile sim {today} --topology {}", topology.display());
@@ -334,7 +341,24 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
         (cluster.json(&format!("balance {lin}"))["balance"]["amount"] == 9_300).then_some(())
     });
     assert_eq!(cluster.json(&reconcile)["matched"], names.len());
-    assert_eq!(cluster.json("audit")["discrepancies"], serde_json::json!([]));
+    a_day_is_settled_once(&cluster, BusinessDate::at(Time(before)));
+}
+
+/// On that day the bank has taken in 3.00 and paid out 9.00, which nobody had asked it for.
+fn a_day_is_settled_once(cluster: &support::Cluster, day: BusinessDate) {
+    let words =
+        format!("repayment reconcile sim {day} --topology {}", cluster.topology().display());
+    for _ in 0..2 {
+        let (_, said, err) = cluster.run(&words);
+        assert!(
+            said.contains("3.00 into the reserve") && said.contains("9.00 out of"),
+            "{said}{err}"
+        );
+        let audit = cluster.json("audit");
+        assert_eq!(audit["discrepancies"], serde_json::json!([]));
+        let sums = ["reserve", "uncovered"].map(|sum| audit["sums"][0][sum]["amount"].as_i64());
+        assert_eq!(sums, [Some(-600), Some(600)], "{audit}");
+    }
 }
 
 /// A bank that gives this file, whatever it is asked for.

@@ -37,7 +37,8 @@ impl Products for Business {
             | AccountKind::BankOut(_)
             | AccountKind::Late
             | AccountKind::Fees
-            | AccountKind::BankIn(_) => Err(Rejection::InvalidCommand),
+            | AccountKind::BankIn(_)
+            | AccountKind::Reserve(_) => Err(Rejection::InvalidCommand),
         }
     }
 
@@ -67,6 +68,9 @@ impl Products for Business {
     ) -> Result<(), Rejection> {
         if order.kind() == AccountKind::Charge {
             return merchant::made_again(order, asked, present);
+        }
+        if order.kind() == AccountKind::Repayment && repayment::is_settled_as(order, asked) {
+            return Ok(());
         }
         Err(Rejection::OrderExists)
     }
@@ -124,7 +128,8 @@ impl Products for Business {
             | AccountKind::BankOut(_)
             | AccountKind::Late
             | AccountKind::Fees
-            | AccountKind::BankIn(_) => None,
+            | AccountKind::BankIn(_)
+            | AccountKind::Reserve(_) => None,
         }
     }
 }
@@ -150,7 +155,8 @@ pub fn receivers(order: OrderId, action: &[u8], each: impl FnMut(AccountId)) {
             | AccountKind::BankOut(_)
             | AccountKind::Late
             | AccountKind::Fees
-            | AccountKind::BankIn(_),
+            | AccountKind::BankIn(_)
+            | AccountKind::Reserve(_),
         )
         | None => {}
     }

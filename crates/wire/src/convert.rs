@@ -27,6 +27,7 @@ mod reads;
 mod refusal;
 mod repayments;
 mod requests;
+mod settlement;
 mod statement;
 mod statements;
 mod suspense;
@@ -74,6 +75,7 @@ pub use repayments::{
 };
 pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};
+pub use settlement::bank_settlement;
 pub use statement::{Page, WantedPostings, get_cursor, sixteen};
 pub use statements::{WantedStatements, batch_page_size};
 pub use suspense::{NewClearing, NewCorrection};

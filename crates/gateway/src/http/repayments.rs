@@ -101,6 +101,8 @@ shown! {
         Clearing,
         /// A bank's files lack a payment that was booked, or a part of it: that is in suspense.
         Unlisted,
+        /// A bank has settled one side of a business day.
+        Settlement,
     }
     /// How far a repayment has come.
     RepaymentStage {

@@ -130,6 +130,8 @@ shown! {
         BankIn,
         /// Nothing: where events are sent has no money.
         Endpoint,
+        /// What a bank has settled, inwards less outwards.
+        Reserve,
     }
     /// Where an account is in its life.
     AccountState {

@@ -148,6 +148,9 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
         let correct = shown(&key, v1::CorrectRepaymentRequest::default());
         let corrected = repayments.correct_repayment(correct).await.unwrap_err();
         assert_eq!(code(&corrected), expected.unwrap_or("MISSING_KEY"), "{scope:?}");
+        let settle = shown(&key, v1::SettleBankDayRequest::default());
+        let settled = repayments.settle_bank_day(settle).await.unwrap_err();
+        assert_eq!(code(&settled), expected.unwrap_or("MISSING_KEY"), "{scope:?}");
         let clear = shown(&key, v1::ClearSuspenseRequest::default());
         let cleared = repayments.clear_suspense(clear).await.unwrap_err();
         assert_eq!(code(&cleared), expected.unwrap_or("MISSING_KEY"), "{scope:?}");

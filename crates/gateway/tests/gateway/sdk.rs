@@ -42,6 +42,7 @@ async fn an_audit_says_what_there_is_and_that_it_adds_up() {
         suspense: 0,
         orders: 0,
         banks: 0,
+        reserve: 0,
         fees: 0,
         opening: 1_000,
     };

@@ -146,6 +146,7 @@ fn customers(account: &Account) -> i128 {
         | AccountKind::Fees
         | AccountKind::Customer
         | AccountKind::BankIn(_)
+        | AccountKind::Reserve(_)
         | AccountKind::Endpoint => 0,
     }
 }

@@ -308,7 +308,7 @@ fn all<T: bincode::Encode>(values: &[T]) -> Vec<u8> {
 }
 
 /// The numbers of the small enums' variants: new ones only ever come at the end.
-pub(crate) fn small_enums() -> [(&'static str, Vec<u8>); 22] {
+pub(crate) fn small_enums() -> [(&'static str, Vec<u8>); 23] {
     let operations = [
         Operation::Open,
         Operation::Freeze,
@@ -349,6 +349,7 @@ pub(crate) fn small_enums() -> [(&'static str, Vec<u8>); 22] {
         ("account-kind-charge", all(&[AccountKind::Charge, AccountKind::Fees])),
         ("account-kind-customer", all(&[AccountKind::Customer, AccountKind::BankIn(258)])),
         ("account-kind-endpoint", all(&[AccountKind::Endpoint])),
+        ("account-kind-reserve", all(&[AccountKind::Reserve(258)])),
         ("journal-kind-order", all(&[JournalKind::Order])),
         ("journal-kind-refund", all(&[JournalKind::Refund])),
         ("operation-order", all(&[Operation::Make, Operation::Act])),

@@ -214,8 +214,9 @@ fn sums(parts: &BTreeMap<u16, Cut>) -> Vec<Sum> {
             suspense: of(|kind| kind == AccountKind::Suspense)
                 .saturating_sub(of(|kind| kind == AccountKind::Late)),
             orders: of(|kind| kind.control().is_some()),
-            banks: of(|kind| matches!(kind, AccountKind::BankOut(_)))
-                .saturating_sub(of(|kind| matches!(kind, AccountKind::BankIn(_)))),
+            banks: of(|kind| matches!(kind, AccountKind::BankOut(_))).saturating_sub(of(|kind| {
+                matches!(kind, AccountKind::BankIn(_) | AccountKind::Reserve(_))
+            })),
             fees: of(|kind| kind == AccountKind::Fees),
             opening: of(|kind| kind == AccountKind::Opening),
         }

@@ -3,9 +3,10 @@
 //! Both list the same payments under the same names. Where the bank has paid and the ledger has not heard of it, the ledger is told:
 //! either the card is repaid now; or the payer has his money back already, and what the bank has paid is booked apart, because somebody
 //! owes it. Where the bank lists another amount than was booked, or nothing, the difference goes to suspense (`reconcile/correct.rs`). What
-//! differs then is for a person.
+//! differs then is for a person. Of a day that is over, what the file adds up to is settled through the reserve (`reconcile/settle.rs`).
 
 mod correct;
+mod settle;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -75,6 +76,8 @@ pub(crate) struct Reconciled {
     pub(crate) matched: usize,
     /// All others, and what only the ledger has.
     pub(crate) differences: Vec<Difference>,
+    /// What the bank has settled; nothing while the day goes on.
+    pub(crate) settled: Vec<settle::Settled>,
     /// What the bank has paid, in minor units, by repayment.
     #[serde(skip)]
     pub(crate) paid: BTreeMap<RepaymentId, u64>,
@@ -86,6 +89,7 @@ impl Reconciled {
         self.listed = self.listed.saturating_add(day.listed);
         self.matched = self.matched.saturating_add(day.matched);
         self.differences.extend(day.differences);
+        self.settled.extend(day.settled);
         self.paid.extend(day.paid);
     }
 }
@@ -202,7 +206,8 @@ impl Reconciler {
     /// When the bank has no whole file of the day, or the ledger cannot be asked.
     pub(crate) async fn reconcile(&self, date: BusinessDate) -> Result<Reconciled, Failure> {
         let (file, end) = (self.file(date).await?, date.plus_days(1).start());
-        if now() >= end && Time(file.through_ms) < end {
+        let is_over = now() >= end;
+        if is_over && Time(file.through_ms) < end {
             return Err(no_file(date));
         }
         let from = Time(date.start().0.saturating_sub(APART_MS));
@@ -218,13 +223,14 @@ impl Reconciler {
         differences.extend(self.unlisted(date, &file, &before).await?);
         self.correct_all((date, &file), &mut differences).await?;
         differences.sort_by(|one, other| one.reference.cmp(&other.reference));
+        let settled = if is_over { self.settle(date, &file).await? } else { Vec::new() };
 
         let paid = |(reference, listed): (&String, &Listed)| {
             let (id, side) = read_reference(reference)?;
             (side == Bank::Cards).then_some((id, listed.amount_minor))
         };
         let paid = file.payments.iter().filter_map(paid).collect();
-        Ok(Reconciled { listed: file.payments.len(), matched, differences, paid })
+        Ok(Reconciled { listed: file.payments.len(), matched, differences, settled, paid })
     }
 
     /// How many of a file's payments were booked alike, and the others.

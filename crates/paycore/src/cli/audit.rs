@@ -77,6 +77,9 @@ struct Sum {
     banks: Amount,
     fees: Amount,
     opening: Amount,
+    reserve: Amount,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    uncovered: Option<Amount>,
 }
 
 impl Found {
@@ -102,6 +105,8 @@ impl Sum {
             banks: amount(sum.banks),
             fees: amount(sum.fees),
             opening: amount(sum.opening),
+            reserve: amount(sum.reserve),
+            uncovered: (sum.uncovered() > 0).then(|| amount(sum.uncovered())),
         }
     }
 }
@@ -112,10 +117,16 @@ impl Show for Found {
         let sound = discrepancies.is_empty();
         let word = if sound { paint.good("BALANCED") } else { paint.bad("OFF") };
         let mut text = format!("{word} cut {cut} over {shards} shards in {ms} ms");
-        for Sum { customers, under_way, suspense, orders, banks, fees, opening } in sums {
+        for sum in sums {
+            let Sum {
+                customers, under_way, suspense, orders, banks, fees, opening, reserve, ..
+            } = sum;
             text.push_str(&format!(
-                "\n  customers {customers} · under way {under_way} · suspense {suspense} · in orders {orders} · at banks {banks} · fees {fees} · opening {opening}"
+                "\n  customers {customers} · under way {under_way} · suspense {suspense} · in orders {orders} · at banks {banks} · fees {fees} · opening {opening} · settled into the reserve {reserve}"
             ));
+            if let Some(uncovered) = &sum.uncovered {
+                text.push_str(&format!("\n  {uncovered} of what customers are owed is not covered until suspense is collected"));
+            }
         }
         for found in discrepancies {
             text.push_str(&format!("\n  {found}"));

@@ -310,6 +310,7 @@ impl RepaymentView {
             RepaymentKind::Refund => "refund",
             RepaymentKind::Clearing => "clearing",
             RepaymentKind::Unlisted => "unlisted",
+            RepaymentKind::Settlement => "settlement",
         };
         Self {
             kind,

@@ -234,6 +234,7 @@ impl AccountView {
             AccountKind::Customer => "customers",
             AccountKind::BankIn(_) => "due from a bank",
             AccountKind::Endpoint => "endpoints",
+            AccountKind::Reserve(_) => "reserve",
         };
         Self {
             account: account.id.to_string(),

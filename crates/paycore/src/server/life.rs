@@ -197,6 +197,7 @@ fn read_ledger(replica: &Replica, readings: &mut Vec<Reading>) {
             AccountKind::Customer => "customer",
             AccountKind::BankIn(_) => "bank_in",
             AccountKind::Endpoint => "endpoint",
+            AccountKind::Reserve(_) => "reserve",
         };
         let reading =
             of(series::TOTAL, minor(total)).with("currency", &currency).with("kind", &kind);

@@ -60,7 +60,12 @@ pub(super) fn moves(
             (from, Some(named), cost.fee)
         }
         // Whoever pays says whom, and that is another question.
-        Kind::Payment | Kind::Unasked | Kind::Refund | Kind::Clearing | Kind::Unlisted => {
+        Kind::Payment
+        | Kind::Unasked
+        | Kind::Refund
+        | Kind::Clearing
+        | Kind::Unlisted
+        | Kind::Settlement => {
             return Err(Rejection::InvalidCommand);
         }
     };

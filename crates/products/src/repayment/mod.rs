@@ -5,6 +5,7 @@ mod cost;
 mod course;
 mod order;
 mod refunds;
+mod settlement;
 mod suspense;
 
 pub use cost::{
@@ -17,5 +18,7 @@ pub use order::{
 };
 pub(crate) use order::{awaits, decide};
 pub(crate) use refunds::watches;
+pub(crate) use settlement::is_settled_as;
+pub use settlement::{SETTLE_DAYS_MAX, settlement};
 pub(crate) use suspense::payee;
 pub use suspense::{clearing, correction};

@@ -27,7 +27,7 @@ use crate::event::Happened;
 use crate::repayment::cost::Funding;
 use crate::repayment::course::{Bank, Course, Goal, Move, State};
 use crate::repayment::refunds::{self, Refunds};
-use crate::repayment::suspense;
+use crate::repayment::{settlement, suspense};
 use crate::tables::Cards;
 
 /// How long a repayment waits to be paid: 15 minutes in log time.
@@ -67,6 +67,8 @@ pub enum Kind {
     Clearing,
     /// A bank's files lack a payment that was booked, or a part of it: taken off the bank's account, into suspense.
     Unlisted,
+    /// A bank settles what it has taken in, or paid out, on a day.
+    Settlement,
 }
 
 /// A card at its bank.
@@ -323,7 +325,10 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
     let terms = codec::get_hot::<Terms>(terms).map_err(|_| Rejection::InvalidCommand)?;
     let Terms { kind, account, amount, from, to, .. } = &terms;
-    if matches!(kind, Kind::Unasked | Kind::Unlisted) {
+    if *kind == Kind::Settlement {
+        settlement::check(&terms, now)?;
+    }
+    if matches!(kind, Kind::Unasked | Kind::Unlisted | Kind::Settlement) {
         return unasked(terms, now);
     }
     if *kind == Kind::Clearing {
@@ -338,7 +343,7 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
         Kind::Withdrawal | Kind::Refund => are_there == (false, true, false),
         Kind::TopUp => are_there == (true, false, false),
         Kind::Payment => are_there == (true, false, true),
-        Kind::Unasked | Kind::Clearing | Kind::Unlisted => false,
+        Kind::Unasked | Kind::Clearing | Kind::Unlisted | Kind::Settlement => false,
     };
     if !is_way || !from.iter().chain(to).all(BankCard::is_sound) {
         return Err(Rejection::InvalidCommand);
@@ -522,6 +527,9 @@ fn go_on(body: Body, now: Time) -> Step {
         }
         if body.terms.kind == Kind::Unlisted {
             return suspense::unlisted(&body.terms);
+        }
+        if body.terms.kind == Kind::Settlement {
+            return settlement::settled(&body.terms);
         }
         if body.terms.kind == Kind::Unasked {
             return written_down(&body.terms);

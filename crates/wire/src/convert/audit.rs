@@ -50,8 +50,10 @@ fn sum(currency: Currency, parts: &BTreeMap<u16, Cut>) -> v1::AuditSum {
             .saturating_sub(of(|kind| kind == AccountKind::Late)),
         opening_minor: of(|kind| kind == AccountKind::Opening),
         orders_minor: of(|kind| kind.control().is_some()),
-        banks_minor: of(|kind| matches!(kind, AccountKind::BankOut(_)))
-            .saturating_sub(of(|kind| matches!(kind, AccountKind::BankIn(_)))),
+        banks_minor: of(|kind| matches!(kind, AccountKind::BankOut(_))).saturating_sub(of(
+            |kind| matches!(kind, AccountKind::BankIn(_) | AccountKind::Reserve(_)),
+        )),
+        reserve_minor: of(|kind| matches!(kind, AccountKind::Reserve(_))),
         fees_minor: of(|kind| kind == AccountKind::Fees),
     }
 }

@@ -15,7 +15,8 @@
 //! Two different requests get the same id only if 62 bits of their hashes agree in the same slot and millisecond;
 //! then the ledger refuses the second (`ACCOUNT_EXISTS`, `HOLD_EXISTS`), and no money is in danger.
 
-use ledger::{AccountId, AccountKind, HoldId, Key, OrderId, Slot, TenantId};
+use ledger::{AccountId, AccountKind, Currency, HoldId, Key, OrderId, Slot, TenantId};
+use products::BusinessDate;
 use products::customer::Owner;
 use products::repayment::Bank;
 use sha2::{Digest, Sha256};
@@ -106,6 +107,17 @@ pub fn correction_ids(repayment: OrderId, side: Bank) -> [OrderId; 2] {
 pub fn clearing_id(booked: OrderId) -> OrderId {
     let hash = hash(b"paycore/susp", TenantId(0), &booked.to_u128().to_be_bytes());
     OrderId::new(AccountKind::Repayment, hash, booked.slot())
+}
+
+/// The one order that settles a side of a bank's day in a currency. All live in one slot, so each reserve is one account.
+pub(super) fn settlement_id(
+    (bank, side): (u16, Bank),
+    date: BusinessDate,
+    currency: Currency,
+) -> OrderId {
+    let scope = format!("{bank} {} {date} {}", side == Bank::Payers, currency.code());
+    let hash = hash(b"paycore/stle", TenantId(0), scope.as_bytes());
+    OrderId::new(AccountKind::Repayment, hash, Slot::of(0))
 }
 
 /// Where a tenant's ledger keeps what is known of an account's customer: beside the account.

@@ -179,6 +179,7 @@ fn word(happened: &Happened) -> String {
                 Kind::Refund => "card_refund",
                 Kind::Clearing => "clearing",
                 Kind::Unlisted => "unlisted",
+                Kind::Settlement => "settlement",
             };
             let state = match state {
                 State::Funding => "funding",

@@ -179,6 +179,7 @@ pub fn account(account: &Account, position: v1::Position) -> Result<v1::Account,
         AccountKind::Customer => v1::AccountKind::Customer,
         AccountKind::BankIn(_) => v1::AccountKind::BankIn,
         AccountKind::Endpoint => v1::AccountKind::Endpoint,
+        AccountKind::Reserve(_) => v1::AccountKind::Reserve,
     };
     let state = if account.closed { v1::AccountState::Closed } else { v1::AccountState::Open };
     Ok(v1::Account {

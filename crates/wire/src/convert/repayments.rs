@@ -279,7 +279,9 @@ pub fn repayment(
             order.ended_at.map_or(v1::RepaymentState::Unpaid, |_| v1::RepaymentState::Done)
         }
         // It is over at its deadline, and not when the ledger gets round to it.
-        None if matches!(terms.kind, Kind::Unasked | Kind::Unlisted) => v1::RepaymentState::Done,
+        None if matches!(terms.kind, Kind::Unasked | Kind::Unlisted | Kind::Settlement) => {
+            v1::RepaymentState::Done
+        }
         None if order.ended_at.is_none() && now < until => v1::RepaymentState::Unpaid,
         None | Some(State::NotFunded | State::Refunded) => v1::RepaymentState::Refunded,
         Some(State::Funding | State::UnderWay | State::Paying) => v1::RepaymentState::UnderWay,
@@ -300,11 +302,12 @@ pub fn repayment(
         Kind::Refund => v1::RepaymentKind::Refund,
         Kind::Clearing => v1::RepaymentKind::Clearing,
         Kind::Unlisted => v1::RepaymentKind::Unlisted,
+        Kind::Settlement => v1::RepaymentKind::Settlement,
     };
     v1::Repayment {
         name: repayment_name(order.id.into()),
         payer_account: match terms.kind {
-            Kind::Unasked | Kind::Unlisted => String::new(),
+            Kind::Unasked | Kind::Unlisted | Kind::Settlement => String::new(),
             Kind::Clearing if order.ended_at.is_none() => String::new(),
             Kind::Clearing
             | Kind::Repayment

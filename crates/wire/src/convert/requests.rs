@@ -247,7 +247,8 @@ fn read_kind(fields: &mut Fields<'_>, kind: i32) -> Option<AccountKind> {
             | v1::AccountKind::Fees
             | v1::AccountKind::Customer
             | v1::AccountKind::BankIn
-            | v1::AccountKind::Endpoint,
+            | v1::AccountKind::Endpoint
+            | v1::AccountKind::Reserve,
         )
         | Err(_) => {
             fields.wrong("kind", "ACCOUNT_KIND_WALLET: the others are the shard's own");

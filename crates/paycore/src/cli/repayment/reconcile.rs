@@ -21,6 +21,7 @@ use crate::output::{Paint, Show, money};
 /// is booked is compared; told is the ledger only of repayments of one tenant, which --tenant names.
 ///
 /// Where the bank lists another amount than was booked, or nothing, the difference goes to suspense, once: see `paycore repayment suspense`.
+/// Of a day that is over, what the file adds up to is settled between the bank and the reserve, once.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment reconcile sim 2026-12-31 --topology cluster.toml"
@@ -52,9 +53,14 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Reconciler::new(bank, directory, shards, client)?.reconcile(args.date).await
     })?;
     let open = found.differences.iter().filter(|difference| difference.what.is_open()).count();
+    let is_settled = found.settled.iter().all(|settled| settled.is_booked);
     teller.screen().show(&View { date: args.date.to_string(), found })?;
     match open {
-        0 => Ok(()),
+        0 if is_settled => Ok(()),
+        0 => Err(Failure::verdict(
+            Verdict::Violated,
+            "the day was settled with other sums".to_owned(),
+        )),
         open => Err(Failure::verdict(Verdict::Violated, format!("{open} payments still differ"))),
     }
 }
@@ -73,14 +79,25 @@ impl Show for View {
         for difference in differences {
             let what = difference.what;
             let words = if what.is_open() { paint.bad(what.text()) } else { what.text().into() };
-            let amount = Currency::from_code(&difference.currency)
-                .map(|currency| money(i128::from(difference.amount), currency));
-            let amount = amount.unwrap_or_else(|_| difference.amount.to_string());
+            let amount = shown(difference.amount, &difference.currency);
             text.push_str(&format!("\n  {}  {amount}  {words}", difference.reference));
             if let Some(name) = &difference.suspense {
                 text.push_str(&format!("; the difference is in suspense as {name}"));
             }
         }
+        for settled in &self.found.settled {
+            let amount = shown(settled.amount, &settled.currency);
+            let way = if settled.is_funding { "into" } else { "out of" };
+            text.push_str(&format!("\n  {amount} {way} the reserve"));
+            if !settled.is_booked {
+                text.push_str(&format!(": {}", paint.bad("settled before with another sum")));
+            }
+        }
         text
     }
+}
+
+fn shown(minor: u64, code: &str) -> String {
+    Currency::from_code(code)
+        .map_or_else(|_| minor.to_string(), |currency| money(minor.into(), currency))
 }

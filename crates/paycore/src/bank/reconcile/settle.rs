@@ -1,0 +1,58 @@
+//! A bank settles what its file of a day adds up to, whether the books agree or not: what differs stays on its clearing accounts.
+
+use std::collections::BTreeMap;
+
+use client::{Amount, Currency, Money};
+use products::BusinessDate;
+use serde::Serialize;
+
+use super::{Reconciler, is_taken};
+use crate::bank::protocol::DayFile;
+use crate::exit::Failure;
+
+/// What one side of a day's file adds up to.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct Settled {
+    /// Whether the bank has taken it from cards, and not paid it out.
+    pub(crate) is_funding: bool,
+    /// How much, in minor units.
+    pub(crate) amount: u64,
+    /// In what.
+    pub(crate) currency: String,
+    /// Whether the books have it so. If not, the day was settled before by a file with another sum: that is for a person.
+    pub(crate) is_booked: bool,
+}
+
+impl Reconciler {
+    /// Settles a day that is over, what came in first. A file that lists something twice adds up to nothing certain, and waits for a better one.
+    pub(super) async fn settle(
+        &self,
+        date: BusinessDate,
+        file: &DayFile,
+    ) -> Result<Vec<Settled>, Failure> {
+        if !file.repeated.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut sums = BTreeMap::<_, u64>::new();
+        for (name, listed) in &file.payments {
+            let sum = sums.entry((!is_taken(name), listed.currency.as_str())).or_default();
+            *sum = sum.saturating_add(listed.amount_minor);
+        }
+        let (date, mut settled) = (date.to_string(), Vec::new());
+        for ((is_paid_out, code), sum) in sums.into_iter().filter(|(_, sum)| *sum > 0) {
+            let money = Amount::from_minor(sum).ok().zip(Currency::from_code(code).ok());
+            let (amount, currency) = money.ok_or_else(|| {
+                Failure::config(format!("the bank's file adds up to {sum} {code}"))
+            })?;
+            let (money, is_funding) = (Money { amount, currency }, !is_paid_out);
+            let is_booked =
+                match self.books.settle_bank_day((&self.name, &date), money, is_funding).await {
+                    Ok(_) => true,
+                    Err(why) if why.code() == Some("ORDER_EXISTS") => false,
+                    Err(why) => return Err(why.into()),
+                };
+            settled.push(Settled { is_funding, amount: sum, currency: code.to_owned(), is_booked });
+        }
+        Ok(settled)
+    }
+}

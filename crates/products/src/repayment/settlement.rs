@@ -1,0 +1,64 @@
+//! A bank settles a business day 清算, on the next: what its file of that day adds up to moves between its clearing accounts and the reserve.
+//!
+//! ```text
+//! what it has taken in    Dr NOS, Cr BKI
+//! what it has paid out    Dr BKO, Cr NOS
+//! ```
+//!
+//! Each side of a day is an order of its own, whose id follows from bank, day and currency: so it is booked once. It lives on one shard, whichever
+//! have booked the payments. What stays on a bank's clearing accounts, summed over the shards, is what the bank has not settled yet.
+
+use ledger::{
+    AccountId, AccountKind, Amount, Clearing, Currency, Order, OrderId, RETENTION_MS, Rejection,
+    Step, Time, codec,
+};
+
+use super::course::Bank;
+use super::order::{BankCard, Body, DAY_MS, Kind, Terms};
+use crate::calendar::BusinessDate;
+
+/// How many days back a day can be settled: the ledger must not have forgotten that it was.
+pub const SETTLE_DAYS_MAX: u64 = RETENTION_MS / DAY_MS - 1;
+
+/// The terms of the order that settles one side of a bank's day. The day stands where a payment has its card.
+#[must_use]
+pub fn settlement(
+    order: OrderId,
+    (bank, side): (u16, Bank),
+    date: BusinessDate,
+    amount: Amount,
+) -> Terms {
+    let day = Some(BankCard { bank, card: date.to_string(), window_ms: 1 });
+    let (from, to) = if side == Bank::Payers { (day, None) } else { (None, day) };
+    let (kind, account) = (Kind::Settlement, AccountId::in_slot(0, order.slot()));
+    Terms { kind, account, amount, fee: 0, from, to, payee: None, counted: None }
+}
+
+/// Whether an order has settled a day just as is asked again.
+pub(crate) fn is_settled_as(order: &Order, (currency, terms): (Currency, &[u8])) -> bool {
+    let settled = Body::of(order).terms;
+    settled.kind == Kind::Settlement
+        && order.currency == currency
+        && codec::get_hot::<Terms>(terms).is_ok_and(|asked| asked == settled)
+}
+
+/// Refuses a day that has not begun, or that may have been settled and forgotten.
+pub(super) fn check(Terms { from, to, payee, .. }: &Terms, now: Time) -> Result<(), Rejection> {
+    let today = BusinessDate::at(now);
+    let date = from.as_ref().or(to.as_ref()).and_then(|day| day.card.parse::<BusinessDate>().ok());
+    let is_recent = |date| date <= today && u64::from(today.days_since(date)) <= SETTLE_DAYS_MAX;
+    if payee.is_none() && date.is_some_and(is_recent) {
+        return Ok(());
+    }
+    Err(Rejection::InvalidCommand)
+}
+
+pub(super) fn settled(Terms { from, to, amount, .. }: &Terms) -> Step {
+    let taken =
+        from.iter().map(|day| (AccountKind::Reserve(day.bank), AccountKind::BankIn(day.bank)));
+    let paid =
+        to.iter().map(|day| (AccountKind::BankOut(day.bank), AccountKind::Reserve(day.bank)));
+    let clear =
+        |(debit, credit)| Clearing { debit: Some(debit), credit: Some(credit), amount: *amount };
+    Step { clears: taken.chain(paid).map(clear).collect(), ends: true, ..Step::default() }
+}

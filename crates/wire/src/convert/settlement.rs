@@ -1,0 +1,44 @@
+//! A bank's day is settled: what the operator wrote → what the ledger is asked.
+
+use ledger::{Command, TenantId, Time};
+use products::BusinessDate;
+use products::repayment::{Bank, SETTLE_DAYS_MAX, settlement};
+
+use super::answers::Made;
+use super::derive::settlement_id;
+use super::fields::Fields;
+use super::names::key;
+use super::refusal::Refusal;
+use super::repayments::Banks;
+use super::requests::{Intent, intent};
+use crate::proto::v1;
+
+/// Reads a request to settle one side of a bank's day. A bank settles for all tenants at once, so the order is the operator's.
+///
+/// # Errors
+/// When a field is wrong, the bank is not known or the key is missing; and when the day is not over `now`, or too long ago.
+pub fn bank_settlement(
+    asked: &v1::SettleBankDayRequest,
+    banks: &Banks,
+    now: Time,
+) -> Result<Intent, Refusal> {
+    let (key, tenant) = (key(&asked.idempotency_key)?, TenantId(0));
+    let mut fields = Fields::of(tenant);
+    let bank = banks.named(&mut fields, "bank", &asked.bank);
+    let age = |date| u64::from(BusinessDate::at(now).days_since(date));
+    let date = asked.date.parse().ok().filter(|date| (1..=SETTLE_DAYS_MAX).contains(&age(*date)));
+    if date.is_none() {
+        fields.wrong(
+            "date",
+            format!("a day that is over, of the last {SETTLE_DAYS_MAX}, as 2026-12-31"),
+        );
+    }
+    let money = fields.money(asked.amount.as_ref());
+    let ((bank, date), (amount, currency)) = fields.done(bank.zip(date).zip(money))?;
+
+    let bank = (bank.number, if asked.is_funding { Bank::Payers } else { Bank::Cards });
+    let order = settlement_id(bank, date, currency);
+    let terms = settlement(order, bank, date, amount).encode();
+    let make = intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] });
+    Ok(Intent { made: Some(Made::Repayment(order.into())), ..make })
+}
