@@ -38,7 +38,7 @@ impl NewPayment {
         self
     }
 
-    /// The same, which the payer has confirmed, with his payment password for instance: then more may be paid by codes.
+    /// The same, which the payer has confirmed, by a fingerprint for instance: then more may be paid by codes.
     #[must_use]
     pub const fn confirmed(mut self) -> Self {
         self.message.is_confirmed = true;

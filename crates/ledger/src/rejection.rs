@@ -257,6 +257,9 @@ pub enum Rejection {
     /// Name the owner that the account has, or use one of the accounts that he has.
     #[error("the account has another owner, or this one has too many accounts")]
     OwnerConflict,
+    /// Have the customer show his payment password, and send the payment under a new key.
+    #[error("the payer has a payment password, and has not shown it for this")]
+    PasswordNeeded,
 }
 
 /// Which limit was reached: of all that apply, the one that leaves least.
@@ -392,6 +395,7 @@ impl Rejection {
             Self::TradeNoConflict => "TRADE_NO_CONFLICT",
             Self::ChargeClosed => "CHARGE_CLOSED",
             Self::OwnerConflict => "OWNER_CONFLICT",
+            Self::PasswordNeeded => "PASSWORD_NEEDED",
         }
     }
 }

@@ -98,7 +98,6 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
     let salary = bind(&numbers[0]);
     assert_eq!(salary, bind(&numbers[0]), "the same card");
     bind_otherwise(&cluster, account, &numbers);
-    confirm(&cluster, &bank, account);
     let mut wrong = numbers[3].clone();
     wrong.push('0');
     let refused = run.block_on(client.bind_card(&NewCard::new(account, "sim", &wrong)));
@@ -138,6 +137,8 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
         .run(&format!("repayment reconcile sim {} --topology cluster.toml -o json", &today[..10]));
     assert_eq!(day.0, 0, "{day:?}");
 
+    confirm(&cluster, &bank, card);
+
     drop(sim);
     drop(bank);
     search_everything(&mut cluster, &collector, &numbers);
@@ -174,7 +175,14 @@ fn search_everything(cluster: &mut Cluster, collector: &Collector, numbers: &[St
 }
 
 /// A customer confirms by his payment password: over gRPC, over HTTP, and by the command line.
-fn confirm(cluster: &Cluster, bank: &Bank, account: AccountId) {
+fn confirm(cluster: &Cluster, bank: &Bank, card: (AccountId, client::CardId)) {
+    let (account, _) = card;
+    let top_up = || {
+        let answer = bank
+            .runtime
+            .block_on(bank.client.change_customer(&CustomerRequest::top_up(card, yuan(1))));
+        answer.err().map(|why| why.code().unwrap().to_owned())
+    };
     let ask_bank = |request: &PasswordRequest| {
         let answer = bank.runtime.block_on(bank.client.ask_password(request));
         answer.err().map(|why| why.code().unwrap().to_owned())
@@ -182,6 +190,7 @@ fn confirm(cluster: &Cluster, bank: &Bank, account: AccountId) {
     let check = PasswordRequest::check(account, PASSWORD);
     assert_eq!(ask_bank(&check).as_deref(), Some("PASSWORD_NOT_SET"));
     assert_eq!(ask_bank(&PasswordRequest::set(account, None, Some(PASSWORD))), None);
+    assert_eq!(top_up().as_deref(), Some("PASSWORD_NEEDED"));
     for _ in 0..2 {
         assert_eq!(ask_bank(&PasswordRequest::check(account, PASSWORD).with_key("known")), None);
     }
@@ -193,6 +202,7 @@ fn confirm(cluster: &Cluster, bank: &Bank, account: AccountId) {
     let words =
         format!("password check {account} --timeout 60s --endpoint http://{}", cluster.endpoint);
     typed(cluster, &words, PASSWORD);
+    assert_eq!([top_up(), top_up()], [None, Some("PASSWORD_NEEDED".to_owned())]);
 }
 
 /// Gives a command, and types a line.

@@ -21,8 +21,8 @@ use ledger::{
 use products::bank::Word;
 use products::customer::{
     Action, Autopay, Bill, Body, CARDS_MAX, Card, CardId, Count, DAY_MAX, DECLINES_MAX, End,
-    Identity, LOCKED_MS, OWNER_ACCOUNTS_MAX, Owner, PASSWORD_TRIES_MAX, Part, Proof, Schedule,
-    TRIES_MAX, TRY_AGAIN_MS, Terms, Wanted, bills,
+    Identity, LOCKED_MS, OWNER_ACCOUNTS_MAX, Owner, PASSWORD_TRIES_MAX, Part, Payment, Proof,
+    SHOWN_MS, Schedule, TRIES_MAX, TRY_AGAIN_MS, Terms, Wanted, Way, bills,
 };
 use products::repayment::{self, Bank, Kind, ORDER_MAX_OTHER, ORDER_MAX_OWN, State};
 use products::{Business, BusinessDate, Happened};
@@ -678,6 +678,45 @@ fn a_password_may_be_guessed_five_times() {
     assert_eq!(prove(&mut run, right), Err(Rejection::PasswordWrong { left: 4 }));
     assert_eq!(set(&mut run, Some(other), None), Ok(()));
     assert_eq!(prove(&mut run, other), Err(Rejection::PasswordNotSet));
+}
+
+#[test]
+fn a_password_that_was_shown_lets_one_payment_pass() {
+    let mut run = Run::new();
+    let [right, wrong] = [1, 2].map(|byte| Proof([byte; 32]));
+    let pay = |run: &mut Run, way, units| {
+        let (payee, amount, currency) = (person(1), minor(units), Currency::CNY);
+        let (is_confirmed, from, until) = (true, None, None);
+        run.act(&Action::Pay(Payment { payee, amount, currency, way, is_confirmed, from, until }))
+            .map(drop)
+    };
+    let needed = Err(Rejection::PasswordNeeded);
+    assert_eq!(pay(&mut run, Way::Online, 1), Ok(()), "he has none");
+    run.act(&Action::Password { old: None, new: Some(right) }).unwrap();
+    assert_eq!((pay(&mut run, Way::Online, 1), run.repay(1, 1).1.map(drop)), (needed, needed));
+    assert_eq!(pay(&mut run, Way::PaymentCode, 1), Ok(()));
+    run.act(&Action::Prove(wrong)).unwrap_err();
+    assert_eq!(pay(&mut run, Way::StaticCode, 1), needed);
+
+    run.act(&Action::Prove(right)).unwrap();
+    assert_ne!(pay(&mut run, Way::StaticCode, 50_001), Ok(()), "too much, and nothing is used up");
+    assert_eq!((pay(&mut run, Way::Online, 1), pay(&mut run, Way::Online, 1)), (Ok(()), needed));
+    run.act(&Action::Prove(right)).unwrap();
+    assert_eq!((run.repay(1, 1).1.map(drop), run.repay(1, 1).1.map(drop)), (Ok(()), needed));
+    run.act(&Action::Prove(right)).unwrap();
+    run.pass(SHOWN_MS);
+    assert_eq!(pay(&mut run, Way::Online, 1), needed, "too long ago");
+    run.act(&Action::Prove(right)).unwrap();
+    run.act(&Action::Password { old: Some(right), new: Some(right) }).unwrap();
+    assert_eq!(pay(&mut run, Way::Online, 1), needed, "that was the one before");
+
+    run.act(&Action::Prove(right)).unwrap();
+    for _ in 0..PASSWORD_TRIES_MAX {
+        run.act(&Action::Prove(wrong)).unwrap_err();
+    }
+    for way in [Way::Online, Way::PaymentCode] {
+        assert!(matches!(pay(&mut run, way, 1), Err(Rejection::PasswordLocked { .. })));
+    }
 }
 
 #[test]

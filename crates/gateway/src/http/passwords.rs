@@ -61,7 +61,8 @@ pub(super) async fn set(
 
 /// Check a payment password
 ///
-/// Before something is done that its owner has to confirm. After five wrong ones in a row none is looked at for three hours.
+/// A right one lets its owner pay, top up, withdraw or repay once, within five minutes. After five wrong ones in a row none is looked at for
+/// three hours, and he can do none of these.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/password:check", tag = "Customers",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),

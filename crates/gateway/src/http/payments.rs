@@ -31,7 +31,7 @@ pub(super) struct Pay {
     #[serde(default, deserialize_with = "quiet")]
     #[schema(pattern = "^((accounts/)?acc_[0-9A-Za-z_.-]{1,64}/cards/)?card_[0-9a-fA-F]{16}$")]
     from_card: String,
-    /// Whether the payer has confirmed it, with his payment password for instance: then more may be paid by codes.
+    /// Whether the payer has confirmed it, by a fingerprint for instance: then more may be paid by codes. It replaces no payment password.
     #[serde(default)]
     is_confirmed: bool,
 }

@@ -289,6 +289,7 @@ pub(crate) fn rejections() -> Vec<Rejection> {
         Rejection::TradeNoConflict,
         Rejection::ChargeClosed,
         Rejection::OwnerConflict,
+        Rejection::PasswordNeeded,
     ]
 }
 

@@ -21,7 +21,7 @@ pub(crate) struct Args {
 #[derive(Debug, Subcommand)]
 enum Command {
     Set(Set),
-    /// Say whether a password is right; after five wrong ones in a row none is looked at for three hours
+    /// Show a password, for one payment within five minutes; after five wrong ones in a row none is looked at for three hours
     #[command(after_help = "Example:\n  paycore password check acc_lin")]
     Check(One),
 }

@@ -33,7 +33,7 @@ pub(crate) struct Args {
     /// One of the payer's cards that pays, by its label or its name; his account does, when absent
     #[arg(long, value_name = "CARD")]
     card: Option<String>,
-    /// The payer has confirmed it, with his payment password for instance
+    /// The payer has confirmed it, by a fingerprint for instance. It replaces no payment password (`paycore password check`)
     #[arg(long)]
     confirmed: bool,
     #[command(flatten)]

@@ -29,7 +29,7 @@ pub use order::{Action, Terms, Wanted};
 pub(crate) use order::{decide, payee};
 pub(crate) use owner::owner_of;
 pub use owner::{OWNER_ACCOUNTS_MAX, Owner};
-pub use password::{LOCKED_MS, Password, Proof, TRIES_MAX as PASSWORD_TRIES_MAX};
+pub use password::{LOCKED_MS, Password, Proof, SHOWN_MS, TRIES_MAX as PASSWORD_TRIES_MAX};
 pub use payment::{Payment, Way};
 pub use reminder::REMIND_DAYS_MAX;
 
@@ -132,6 +132,8 @@ struct Added {
     cycles: Vec<cycle::Cycle>,
     /// One for each card at the most.
     reminders: Vec<reminder::Reminder>,
+    /// Until when his password, which he has shown, lets him pay once; 0 when it does not.
+    shown_until: Appended<ledger::Time>,
 }
 
 impl Body {

@@ -54,7 +54,7 @@ pub enum Action {
         /// The new one.
         new: Option<Proof>,
     },
-    /// To say whether a payment password is right.
+    /// To say whether a payment password is right; if it is, he may pay once.
     Prove(Proof),
     /// To pay somebody now.
     Pay(Payment),
@@ -236,6 +236,7 @@ fn ask(
         Action::Limit(day_max) => body.day_max = day_max,
         Action::Autopay(card, schedule) => reschedule(&mut body, card, schedule, now)?,
         Action::Move(wanted) => {
+            body.use_password(now)?;
             let makes = money::moves(&mut body, wanted, None, (order, present))?;
             return Ok(Step { makes: Some(makes), ..body.step() });
         }

@@ -1,6 +1,9 @@
 //! Payment passwords 支付密码: what the ledger knows of one, and how often it may be guessed.
 //!
 //! It never sees a password, only the proof into which somebody has made it who knows the cluster's secret.
+//!
+//! Who has one shows it before each payment, and before he moves money to or from a card. That is a request of its own: a payment that carried
+//! the password would say, when repeated under its key, whether a guess is the same as the first, and count none.
 
 use std::fmt;
 
@@ -15,6 +18,9 @@ pub const TRIES_MAX: u8 = 5;
 
 /// For how long, in log time: three hours.
 pub const LOCKED_MS: u64 = 3 * 60 * 60 * 1_000;
+
+/// For how long a password that was right lets its owner pay once, in log time: five minutes.
+pub const SHOWN_MS: u64 = 5 * 60 * 1_000;
 
 /// What a password was made into.
 #[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -58,9 +64,31 @@ impl Password {
     }
 }
 
+impl Body {
+    /// Nobody pays in his name while his password is locked.
+    pub(super) fn check_unlocked(&self, now: Time) -> Result<(), Rejection> {
+        let until =
+            self.password.map(|password| password.locked_until).filter(|until| now < *until);
+        until.map_or(Ok(()), |until| Err(Rejection::PasswordLocked { until }))
+    }
+
+    /// Uses up the password that he has shown, and says whether he has one. A payment that is refused in its entry uses up nothing.
+    pub(super) fn use_password(&mut self, now: Time) -> Result<bool, Rejection> {
+        self.check_unlocked(now)?;
+        let shown_until = std::mem::take(&mut self.added.0.shown_until.0);
+        if self.password.is_some() && shown_until <= now {
+            return Err(Rejection::PasswordNeeded);
+        }
+        Ok(self.password.is_some())
+    }
+}
+
 /// A customer shows his password.
-pub(super) fn prove(body: Body, proof: Proof, now: Time) -> Result<Step, Rejection> {
+pub(super) fn prove(mut body: Body, proof: Proof, now: Time) -> Result<Step, Rejection> {
     let (password, said) = body.password.ok_or(Rejection::PasswordNotSet)?.shown(proof, now);
+    if said.is_ok() {
+        body.added.0.shown_until.0 = now.plus_ms(SHOWN_MS);
+    }
     Ok(tried(body, password, said.err()))
 }
 
@@ -77,6 +105,7 @@ pub(super) fn change(
         }
     }
     body.password = new.map(Password::new);
+    body.added.0.shown_until.0 = Time(0);
     Step { reports: Happened::PasswordChanged.to(body.account), ..body.step() }
 }
 

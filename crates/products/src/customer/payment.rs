@@ -37,7 +37,7 @@ pub struct Payment {
     pub currency: Currency,
     /// How he comes to pay.
     pub way: Way,
-    /// Whether he has confirmed it, with his password for instance. More may be paid by codes then.
+    /// Whether he has confirmed it in another way than by a payment password. More may be paid by codes then, as with that.
     pub is_confirmed: bool,
     /// The card that pays; the account, when absent.
     pub from: Option<CardId>,
@@ -63,6 +63,13 @@ pub(super) fn pay(
     if AccountKind::reserves(payee) {
         return Err(Rejection::AccountNotFound);
     }
+    let is_confirmed = if way == Way::PaymentCode {
+        // He has shown his code instead, and may pay less.
+        body.check_unlocked(now)?;
+        is_confirmed
+    } else {
+        body.use_password(now)? || is_confirmed
+    };
     let table = Payments::at(directory, now);
     let mut limits = vec![(Count::Out, (Limit::User, body.day_max.unwrap_or(u64::MAX)))];
     limits.extend(match way {

@@ -213,4 +213,5 @@ numbered! {
     59 TradeNoConflict;
     60 ChargeClosed;
     61 OwnerConflict;
+    62 PasswordNeeded;
 }

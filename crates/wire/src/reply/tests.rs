@@ -106,6 +106,7 @@ fn rejections_keep_their_numbers() {
         "TRADE_NO_CONFLICT",
         "CHARGE_CLOSED",
         "OWNER_CONFLICT",
+        "PASSWORD_NEEDED",
     ];
     let codes: Vec<_> = every_rejection().map(|rejection| rejection.code()).collect();
     assert_eq!(codes, names);
