@@ -81,7 +81,7 @@ impl Client {
         account.map_err(|_| Error::Unreadable("alias"))
     }
 
-    /// The table that is in force at a time, as far as is published. The operator's.
+    /// The table that is in force at a time, as far as is published, and else as it is built in. The operator's.
     ///
     /// # Errors
     /// [`Error::Refused`] with `TABLE_NOT_FOUND` when there is none, and why there is no answer.

@@ -261,7 +261,7 @@ impl Gateway {
             .add_service(CustomersServer::from_arc(Arc::clone(&doors)))
             .add_service(EventsServer::from_arc(Arc::clone(&doors)))
             .add_service(BillsServer::from_arc(Arc::clone(&doors)))
-            .add_service(directory(doors, &parts))
+            .add_service(directory(doors))
             .add_service(admin(&parts))
             .add_service(health)
             .add_service(reflection().build_v1()?)
@@ -330,6 +330,7 @@ impl Gateway {
             access,
             router,
             reads,
+            follower: Arc::clone(&parts.follower),
             draining,
             banks,
             card_banks,
@@ -349,9 +350,8 @@ fn payments(doors: Arc<Doors>) -> PaymentsServer<Doors> {
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
-fn directory(doors: Arc<Doors>, parts: &Parts) -> DirectoryServer<DirectoryDoors> {
-    DirectoryServer::new(DirectoryDoors { doors, follower: Arc::clone(&parts.follower) })
-        .max_encoding_message_size(MESSAGE_BYTES_MAX)
+fn directory(doors: Arc<Doors>) -> DirectoryServer<DirectoryDoors> {
+    DirectoryServer::new(DirectoryDoors { doors }).max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
 fn admin(parts: &Parts) -> AdminServer<AdminDoors> {

@@ -26,6 +26,7 @@ use crate::call::Caller;
 use crate::callbacks::Callbacks;
 use crate::customers::CardBanks;
 use crate::deadline;
+use crate::directory::Follower;
 use crate::events::Watchers;
 use crate::passwords::Passwords;
 use crate::reads::Reads;
@@ -40,6 +41,7 @@ pub(crate) struct Doors {
     pub(crate) access: Access,
     pub(crate) router: Arc<Router>,
     pub(crate) reads: Arc<Reads>,
+    pub(crate) follower: Arc<Follower>,
     pub(crate) draining: watch::Receiver<bool>,
     /// The banks whose cards can be repaid.
     pub(crate) banks: Arc<Banks>,

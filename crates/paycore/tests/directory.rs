@@ -116,6 +116,11 @@ fn what_the_directory_was_told_outlives_every_process() {
     let shown = guarded.done(&format!("tables show fees --at {later}"), &root);
     assert_eq!(shown, "{\"rate\": \"0.001\"}");
     assert_eq!(guarded.run("tables show fees", &root).0, 4, "not in force yet");
+    let (_, out, err) = guarded.run("tables show cards --at 2017-12-15T00:00:00Z", &root);
+    assert!(
+        out.contains("\"month_free_minor\": 2000000") && err.contains("built in"),
+        "{out}{err}"
+    );
     assert_eq!(guarded.run("directory raise-level 2", &root).0, 3, "no release knows it yet");
 
     guarded.done("keys revoke shop", &root);

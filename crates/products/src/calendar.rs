@@ -11,7 +11,7 @@ use bincode::{Decode, Encode};
 use jiff::civil::{Date, date};
 use jiff::{Span, ToSpan};
 use ledger::Time;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize, Serializer};
 
 /// How far the business day is ahead of UTC.
 const OFFSET_MS: u64 = 8 * 60 * 60 * 1_000;
@@ -86,6 +86,12 @@ impl BusinessDate {
 impl fmt::Display for BusinessDate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.civil().fmt(f)
+    }
+}
+
+impl Serialize for BusinessDate {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(self)
     }
 }
 

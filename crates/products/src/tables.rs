@@ -24,17 +24,21 @@
 //! { "cut_off_minute": 1320, "closed": ["2027-02-06", "2027-02-07"] }
 //! ```
 
+mod applied;
+
 use std::collections::BTreeSet;
 
 use ledger::{AMOUNT_MAX, Directory, Time};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::calendar::BusinessDate;
 use crate::customer::{DAY_MAX, MINUTES_A_DAY};
 use crate::rate::{Fee, Rate};
 use crate::repayment::{ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat};
+
+pub use applied::applied;
 
 /// The name of the table of [`Cards`].
 pub const CARDS: &str = "cards";
@@ -49,7 +53,7 @@ pub const CHARGES: &str = "charges";
 pub const BANK_DAYS: &str = "bank_days";
 
 /// What money between accounts and cards costs, and how much of it may move.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Cards {
     /// What one order may move to or from the payer's own card, in minor units.
@@ -67,7 +71,7 @@ pub struct Cards {
 }
 
 /// A fee, and what is free of it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Cost {
     /// Parts of a million.
@@ -81,7 +85,7 @@ struct Cost {
 }
 
 /// What customers may pay, in minor units.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Payments {
     /// By printed codes in a day.
@@ -99,7 +103,7 @@ pub struct Payments {
 }
 
 /// What merchants agree to. A charge keeps what applied when it was made.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Charges {
     /// Parts of a million that the service takes of a payment.
@@ -112,7 +116,7 @@ pub struct Charges {
 const CLOSED_DAYS_MAX: usize = 31;
 
 /// On which day banks count what their cards are repaid.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct BankDays {
     /// The minute of a business day from which on it counts on the next one, 0 to 1,440.

@@ -20,7 +20,20 @@ use crate::grpc::Doors;
 #[derive(Clone, Debug)]
 pub(crate) struct DirectoryDoors {
     pub(crate) doors: Arc<Doors>,
-    pub(crate) follower: Arc<Follower>,
+}
+
+impl Doors {
+    /// The table that is in force at a time; both doors end here.
+    pub(crate) async fn table(
+        &self,
+        asked: &v1::GetTableRequest,
+        deadline: runtime::Instant,
+    ) -> Result<v1::Table, Status> {
+        self.follower.look(deadline).await?;
+        let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let now = Time(u64::try_from(since.as_millis()).unwrap_or(u64::MAX));
+        wire::convert::table(&self.follower.known(), asked, now, self.tariff).map_err(refused)
+    }
 }
 
 impl DirectoryDoors {
@@ -51,7 +64,7 @@ impl DirectoryDoors {
 
     /// What was decided is decided, even when it cannot be seen here yet.
     async fn see(&self, deadline: runtime::Instant) {
-        if let Err(why) = self.follower.look(deadline).await {
+        if let Err(why) = self.doors.follower.look(deadline).await {
             tracing::warn!(%why, "a change was made, but could not be read yet");
         }
     }
@@ -64,8 +77,8 @@ impl Directory for DirectoryDoors {
         call: Request<v1::GetDirectoryRequest>,
     ) -> Result<Response<v1::GetDirectoryResponse>, Status> {
         self.operator(&call)?;
-        self.follower.look(deadline::of_call(call.metadata())).await?;
-        Ok(Response::new(wire::convert::directory(&self.follower.known())))
+        self.doors.follower.look(deadline::of_call(call.metadata())).await?;
+        Ok(Response::new(wire::convert::directory(&self.doors.follower.known())))
     }
 
     async fn put_tenant(
@@ -135,12 +148,12 @@ impl Directory for DirectoryDoors {
             let directory = follower.known();
             named_account("alias", &alias, Behalf::new(grant.tenant, &directory))
         };
-        let mut account = known(&grant, &self.follower);
+        let mut account = known(&grant, &self.doors.follower);
         if account.is_err() {
             let now = runtime::Instant::now();
             let soon = now.checked_add(super::LOOK_MAX).unwrap_or(now);
             self.see(soon).await;
-            account = known(&grant, &self.follower);
+            account = known(&grant, &self.doors.follower);
         }
         let account = account_name(account.map_err(refused)?);
         Ok(Response::new(v1::Alias { alias, account }))
@@ -170,12 +183,8 @@ impl Directory for DirectoryDoors {
         call: Request<v1::GetTableRequest>,
     ) -> Result<Response<v1::Table>, Status> {
         self.operator(&call)?;
-        self.follower.look(deadline::of_call(call.metadata())).await?;
-        let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let now = Time(u64::try_from(since.as_millis()).unwrap_or(u64::MAX));
-        let table = wire::convert::table(&self.follower.known(), call.get_ref(), now);
-        let table = table.map_err(refused)?.ok_or(Refusal::TableNotFound);
-        table.map(Response::new).map_err(refused)
+        let deadline = deadline::of_call(call.metadata());
+        self.doors.table(call.get_ref(), deadline).await.map(Response::new)
     }
 
     async fn raise_level(

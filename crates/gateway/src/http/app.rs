@@ -16,7 +16,8 @@ use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
     accounts, banks, batch, bills, charges, customers, envelopes, events, holds, offers, openapi,
-    outcome, pages, passwords, payments, payroll, pending, repayments, statement, transfers,
+    outcome, pages, passwords, payments, payroll, pending, repayments, statement, tables,
+    transfers,
 };
 use crate::grpc::Doors;
 
@@ -40,6 +41,7 @@ pub(super) fn app(
         .wrap(from_fn(around))
         .configure(resources)
         .configure(businesses)
+        .configure(operations)
         .configure(documents)
         .default_service(web::to(not_found))
 }
@@ -125,6 +127,11 @@ fn businesses(config: &mut ServiceConfig) {
         .service(get("/v1/charges/{id:[^/:]+}", charges::show))
         .service(get("/v1/accounts/{id:[^/:]+}/pending", pending::pending_balance))
         .service(post("/v1/banks/{id:[^/:]+}:notify", banks::notify));
+}
+
+/// The part of it that is the operator's.
+fn operations(config: &mut ServiceConfig) {
+    config.service(get("/v1/tables/{id:[^/:]+}", tables::show_table));
 }
 
 /// What describes it. Pages of errors come before the browser, which takes everything else below `/docs`.

@@ -20,7 +20,7 @@ use wire::catalogue::{CATALOGUE, Entry};
 use super::problem::{self, PROBLEM_JSON};
 use super::{
     accounts, batch, bills, charges, customers, envelopes, events, holds, offers, outcome,
-    passwords, payments, payroll, pending, repayments, statement, transfers,
+    passwords, payments, payroll, pending, repayments, statement, tables, transfers,
 };
 
 #[derive(OpenApi)]
@@ -50,6 +50,7 @@ use super::{
         bills::balance, bills::summary, bills::describe, bills::download,
         events::list, events::show, events::secret, events::set, events::stop, events::rotate, events::replay,
         batch::submit, payroll::pay_all, outcome::look_up,
+        tables::show_table,
     ),
     components(schemas(problem::Document, outcome::Operation, bills::BillKind)),
     modifiers(&Conventions),

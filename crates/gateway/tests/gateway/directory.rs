@@ -142,6 +142,9 @@ async fn the_directory_is_the_operators_but_for_a_tenants_own_aliases() {
     assert_eq!(refused(directory.withdraw_table(with_key(&shop, table)).await), denied);
     let table = v1::GetTableRequest::default();
     assert_eq!(refused(directory.get_table(with_key(&shop, table)).await), denied);
+    let (bearer, mut http) = (format!("Bearer {shop}"), Http::connect(&guarded.cluster.http).await);
+    let table = http.get("/v1/tables/cards", &[("Authorization", bearer.as_str())]).await;
+    assert_eq!(table.code(), denied);
     let level = v1::RaiseLevelRequest { idempotency_key: "l".into(), level: 2 };
     assert_eq!(refused(directory.raise_level(with_key(&shop, level)).await), denied);
 
@@ -210,7 +213,7 @@ async fn tables_are_published_ahead_and_shown_by_their_time() {
         name: "fees".into(),
         effective_time: Some(at(hours)),
         content: content.into(),
-        version: 0,
+        ..Default::default()
     };
     let publish = |key: &str, table| v1::PublishTableRequest {
         idempotency_key: key.to_owned(),
@@ -248,6 +251,28 @@ async fn tables_are_published_ahead_and_shown_by_their_time() {
 
     let all = directory.get_directory(v1::GetDirectoryRequest {}).await.unwrap().into_inner();
     assert_eq!((all.level, all.tables.len(), all.aliases), (1, 1, 0));
+
+    // What nobody has published is built in, day by day, and so is what a table does not name.
+    let content = r#"{"order_max_minor": 7}"#;
+    let cards = v1::Table { name: "cards".into(), ..table(1, content) };
+    directory.publish_table(publish("p6", cards)).await.unwrap();
+    let mut http = Http::connect(&cluster.http).await;
+    for (when, is_built_in, order_max, free) in [
+        ("2018-03-01T00:00:00Z".to_owned(), true, 5_000_000, 500_000),
+        (at(0).to_string(), true, 5_000_000, 0),
+        (at(1).to_string(), false, 7, 0),
+    ] {
+        let asked = v1::GetTableRequest { name: "cards".into(), at_time: when.parse().ok() };
+        let found = directory.get_table(asked).await.unwrap().into_inner();
+        assert_eq!((found.is_built_in, found.content != content), (is_built_in, is_built_in));
+        let applied: serde_json::Value = serde_json::from_str(&found.applied_content).unwrap();
+        assert_eq!(applied["order_max_minor"], order_max, "{when}");
+        assert_eq!(applied["repayment"]["month_free_minor"], free, "{when}");
+        let shown = http.get(&format!("/v1/tables/cards?at={when}"), &[]).await.json();
+        assert_eq!(shown["is_built_in"], is_built_in, "{shown}");
+        assert_eq!(shown["applied_content"], found.applied_content);
+    }
+    assert_eq!(http.get("/v1/tables/fees", &[]).await.code(), "TABLE_NOT_FOUND");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -89,6 +89,8 @@ enum Command {
         reach: Reach,
     },
     /// Show the table that is in force now, or was or will be at a time
+    ///
+    /// With every value that applies then: what no published table names is built in.
     #[command(after_help = "Example:\n  paycore tables show cards --at 2026-12-31T23:59:59+08:00")]
     Show {
         /// Its name
@@ -122,7 +124,7 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
                 name: name.clone(),
                 effective_time: Some(SystemTime::from(*effective).into()),
                 content,
-                version: 0,
+                ..v1::Table::default()
             };
             let ask = |client: Client, idempotency_key| async move {
                 let table = Some(table);
@@ -143,7 +145,9 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             let at_time = at.map(|at| SystemTime::from(at).into());
             let request = v1::GetTableRequest { name: name.clone(), at_time };
             let table = teller.connect().await?.table(request).await?;
-            teller.screen().show(&Found::new(table))
+            let found = Found::new(table);
+            teller.screen().say(format_args!("{}", found.origin()));
+            teller.screen().show(&found)
         }),
     }
 }
@@ -151,21 +155,38 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 #[derive(Serialize)]
 struct Found {
     name: String,
+    is_built_in: bool,
     effective_time: String,
     version: u64,
     content: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    applied_content: String,
 }
 
 impl Found {
     fn new(table: v1::Table) -> Self {
-        let v1::Table { name, effective_time, version, content } = table;
-        Self { name, effective_time: when(effective_time.as_ref()), version, content }
+        let v1::Table { name, effective_time, version, content, is_built_in, applied_content } =
+            table;
+        let effective_time = when(effective_time.as_ref());
+        Self { name, is_built_in, effective_time, version, content, applied_content }
+    }
+
+    /// Where its values come from.
+    fn origin(&self) -> String {
+        if self.is_built_in {
+            return "built in: no published table is in force at that time".to_owned();
+        }
+        let is_whole = self.applied_content.is_empty();
+        let rest = if is_whole { "" } else { "; what it does not name is built in" };
+        format!("published, and in force from {}{rest}", self.effective_time)
     }
 }
 
 impl Show for Found {
     fn text(&self, _paint: Paint) -> String {
-        self.content.trim_end().to_owned()
+        let is_whole = self.applied_content.is_empty();
+        let all = if is_whole { &self.content } else { &self.applied_content };
+        all.trim_end().to_owned()
     }
 }
 

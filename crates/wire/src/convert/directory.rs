@@ -4,10 +4,12 @@ use ledger::directory::{
     ApiKeyRecord, NAME_BYTES_MAX, Name, Record, TABLE_BYTES_MAX, TenantRecord, is_name,
 };
 use ledger::{AccountId, Command, Directory, Key, Request, TenantId, Time};
+use products::tables;
 use prost_types::Timestamp;
 
 use super::answers::timestamp;
 use super::behalf::{Behalf, read_alias};
+use super::charges::ChargeTariff;
 use super::fields::Fields;
 use super::names::key;
 use super::refusal::Refusal;
@@ -91,7 +93,7 @@ impl ToIntent for v1::PublishTableRequest {
         let effective = timed(&mut fields, "table.effective_time", wanted.effective_time.as_ref());
         if !(1..=TABLE_BYTES_MAX).contains(&wanted.content.len()) {
             fields.wrong("table.content", "a JSON document of 1 to 3,072 bytes");
-        } else if let Err(why) = products::tables::check(&wanted.name, &wanted.content) {
+        } else if let Err(why) = tables::check(&wanted.name, &wanted.content) {
             fields.wrong("table.content", why);
         }
         let (name, effective) = fields.done(name.zip(effective))?;
@@ -199,15 +201,16 @@ pub fn read_time(at: &Timestamp) -> Option<Time> {
     whole.checked_add(nanos.checked_div(1_000_000)?).map(Time)
 }
 
-/// The table of a name that is in force at a time, as far as is published.
+/// The table of a name that is in force at a time: as far as is published, and else as it is built in.
 ///
 /// # Errors
-/// [`Refusal::InvalidField`] when the time is none.
+/// [`Refusal::InvalidField`] when the time is none, [`Refusal::TableNotFound`] when there is neither.
 pub fn table(
     directory: &Directory,
     asked: &v1::GetTableRequest,
     now: Time,
-) -> Result<Option<v1::Table>, Refusal> {
+    tariff: ChargeTariff,
+) -> Result<v1::Table, Refusal> {
     let mut fields = Fields::of(OPERATOR);
     let name = named(&mut fields, "name", &asked.name);
     let at = match &asked.at_time {
@@ -215,12 +218,20 @@ pub fn table(
         None => Some(now),
     };
     let (name, at) = fields.done(name.zip(at))?;
-    Ok(directory.table_at(&name, at).map(|(effective, version, content)| v1::Table {
+    // The products pass over a table that they cannot read.
+    let published = directory.table_at(&name, at);
+    let published = published.filter(|(_, _, content)| tables::check(&name, content).is_ok());
+    let content = published.map(|(_, _, content)| content);
+    let applied = tables::applied((&name, content), at, (tariff.fee, tariff.share_cap));
+    let content = content.or(applied.as_deref()).ok_or(Refusal::TableNotFound)?.to_owned();
+    Ok(v1::Table {
         name,
-        effective_time: Some(timestamp(effective)),
-        content: content.to_owned(),
-        version,
-    }))
+        effective_time: published.map(|(effective, _, _)| timestamp(effective)),
+        content,
+        version: published.map_or(0, |(_, version, _)| version),
+        is_built_in: published.is_none(),
+        applied_content: applied.unwrap_or_default(),
+    })
 }
 
 /// Everything but the aliases.
@@ -280,8 +291,8 @@ fn show(
         (Name::Table(name, effective), Record::Table(_)) => all.tables.push(v1::Table {
             name: name.clone(),
             effective_time: Some(timestamp(*effective)),
-            content: String::new(),
             version,
+            ..v1::Table::default()
         }),
         (Name::Alias(..), Record::Alias(_)) => all.aliases = all.aliases.saturating_add(1),
         // The level stands in front; and what is gone is not shown.

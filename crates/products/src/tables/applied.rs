@@ -1,0 +1,86 @@
+//! What applies at a time, written out as a table: what was published, and the built-in values for all that it does not name.
+
+use ledger::Time;
+use serde_json::{Map, Value, to_value};
+
+use super::{BANK_DAYS, BankDays, CARDS, CHARGES, Cards, Charges, Cost, PAYMENTS, Payments};
+use crate::calendar::BusinessDate;
+use crate::rate::Rate;
+use crate::repayment::wechat;
+
+/// Every value of a table as it applies at a log time, as JSON; `None` when no product reads a table of this name.
+///
+/// `published` is the content that is in force then, if any is. `charges` are the fee and the part that may be shared that merchants agree to
+/// without a table.
+#[must_use]
+pub fn applied(
+    (name, published): (&str, Option<&str>),
+    at: Time,
+    charges: (Rate, Rate),
+) -> Option<String> {
+    let Value::Object(mut values) = built_in(name, at, charges)? else { return None };
+    if let Some(published) = published {
+        let named: Map<String, Value> = serde_json::from_str(published).ok()?;
+        values.extend(named.into_iter().filter(|(_, value)| !value.is_null()));
+    }
+    serde_json::to_string_pretty(&values).ok()
+}
+
+fn built_in(name: &str, at: Time, (fee, share_cap): (Rate, Rate)) -> Option<Value> {
+    let values = match name {
+        CARDS => to_value(Cards { repayment: Some(repayment(at)), ..Cards::default() }),
+        PAYMENTS => to_value(Payments::default()),
+        CHARGES => to_value(Charges { fee_ppm: fee.ppm(), share_cap_ppm: share_cap.ppm() }),
+        BANK_DAYS => to_value(BankDays::default()),
+        _ => return None,
+    };
+    values.ok()
+}
+
+/// The built-in regime of that day. Before the first one nothing costs anything.
+fn repayment(at: Time) -> Cost {
+    let tariff = wechat().on(BusinessDate::at(at)).copied();
+    let (fee, quota) = tariff.map(|tariff| (tariff.fee, tariff.quota)).unwrap_or_default();
+    Cost { fee_ppm: fee.rate.ppm(), fee_min_minor: fee.min, month_free_minor: quota }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{check, read};
+    use super::*;
+
+    const FREE: (Rate, Rate) = (Rate::ZERO, Rate::ZERO);
+
+    fn cards(published: Option<&str>, day: &str) -> Cards {
+        let at = day.parse::<BusinessDate>().unwrap().start();
+        read(&applied((CARDS, published), at, FREE).unwrap()).unwrap()
+    }
+
+    #[test]
+    fn each_day_has_the_regime_that_was_built_in_for_it() {
+        let costs = ["2017-11-30", "2017-12-01", "2018-07-31", "2018-08-01"].map(|day| {
+            let cost = cards(None, day).repayment.unwrap();
+            (cost.fee_ppm, cost.fee_min_minor, cost.month_free_minor)
+        });
+        assert_eq!(
+            costs,
+            [(0, 0, 0), (1_000, 10, 2_000_000), (1_000, 10, 500_000), (1_000, 10, 0)]
+        );
+    }
+
+    #[test]
+    fn what_a_table_does_not_name_is_built_in() {
+        let published = r#"{ "order_max_minor": 7, "repayment": null }"#;
+        let expected = Cards { order_max_minor: 7, ..cards(None, "2018-03-01") };
+        assert_eq!(cards(Some(published), "2018-03-01"), expected);
+    }
+
+    #[test]
+    fn what_is_built_in_can_be_published() {
+        for name in [CARDS, PAYMENTS, CHARGES, BANK_DAYS] {
+            let content = applied((name, None), Time(0), FREE).unwrap();
+            assert_eq!(check(name, &content), Ok(()), "{content}");
+        }
+        assert_eq!(applied(("holidays", Some("{}")), Time(0), FREE), None);
+    }
+}
