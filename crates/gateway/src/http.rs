@@ -53,6 +53,7 @@ mod statement;
 mod tables;
 mod trace;
 mod transfers;
+mod unclaimed;
 mod views;
 
 pub use events::CloudEvent;

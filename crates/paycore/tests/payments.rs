@@ -15,7 +15,7 @@ use std::process::Stdio;
 use serde_json::{Value, json};
 
 use support::sim::{BankSim, cluster_with_a_bank};
-use support::{Cluster, free, post, until};
+use support::{Cluster, free, get, post, until};
 
 /// One that is given out for tests.
 const NUMBER: &str = "6200000000000005";
@@ -230,7 +230,21 @@ fn unclaimed_money(run: &Run) {
         run.done(&format!("offer return {}", offer["offer"].as_str().unwrap()));
     }
     let list = || run.done("unclaimed list")["unclaimed"].as_array().cloned();
-    for found in until("all of it is listed", || list().filter(|all| all.len() == 6)) {
+    let all = until("all of it is listed", || list().filter(|all| all.len() == 6));
+    // Over HTTP page by page, and the first of it is released there.
+    let (mut names, mut cursor) = (Vec::new(), Some(String::new()));
+    while let Some(after) = cursor {
+        let path = format!("/v1/unclaimed?limit=1&cursor={after}");
+        let page: Value = serde_json::from_str(&get(&run.cluster.http, &path).unwrap().1).unwrap();
+        names.extend(page["data"][0]["name"].as_str().map(str::to_owned));
+        cursor = page["next_cursor"].as_str().map(str::to_owned);
+    }
+    let name = |found: &Value| format!("unclaimed/{}", found["name"].as_str().unwrap());
+    assert_eq!(names, all.iter().map(name).collect::<Vec<_>>());
+    let path = format!("/v1/{}:release", names[0]);
+    let (status, said) = run.ask("release", &path, &json!({ "credit_account": heir }));
+    assert_eq!(status, 200, "{said}");
+    for found in &all[1..] {
         assert_eq!(found["receiver_account"], gone.as_str());
         let release = format!("unclaimed release {} {heir}", found["name"].as_str().unwrap());
         for replayed in [false, true] {

@@ -17,7 +17,7 @@ use super::trace::Scheme;
 use super::{
     accounts, banks, batch, bills, charges, customers, envelopes, events, holds, offers, openapi,
     outcome, pages, passwords, payments, payroll, pending, repayments, statement, tables,
-    transfers,
+    transfers, unclaimed,
 };
 use crate::grpc::Doors;
 
@@ -131,7 +131,10 @@ fn businesses(config: &mut ServiceConfig) {
 
 /// The part of it that is the operator's.
 fn operations(config: &mut ServiceConfig) {
-    config.service(get("/v1/tables/{id:[^/:]+}", tables::show_table));
+    config
+        .service(get("/v1/unclaimed", unclaimed::list_unclaimed))
+        .service(post("/v1/unclaimed/{id:[^/:]+}:release", unclaimed::release_unclaimed))
+        .service(get("/v1/tables/{id:[^/:]+}", tables::show_table));
 }
 
 /// What describes it. Pages of errors come before the browser, which takes everything else below `/docs`.

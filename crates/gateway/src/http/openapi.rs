@@ -20,7 +20,7 @@ use wire::catalogue::{CATALOGUE, Entry};
 use super::problem::{self, PROBLEM_JSON};
 use super::{
     accounts, batch, bills, charges, customers, envelopes, events, holds, offers, outcome,
-    passwords, payments, payroll, pending, repayments, statement, tables, transfers,
+    passwords, payments, payroll, pending, repayments, statement, tables, transfers, unclaimed,
 };
 
 #[derive(OpenApi)]
@@ -51,6 +51,7 @@ use super::{
         events::list, events::show, events::secret, events::set, events::stop, events::rotate, events::replay,
         batch::submit, payroll::pay_all, outcome::look_up,
         tables::show_table,
+        unclaimed::list_unclaimed, unclaimed::release_unclaimed,
     ),
     components(schemas(problem::Document, outcome::Operation, bills::BillKind)),
     modifiers(&Conventions),

@@ -253,7 +253,8 @@ async fn the_door_describes_itself_without_a_network() {
     for (path, methods) in api["paths"].as_object().unwrap() {
         for (method, operation) in methods.as_object().unwrap() {
             // Whatever becomes of it, somebody serves it.
-            let target = path.replace("{id}", "x");
+            let query = if method == "get" { "?nonsense=1" } else { "" };
+            let target = path.replace("{id}", "x") + query;
             let answer = http.send(&method.to_uppercase(), &target, &[], None).await;
             let code = answer.code();
             assert!(

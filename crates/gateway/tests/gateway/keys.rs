@@ -163,6 +163,15 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
         };
         let released = door.release_unclaimed(shown(&key, release)).await.unwrap_err();
         assert_eq!(code(&released), expected.unwrap_or("ORDER_NOT_FOUND"), "{scope:?}");
+        let bearer = format!("Bearer {}", key.reveal());
+        let headers = [("Idempotency-Key", "h"), ("Authorization", bearer.as_str())];
+        let mut http = Http::connect(&cluster.http).await;
+        for (method, target) in
+            [("GET", "/v1/unclaimed?limit=-1"), ("POST", "/v1/unclaimed/x:release")]
+        {
+            let answer = http.send(method, target, &headers, Some(b"")).await;
+            assert_eq!(answer.code(), expected.unwrap_or("INVALID_FIELD"), "{scope:?} {target}");
+        }
         let nobody = door.read_all(all).await.unwrap_err();
         assert_eq!(code(&nobody), "UNAUTHENTICATED");
         let frames = cluster.shared.frames.load(Ordering::SeqCst);
