@@ -174,7 +174,7 @@ pub(crate) fn method<T>() -> String {
         ENVELOPES
     } else if message.contains("Offer") {
         OFFERS
-    } else if ["Repayment", "TopUp", "Withdrawal", "WriteDown", "BankDay"]
+    } else if ["Repayment", "TopUp", "Withdrawal", "WriteDown", "BankDay", "Suspense"]
         .iter()
         .any(|word| message.contains(word))
     {

@@ -50,6 +50,7 @@ mod repayments;
 mod requests;
 mod server;
 mod statement;
+mod suspense;
 mod tables;
 mod trace;
 mod transfers;

@@ -62,6 +62,7 @@ mod services;
 mod session;
 #[cfg(feature = "simulated")]
 pub mod simulated;
+mod suspense;
 pub mod tls;
 mod trace;
 mod turn;

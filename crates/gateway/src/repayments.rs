@@ -35,6 +35,39 @@ impl Doors {
         self.make_and_pay(new, caller).await
     }
 
+    /// Takes in what a bank has told an operator.
+    pub(crate) async fn resolve_repayment(
+        &self,
+        grant: &Grant,
+        asked: &v1::ResolveRepaymentRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        grant.check_operates().map_err(refused)?;
+        let deadline = caller.deadline;
+        let heard = self.carry_out(grant.read(asked), caller).await?;
+        if asked.verdict() == v1::BankVerdict::Paid {
+            self.book_if_late(grant, asked, deadline).await?;
+        }
+        Ok(heard)
+    }
+
+    /// Takes a bank's payment out of suspense.
+    pub(crate) async fn clear_suspense(
+        &self,
+        grant: &Grant,
+        asked: &v1::ClearSuspenseRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        grant.check_operates().map_err(refused)?;
+        let new = NewClearing::read(asked, grant.behalf(), &self.banks).map_err(refused)?;
+        let [make, clear] = self.clearing(new, caller.deadline).await?;
+        let made = self.send(make, caller.deadline.into()).await;
+        if is_rejected(&made) != Some(Rejection::OrderExists.code()) {
+            made?;
+        }
+        self.send(clear, caller).await
+    }
+
     /// Finds what has booked a payment to suspense. That has ended, so what is read here cannot go stale.
     async fn clearing(&self, new: NewClearing, deadline: Instant) -> Result<[Intent; 2], Status> {
         for (tenant, id) in new.bookings {
@@ -104,13 +137,7 @@ impl Repayments for Doors {
         call: Request<v1::ResolveRepaymentRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.moving(&call)?;
-        grant.check_operates().map_err(refused)?;
-        let (asked, deadline) = (call.get_ref(), caller.deadline);
-        let heard = self.carry_out(grant.read(asked), caller).await?;
-        if asked.verdict() == v1::BankVerdict::Paid {
-            self.book_if_late(&grant, asked, deadline).await?;
-        }
-        Ok(Response::new(heard))
+        self.resolve_repayment(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
     async fn write_down_payment(
@@ -147,15 +174,15 @@ impl Repayments for Doors {
         call: Request<v1::ClearSuspenseRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.moving(&call)?;
-        grant.check_operates().map_err(refused)?;
-        let new =
-            NewClearing::read(call.get_ref(), grant.behalf(), &self.banks).map_err(refused)?;
-        let [make, clear] = self.clearing(new, caller.deadline).await?;
-        let made = self.send(make, caller.deadline.into()).await;
-        if is_rejected(&made) != Some(Rejection::OrderExists.code()) {
-            made?;
-        }
-        self.send(clear, caller).await.map(Response::new)
+        self.clear_suspense(&grant, call.get_ref(), caller).await.map(Response::new)
+    }
+
+    async fn list_suspense(
+        &self,
+        call: Request<v1::ListSuspenseRequest>,
+    ) -> Result<Response<v1::ListSuspenseResponse>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        self.suspense(&grant, call.get_ref(), deadline).await.map(Response::new)
     }
 
     async fn settle_bank_day(

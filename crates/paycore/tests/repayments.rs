@@ -327,9 +327,8 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     let (_, found, _) = cluster.run(&reconcile);
     assert!(found.contains("booked apart"), "{found}");
 
-    let list = format!("repayment suspense --topology {}", topology.display());
     for name in names {
-        let is_listed = || cluster.run(&list).1.contains(name);
+        let is_listed = || cluster.run("repayment suspense").1.contains(name);
         assert!(is_listed(), "{name}");
         let how = if name.starts_with("from_") { "" } else { " --collect" };
         let clear = format!("repayment clear sim {name} {lin}{how}");
@@ -401,7 +400,7 @@ fn what_a_file_lacks_or_alters_goes_to_suspense_once() {
     let (file, end) = (Arc::new(Mutex::new(String::new())), day.plus_days(1).start().0);
     serve_file(&address, Arc::clone(&file));
     let topology = format!("--topology {}", cluster.topology().display());
-    let cases = || cluster.json(&format!("repayment suspense {topology}"))["suspense"].take();
+    let cases = || cluster.json("repayment suspense")["suspense"].take();
     let reconcile = |rest: String, expected: &[i64]| {
         *file.lock().unwrap() = format!("{less},650,CNY\n{more},720,CNY\n{rest}\n");
         let runs =

@@ -78,5 +78,5 @@ pub use requests::{Intent, ToIntent};
 pub use settlement::bank_settlement;
 pub use statement::{Page, WantedPostings, get_cursor, sixteen};
 pub use statements::{WantedStatements, batch_page_size};
-pub use suspense::{NewClearing, NewCorrection};
+pub use suspense::{NewClearing, NewCorrection, suspense_case};
 pub use unclaimed::{unclaimed, unclaimed_id};

@@ -16,7 +16,7 @@ use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
     accounts, banks, batch, bills, charges, customers, envelopes, events, holds, offers, openapi,
-    outcome, pages, passwords, payments, payroll, pending, repayments, statement, tables,
+    outcome, pages, passwords, payments, payroll, pending, repayments, statement, suspense, tables,
     transfers, unclaimed,
 };
 use crate::grpc::Doors;
@@ -132,6 +132,9 @@ fn businesses(config: &mut ServiceConfig) {
 /// The part of it that is the operator's.
 fn operations(config: &mut ServiceConfig) {
     config
+        .service(get("/v1/suspense", suspense::list_suspense))
+        .service(post("/v1/suspense:clear", suspense::clear_suspense))
+        .service(post("/v1/repayments/{id:[^/:]+}:resolve", suspense::resolve_repayment))
         .service(get("/v1/unclaimed", unclaimed::list_unclaimed))
         .service(post("/v1/unclaimed/{id:[^/:]+}:release", unclaimed::release_unclaimed))
         .service(get("/v1/tables/{id:[^/:]+}", tables::show_table));

@@ -166,9 +166,13 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
         let bearer = format!("Bearer {}", key.reveal());
         let headers = [("Idempotency-Key", "h"), ("Authorization", bearer.as_str())];
         let mut http = Http::connect(&cluster.http).await;
-        for (method, target) in
-            [("GET", "/v1/unclaimed?limit=-1"), ("POST", "/v1/unclaimed/x:release")]
-        {
+        for (method, target) in [
+            ("GET", "/v1/unclaimed?limit=-1"),
+            ("POST", "/v1/unclaimed/x:release"),
+            ("GET", "/v1/suspense"),
+            ("POST", "/v1/suspense:clear"),
+            ("POST", "/v1/repayments/x:resolve"),
+        ] {
             let answer = http.send(method, target, &headers, Some(b"")).await;
             assert_eq!(answer.code(), expected.unwrap_or("INVALID_FIELD"), "{scope:?} {target}");
         }

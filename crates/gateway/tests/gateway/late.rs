@@ -4,9 +4,11 @@ use client::{Client, Money, Request};
 use ledger::{AccountId, AccountKind, Amount, Command, Currency, OrderId, TenantId};
 use products::bank::Word;
 use products::repayment::{Action, Bank, BankCard, Kind, LATE_MS, Terms};
+use serde_json::json;
 use wire::convert::RepaymentId;
 
 use crate::support::Cluster;
+use crate::support::http::Http;
 
 struct Run {
     cluster: Cluster,
@@ -181,4 +183,45 @@ async fn a_difference_is_booked_and_cleared_once() {
     let events = run.client.events(run.account, None, 100).await.unwrap();
     let kinds: Vec<_> = events.iter().map(|event| event.kind.as_str()).collect();
     assert!(kinds.ends_with(&["paycore.suspense.released.v1", "paycore.suspense.collected.v1"]));
+}
+
+#[tokio::test]
+async fn suspense_is_filled_listed_and_cleared_over_http() {
+    let run = Run::new(&[(Bank::Payers, Word::Paid), (Bank::Cards, Word::Declined)]).await;
+    let mut http = Http::connect(&run.cluster.http).await;
+    let late = RepaymentId::from(run.order).to_string();
+    let resolve = format!("/v1/repayments/{late}:resolve");
+    let heard = http.post(&resolve, "r", &json!({ "verdict": "paid" })).await;
+    assert_eq!(heard.status, 200, "{}", heard.text());
+    run.cluster.shared.pass(LATE_MS);
+    let money = Money { amount: Amount::from_minor(70).unwrap(), currency: Currency::CNY };
+    run.client.write_down_payment(("sim", "from_x"), money, true).await.unwrap();
+
+    let mut cursor = json!("");
+    for (reference, amount, is_collected) in [(late.as_str(), 500, true), ("from_x", 70, false)] {
+        let after = cursor.as_str().unwrap();
+        let target = format!("/v1/suspense?currency_code=CNY&limit=1&cursor={after}");
+        let page = http.get(&target, &[]).await.json();
+        let [case] = &page["data"].as_array().unwrap()[..] else { panic!("{page}") };
+        assert_eq!(case["reference"], reference);
+        assert_eq!(case["amount"]["amount"], amount);
+        assert_eq!(case["is_collected"], is_collected);
+        cursor = page["next_cursor"].clone();
+    }
+    assert!(cursor.is_null(), "{cursor}");
+    for case in run.client.suspense(Currency::CNY).await.unwrap() {
+        let clear = json!({
+            "bank": case.bank,
+            "reference": case.reference,
+            "account": run.account.to_string(),
+            "is_collected": case.is_collected,
+        });
+        for replayed in [false, true] {
+            let cleared = http.post("/v1/suspense:clear", &case.reference, &clear).await;
+            assert_eq!(cleared.status, 201, "{}", cleared.text());
+            assert_eq!(cleared.json()["replayed"], replayed);
+        }
+    }
+    assert!(run.client.suspense(Currency::CNY).await.unwrap().is_empty());
+    assert_eq!(run.total(AccountKind::Wallet), 510 - 500 + 70);
 }

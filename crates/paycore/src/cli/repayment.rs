@@ -173,7 +173,7 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             teller.screen().show(&RepaymentView::new(&repayment, &teller))
         }),
         Command::Reconcile(args) => reconcile::run(args, around),
-        Command::Suspense(args) => suspense::run(args, around),
+        Command::Suspense(_) => suspense::run(around),
         Command::Clear(args) => {
             let whose = (teller.account(&args.account)?, args.collect);
             super::block_on(async {

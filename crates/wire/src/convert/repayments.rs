@@ -89,7 +89,7 @@ impl Banks {
         known.map_or_else(|| number.to_string(), |(name, _)| name.clone())
     }
 
-    fn card_name(&self, card: Option<&BankCard>) -> String {
+    pub(super) fn card_name(&self, card: Option<&BankCard>) -> String {
         let name = |BankCard { bank, card, .. }: &BankCard| {
             format!("banks/{}/cards/{card}", self.name(*bank))
         };

@@ -1,13 +1,13 @@
 //! Money in suspense: what the operator wrote → where it may be booked, and what the ledger is asked.
 
 use ledger::{AccountId, Command, Key, Order, OrderId, Rejection, TenantId, Time};
-use products::repayment::{Action, Bank, clearing, correction};
+use products::repayment::{Action, Bank, Body, clearing, correction};
 
 use super::answers::Made;
 use super::behalf::Behalf;
 use super::derive::{clearing_id, correction_ids, late_id, unasked_id};
 use super::fields::Fields;
-use super::names::key;
+use super::names::{RepaymentId, key};
 use super::refusal::Refusal;
 use super::repayments::{Banks, repayment_id};
 use super::requests::{Intent, intent};
@@ -113,5 +113,28 @@ impl NewCorrection {
         let make = Command::Make { order, currency: booked.currency, terms, chance: [0; 32] };
         let made = Some(Made::Repayment(order.into()));
         Ok(Intent { made, ..intent(self.key, booked.tenant, make) })
+    }
+}
+
+/// A payment in suspense as the operator sees it: by the line that has put it there, and by its order if he may read that.
+#[must_use]
+pub fn suspense_case(
+    id: RepaymentId,
+    line: &v1::Posting,
+    booked: Option<&Order>,
+    banks: &Banks,
+) -> v1::SuspenseCase {
+    let terms = booked.map(|order| Body::of(order).terms);
+    let card = terms.and_then(|terms| terms.to.or(terms.from));
+    let card = card.as_ref();
+    // By its bank's name for it, what was written down can be cleared for any tenant.
+    let written = card.filter(|card| unasked_id(TenantId(0), card.bank, &card.card) == id.order());
+    v1::SuspenseCase {
+        reference: written.map_or_else(|| id.to_string(), |card| card.card.clone()),
+        bank: card.map(|card| banks.name(card.bank)).unwrap_or_default(),
+        card: banks.card_name(card),
+        amount: line.amount.clone(),
+        is_collected: line.side() == v1::Side::Debit,
+        book_time: line.post_time,
     }
 }
