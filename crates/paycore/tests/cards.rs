@@ -132,6 +132,7 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
         let bill = run.block_on(client.card_bill(card)).ok()?;
         ((bill.full, bill.minimum) == (0, 0)).then_some(())
     });
+    repaid_by_its_bill(&cluster, &bank, (account, other));
     let today = (Timestamp::now() + SignedDuration::from_hours(8)).to_string();
     let day = cluster
         .run(&format!("repayment reconcile sim {} --topology cluster.toml -o json", &today[..10]));
@@ -307,6 +308,31 @@ fn repaid_by_itself(bank: &Bank, card: (AccountId, client::CardId)) {
         }
         (read()?.last?.0 == AutopayEnd::Repaid).then_some(())
     });
+}
+
+/// The least, and then all the rest. Each changes the bill, and is the same repayment under its key all the same.
+fn repaid_by_its_bill(cluster: &Cluster, bank: &Bank, card: (AccountId, client::CardId)) {
+    let send = |flags: &str| {
+        cluster.json(&format!("repayment send {} {} --timeout 60s {flags}", card.0, card.1))
+    };
+    for part in ["minimum", "full"] {
+        let bill = bank.runtime.block_on(bank.client.card_bill(card)).unwrap();
+        let asked = if part == "full" { bill.full } else { bill.minimum };
+        let flags = format!("--{part} --idempotency-key {part}");
+        let sent = send(&flags);
+        assert_eq!(sent["amount"]["amount"], asked, "{sent}");
+        assert!(sent["bill"]["fetch_time"].is_string(), "{sent}");
+        let wait = format!("repayment show {} --wait", sent["repayment"].as_str().unwrap());
+        assert_eq!(cluster.json(&wait)["state"], "done");
+        let again = send(&flags);
+        assert_eq!(again["replayed"], true, "{again}");
+        assert_eq!((&again["repayment"], &again["amount"]), (&sent["repayment"], &sent["amount"]));
+    }
+    let nothing = send("--full");
+    assert!(
+        nothing["bill"]["amount"]["amount"] == 0 && nothing["repayment"].is_null(),
+        "{nothing}"
+    );
 }
 
 /// Looks for the numbers in every file below a directory: in digits, and as a program might store a number.

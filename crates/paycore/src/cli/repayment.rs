@@ -1,5 +1,6 @@
 //! `paycore repayment`: credit cards, repaid from an account.
 
+mod bill;
 mod reconcile;
 mod suspense;
 
@@ -7,13 +8,14 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use client::{
-    Client, Freshness, NewRepayment, Repayment, RepaymentId, RepaymentKind, RepaymentStage,
-    RepaymentState,
+    AccountId, Client, Freshness, Money, NewRepayment, Repayment, RepaymentId, RepaymentKind,
+    RepaymentStage, RepaymentState,
 };
 use ledger::{IdError, Time};
 use products::BusinessDate;
 use serde::Serialize;
 
+use self::bill::{Billed, Repaid};
 use super::balance::freshness;
 use super::invocation::Invocation;
 use super::options::{KeyArg, Reach};
@@ -46,6 +48,10 @@ enum Command {
 ///
 /// The account pays at once. The card's bank is then asked until it has said for certain what it did: either the card is repaid, or the
 /// money goes back.
+///
+/// With --full or --minimum the bank is asked for the card's bill first. Repeated with its --idempotency-key the command shows what was repaid
+/// under that key, whatever the bill says by then; under a new key it repays what the bank still asks for, which may not count a repayment
+/// that is under way.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment send acc_lin sim/tok_lin 600.00 --currency CNY"
@@ -59,11 +65,17 @@ struct Send {
     #[arg(value_name = "CARD")]
     card: String,
     /// How much, such as 600.00
-    #[arg(value_name = "AMOUNT")]
-    amount: String,
+    #[arg(value_name = "AMOUNT", required_unless_present_any = ["full", "minimum"], requires = "currency")]
+    amount: Option<String>,
     /// Its currency, by its code in ISO 4217
     #[arg(long, value_name = "CODE")]
-    currency: String,
+    currency: Option<String>,
+    /// All of the card's bill, instead of an amount
+    #[arg(long, conflicts_with_all = ["amount", "currency", "minimum"])]
+    full: bool,
+    /// The least that the card's bill asks for, instead of an amount
+    #[arg(long, conflicts_with_all = ["amount", "currency"])]
+    minimum: bool,
     /// Another of the account's cards that pays, by its label or its name; the account does, when absent
     #[arg(long, value_name = "CARD")]
     from: Option<String>,
@@ -189,7 +201,22 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 
 fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
     let payer = teller.account(&args.payer)?;
-    let money = read_money(&args.amount, &args.currency)?;
+    if args.full || args.minimum {
+        return bill::repay(args, payer, teller);
+    }
+    let (Some(amount), Some(currency)) = (&args.amount, &args.currency) else {
+        return Err(Failure::usage("say how much: an amount and --currency, --full or --minimum"));
+    };
+    pay(args, (payer, read_money(amount, currency)?), None, teller)
+}
+
+/// Sends the repayment, and shows it with the bill that has said how much, if one has.
+fn pay(
+    args: &Send,
+    (payer, money): (AccountId, Money),
+    bill: Option<&Billed>,
+    teller: &Teller<'_>,
+) -> Result<(), Failure> {
     super::block_on(async {
         let card = if args.card.contains('/') {
             args.card.clone()
@@ -206,8 +233,8 @@ fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
         let send =
             async |client: &Client, key: &str| client.send_repayment(&new.with_key(key)).await;
         let sent = teller.send_new(money.currency, &args.key, send).await?;
-        let done = Done::new("sent", &sent);
-        teller.screen().show(&done.with_amount(units(money.amount), money.currency))?;
+        let done = Done::new("sent", &sent).with_amount(units(money.amount), money.currency);
+        teller.screen().show(&Repaid { done: Some(done), bill })?;
         if let Some(date) = later_date(&sent).await {
             let late = format_args!("the card's bank counts it on {date}: today it is too late");
             teller.screen().warn(late);
