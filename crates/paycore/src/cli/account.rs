@@ -1,13 +1,13 @@
 //! `paycore account`: open, show, freeze, unfreeze, close.
 
 use clap::{Subcommand, ValueEnum};
-use client::{AccountId, Authority, FreezeScope, Request};
+use client::{AccountId, Authority, Client, CustomerRequest, FreezeScope, Identity, Request};
 use ledger::IdError;
 
 use super::balance::freshness;
 use super::invocation::Invocation;
 use super::options::{KeyArg, Reach};
-use super::teller::{Teller, read_currency, read_money};
+use super::teller::{Sent, Teller, read_currency, read_money};
 use super::views::{AccountView, Done};
 use crate::exit::Failure;
 
@@ -51,6 +51,16 @@ struct Open {
     /// Its id, instead of one made from the key
     #[arg(long, value_name = "ID", value_parser = read_id)]
     id: Option<AccountId>,
+    /// Its class, 1 to 3, which says how much may be paid out of it (`paycore card identity`); 1 when absent. With --owner, his accounts that
+    /// are opened so use up his limits together
+    #[arg(long, value_name = "CLASS", value_parser = clap::value_parser!(u8).range(1..=3))]
+    class: Option<u8>,
+    /// Its customer's name was compared with a register of identities: from class 2 on it must be
+    #[arg(long, requires = "class")]
+    name_checked: bool,
+    /// His face was: for class 3 it must be
+    #[arg(long, requires = "class")]
+    face_checked: bool,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -174,6 +184,7 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 
 fn open(args: &Open, teller: &Teller<'_>) -> Result<(), Failure> {
     let currency = read_currency(&args.currency)?;
+    let identity = identity(args)?;
     let mut request = Request::open_account(currency);
     if let Some(opening) = &args.opening {
         request = request.with_opening(read_money(opening, currency.code())?.amount);
@@ -202,8 +213,44 @@ fn open(args: &Open, teller: &Teller<'_>) -> Result<(), Failure> {
             (None, _) => Ok(()),
         };
         let alias = args.alias.as_deref().filter(|_| named.is_ok());
+        let identified = match identity {
+            Some(identity) => Box::pin(identify(args, identity, &sent, teller)).await,
+            None => Ok(()),
+        };
         teller.screen().show(&Done::new("opened", &sent).with_alias(alias))?;
-        named
+        identified.and(named)
+    })
+}
+
+/// Who the customer is known to be, if that is said. What the cluster would refuse is refused before an account is opened.
+fn identity(args: &Open) -> Result<Option<Identity>, Failure> {
+    let Some(class) = args.class else { return Ok(None) };
+    let (is_name_checked, is_face_checked) = (args.name_checked, args.face_checked);
+    let known = products::customer::Identity { class, is_name_checked, is_face_checked };
+    if !known.is_sound() {
+        return Err(Failure::usage("class 2 takes --name-checked, and class 3 --face-checked too"));
+    }
+    Ok(Some(Identity { class: class.into(), is_name_checked, is_face_checked }))
+}
+
+/// A second request, under the key of the first: whatever ends the command between the two, a repetition goes on where it ended.
+async fn identify(
+    args: &Open,
+    identity: Identity,
+    opened: &Sent,
+    teller: &Teller<'_>,
+) -> Result<(), Failure> {
+    let Some(account) = opened.posted.account.or(args.id) else {
+        return Err(Failure::internal("the answer does not say which account was opened"));
+    };
+    let owner = args.owner.as_deref().unwrap_or_default();
+    let request = CustomerRequest::identity_of(account, identity, owner);
+    let send =
+        async |client: &Client, key: &str| client.change_customer(&request.with_key(key)).await;
+    let key = KeyArg { idempotency_key: Some(opened.key.clone()), ..args.key.clone() };
+    teller.send_new(None, &key, send).await.map(drop).map_err(|failure| {
+        let message = format!("the account is open; of its class: {}", failure.message());
+        failure.saying(message)
     })
 }
 
