@@ -8,6 +8,7 @@ use wire::proto::v1;
 use crate::client::Client;
 use crate::error::Error;
 use crate::posted::time;
+use crate::repayments::RepaymentKind;
 use crate::views::{JournalKind, money, read_kind, read_side};
 
 /// Postings of one kind on one side, added up.
@@ -15,6 +16,8 @@ use crate::views::{JournalKind, money, read_kind, read_side};
 pub struct SummaryLine {
     /// Why money moved.
     pub kind: JournalKind,
+    /// What the repayments on the other side are, where that is known: each kind of them has lines of its own.
+    pub repayment_kind: Option<RepaymentKind>,
     /// Which side of the account.
     pub side: Side,
     /// How many.
@@ -61,7 +64,8 @@ impl Summary {
         let line = |line: &v1::SummaryLine| {
             let (kind, side) = (read_kind(line.kind())?, read_side(line.side())?);
             let (amount, _) = money(line.amount.as_ref())?;
-            Some(SummaryLine { kind, side, count: line.count, amount })
+            let repayment_kind = RepaymentKind::read(line.repayment_kind());
+            Some(SummaryLine { kind, repayment_kind, side, count: line.count, amount })
         };
         let lines = summary.lines.iter().map(line).collect::<Option<_>>()?;
         Some(Self { currency, opening, closing, lines })

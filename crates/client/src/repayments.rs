@@ -72,6 +72,25 @@ pub enum RepaymentKind {
     Settlement,
 }
 
+impl RepaymentKind {
+    /// Reads what the wire says; `None` when it says nothing.
+    #[must_use]
+    pub const fn read(kind: v1::RepaymentKind) -> Option<Self> {
+        Some(match kind {
+            v1::RepaymentKind::Unspecified => return None,
+            v1::RepaymentKind::Repayment => Self::Repayment,
+            v1::RepaymentKind::Withdrawal => Self::Withdrawal,
+            v1::RepaymentKind::TopUp => Self::TopUp,
+            v1::RepaymentKind::Payment => Self::Payment,
+            v1::RepaymentKind::Unasked => Self::Unasked,
+            v1::RepaymentKind::Refund => Self::Refund,
+            v1::RepaymentKind::Clearing => Self::Clearing,
+            v1::RepaymentKind::Unlisted => Self::Unlisted,
+            v1::RepaymentKind::Settlement => Self::Settlement,
+        })
+    }
+}
+
 /// Where a repayment is in its life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RepaymentState {
@@ -141,18 +160,7 @@ impl Repayment {
     /// Reads an answer; `None` when it makes no sense.
     fn read(repayment: &v1::Repayment) -> Option<Self> {
         let (amount, currency) = money(repayment.amount.as_ref())?;
-        let kind = match repayment.kind() {
-            v1::RepaymentKind::Unspecified => return None,
-            v1::RepaymentKind::Repayment => RepaymentKind::Repayment,
-            v1::RepaymentKind::Withdrawal => RepaymentKind::Withdrawal,
-            v1::RepaymentKind::TopUp => RepaymentKind::TopUp,
-            v1::RepaymentKind::Payment => RepaymentKind::Payment,
-            v1::RepaymentKind::Unasked => RepaymentKind::Unasked,
-            v1::RepaymentKind::Refund => RepaymentKind::Refund,
-            v1::RepaymentKind::Clearing => RepaymentKind::Clearing,
-            v1::RepaymentKind::Unlisted => RepaymentKind::Unlisted,
-            v1::RepaymentKind::Settlement => RepaymentKind::Settlement,
-        };
+        let kind = RepaymentKind::read(repayment.kind())?;
         let state = match repayment.state() {
             v1::RepaymentState::Unspecified => return None,
             v1::RepaymentState::Unpaid => RepaymentState::Unpaid,

@@ -10,6 +10,7 @@ use wire::convert::{account_id, hold_id, read_counter};
 use wire::proto::v1;
 
 use crate::posted::{time, transfer_id};
+use crate::repayments::RepaymentKind;
 
 /// Up to which point of the log an answer is true.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -104,6 +105,8 @@ pub struct Posting {
     pub at: Time,
     /// Why money moved.
     pub kind: JournalKind,
+    /// What the repayment on the other side is, if one is there and can be read.
+    pub repayment_kind: Option<RepaymentKind>,
     /// The transfer that it undoes.
     pub reverses: Option<TransferId>,
 }
@@ -207,6 +210,7 @@ impl Posting {
             counter: read_counter(&posting.counter_account).ok()?,
             at: time(posting.post_time.as_ref())?,
             kind,
+            repayment_kind: RepaymentKind::read(posting.repayment_kind()),
             reverses,
         })
     }

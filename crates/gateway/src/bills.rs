@@ -111,22 +111,24 @@ impl Doors {
         let (account, none) = (before.account, before.balance.unwrap_or_default());
         // What it has in the end comes from the same lines, so all of it adds up while money moves.
         let (opening, mut closing) = (none.units_minor, None);
-        let mut sums: BTreeMap<(i32, i32), (u64, i64)> = BTreeMap::new();
+        let mut sums: BTreeMap<(i32, i32, i32), (u64, i64)> = BTreeMap::new();
         let mut pages = self.pages(grant, (&account, Some(since), until), deadline);
-        while let Some(page) = pages.next().await? {
-            for v1::Posting { kind, side, amount, balance, .. } in page {
+        while let Some(mut page) = pages.next().await? {
+            self.reads.tell_apart(grant.behalf(), &account, &mut page, (false, deadline)).await?;
+            for v1::Posting { kind, repayment_kind, side, amount, balance, .. } in page {
                 let amount = amount.map_or(0, |amount| amount.units_minor);
                 let balance = balance.map_or(0, |balance| balance.units_minor);
                 closing.get_or_insert(balance);
-                let (count, sum) = sums.entry((kind, side)).or_default();
+                let (count, sum) = sums.entry((kind, repayment_kind, side)).or_default();
                 *count = count.saturating_add(1);
                 *sum = sum.saturating_add(amount);
             }
         }
         let money =
             |units_minor| v1::Money { units_minor, currency_code: none.currency_code.clone() };
-        let line = |((kind, side), (count, sum))| v1::SummaryLine {
+        let line = |((kind, repayment_kind, side), (count, sum))| v1::SummaryLine {
             kind,
+            repayment_kind,
             side,
             count,
             amount: Some(money(sum)),

@@ -322,7 +322,7 @@ impl Payments for Doors {
         call: Request<v1::ListPostingsRequest>,
     ) -> Result<Response<v1::ListPostingsResponse>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
-        self.reads.postings(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+        self.reads.statement(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
     }
 
     async fn batch_list_postings(

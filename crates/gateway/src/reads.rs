@@ -3,6 +3,7 @@
 //! A read changes nothing, so it is asked again, at whoever leads now, until somebody answers or its caller stops
 //! waiting.
 
+mod repayment_kinds;
 mod statements;
 
 use std::sync::Arc;

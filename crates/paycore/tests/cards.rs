@@ -127,6 +127,7 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
     // It went to no card, and this one did.
     assert!(top_up.value_date.is_empty() && !repaid.value_date.is_empty(), "{repaid:?}");
 
+    told_apart(&cluster, account);
     repaid_by_itself(&bank, card);
     until("all of it is repaid", || {
         let bill = run.block_on(client.card_bill(card)).ok()?;
@@ -275,6 +276,28 @@ fn bind_otherwise(cluster: &Cluster, account: AccountId, numbers: &[String]) {
         cluster.endpoint
     );
     typed(cluster, &words, &numbers[4]);
+}
+
+/// The top-up and the withdrawal are told apart in the statement, and in its sums.
+fn told_apart(cluster: &Cluster, account: AccountId) {
+    let read = |path: &str| -> Value {
+        let (status, said) = get(&cluster.http, &format!("/v1/accounts/{account}/{path}")).unwrap();
+        assert_eq!(status, 200, "{said}");
+        serde_json::from_str(&said).unwrap()
+    };
+    let sums = read("summary?since=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z");
+    for (word, kind, minor) in [("top-up", "top_up", 50_000), ("withdrawal", "withdrawal", 100_100)]
+    {
+        let shown = cluster.json(&format!("statement {account} --repayment-kind {word}"));
+        let page = read(&format!("postings?repayment_kind={kind}"));
+        for (page, name) in [(&shown, word), (&page, kind)] {
+            let [line] = &page["data"].as_array().unwrap()[..] else { panic!("{page}") };
+            assert!(line["repayment_kind"] == name && line["amount"]["amount"] == minor, "{line}");
+        }
+        let mut lines = sums["lines"].as_array().unwrap().iter();
+        let sum = lines.find(|line| line["repayment_kind"] == kind).unwrap();
+        assert_eq!(sum["amount"]["amount"], minor, "{sums}");
+    }
 }
 
 /// In one of the next minutes the bank is asked for the bill, and all of it is repaid.

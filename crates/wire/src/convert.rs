@@ -71,7 +71,8 @@ pub use reads::{
 };
 pub use refusal::{CredentialFault, FieldViolation, Forbidden, Refusal};
 pub use repayments::{
-    Banks, KnownBank, late_payment, new_repayment, repayment, repayment_id, unasked_payment,
+    Banks, KnownBank, late_payment, new_repayment, repayment, repayment_id, repayment_kind,
+    unasked_payment,
 };
 pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};

@@ -146,7 +146,7 @@ impl Payments for Script {
             counter_account: asked.parent.clone(),
             post_time: Some(convert::timestamp(Time(5))),
             kind: v1::JournalKind::Transfer.into(),
-            reverses: String::new(),
+            ..Default::default()
         });
         let next_page_token = if to > 0 { to.to_string() } else { String::new() };
         let postings = postings.collect();

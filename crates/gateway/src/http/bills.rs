@@ -12,6 +12,7 @@ use wire::proto::v1;
 use super::extract::{Call, Id, Parameters};
 use super::outcome::Answer;
 use super::problem::Problem;
+use super::repayments::RepaymentKind;
 use super::views::{Balance, JournalKind, Side, time};
 use crate::bills::{Parts, moment};
 
@@ -33,6 +34,10 @@ pub(super) struct BalanceAt {
 pub(super) struct SummaryLine {
     /// Why money moved.
     kind: JournalKind,
+    /// What the repayments on the other side are, where the postings say it: each kind of them has lines of its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    repayment_kind: Option<RepaymentKind>,
     /// Which side of the account.
     side: Side,
     /// How many.
@@ -118,6 +123,7 @@ pub(super) async fn summary(call: Call, id: Id, request: HttpRequest) -> Answer 
     let found = call.doors.summary(&call.grant, &asked, call.deadline).await?;
     let line = |line: v1::SummaryLine| SummaryLine {
         kind: line.kind.into(),
+        repayment_kind: RepaymentKind::said(line.repayment_kind),
         side: line.side.into(),
         count: line.count,
         amount: line.amount.into(),

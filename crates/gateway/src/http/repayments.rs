@@ -132,6 +132,13 @@ shown! {
     }
 }
 
+impl RepaymentKind {
+    /// What a posting says of the repayment on its other side, if anything.
+    pub(super) fn said(number: i32) -> Option<Self> {
+        (number != i32::from(v1::RepaymentKind::Unspecified)).then(|| Self::from(number))
+    }
+}
+
 /// A stage that a repayment has reached.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct RepaymentProgress {

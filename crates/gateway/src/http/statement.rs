@@ -9,6 +9,7 @@ use wire::proto::v1;
 
 use super::extract::{Body, Call, Document, Id, Parameters};
 use super::outcome::Answer;
+use super::repayments::RepaymentKind;
 use super::views::{JournalKind, Statement};
 
 /// Read a statement
@@ -24,6 +25,7 @@ use super::views::{JournalKind, Statement};
         ("since" = Option<String>, Query, format = DateTime, description = "Only postings from this log time on"),
         ("until" = Option<String>, Query, format = DateTime, description = "Only postings before this log time"),
         ("kind" = Option<JournalKind>, Query, description = "Only postings of this kind. A page may then have fewer than asked for, and yet not be the last"),
+        ("repayment_kind" = Option<RepaymentKind>, Query, description = "Only postings for repayments of this kind, and their refunds; in the same way"),
     ),
     responses((
         status = 200, description = "A page", body = Statement,
@@ -31,7 +33,7 @@ use super::views::{JournalKind, Statement};
     )),
 )]
 pub(super) async fn postings(call: Call, id: Id, request: HttpRequest) -> Answer {
-    let known = ["limit", "cursor", "stale_ok", "since", "until", "kind"];
+    let known = ["limit", "cursor", "stale_ok", "since", "until", "kind", "repayment_kind"];
     let mut parameters = Parameters::read(&request, &known)?;
     let kind = match parameters.text("kind") {
         none if none.is_empty() => v1::JournalKind::Unspecified,
@@ -42,6 +44,15 @@ pub(super) async fn postings(call: Call, id: Id, request: HttpRequest) -> Answer
             kind.ok_or_else(|| Refusal::field("kind", kinds))?
         }
     };
+    let repayment_kind = match parameters.text("repayment_kind") {
+        none if none.is_empty() => v1::RepaymentKind::Unspecified,
+        kind => {
+            let kind = format!("REPAYMENT_KIND_{}", kind.to_ascii_uppercase());
+            let kinds = "what a repayment is, such as top_up, withdrawal or repayment";
+            let kind = v1::RepaymentKind::from_str_name(&kind);
+            kind.ok_or_else(|| Refusal::field("repayment_kind", kinds))?
+        }
+    };
     let asked = v1::ListPostingsRequest {
         parent: id.0,
         page_size: parameters.number("limit")?,
@@ -50,9 +61,10 @@ pub(super) async fn postings(call: Call, id: Id, request: HttpRequest) -> Answer
         since_time: parameters.time("since")?,
         until_time: parameters.time("until")?,
         kind: kind.into(),
+        repayment_kind: repayment_kind.into(),
     };
     call.charge()?;
-    let page = call.doors.reads.postings(call.grant.behalf(), &asked, call.deadline).await?;
+    let page = call.doors.reads.statement(call.grant.behalf(), &asked, call.deadline).await?;
     let page = Statement::from(page);
     let mut response = HttpResponse::Ok();
     if let Some(cursor) = &page.next_cursor {

@@ -4,6 +4,8 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use wire::proto::v1;
 
+use super::repayments::RepaymentKind;
+
 /// An amount or a balance. A balance may be 0 and, of the bank's own accounts, negative.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Balance {
@@ -323,6 +325,11 @@ pub(super) struct Posting {
     post_time: String,
     /// Why money moved.
     kind: JournalKind,
+    /// What the repayment on the other side is, if one is there. It is read from the repayment, so it is absent of one that is forgotten or
+    /// another tenant's, of the shards' own accounts, and where many statements are read at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    repayment_kind: Option<RepaymentKind>,
     /// The transfer that it undoes, if it does: `transfers/tr_…`; else absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -340,6 +347,7 @@ impl From<v1::Posting> for Posting {
             counter_account: posting.counter_account,
             post_time: time(posting.post_time),
             kind: posting.kind.into(),
+            repayment_kind: RepaymentKind::said(posting.repayment_kind),
             reverses: Some(posting.reverses).filter(|reverses| !reverses.is_empty()),
         }
     }

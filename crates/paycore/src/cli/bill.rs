@@ -12,6 +12,8 @@ use serde::Serialize;
 
 use super::invocation::Invocation;
 use super::options::Reach;
+use super::repayment::word_of_kind;
+use super::statement::reason;
 use super::teller::Teller;
 use super::views::Amount;
 use crate::exit::Failure;
@@ -156,6 +158,8 @@ struct SummaryView {
 #[derive(Debug, Serialize)]
 struct LineView {
     kind: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    repayment_kind: Option<&'static str>,
     side: &'static str,
     count: u64,
     amount: Amount,
@@ -178,6 +182,7 @@ impl SummaryView {
                 JournalKind::Refund => "refund",
                 JournalKind::Unclaimed => "unclaimed",
             },
+            repayment_kind: line.repayment_kind.map(word_of_kind),
             side: match line.side {
                 Side::Debit => "debit",
                 Side::Credit => "credit",
@@ -193,7 +198,8 @@ impl SummaryView {
 impl Show for SummaryView {
     fn text(&self, paint: Paint) -> String {
         let mut lines = vec![format!("before     {}", self.opening)];
-        for LineView { kind, side, count, amount } in &self.lines {
+        for LineView { kind, repayment_kind, side, count, amount } in &self.lines {
+            let kind = reason(kind, *repayment_kind);
             let sign = if *side == "debit" { '-' } else { '+' };
             lines.push(format!("{kind:<10} {sign}{amount} in {count}"));
         }

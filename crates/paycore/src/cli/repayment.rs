@@ -272,6 +272,21 @@ fn read_repayment(text: &str) -> Result<RepaymentId, String> {
     id.parse().map_err(|why: IdError| why.to_string())
 }
 
+/// What a person calls it.
+pub(super) const fn word_of_kind(kind: RepaymentKind) -> &'static str {
+    match kind {
+        RepaymentKind::Repayment => "repayment",
+        RepaymentKind::Withdrawal => "withdrawal",
+        RepaymentKind::TopUp => "top-up",
+        RepaymentKind::Payment => "payment",
+        RepaymentKind::Unasked => "unasked",
+        RepaymentKind::Refund => "refund",
+        RepaymentKind::Clearing => "clearing",
+        RepaymentKind::Unlisted => "unlisted",
+        RepaymentKind::Settlement => "settlement",
+    }
+}
+
 /// A stage that a repayment has reached.
 #[derive(Debug, Serialize)]
 struct StageView {
@@ -328,19 +343,8 @@ impl RepaymentView {
             RepaymentState::Done => "done",
             RepaymentState::Refunded => "refunded",
         };
-        let kind = match repayment.kind {
-            RepaymentKind::Repayment => "repayment",
-            RepaymentKind::Withdrawal => "withdrawal",
-            RepaymentKind::TopUp => "top-up",
-            RepaymentKind::Payment => "payment",
-            RepaymentKind::Unasked => "unasked",
-            RepaymentKind::Refund => "refund",
-            RepaymentKind::Clearing => "clearing",
-            RepaymentKind::Unlisted => "unlisted",
-            RepaymentKind::Settlement => "settlement",
-        };
         Self {
-            kind,
+            kind: word_of_kind(repayment.kind),
             from_card: repayment.from_card.clone(),
             payee: repayment.payee.clone(),
             fee: Amount::new(repayment.fee, repayment.currency),

@@ -3,6 +3,7 @@
 use std::time::SystemTime;
 
 use clap::{ValueEnum, value_parser};
+use client::RepaymentKind;
 use comfy_table::{CellAlignment, ContentArrangement, Table, presets};
 use jiff::Timestamp;
 use ledger::{AccountId, Currency, Time};
@@ -13,6 +14,7 @@ use wire::proto::v1;
 
 use super::invocation::Invocation;
 use super::options::Reach;
+use super::repayment::word_of_kind;
 use super::teller::Teller;
 use super::views::Amount;
 use crate::exit::{Failure, UNKNOWN};
@@ -40,6 +42,9 @@ pub(crate) struct Args {
     /// Only money that moved for this reason
     #[arg(long, value_enum)]
     kind: Option<Kind>,
+    /// Only money that moved for a card in this way, or came back from it
+    #[arg(long, value_enum, value_name = "KIND")]
+    repayment_kind: Option<ByCard>,
     /// Take an answer that may lag behind
     #[arg(long)]
     stale_ok: bool,
@@ -73,6 +78,20 @@ enum Kind {
     Unclaimed,
 }
 
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum ByCard {
+    /// From a card into the account
+    TopUp,
+    /// From the account to a card
+    Withdrawal,
+    /// A credit card was repaid
+    Repayment,
+    /// Somebody was paid by a card
+    Payment,
+    /// What a card had paid went back to it
+    Refund,
+}
+
 impl Args {
     /// The command that asks the same, but for where it begins.
     fn again(&self) -> String {
@@ -82,6 +101,8 @@ impl Args {
         }
         let kind = self.kind.and_then(|kind| kind.to_possible_value());
         words.extend(kind.map(|kind| format!(" --kind {}", kind.get_name())));
+        let kind = self.repayment_kind.and_then(|kind| kind.to_possible_value());
+        words.extend(kind.map(|kind| format!(" --repayment-kind {}", kind.get_name())));
         words
     }
 }
@@ -124,6 +145,14 @@ async fn page(
         Some(Kind::Refund) => v1::JournalKind::Refund,
         Some(Kind::Unclaimed) => v1::JournalKind::Unclaimed,
     };
+    let repayment_kind = match args.repayment_kind {
+        None => v1::RepaymentKind::Unspecified,
+        Some(ByCard::TopUp) => v1::RepaymentKind::TopUp,
+        Some(ByCard::Withdrawal) => v1::RepaymentKind::Withdrawal,
+        Some(ByCard::Repayment) => v1::RepaymentKind::Repayment,
+        Some(ByCard::Payment) => v1::RepaymentKind::Payment,
+        Some(ByCard::Refund) => v1::RepaymentKind::Refund,
+    };
     let mut request = v1::ListPostingsRequest {
         parent: account_name(account),
         page_size: i32::try_from(args.limit).unwrap_or(i32::MAX),
@@ -132,6 +161,7 @@ async fn page(
         since_time: args.since.map(|at| SystemTime::from(at).into()),
         until_time: args.until.map(|at| SystemTime::from(at).into()),
         kind: kind.into(),
+        repayment_kind: repayment_kind.into(),
     };
     loop {
         let page = client.page(request.clone()).await?;
@@ -159,6 +189,8 @@ struct Line {
     leg: u32,
     side: &'static str,
     kind: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    repayment_kind: Option<&'static str>,
     amount: Amount,
     balance: Amount,
     counter_account: String,
@@ -220,6 +252,7 @@ impl Line {
             leg: posting.leg,
             side,
             kind,
+            repayment_kind: RepaymentKind::read(posting.repayment_kind()).map(word_of_kind),
             amount: amount(posting.amount.as_ref())?,
             balance: amount(posting.balance.as_ref())?,
             reverses: Some(id(&posting.reverses)).filter(|transfer| !transfer.is_empty()),
@@ -254,7 +287,7 @@ impl Show for Statement {
             };
             let kind = match &line.reverses {
                 Some(transfer) => format!("{} of {transfer}", line.kind),
-                None => line.kind.to_owned(),
+                None => reason(line.kind, line.repayment_kind),
             };
             table.add_row([
                 line.post_time.clone(),
@@ -276,6 +309,15 @@ impl Show for Statement {
 
     fn lines(&self) -> serde_json::Result<Vec<String>> {
         self.data.iter().map(serde_json::to_string).collect()
+    }
+}
+
+/// Why money moved, for a person: `top-up`, or `refund of withdrawal`.
+pub(super) fn reason(kind: &str, repayment_kind: Option<&str>) -> String {
+    match repayment_kind {
+        Some(what) if kind == "repayment" => what.to_owned(),
+        Some(what) => format!("{kind} of {what}"),
+        None => kind.to_owned(),
     }
 }
 

@@ -263,6 +263,7 @@ pub fn posting(posting: &Posting, shard: u16, currency: Currency) -> Result<v1::
         post_time: Some(timestamp(posting.at)),
         kind: journal_kind(posting).into(),
         reverses: posting.reverses.map(transfer_name).unwrap_or_default(),
+        repayment_kind: v1::RepaymentKind::Unspecified.into(),
     })
 }
 

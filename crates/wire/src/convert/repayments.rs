@@ -293,17 +293,6 @@ pub fn repayment(
     let repaying = counts.and_then(|course| course.payment(Bank::Cards));
     let value_date =
         repaying.map(|payment| BankDays::value_date(directory, payment.asked_at()).to_string());
-    let kind = match terms.kind {
-        Kind::Repayment => v1::RepaymentKind::Repayment,
-        Kind::Withdrawal => v1::RepaymentKind::Withdrawal,
-        Kind::TopUp => v1::RepaymentKind::TopUp,
-        Kind::Payment => v1::RepaymentKind::Payment,
-        Kind::Unasked => v1::RepaymentKind::Unasked,
-        Kind::Refund => v1::RepaymentKind::Refund,
-        Kind::Clearing => v1::RepaymentKind::Clearing,
-        Kind::Unlisted => v1::RepaymentKind::Unlisted,
-        Kind::Settlement => v1::RepaymentKind::Settlement,
-    };
     v1::Repayment {
         name: repayment_name(order.id.into()),
         payer_account: match terms.kind {
@@ -322,12 +311,28 @@ pub fn repayment(
         pay_time: course.map(|course| timestamp(course.made_at())),
         inquiries: payment.map_or(0, |payment| payment.inquiries()),
         position: Some(position),
-        kind: kind.into(),
+        kind: repayment_kind(terms.kind).into(),
         from_card: banks.card_name(terms.from.as_ref()),
         fee: Some(money(order.currency, terms.fee)),
         payee: terms.payee.map(counter_name).unwrap_or_default(),
         value_date: value_date.unwrap_or_default(),
         progress: progress.into_iter().map(reached).collect(),
+    }
+}
+
+/// What a repayment is, as its reader sees it.
+#[must_use]
+pub const fn repayment_kind(kind: Kind) -> v1::RepaymentKind {
+    match kind {
+        Kind::Repayment => v1::RepaymentKind::Repayment,
+        Kind::Withdrawal => v1::RepaymentKind::Withdrawal,
+        Kind::TopUp => v1::RepaymentKind::TopUp,
+        Kind::Payment => v1::RepaymentKind::Payment,
+        Kind::Unasked => v1::RepaymentKind::Unasked,
+        Kind::Refund => v1::RepaymentKind::Refund,
+        Kind::Clearing => v1::RepaymentKind::Clearing,
+        Kind::Unlisted => v1::RepaymentKind::Unlisted,
+        Kind::Settlement => v1::RepaymentKind::Settlement,
     }
 }
 

@@ -75,6 +75,7 @@ mod tests {
             post_time: position.log_time,
             kind: v1::JournalKind::Reversal.into(),
             reverses: name,
+            repayment_kind: v1::RepaymentKind::Unspecified.into(),
         };
         let token = PageToken { account: AccountId::from_u128(1), cursor: vec![0; 11] };
         for (accounts, lines) in [(1, 1_000), (16, 1_000), (17, 941), (BATCH_ACCOUNTS_MAX, 16)] {

@@ -307,6 +307,10 @@ fn postings(page: &v1::ListPostingsResponse) -> Value {
             "counter_account": posting.counter_account,
             "kind": small(posting.kind().as_str_name(), "JOURNAL_KIND_"),
         });
+        if posting.repayment_kind() != v1::RepaymentKind::Unspecified {
+            shown["repayment_kind"] =
+                small(posting.repayment_kind().as_str_name(), "REPAYMENT_KIND_");
+        }
         if !posting.reverses.is_empty() {
             shown["reverses"] = posting.reverses.clone().into();
         }

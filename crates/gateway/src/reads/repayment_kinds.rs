@@ -1,0 +1,83 @@
+//! Top-ups, withdrawals and repayments in a statement. A posting names the repayment on its other side and no more, so what that is, is read
+//! from the repayment: one question for each.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::future::try_join_all;
+use ledger::AccountKind;
+use products::repayment::Body;
+use runtime::Instant;
+use tonic::{Code, Status};
+use wire::convert::{Behalf, RepaymentId, named_account, repayment_id, repayment_kind};
+use wire::proto::v1;
+
+use super::{Reads, refused};
+
+/// Repayments that are read at once: few, because those that have ended are read from a disk that others wait for.
+const LOOK_UPS: usize = 16;
+
+impl Reads {
+    /// A page of a statement, with what its repayments are; both doors end here.
+    pub(crate) async fn statement(
+        &self,
+        behalf: Behalf<'_>,
+        asked: &v1::ListPostingsRequest,
+        deadline: Instant,
+    ) -> Result<v1::ListPostingsResponse, Status> {
+        let mut page = self.postings(behalf, asked, deadline).await?;
+        let how = (asked.stale_ok, deadline);
+        self.tell_apart(behalf, &asked.parent, &mut page.postings, how).await?;
+        if asked.repayment_kind() != v1::RepaymentKind::Unspecified {
+            page.postings.retain(|posting| posting.repayment_kind == asked.repayment_kind);
+        }
+        Ok(page)
+    }
+
+    /// Says in an account's postings what their repayments are.
+    pub(crate) async fn tell_apart(
+        &self,
+        behalf: Behalf<'_>,
+        account: &str,
+        postings: &mut [v1::Posting],
+        how: (bool, Instant),
+    ) -> Result<(), Status> {
+        // A shard's own accounts have everybody's repayments, and reconciliation reads all of their lines.
+        if AccountKind::reserves(named_account("parent", account, behalf).map_err(refused)?) {
+            return Ok(());
+        }
+        let ids: BTreeSet<RepaymentId> = postings.iter().filter_map(repayment_of).collect();
+        let ids: Vec<RepaymentId> = ids.into_iter().collect();
+        let mut kinds: BTreeMap<RepaymentId, v1::RepaymentKind> = BTreeMap::new();
+        for some in ids.chunks(LOOK_UPS) {
+            let asking: Vec<_> = some.iter().map(|id| self.kind_of(behalf, *id, how)).collect();
+            let found = try_join_all(asking).await?;
+            kinds.extend(some.iter().copied().zip(found));
+        }
+        for posting in postings {
+            if let Some(kind) = repayment_of(posting).and_then(|id| kinds.get(&id)) {
+                posting.set_repayment_kind(*kind);
+            }
+        }
+        Ok(())
+    }
+
+    async fn kind_of(
+        &self,
+        behalf: Behalf<'_>,
+        id: RepaymentId,
+        how: (bool, Instant),
+    ) -> Result<v1::RepaymentKind, Status> {
+        match self.order(behalf, id.order(), how).await {
+            Ok((order, ..)) => Ok(repayment_kind(Body::of(&order).terms.kind)),
+            Err(status) if status.code() == Code::NotFound => Ok(v1::RepaymentKind::Unspecified),
+            Err(status) => Err(status),
+        }
+    }
+}
+
+fn repayment_of(posting: &v1::Posting) -> Option<RepaymentId> {
+    if !matches!(posting.kind(), v1::JournalKind::Repayment | v1::JournalKind::Refund) {
+        return None;
+    }
+    repayment_id("counter_account", &posting.counter_account).ok()
+}
