@@ -15,6 +15,7 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 use products::BusinessDate;
 use wire::convert::CardNumber;
 
+use super::counters;
 use super::flow::BANK;
 use crate::verify::Check;
 
@@ -132,6 +133,14 @@ impl Midnight {
             }
         }
         Ok(check)
+    }
+
+    /// Says whether customers' limits count what was repaid, once that has [ended](Self::ended).
+    ///
+    /// # Errors
+    /// When the cluster cannot be asked.
+    pub(super) async fn counted(&self) -> anyhow::Result<Check> {
+        counters::check(&self.client, &self.customers).await
     }
 }
 

@@ -19,6 +19,7 @@ mod chaos;
 mod cluster;
 mod codes;
 mod command;
+mod counters;
 mod environment;
 mod files;
 mod flow;

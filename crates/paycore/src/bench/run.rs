@@ -98,13 +98,13 @@ impl Stage<'_> {
             }
             (Some(_) | None, _) => {
                 let done = match &midnight {
-                    Some(midnight) => Some(midnight.ended().await?),
-                    None => None,
+                    Some(midnight) => vec![midnight.ended().await?, midnight.counted().await?],
+                    None => Vec::new(),
                 };
                 let (mut verdict, share_sizes) = self.judge(&load, &scene).await?;
                 summary = summary.with_sizes(share_sizes);
-                if let Some(done) = done {
-                    verdict.add(done, |verdict| &mut verdict.wrong);
+                for check in done {
+                    verdict.add(check, |verdict| &mut verdict.wrong);
                 }
                 verdict
             }
