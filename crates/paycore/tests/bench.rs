@@ -118,6 +118,12 @@ fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
         let (done, refunded) = (number(&ended["done"]), number(&ended["refunded"]));
         assert!(done + refunded == 600 && done > 400 && refunded > 10, "{summary}");
         assert!(summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "it bit");
+        if workload == "checkout" {
+            let claim = "every charge is refunded as its customer was told";
+            let checks = summary["verdict"]["checks"].as_array().unwrap();
+            let check = checks.iter().find(|check| check["claim"] == claim).unwrap();
+            assert_eq!(check["facts"], 600, "{summary}");
+        }
 
         assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(0));
         // Somebody was told that his money was back, and it is not.

@@ -17,6 +17,7 @@ use wire::convert::RepaymentId;
 use wire::proto::v1;
 
 use super::customer::{Customer, Made};
+use super::refunds::{self, Checkout};
 use super::{Flow, REFUNDED};
 use crate::bank::{Reconciled, Reconciler};
 use crate::bench::answers::Heard;
@@ -118,6 +119,11 @@ pub(in crate::bench) async fn judge(judge: Judge<'_>, flow: Flow) -> anyhow::Res
     verdict.add(same, |verdict| &mut verdict.wrong);
     verdict.add(answered, |verdict| &mut verdict.undecided);
     verdict.add(tale.ended, |verdict| &mut verdict.undecided);
+    if flow == Flow::Checkout {
+        let paid = again.iter().filter_map(|one| Checkout::of(&load.transfer(one.n), &one.made));
+        let paid: Vec<Checkout> = paid.collect();
+        refunds::check(judge.cluster.1, &paid, &mut verdict).await;
+    }
     let mut ended = tale.counts;
     if let Some((agree, late)) = reconciled {
         verdict.add(agree, |verdict| &mut verdict.broken_books);

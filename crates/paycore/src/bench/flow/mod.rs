@@ -8,6 +8,7 @@
 
 mod customer;
 mod judge;
+mod refunds;
 
 use serde::{Deserialize, Serialize};
 
