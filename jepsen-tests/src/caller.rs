@@ -2,6 +2,7 @@
 
 mod book;
 mod charges;
+mod limits;
 mod offers;
 mod repayments;
 
@@ -23,6 +24,7 @@ use crate::history::{
 };
 
 pub(crate) use book::Book;
+pub(crate) use limits::set_limit;
 
 /// How long a caller waits for a request, the SDK's own retries included: about as long as a change of leaders, so
 /// that some are left without an answer.
@@ -94,6 +96,9 @@ async fn change(
     if let Call::Offer { id, from, to, amount } = call {
         return offers::send(client, book, (id, from, to, *amount)).await.map(Some);
     }
+    if let Call::Spend { id, from, to, amount, is_scanned } = call {
+        return limits::spend(client, book, (id, from, to, *amount), *is_scanned).await.map(Some);
+    }
     if let Some(told) = charges::change(client, book, call).await? {
         return Ok(Some(told));
     }
@@ -138,6 +143,7 @@ async fn read(
         Call::ReadCharge { charge } => charges::read(client, book, charge).await?,
         Call::ReadRepayment { repayment } => repayments::read(client, book, repayment).await?,
         Call::ReadOffer { offer } => offers::read(client, book, offer).await?,
+        Call::ReadCustomer { account } => limits::read(client, book, account).await?,
         Call::ReadBank => anyhow::bail!("the cluster does not know what a bank lists"),
         Call::Statement { account } => {
             let id = book.borrow().account(account)?;
@@ -177,7 +183,8 @@ async fn read(
         | Call::Repay { .. }
         | Call::Offer { .. }
         | Call::Accept { .. }
-        | Call::ReturnOffer { .. } => anyhow::bail!("a change has a request"),
+        | Call::ReturnOffer { .. }
+        | Call::Spend { .. } => anyhow::bail!("a change has a request"),
     })
 }
 
@@ -209,6 +216,7 @@ fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
         Call::Offer { .. } => Answer::Offer(posted),
         Call::Accept { .. } => Answer::Accept(posted),
         Call::ReturnOffer { .. } => Answer::ReturnOffer(posted),
+        Call::Spend { .. } => Answer::Spend(posted),
         Call::Transfer { .. }
         | Call::Lookup { .. }
         | Call::Read { .. }
@@ -218,6 +226,7 @@ fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
         | Call::ReadCharge { .. }
         | Call::ReadRepayment { .. }
         | Call::ReadOffer { .. }
+        | Call::ReadCustomer { .. }
         | Call::ReadBank
         | Call::Statement { .. }
         | Call::ReadAll => Answer::Transfer(posted),
@@ -229,7 +238,9 @@ fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
 fn failed(error: &Error, is_change: bool) -> End {
     let code = error.code().map_or_else(|| "no_answer".to_owned(), str::to_lowercase);
     let refusal = match error {
-        Error::Rejected { replayed, .. } => Refusal { rejected: is_change, replayed: *replayed },
+        Error::Rejected { replayed, .. } => {
+            Refusal { rejected: is_change, replayed: *replayed, left: limits::left(error) }
+        }
         Error::NotProposed { .. }
         | Error::NotConnected { .. }
         | Error::Unknown { .. }
@@ -271,6 +282,7 @@ fn subject(book: &Book, call: Option<&Call>) -> anyhow::Result<(Subject, Operati
             anyhow::bail!("two requests make it")
         }
         Call::Charge { .. } => anyhow::bail!("what makes a charge cannot be looked up"),
+        Call::Spend { .. } => anyhow::bail!("its payer's statement says whether it was paid"),
         Call::Lookup { .. }
         | Call::Read { .. }
         | Call::ReadStale { .. }
@@ -279,6 +291,7 @@ fn subject(book: &Book, call: Option<&Call>) -> anyhow::Result<(Subject, Operati
         | Call::ReadCharge { .. }
         | Call::ReadRepayment { .. }
         | Call::ReadOffer { .. }
+        | Call::ReadCustomer { .. }
         | Call::ReadBank
         | Call::Statement { .. }
         | Call::ReadAll => anyhow::bail!("a read has no key"),

@@ -73,7 +73,7 @@ enum Command {
 #[derive(Debug, Args)]
 struct Run {
     /// What callers do: w1 bank, w2 retry storm, w3 envelopes, w4 holds, w5 reads, w6 statements, w8 hot account, w9 administration,
-    /// w10 charges, w11 repayments of cards, w12 offers
+    /// w10 charges, w11 repayments of cards, w12 offers, w13 limits
     #[arg(long, value_delimiter = ',', default_value = "w1,w5")]
     workload: Vec<Workload>,
     /// What goes wrong: families n1 to n18, or single faults such as kill-leader
@@ -233,6 +233,7 @@ fn matrix(
         vec![Workload::Charges, Workload::Bank],
         vec![Workload::Repayments, Workload::Bank],
         vec![Workload::Admin, Workload::Bank],
+        vec![Workload::Limits, Workload::Bank],
         WORKLOADS.iter().map(|(_, workload)| *workload).collect(),
     ];
     let mut exits = Vec::new();

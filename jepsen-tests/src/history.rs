@@ -25,14 +25,18 @@ use std::io::BufRead;
 
 use anyhow::Context;
 
-pub(crate) use event::{Answer, Call, Event, FaultWindow, JournalLine, Meta, Refusal};
+pub(crate) use event::{Answer, Call, Event, FaultWindow, JournalLine, Limits, Meta, Refusal};
 pub(crate) use seen::{
-    AccountSeen, BankLine, ChargeSeen, ChargeStage, Done, EnvelopeSeen, HoldSeen, HoldStage,
-    LineKind, OfferSeen, OfferStage, Picture, RepaymentSeen, RepaymentStage, Share, StatementLine,
+    AccountSeen, BankLine, ChargeSeen, ChargeStage, CustomerSeen, Done, EnvelopeSeen, HoldSeen,
+    HoldStage, LineKind, OfferSeen, OfferStage, Picture, RepaymentSeen, RepaymentStage, Share,
+    StatementLine,
 };
 
 /// The merchant whose charges are spread over buckets.
 pub(crate) const LARGE_MERCHANT: &str = "m0";
+
+/// The code with which a limit says no.
+pub(crate) const LIMIT_EXCEEDED: &str = "limit_exceeded";
 
 /// How a call ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,6 +90,7 @@ impl Op {
                 | Answer::Offer(done)
                 | Answer::Accept(done)
                 | Answer::ReturnOffer(done)
+                | Answer::Spend(done)
                 | Answer::Lookup(done),
             ) => Some(done),
             End::Ok(
@@ -96,6 +101,7 @@ impl Op {
                 | Answer::ReadCharge(_)
                 | Answer::ReadRepayment(_)
                 | Answer::ReadOffer(_)
+                | Answer::ReadCustomer(_)
                 | Answer::ReadBank(_)
                 | Answer::Statement(_)
                 | Answer::ReadAll(_),
@@ -125,6 +131,8 @@ pub(crate) enum Product {
     Repayment,
     /// Money that its receiver accepts or returns.
     Offer,
+    /// A payment within its payer's limits.
+    Payment,
 }
 
 /// Who pays whom, by a hold's short name.
@@ -138,7 +146,8 @@ impl Call {
     /// has to do with an order.
     pub(crate) fn movement<'a>(&'a self, holds: &Holds<'a>) -> Option<Movement<'a>> {
         match self {
-            Self::Transfer { from, to, amount, .. } => Some((from, to, *amount)),
+            Self::Transfer { from, to, amount, .. }
+            | Self::Spend { from, to, amount, is_scanned: false, .. } => Some((from, to, *amount)),
             Self::Post { hold, amount, .. } => {
                 let (from, to) = holds.get(hold.as_str())?;
                 Some((from, to, *amount))
@@ -160,6 +169,7 @@ impl Call {
             | Self::Offer { .. }
             | Self::Accept { .. }
             | Self::ReturnOffer { .. }
+            | Self::Spend { is_scanned: true, .. }
             | Self::Lookup { .. }
             | Self::Read { .. }
             | Self::ReadStale { .. }
@@ -168,6 +178,7 @@ impl Call {
             | Self::ReadCharge { .. }
             | Self::ReadRepayment { .. }
             | Self::ReadOffer { .. }
+            | Self::ReadCustomer { .. }
             | Self::ReadBank
             | Self::Statement { .. }
             | Self::ReadAll => None,
@@ -267,6 +278,9 @@ impl History {
         for op in &self.ops {
             if let Call::Offer { from, to, .. } = &op.call {
                 customers.extend([from, to].map(|account| (account.as_str(), Product::Offer)));
+            }
+            if let Call::Spend { from, to, .. } = &op.call {
+                customers.extend([from, to].map(|account| (account.as_str(), Product::Payment)));
             }
             let (account, product) = if let Call::Envelope { from: account, .. }
             | Call::Grab { user: account, .. } = &op.call

@@ -24,7 +24,7 @@ use crate::hosts::shell::{text, works};
 use crate::nemesis::members::spare;
 use crate::nemesis::{Family, Fault, Needs, Nemesis};
 use crate::recorder::Recorder;
-use crate::workload::{Generator, WORKLOADS, Workload, wallets};
+use crate::workload::{Generator, WORKLOADS, Workload, limits, wallets};
 
 /// How long everything may take to finish when all is quiet.
 const HEALED_MAX: Duration = Duration::from_secs(60);
@@ -34,6 +34,9 @@ const LOOK_BACK_MAX: Duration = Duration::from_secs(900);
 
 /// How long a caller rests whose call could not even be sent.
 const REST: Duration = Duration::from_millis(50);
+
+/// Payments within limits wait for the next beat, so many nanoseconds apart: callers at their own pace would seldom meet.
+const BEAT_NS: u64 = 200_000_000;
 
 /// What is run.
 #[derive(Clone, Debug)]
@@ -141,8 +144,10 @@ impl Wanted {
             let found = WORKLOADS.iter().find(|(_, known)| known == workload);
             found.map_or_else(String::new, |(name, _)| (*name).to_owned())
         };
+        let calls = self.rate.saturating_mul(self.duration.as_secs());
+        let payers = limits::payers(&self.workloads, calls);
         Meta {
-            accounts: wallets(),
+            accounts: wallets().into_iter().chain(limits::wallets(&payers)).collect(),
             overdraft: false,
             seed: self.seed,
             workloads: self.workloads.iter().map(named).collect(),
@@ -154,6 +159,7 @@ impl Wanted {
             ]
             .concat(),
             duration_ms: u64::try_from(self.duration.as_millis()).unwrap_or(u64::MAX),
+            limits: payers,
         }
     }
 }
@@ -167,12 +173,17 @@ fn has_disks(faults: &[Fault]) -> bool {
 const fn cannot_be_looked_up(call: &Call) -> bool {
     matches!(
         call,
-        Call::Envelope { .. } | Call::Charge { .. } | Call::Repay { .. } | Call::Offer { .. }
+        Call::Envelope { .. }
+            | Call::Charge { .. }
+            | Call::Repay { .. }
+            | Call::Offer { .. }
+            | Call::Spend { .. }
     )
 }
 
 /// What all callers share.
 struct Shared {
+    meta: Meta,
     clients: Vec<Client>,
     book: RefCell<Book>,
     generator: RefCell<Generator>,
@@ -204,15 +215,21 @@ pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
         (1..=GATEWAYS).map(|number| cluster.client(number)).collect::<anyhow::Result<_>>()?;
     let book = RefCell::new(Book::default());
     let first = clients.first().context("a cluster has a gateway")?;
-    let accounts = wallets();
-    try_join_all(accounts.iter().map(|(name, opening)| caller::open(first, &book, name, *opening)))
+    let meta = wanted.meta(&faults, refused);
+    let accounts = meta.accounts.iter();
+    try_join_all(accounts.map(|(name, opening)| caller::open(first, &book, name, *opening)))
         .await?;
+    let payers = meta.limits.iter();
+    try_join_all(payers.map(|(name, his)| caller::set_limit(first, &book, name, his.own_day)))
+        .await?;
+    let generator = Generator::new(&wanted.workloads, wanted.seed).with_payers(&meta.limits);
     let recorder = Recorder::create(&wanted.out.join("history.jsonl"))?;
-    recorder.put(Event::Meta(wanted.meta(&faults, refused)))?;
+    recorder.put(Event::Meta(meta.clone()))?;
     let shared = Rc::new(Shared {
+        meta,
         clients,
         book,
-        generator: RefCell::new(Generator::new(&wanted.workloads, wanted.seed)),
+        generator: RefCell::new(generator),
         recorder,
         sent: RefCell::default(),
         undone: RefCell::default(),
@@ -296,6 +313,11 @@ impl Shared {
             };
             if let Some(id) = call.id() {
                 self.sent.borrow_mut().entry(id.to_owned()).or_insert_with(|| call.clone());
+            }
+            if matches!(call, Call::Spend { .. }) {
+                let now = self.recorder.now();
+                let wait = now.next_multiple_of(BEAT_NS).saturating_sub(now);
+                tokio::time::sleep(Duration::from_nanos(wait)).await;
             }
             let end = self.call(process, gateway, &call).await?;
             match &end {

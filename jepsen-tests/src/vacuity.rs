@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::history::{End, History};
+use crate::history::{End, History, LIMIT_EXCEEDED};
 use crate::workload::{Workload, kinds};
 
 /// Of a hundred writes, so many must have been acknowledged.
@@ -74,6 +74,11 @@ pub(crate) fn reasons(history: &History) -> Vec<String> {
         if ok < least {
             reasons.push(format!("{ok} of {kind} were acknowledged; a run needs {least}"));
         }
+    }
+    let mut before_quiet = history.ops.iter().filter(|op| op.began < quiet);
+    let is_reached = before_quiet.any(|op| op.rejection() == Some(LIMIT_EXCEEDED));
+    if workloads.contains(&Workload::Limits) && !is_reached {
+        reasons.push("nobody reached a limit".to_owned());
     }
     reasons.extend(never_bit(history));
     if history.faults.is_empty() && !history.meta.faults.is_empty() {

@@ -1,13 +1,14 @@
 //! What callers ask for: a mix of calls, drawn from the seed.
 //!
 //! Wallets have their parts: `a…` move money among themselves, `hot` is what everybody pays, `h…` set money aside, `f…` are frozen
-//! now and then, `e…` send each other envelopes, `p…` pay what `m…` charge, and
+//! now and then, `e…` send each other envelopes, `p…` pay what `m…` charge, `l…` pay `s…` within their limits, and
 //! `r…` repay cards. So what a checker needs to know of an account is in its name.
 //!
 //! Money goes round: what everybody pays is paid back, and who sets money aside is paid as well as he pays. Otherwise a long
 //! run ends with refusals alone.
 
 mod charges;
+pub(crate) mod limits;
 mod offers;
 mod repayments;
 
@@ -17,8 +18,9 @@ use std::str::FromStr;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::history::{Call, End};
+use crate::history::{Call, End, Limits};
 use charges::{Charges, Kind as OfCharge, MERCHANTS, PAYERS};
+use limits::{Kind as OfLimit, Payers};
 use offers::{Kind as OfOffer, OFFERING, Offers};
 use repayments::{Kind as OfRepayment, REPAYERS, REPAYERS_OPENING, Repayments};
 
@@ -74,6 +76,8 @@ pub(crate) enum Workload {
     Repayments,
     /// W12: money that is offered, and accepted and returned at the same time.
     Offers,
+    /// W13: payments that race for what is left of a few customers' limits.
+    Limits,
 }
 
 /// All of them, with the names they have on the command line.
@@ -89,6 +93,7 @@ pub(crate) const WORKLOADS: &[(&str, Workload)] = &[
     ("w10", Workload::Charges),
     ("w11", Workload::Repayments),
     ("w12", Workload::Offers),
+    ("w13", Workload::Limits),
 ];
 
 impl FromStr for Workload {
@@ -123,6 +128,7 @@ enum Kind {
     Charge(OfCharge),
     Repayment(OfRepayment),
     Offer(OfOffer),
+    Limit(OfLimit),
 }
 
 impl Workload {
@@ -158,6 +164,7 @@ impl Workload {
                 (Kind::Offer(OfOffer::Return), 10),
                 (Kind::Offer(OfOffer::Read), 6),
             ],
+            Self::Limits => &[(Kind::Limit(OfLimit::Spend), 16), (Kind::Limit(OfLimit::Read), 4)],
         }
     }
 }
@@ -180,6 +187,7 @@ pub(crate) struct Generator {
     charges: Charges,
     repayments: Repayments,
     offers: Offers,
+    payers: Payers,
     drawn: u64,
 }
 
@@ -188,8 +196,14 @@ impl Generator {
     pub(crate) fn new(workloads: &[Workload], seed: u64) -> Self {
         let mix = workloads.iter().flat_map(|workload| workload.mix().iter().copied()).collect();
         let rng = StdRng::seed_from_u64(seed);
-        let (storm, placed, envelopes, charges, repayments, offers) = Default::default();
-        Self { rng, mix, storm, placed, envelopes, charges, repayments, offers, drawn: 0 }
+        let (storm, placed, envelopes, charges, repayments, offers, payers) = Default::default();
+        Self { rng, mix, storm, placed, envelopes, charges, repayments, offers, payers, drawn: 0 }
+    }
+
+    /// The same, where these customers pay within their limits.
+    pub(crate) fn with_payers(mut self, limits: &BTreeMap<String, Limits>) -> Self {
+        self.payers = Payers::of(limits);
+        self
     }
 
     /// The next call.
@@ -241,6 +255,10 @@ impl Generator {
                 let id = self.id("o");
                 self.offers.next(kind, id, &mut self.rng)
             }
+            Kind::Limit(kind) => {
+                let id = self.id("l");
+                self.payers.next(kind, id, &mut self.rng)
+            }
         }
     }
 
@@ -271,6 +289,7 @@ impl Generator {
         self.charges.learn(call, end);
         self.repayments.learn(call, end);
         self.offers.learn(call, end);
+        self.payers.learn(call, end);
     }
 
     fn transfer(&mut self) -> Call {
@@ -412,7 +431,7 @@ impl Generator {
     }
 }
 
-/// Every wallet, with what it begins with.
+/// The wallets that every run has, with what they begin with.
 pub(crate) fn wallets() -> BTreeMap<String, i64> {
     let parts = [("a", BANK), ("h", HOLDING), ("f", FREEZING), ("e", SHARING)];
     let parts = parts.into_iter().chain([("m", MERCHANTS), ("p", PAYERS), ("o", OFFERING)]);
@@ -446,6 +465,8 @@ pub(crate) fn kinds(workloads: &[Workload]) -> Vec<&'static str> {
             Kind::Offer(OfOffer::Accept) => "accept",
             Kind::Offer(OfOffer::Return) => "return-offer",
             Kind::Offer(OfOffer::Read) => "read-offer",
+            Kind::Limit(OfLimit::Spend) => "spend",
+            Kind::Limit(OfLimit::Read) => "read-customer",
             Kind::Charge(OfCharge::Charge) => "charge",
             Kind::Charge(OfCharge::Pay) => "pay",
             Kind::Charge(OfCharge::Close) => "close",

@@ -123,6 +123,7 @@ impl Book {
             | Call::Settle { .. }
             | Call::Repay { .. }
             | Call::Offer { .. }
+            | Call::Spend { .. }
             | Call::Lookup { .. }
             | Call::Read { .. }
             | Call::ReadStale { .. }
@@ -131,6 +132,7 @@ impl Book {
             | Call::ReadCharge { .. }
             | Call::ReadRepayment { .. }
             | Call::ReadOffer { .. }
+            | Call::ReadCustomer { .. }
             | Call::ReadBank
             | Call::Statement { .. }
             | Call::ReadAll => return Ok(None),

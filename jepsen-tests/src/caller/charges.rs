@@ -48,6 +48,7 @@ impl Book {
             | Call::Offer { .. }
             | Call::Accept { .. }
             | Call::ReturnOffer { .. }
+            | Call::Spend { .. }
             | Call::Lookup { .. }
             | Call::Read { .. }
             | Call::ReadStale { .. }
@@ -56,6 +57,7 @@ impl Book {
             | Call::ReadCharge { .. }
             | Call::ReadRepayment { .. }
             | Call::ReadOffer { .. }
+            | Call::ReadCustomer { .. }
             | Call::ReadBank
             | Call::Statement { .. }
             | Call::ReadAll => return Ok(None),

@@ -141,6 +141,7 @@ fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'
         | Call::Offer { .. }
         | Call::Accept { .. }
         | Call::ReturnOffer { .. }
+        | Call::Spend { .. }
         | Call::Lookup { .. }
         | Call::Read { .. }
         | Call::ReadStale { .. }
@@ -149,6 +150,7 @@ fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'
         | Call::ReadCharge { .. }
         | Call::ReadRepayment { .. }
         | Call::ReadOffer { .. }
+        | Call::ReadCustomer { .. }
         | Call::ReadBank
         | Call::Statement { .. }
         | Call::ReadAll => return,

@@ -8,6 +8,7 @@ mod charges;
 mod conservation;
 mod envelopes;
 mod holds;
+mod limits;
 mod linear;
 mod offers;
 mod once;
@@ -84,6 +85,7 @@ const ALL: &[Checker] = &[
     charges::check,
     repayments::check,
     offers::check,
+    limits::check,
     statements::check,
     snapshots::check,
     alive::check,

@@ -3,6 +3,7 @@
 //! A checker is worth something when it finds what it is there for, and nothing where there is nothing. Every run begins
 //! with this.
 
+mod limits;
 mod story;
 
 use super::judge;
@@ -464,7 +465,7 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
 /// # Errors
 /// When a mistake was not found, or one was found where there is none: nothing here may judge then.
 pub(crate) fn self_test() -> anyhow::Result<usize> {
-    for (name, tell) in SOUND {
+    for (name, tell) in sound() {
         let mut story = Story::new();
         tell(&mut story);
         for verdict in judge(&story.history()?) {
@@ -476,7 +477,7 @@ pub(crate) fn self_test() -> anyhow::Result<usize> {
             );
         }
     }
-    for (checker, name, tell) in MISTAKES {
+    for (checker, name, tell) in mistakes() {
         let mut story = Story::new();
         tell(&mut story);
         let verdicts = judge(&story.history()?);
@@ -484,7 +485,15 @@ pub(crate) fn self_test() -> anyhow::Result<usize> {
             verdicts.iter().any(|told| told.checker == *checker && !told.findings.is_empty());
         anyhow::ensure!(found, "`{checker}` does not find `{name}`");
     }
-    Ok(SOUND.len().saturating_add(MISTAKES.len()))
+    Ok(sound().count().saturating_add(mistakes().count()))
+}
+
+fn sound() -> impl Iterator<Item = &'static (&'static str, Tell)> {
+    SOUND.iter().chain(limits::SOUND)
+}
+
+fn mistakes() -> impl Iterator<Item = &'static (&'static str, &'static str, Tell)> {
+    MISTAKES.iter().chain(limits::MISTAKES)
 }
 
 #[cfg(test)]
@@ -499,7 +508,7 @@ mod tests {
     #[test]
     fn every_checker_has_its_mistakes() {
         for verdict in judge(&Story::new().history().unwrap()) {
-            let of = MISTAKES.iter().filter(|(checker, ..)| *checker == verdict.checker);
+            let of = mistakes().filter(|(checker, ..)| *checker == verdict.checker);
             assert!(of.count() >= 2, "{}", verdict.checker);
         }
     }

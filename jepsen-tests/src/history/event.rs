@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::seen::{
-    AccountSeen, BankLine, ChargeSeen, Done, EnvelopeSeen, HoldSeen, OfferSeen, Picture,
-    RepaymentSeen, Share, StatementLine,
+    AccountSeen, BankLine, ChargeSeen, CustomerSeen, Done, EnvelopeSeen, HoldSeen, OfferSeen,
+    Picture, RepaymentSeen, Share, StatementLine,
 };
 
 /// What a process asks for.
@@ -192,6 +192,19 @@ pub(crate) enum Call {
         /// Which offer.
         offer: String,
     },
+    /// Pay a shop, within the payer's limits.
+    Spend {
+        /// The key's short name.
+        id: String,
+        /// Who pays.
+        from: String,
+        /// Who is paid.
+        to: String,
+        /// Minor units.
+        amount: i64,
+        /// Whether by the shop's printed code, which makes a charge; else by its name.
+        is_scanned: bool,
+    },
     /// Ask what became of a key that nothing was done under, as far as its callers were told.
     Lookup {
         /// The key's short name.
@@ -232,6 +245,11 @@ pub(crate) enum Call {
         /// Which.
         offer: String,
     },
+    /// Read a customer as of now.
+    ReadCustomer {
+        /// His account.
+        account: String,
+    },
     /// Look at what the bank has paid, by its own list.
     ReadBank,
     /// Read a whole statement.
@@ -266,6 +284,7 @@ impl Call {
             Self::Offer { .. } => "offer",
             Self::Accept { .. } => "accept",
             Self::ReturnOffer { .. } => "return-offer",
+            Self::Spend { .. } => "spend",
             Self::Lookup { .. } => "lookup",
             Self::Read { .. } => "read",
             Self::ReadStale { .. } => "read-stale",
@@ -274,6 +293,7 @@ impl Call {
             Self::ReadCharge { .. } => "read-charge",
             Self::ReadRepayment { .. } => "read-repayment",
             Self::ReadOffer { .. } => "read-offer",
+            Self::ReadCustomer { .. } => "read-customer",
             Self::ReadBank => "read-bank",
             Self::Statement { .. } => "statement",
             Self::ReadAll => "read-all",
@@ -302,6 +322,7 @@ impl Call {
             | Self::Offer { .. }
             | Self::Accept { .. }
             | Self::ReturnOffer { .. }
+            | Self::Spend { .. }
             | Self::Lookup { .. }
             | Self::Read { .. }
             | Self::ReadStale { .. }
@@ -310,6 +331,7 @@ impl Call {
             | Self::ReadCharge { .. }
             | Self::ReadRepayment { .. }
             | Self::ReadOffer { .. }
+            | Self::ReadCustomer { .. }
             | Self::ReadBank
             | Self::Statement { .. }
             | Self::ReadAll => None,
@@ -337,7 +359,8 @@ impl Call {
             | Self::Repay { id, .. }
             | Self::Offer { id, .. }
             | Self::Accept { id, .. }
-            | Self::ReturnOffer { id, .. } => Some(id),
+            | Self::ReturnOffer { id, .. }
+            | Self::Spend { id, .. } => Some(id),
             Self::Lookup { .. }
             | Self::Read { .. }
             | Self::ReadStale { .. }
@@ -346,6 +369,7 @@ impl Call {
             | Self::ReadCharge { .. }
             | Self::ReadRepayment { .. }
             | Self::ReadOffer { .. }
+            | Self::ReadCustomer { .. }
             | Self::ReadBank
             | Self::Statement { .. }
             | Self::ReadAll => None,
@@ -395,6 +419,8 @@ pub(crate) enum Answer {
     Accept(Done),
     /// Its sender has it back.
     ReturnOffer(Done),
+    /// It is paid, and counts against its payer's limits.
+    Spend(Done),
     /// Something was done under the key after all.
     Lookup(Done),
     /// An account.
@@ -411,6 +437,8 @@ pub(crate) enum Answer {
     ReadRepayment(RepaymentSeen),
     /// An offer.
     ReadOffer(OfferSeen),
+    /// A customer.
+    ReadCustomer(CustomerSeen),
     /// Everything that the bank has paid.
     ReadBank(Vec<BankLine>),
     /// A statement, oldest first.
@@ -444,6 +472,20 @@ pub(crate) struct Meta {
     /// How long calls were made, in milliseconds.
     #[serde(default)]
     pub(crate) duration_ms: u64,
+    /// The limits of those who pay within some.
+    #[serde(default)]
+    pub(crate) limits: BTreeMap<String, Limits>,
+}
+
+/// What a customer may pay, in minor units.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Limits {
+    /// In a day, by his own wish.
+    pub(crate) own_day: i64,
+    /// In a day, by printed codes.
+    pub(crate) static_code_day: i64,
+    /// Ever.
+    pub(crate) ever: i64,
 }
 
 /// A fault that was there for a while.
@@ -483,6 +525,9 @@ pub(crate) struct Refusal {
     pub(crate) rejected: bool,
     /// Whether it had said so before.
     pub(crate) replayed: bool,
+    /// What is still allowed, where a limit said no.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) left: Option<i64>,
 }
 
 /// One line.

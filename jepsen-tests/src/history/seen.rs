@@ -234,6 +234,17 @@ pub(crate) struct RepaymentSeen {
     pub(crate) stage: RepaymentStage,
 }
 
+/// A customer as he was read.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CustomerSeen {
+    /// His account.
+    pub(crate) account: String,
+    /// What counts as ever paid out of it.
+    pub(crate) paid: i64,
+    /// Log time, in milliseconds.
+    pub(crate) at_ms: u64,
+}
+
 /// A payment that a bank has made, by its own list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct BankLine {

@@ -8,9 +8,9 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::{REST, Shared};
-use crate::history::{Answer, Call, End, RepaymentStage};
+use crate::history::{Answer, Call, End, Refusal, RepaymentStage};
 use crate::hosts::bank;
-use crate::workload::wallets;
+use crate::workload::limits;
 
 /// How long a bank may take to say what it did: as long as it is asked again and again within minutes.
 const BANKS_MAX: Duration = Duration::from_secs(300);
@@ -30,6 +30,7 @@ impl Shared {
         for caller in callers {
             caller.await??;
         }
+        self.look_at_counters().await?;
         self.until_arrived().await
     }
 
@@ -40,10 +41,35 @@ impl Shared {
             let reads = |account: String| {
                 [Call::Read { account: account.clone() }, Call::Statement { account }]
             };
-            self.all_told(gateway, wallets().into_keys().flat_map(reads).collect()).await?;
+            let calls = self.meta.accounts.keys().cloned().flat_map(reads).collect();
+            self.all_told(gateway, calls).await?;
             self.all_told(gateway, vec![Call::ReadAll]).await?;
         }
         self.recorder.phase("end")
+    }
+
+    /// Finds out what counts against each customer's limits.
+    async fn look_at_counters(&self) -> anyhow::Result<()> {
+        let readers = (0..READERS).map(|first| async move {
+            for payer in self.meta.limits.keys().skip(first).step_by(READERS) {
+                for call in limits::last_calls(payer) {
+                    self.until_decided(&call).await?;
+                }
+            }
+            anyhow::Ok(())
+        });
+        try_join_all(readers).await.map(drop)
+    }
+
+    /// Asks until there is an answer, or the ledger's no.
+    async fn until_decided(&self, call: &Call) -> anyhow::Result<()> {
+        loop {
+            let end = self.call(self.fresh_process(), 0, call).await?;
+            if matches!(end, End::Ok(_) | End::Fail(Refusal { rejected: true, .. }, _)) {
+                return Ok(());
+            }
+            tokio::time::sleep(REST).await;
+        }
     }
 
     /// Waits until no money is on its way any more: a share reaches its claimer after he was told.

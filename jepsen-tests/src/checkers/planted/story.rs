@@ -1,6 +1,7 @@
 //! A history made by hand: two accounts, `a` and `b`, with 100 each, and books that follow what is told of them.
 
 mod charges;
+mod limits;
 mod offers;
 mod repayments;
 
@@ -31,6 +32,8 @@ pub(super) struct Story {
     repayments: BTreeMap<String, RepaymentSeen>,
     offers: BTreeMap<String, OfferSeen>,
     bank: Vec<BankLine>,
+    /// What counts against the limits of `a`, if he has any.
+    counted: Option<i64>,
     other: Option<AccountSeen>,
     late: u64,
 }
@@ -66,6 +69,7 @@ impl Story {
             repayments: BTreeMap::new(),
             offers: BTreeMap::new(),
             bank: Vec::new(),
+            counted: None,
             other: None,
             late: 0,
         }
@@ -74,6 +78,7 @@ impl Story {
     /// The end: every statement and every hold is read once more.
     pub(super) fn history(mut self) -> anyhow::Result<History> {
         self.phase("liveness");
+        self.read_customer();
         self.time = self.time.saturating_add(self.late);
         self.phase("final");
         for account in ["a", "b"] {
@@ -332,6 +337,7 @@ impl Story {
             | Answer::Offer(_)
             | Answer::Accept(_)
             | Answer::ReturnOffer(_)
+            | Answer::Spend(_)
             | Answer::Lookup(_)
             | Answer::Read(_)
             | Answer::ReadStale(_)
@@ -340,6 +346,7 @@ impl Story {
             | Answer::ReadCharge(_)
             | Answer::ReadRepayment(_)
             | Answer::ReadOffer(_)
+            | Answer::ReadCustomer(_)
             | Answer::ReadBank(_)
             | Answer::Statement(_)
             | Answer::ReadAll(_) => String::new(),
@@ -489,7 +496,7 @@ impl Story {
 
     fn fail(&mut self, process: u64, rejected: bool, code: &str) {
         let (time, index) = (self.tick(), self.index());
-        let value = Refusal { rejected, replayed: false };
+        let value = Refusal { rejected, replayed: false, left: None };
         let (f, error) = (String::new(), code.to_owned());
         self.events.push(Event::Fail { process, time, index, f, value, error });
     }

@@ -1,0 +1,63 @@
+//! Customers' limits: how one is set, what is paid within them, and how it is read what counts against them.
+
+use std::cell::RefCell;
+use std::time::Duration;
+
+use anyhow::Context;
+use client::{Client, CustomerRequest, Error, Freshness, NewPayment, Posted, Rejection};
+
+use super::{Book, REQUEST_MAX, money};
+use crate::history::{Answer, CustomerSeen};
+
+/// Has a customer let himself pay so much in a day, however often that takes.
+///
+/// # Errors
+/// When it cannot be set.
+pub(crate) async fn set_limit(
+    client: &Client,
+    book: &RefCell<Book>,
+    name: &str,
+    day_max: i64,
+) -> anyhow::Result<()> {
+    let account = book.borrow().account(name)?;
+    let request = CustomerRequest::limit(account, Some(money(day_max)?.amount));
+    let client = client.clone().with_timeout(Duration::from_secs(30));
+    client.change_customer(&request).await.with_context(|| format!("limiting {name}"))?;
+    Ok(())
+}
+
+/// Pays a shop: by its name, or by its printed code.
+pub(super) async fn spend(
+    client: &Client,
+    book: &RefCell<Book>,
+    (id, from, to, amount): (&str, &str, &str, i64),
+    is_scanned: bool,
+) -> anyhow::Result<Result<Posted, Error>> {
+    let new = {
+        let mut book = book.borrow_mut();
+        let (from, to) = (book.account(from)?, book.account(to)?);
+        let payee = if is_scanned { format!("paycore:accounts/{to}") } else { to.to_string() };
+        NewPayment::new(from, payee, money(amount)?).with_key(book.key(id))
+    };
+    Ok(client.clone().with_timeout(REQUEST_MAX).pay(&new).await)
+}
+
+/// Reads a customer.
+pub(super) async fn read(
+    client: &Client,
+    book: &RefCell<Book>,
+    name: &str,
+) -> anyhow::Result<Result<Answer, Error>> {
+    let id = book.borrow().account(name)?;
+    let told = client.customer(id, Freshness::Linearizable).await;
+    Ok(told.map(|customer| {
+        let (paid, at_ms) = (customer.paid, customer.position.time.0);
+        Answer::ReadCustomer(CustomerSeen { account: name.to_owned(), paid, at_ms })
+    }))
+}
+
+/// What a limit that has refused something still allows.
+pub(super) fn left(error: &Error) -> Option<i64> {
+    let Some(Rejection::LimitExceeded { left, .. }) = error.rejection() else { return None };
+    i64::try_from(left).ok()
+}

@@ -1,0 +1,150 @@
+//! What callers ask of limits: they all pay from the same few customers, until those may pay no more, and then from the next.
+//!
+//! A day's limit is reached once. So a run has as many customers as it takes to be near somebody's limit all the time.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use rand::RngExt;
+use rand::rngs::StdRng;
+
+use super::{Kind as Any, OPENING, Workload};
+use crate::history::{Call, End, LIMIT_EXCEEDED, Limits};
+
+/// What customers let themselves pay in a day, in turn: less than printed codes allow, and more.
+const OWN_DAY_MAX: [i64; 2] = [45_000, 80_000];
+/// What anybody may pay by printed codes in a day, and ever out of an account of the first class, where no table says otherwise.
+const STATIC_CODE_DAY_MAX: i64 = 50_000;
+const EVER_MAX: i64 = 100_000;
+/// More than any limit allows.
+const TOO_MUCH: i64 = 200_000;
+/// What a customer begins with: only limits stop him.
+const PAYERS_OPENING: i64 = 1_000_000;
+/// Accounts that are paid: `s…`.
+const SHOPS: u64 = 4;
+/// What is paid at once, at the most.
+const PAYMENT_MAX: i64 = 4_000;
+/// Customers who pay at the same time.
+const RACING: usize = 2;
+/// After so many refusals it is the next customer's turn.
+const REFUSALS_MAX: u32 = 12;
+/// Payments that a customer is opened for: fewer than his turn takes on average, so that some are left at the end.
+const PAYMENTS_EACH: u64 = 32;
+/// Customers of a run at the most: every whole picture has them all.
+const PAYERS_MAX: u64 = 512;
+
+/// One kind of call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Spend,
+    Read,
+}
+
+/// Customers in the order of their turns, each with how often he was refused in it.
+#[derive(Default)]
+pub(super) struct Payers(VecDeque<(String, u32)>);
+
+impl Payers {
+    /// These, in the order of their names.
+    pub(super) fn of(limits: &BTreeMap<String, Limits>) -> Self {
+        Self(limits.keys().map(|name| (name.clone(), 0)).collect())
+    }
+
+    /// The next call. `id` is the name of a new key.
+    pub(super) fn next(&self, kind: Kind, id: String, rng: &mut StdRng) -> Call {
+        let racing = self.0.get(rng.random_range(0..RACING));
+        let from = racing.map_or_else(|| payer(0), |(name, _)| name.clone());
+        match kind {
+            Kind::Read => Call::ReadCustomer { account: from },
+            Kind::Spend => {
+                let to = shop(rng.random_range(0..SHOPS));
+                let amount = rng.random_range(1..=PAYMENT_MAX);
+                Call::Spend { id, from, to, amount, is_scanned: rng.random_ratio(3, 4) }
+            }
+        }
+    }
+
+    /// A call has ended.
+    pub(super) fn learn(&mut self, call: &Call, end: &End) {
+        let (Call::Spend { from, .. }, End::Fail(_, code)) = (call, end) else { return };
+        let place = self.0.iter().take(RACING).position(|(name, _)| name == from);
+        let Some(place) = place.filter(|_| code == LIMIT_EXCEEDED) else { return };
+        let Some((name, refusals)) = self.0.remove(place) else { return };
+        match refusals.saturating_add(1) {
+            REFUSALS_MAX => self.0.push_back((name, 0)),
+            refusals => self.0.insert(place, (name, refusals)),
+        }
+    }
+}
+
+/// The customers `l…` of a run that makes so many calls, each with his limits; nobody, when it does not race for limits.
+pub(crate) fn payers(workloads: &[Workload], calls: u64) -> BTreeMap<String, Limits> {
+    if !workloads.contains(&Workload::Limits) {
+        return BTreeMap::new();
+    }
+    let (mut all, mut spends) = (0_u64, 0_u64);
+    for (kind, weight) in workloads.iter().flat_map(|workload| workload.mix()) {
+        all = all.saturating_add(u64::from(*weight));
+        if *kind == Any::Limit(Kind::Spend) {
+            spends = spends.saturating_add(u64::from(*weight));
+        }
+    }
+    let payments = calls.saturating_mul(spends).checked_div(all).unwrap_or(0);
+    let count = payments.div_ceil(PAYMENTS_EACH).clamp(2, PAYERS_MAX);
+    let limited = |(n, own_day): (u64, i64)| {
+        (payer(n), Limits { own_day, static_code_day: STATIC_CODE_DAY_MAX, ever: EVER_MAX })
+    };
+    (0..count).zip(OWN_DAY_MAX.into_iter().cycle()).map(limited).collect()
+}
+
+/// The wallets of these customers and of their shops, with what they begin with.
+pub(crate) fn wallets(limits: &BTreeMap<String, Limits>) -> BTreeMap<String, i64> {
+    let shops = if limits.is_empty() { 0 } else { SHOPS };
+    let shops = (0..shops).map(|n| (shop(n), OPENING));
+    limits.keys().map(|name| (name.clone(), PAYERS_OPENING)).chain(shops).collect()
+}
+
+/// What shows a customer's counters. Those of the day cannot be read: whoever asks for too much hears what they leave.
+pub(crate) fn last_calls(account: &str) -> [Call; 3] {
+    let too_much = |way: &str, is_scanned: bool| Call::Spend {
+        id: format!("{account}-{way}"),
+        from: account.to_owned(),
+        to: shop(0),
+        amount: TOO_MUCH,
+        is_scanned,
+    };
+    let read = Call::ReadCustomer { account: account.to_owned() };
+    [too_much("named", false), too_much("scanned", true), read]
+}
+
+fn payer(n: u64) -> String {
+    format!("l{n:03}")
+}
+
+fn shop(n: u64) -> String {
+    format!("s{n}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::Refusal;
+
+    #[test]
+    fn a_longer_run_has_more_customers_and_other_workloads_have_none() {
+        let count = |calls| payers(&[Workload::Limits], calls).len();
+        assert_eq!([0, 4_800, u64::MAX].map(count), [2, 120, 512]);
+        assert!(wallets(&payers(&[Workload::Bank], 4_800)).is_empty());
+    }
+
+    #[test]
+    fn who_is_refused_again_and_again_makes_room_for_the_next() {
+        let mut turns = Payers::of(&payers(&[Workload::Limits], 4_800));
+        let [call, ..] = last_calls("l000");
+        let refused = End::Fail(Refusal::default(), LIMIT_EXCEEDED.to_owned());
+        for _ in 0..REFUSALS_MAX {
+            assert_eq!(turns.0[0].0, "l000");
+            turns.learn(&call, &refused);
+        }
+        assert_eq!([&turns.0[0].0, &turns.0[1].0], ["l001", "l002"]);
+    }
+}
