@@ -3,9 +3,10 @@
 //! Each node has a thread, a port, a log and a data directory of its own, and syncs what it writes; only the process is
 //! shared. Two accounts are opened, a bank stands ready whose cards can be repaid, and the screen shows what to type next.
 
+mod bench;
+
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -22,10 +23,11 @@ use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::{Alias, Money, OpenAccountRequest, PutAliasRequest};
 
 use crate::bank::{self, Secret};
+use crate::bench::Workload;
 use crate::cli::Invocation;
 use crate::config::{Topology, Trace};
 use crate::context::{self, Aliases};
-use crate::exit::{Failure, INTERNAL};
+use crate::exit::Failure;
 use crate::server::gateway::Guests;
 use crate::server::{Ports, Sockets, Supervisor, gateway as door, node};
 
@@ -59,16 +61,23 @@ pub(crate) struct Args {
     /// Let the system choose the ports
     #[arg(long)]
     random_ports: bool,
-    /// Put a bench's load on it, such as spring-festival, and end with that. Not checkout or repayment: they start a cluster of their own
-    #[arg(long, value_name = "WORKLOAD")]
-    bench: Option<String>,
+    /// Run a bench, and end with that. Those of transfers and envelope-rush put their load on the demo; the others start processes
+    /// of their own instead, on any free ports
+    #[arg(long, value_name = "WORKLOAD", value_enum)]
+    bench: Option<Workload>,
     /// Keep the data here instead of removing it on exit
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
+    /// Flags for the bench, such as `-- --duration 10s`
+    #[arg(last = true, value_name = "BENCH_FLAGS", requires = "bench")]
+    bench_flags: Vec<String>,
 }
 
 /// Runs the demo until it is asked to stop.
 pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    if let Some(workload) = args.bench.filter(|workload| workload.wants_own_cluster()) {
+        return bench::alone(args, workload);
+    }
     let mut log = around.settings.log.clone();
     if log.level == "info" {
         // The screen belongs to the demo; what goes wrong is still said, but for what is usual in a first second: a
@@ -89,8 +98,8 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         let statuses = ready(&topology, &threads).await?;
         open_accounts(&topology).await?;
         show(args, around, &topology, &statuses)?;
-        if let Some(workload) = &args.bench {
-            return bench(workload, gateway_address(&topology)).await;
+        if let Some(workload) = args.bench {
+            return bench::run(args, workload, Some(gateway_address(&topology))).await;
         }
         tokio::select! {
             asked = crate::server::asked_to_stop() => asked,
@@ -307,36 +316,6 @@ async fn open_accounts(topology: &Topology) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Has this program's bench put load on the demo: a process of its own, as its users are.
-async fn bench(workload: &str, gateway: &str) -> Result<(), Failure> {
-    let program = std::env::current_exe().map_err(|why| Failure::io("this program", &why))?;
-    let failed = |why: std::io::Error| Failure::io("the bench", &why);
-    let mut command = Command::new(program);
-    command.args(["bench", workload, "--cluster", &format!("http://{gateway}")]);
-    command.env(crate::bench::PARENT, std::process::id().to_string());
-    let mut running = command.spawn().map_err(failed)?;
-    let mut asked = std::pin::pin!(crate::server::asked_to_stop());
-    let ended = loop {
-        if let Some(ended) = running.try_wait().map_err(failed)? {
-            break ended;
-        }
-        tokio::select! {
-            () = tokio::time::sleep(ASK_EVERY) => {}
-            // Whoever interrupts the demo in a terminal has interrupted its bench, too; and who asks by a signal means both.
-            asked = &mut asked => {
-                drop(running.kill());
-                drop(running.wait());
-                return asked;
-            }
-        }
-    };
-    if ended.success() {
-        return Ok(());
-    }
-    let code = ended.code().and_then(|code| u8::try_from(code).ok());
-    Err(Failure::new(code.unwrap_or(INTERNAL), "the bench has not ended well"))
-}
-
 fn show(
     args: &Args,
     around: &Invocation,
@@ -385,6 +364,7 @@ fn show(
         "statement acc_wang",
         "hold place acc_lin acc_wang 20.00 --currency CNY --for 1h",
         "envelope send acc_lin --total 88.88 --shares 10 --random",
+        "envelope claim env_… acc_wang",
         "offer send acc_lin acc_wang 20.00 --currency CNY",
         "repayment send acc_lin sim/tok_lin 600.00 --currency CNY",
         "card list acc_lin",
@@ -394,6 +374,10 @@ fn show(
         "account open --alias acc_chen --currency CNY",
     ] {
         screen.line(&format!("  {program} {line}{door}"))?;
+    }
+    screen.line("\nUnder load, each on a cluster of its own, with a verdict and a report:\n")?;
+    for workload in ["spring-festival", "envelope-rush", "checkout", "repayment"] {
+        screen.line(&format!("  {program} bench {workload} --duration 30s"))?;
     }
     screen.line("\nCtrl-C ends it.")
 }

@@ -109,9 +109,10 @@ fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
     ] {
         let out = home.path().join(workload);
         let dir = out.to_str().unwrap();
-        let load = ["bench", workload, "--shards", "2", "--count", "600", "--accounts", "100"];
+        let demo = ["demo", "--bench", workload, "--"];
+        let load = ["--shards", "2", "--count", "600", "--accounts", "100"];
         let rest = ["--connections", "8", "--chaos", chaos, "--out", dir, "-o", "json"];
-        let output = run(home.path(), &[&load[..], &rest[..]].concat());
+        let output = run(home.path(), &[&demo[..], &load[..], &rest[..]].concat());
         assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
         let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
         let ended = &summary["ended"];

@@ -124,7 +124,7 @@ impl Args {
 /// What is done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Workload {
+pub(crate) enum Workload {
     /// Transfers between any two accounts.
     TransferUniform,
     /// Transfers of which most pay one merchant.
@@ -145,6 +145,28 @@ pub(super) enum Workload {
     /// Transfers between any two accounts, while as many things fall due at once as --due says: cards that are repaid by themselves, and
     /// holds that nobody has posted.
     Midnight,
+}
+
+impl Workload {
+    /// As the command line has it.
+    pub(crate) fn name(self) -> String {
+        flag(&self)
+    }
+
+    /// Whether it takes a cluster that the run starts: to kill a leader, or to read what only that and its bank write down.
+    pub(crate) const fn wants_own_cluster(self) -> bool {
+        match self {
+            Self::TransferUniform
+            | Self::TransferHot
+            | Self::TransferSingle
+            | Self::EnvelopeRush => false,
+            Self::SpringFestival
+            | Self::Checkout
+            | Self::Offer
+            | Self::Repayment
+            | Self::Midnight => true,
+        }
+    }
 }
 
 /// What nodes keep their checkpoints in.
@@ -195,7 +217,31 @@ fn percent(text: &str) -> Result<u8, String> {
 
 #[cfg(test)]
 mod tests {
+    use clap::Parser;
+
     use super::*;
+    use crate::bench::plan::Plan;
+    use crate::config::settings::Client;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        args: Args,
+    }
+
+    #[test]
+    fn whatever_is_refused_or_kills_nobody_on_another_cluster_wants_its_own() {
+        for workload in Workload::value_variants() {
+            let name = workload.name();
+            let faults = |more: &[&str]| {
+                let words = [&["bench", name.as_str()][..], more].concat();
+                let args = Line::try_parse_from(words).unwrap().args;
+                Plan::of(&args, &Client::default()).ok().map(|plan| plan.chaos.len())
+            };
+            let is_less = faults(&["--cluster", "127.0.0.1:1"]) != faults(&[]);
+            assert_eq!(workload.wants_own_cluster(), is_less, "{name}");
+        }
+    }
 
     #[test]
     fn percentages_are_read_as_written() {

@@ -55,7 +55,7 @@ mod trial;
 mod unary;
 mod watch;
 
-pub(crate) use args::Args;
+pub(crate) use args::{Args, Workload};
 pub(crate) use command::run;
 pub(crate) use files::Files;
 pub(crate) use intents::Intents;

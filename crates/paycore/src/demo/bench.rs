@@ -1,0 +1,55 @@
+//! `demo --bench`: this program's bench in a process of its own, as the demo's users are.
+
+use std::process::Command;
+
+use super::{ASK_EVERY, Args};
+use crate::bench::{PARENT, Workload};
+use crate::exit::{Failure, INTERNAL};
+
+/// Runs a bench that starts its own cluster. The demo's would only take processor and disk from it, and is not started.
+pub(super) fn alone(args: &Args, workload: Workload) -> Result<(), Failure> {
+    if args.data.is_some() {
+        let why = format!("{} starts a cluster of its own, in the run's folder", workload.name());
+        return Err(
+            Failure::usage(why).with_hint("leave --data out; `-- --out DIR` names that folder")
+        );
+    }
+    crate::cli::block_on(run(args, workload, None))
+}
+
+/// Runs a bench to its end: at a gateway, or on a cluster that it starts.
+pub(super) async fn run(
+    args: &Args,
+    workload: Workload,
+    gateway: Option<&str>,
+) -> Result<(), Failure> {
+    let program = std::env::current_exe().map_err(|why| Failure::io("this program", &why))?;
+    let failed = |why: std::io::Error| Failure::io("the bench", &why);
+    let mut command = Command::new(program);
+    command.arg("bench").arg(workload.name());
+    if let Some(gateway) = gateway {
+        command.arg("--cluster").arg(format!("http://{gateway}"));
+    }
+    command.args(&args.bench_flags).env(PARENT, std::process::id().to_string());
+    let mut running = command.spawn().map_err(failed)?;
+    let mut asked = std::pin::pin!(crate::server::asked_to_stop());
+    let ended = loop {
+        if let Some(ended) = running.try_wait().map_err(failed)? {
+            break ended;
+        }
+        tokio::select! {
+            () = tokio::time::sleep(ASK_EVERY) => {}
+            // Whoever interrupts the demo in a terminal has interrupted its bench, too; and who asks by a signal means both.
+            asked = &mut asked => {
+                drop(running.kill());
+                drop(running.wait());
+                return asked;
+            }
+        }
+    };
+    if ended.success() {
+        return Ok(());
+    }
+    let code = ended.code().and_then(|code| u8::try_from(code).ok());
+    Err(Failure::new(code.unwrap_or(INTERNAL), "the bench has not ended well"))
+}
