@@ -65,6 +65,9 @@ pub(crate) struct Args {
     /// of their own instead, on any free ports
     #[arg(long, value_name = "WORKLOAD", value_enum)]
     bench: Option<Workload>,
+    /// Show the bench's report in a browser at the end
+    #[arg(long, requires = "bench")]
+    open: bool,
     /// Keep the data here instead of removing it on exit
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,

@@ -13,6 +13,8 @@ fn paycore(home: &Path, args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_paycore"));
     // Nobody's settings but the defaults.
     command.env("HOME", home).env_remove("XDG_CONFIG_HOME").env_remove("PAYCORE_CONTEXT");
+    // And nobody's browser.
+    command.env("BROWSER", home.join("no-browser"));
     command.args(args);
     command
 }
@@ -109,12 +111,13 @@ fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
     ] {
         let out = home.path().join(workload);
         let dir = out.to_str().unwrap();
-        let demo = ["demo", "--bench", workload, "--"];
+        let demo = ["demo", "--bench", workload, "--open", "--"];
         let load = ["--shards", "2", "--count", "600", "--accounts", "100"];
         let rest = ["--connections", "8", "--chaos", chaos, "--out", dir, "-o", "json"];
         let output = run(home.path(), &[&demo[..], &load[..], &rest[..]].concat());
         assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
         let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert!(errors(&output).contains(&format!("the report is {dir}/report.html")));
         let ended = &summary["ended"];
         let (done, refunded) = (number(&ended["done"]), number(&ended["refunded"]));
         assert!(done + refunded == 600 && done > 400 && refunded > 10, "{summary}");

@@ -106,6 +106,9 @@ pub(crate) struct Args {
     /// The run's folder. A new one in `runs` if nothing is said.
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
+    /// Show the report in a browser at the end: the program that BROWSER names, or the desktop's.
+    #[arg(long)]
+    pub(super) open: bool,
     /// What must be reached, such as `p99<=100ms,pause_max<=5s,posted_per_s>=150000`.
     #[arg(long, value_name = "EXPR", value_delimiter = ',')]
     pub(super) slo: Vec<Objective>,

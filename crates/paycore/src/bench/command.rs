@@ -4,6 +4,7 @@ use anyhow::Context;
 use tokio::task::LocalSet;
 
 use super::args::{Args, flag};
+use super::browser;
 use super::files::Files;
 use super::plan::Plan;
 use super::run::Stage;
@@ -42,6 +43,9 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), exit::Failure>
     around
         .screen
         .say(format_args!("report     {dir}/report.html\nagain      paycore verify {dir}"));
+    if args.open {
+        browser::open(&files.dir().join("report.html"), around.screen);
+    }
     conclude(args, &summary)
 }
 

@@ -15,6 +15,7 @@ mod accounts;
 mod answers;
 mod args;
 mod batches;
+mod browser;
 mod chaos;
 mod cluster;
 mod codes;

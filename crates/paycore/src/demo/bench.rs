@@ -30,6 +30,9 @@ pub(super) async fn run(
     if let Some(gateway) = gateway {
         command.arg("--cluster").arg(format!("http://{gateway}"));
     }
+    if args.open {
+        command.arg("--open");
+    }
     command.args(&args.bench_flags).env(PARENT, std::process::id().to_string());
     let mut running = command.spawn().map_err(failed)?;
     let mut asked = std::pin::pin!(crate::server::asked_to_stop());
