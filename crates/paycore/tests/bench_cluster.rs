@@ -47,11 +47,15 @@ fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
     let boss = format!("--api-key {}", keys[0]);
 
     // Money that is there before does not count.
-    for out in ["first", "second"] {
-        let (code, summary, err) = bench(out, &format!("{boss} --alone --slo pause_max<=60s"));
+    let beside = format!("--baseline {}", cluster.home.path().join("first").display());
+    for (out, more) in [("first", ""), ("second", beside.as_str())] {
+        let (code, summary, err) =
+            bench(out, &format!("{boss} --alone --slo pause_max<=60s {more}"));
         assert_eq!(code, 0, "{err}");
         let summary: Value = serde_json::from_str(&summary).unwrap();
         assert_eq!((&summary["posted"], &summary["nodes"]), (&300.into(), &Value::Null));
+        let compared = &summary["baseline"]["measures"][0]["now"];
+        assert_eq!(*compared == summary["posted_per_s"], out == "second", "{summary}");
         let pause = summary["pause_max_us"].as_u64().unwrap();
         assert!(pause > 0 && pause <= summary["latency_us"]["max"].as_u64().unwrap(), "{summary}");
         let checks = summary["verdict"]["checks"].as_array().unwrap();

@@ -109,6 +109,9 @@ pub(crate) struct Args {
     /// Show the report in a browser at the end: the program that BROWSER names, or the desktop's.
     #[arg(long)]
     pub(super) open: bool,
+    /// An earlier run's folder, or `last`: its rates and latencies are shown beside this run's.
+    #[arg(long, value_name = "DIR")]
+    pub(super) baseline: Option<PathBuf>,
     /// What must be reached, such as `p99<=100ms,pause_max<=5s,posted_per_s>=150000`.
     #[arg(long, value_name = "EXPR", value_delimiter = ',')]
     pub(super) slo: Vec<Objective>,

@@ -4,6 +4,7 @@ use anyhow::Context;
 use tokio::task::LocalSet;
 
 use super::args::{Args, flag};
+use super::baseline::Baseline;
 use super::browser;
 use super::files::Files;
 use super::plan::Plan;
@@ -22,9 +23,12 @@ const INTERRUPTED: u8 = 130;
 pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), exit::Failure> {
     crate::server::silence();
     let plan = Plan::of(args, &around.settings.client)?;
+    // Read before this run becomes the `last` one.
+    let baseline = args.baseline.as_deref().map(Baseline::read).transpose()?;
     let files = Files::create(args.out.as_deref(), &flag(&plan.workload))?;
     let program = std::env::current_exe().context("where this program is")?;
-    let stage = Stage { plan: &plan, files: &files, screen: around.screen, program: &program };
+    let (screen, baseline) = (around.screen, baseline.as_ref());
+    let stage = Stage { plan: &plan, files: &files, screen, program: &program, baseline };
     stage.announce();
     let local = LocalSet::new();
     let summary = block_on(local.run_until(async {

@@ -14,6 +14,7 @@
 mod accounts;
 mod answers;
 mod args;
+mod baseline;
 mod batches;
 mod browser;
 mod chaos;

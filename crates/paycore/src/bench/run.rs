@@ -14,6 +14,7 @@ use tokio::sync::Notify;
 
 use super::accounts;
 use super::args::{Door, flag};
+use super::baseline::Baseline;
 use super::chaos;
 use super::cluster::{Cluster, Layout};
 use super::environment::Environment;
@@ -65,6 +66,8 @@ pub(super) struct Stage<'a> {
     pub(super) screen: Screen,
     /// `paycore` itself, for nodes and gateway.
     pub(super) program: &'a Path,
+    /// What it is compared with.
+    pub(super) baseline: Option<&'a Baseline>,
 }
 
 impl Stage<'_> {
@@ -113,7 +116,7 @@ impl Stage<'_> {
             verdict.add(crashes(cluster), |verdict| &mut verdict.crashed);
             cluster.stop_all().await?;
         }
-        let summary = summary.with(struck, verdict.closed());
+        let summary = summary.with(struck, verdict.closed()).beside(self.baseline)?;
         if let (Some(cluster), true) = (&cluster, summary.verdict.ok) {
             // What is only evidence of nothing having happened would soon fill the disk.
             cluster.remove_data()?;

@@ -7,6 +7,7 @@ use hdrhistogram::Histogram;
 use serde::Serialize;
 
 use super::args::flag;
+use super::baseline::{Baseline, Comparison};
 use super::chaos::Struck;
 use super::plan::{Plan, Target};
 use super::process::Usage;
@@ -86,6 +87,9 @@ pub(super) struct Summary {
     history_indexed: Option<u64>,
     leaders: Vec<Leader>,
     faults: Vec<Struck>,
+    /// The run beside an earlier one, if one was named.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    baseline: Option<Comparison>,
     pub(super) verdict: Verdict,
     #[serde(skip)]
     calm: Latency,
@@ -187,13 +191,8 @@ impl Summary {
             latency_us_beside: (!tally.latency_beside.is_empty())
                 .then(|| Latency::of(&tally.latency_beside)),
             pause_max_us: tally.pause_max_us,
-            latency_us_calm: None,
             slowest: tally.slowest.clone(),
             phases: phases(plan, tally),
-            envelopes: None,
-            views: None,
-            share_sizes: Vec::new(),
-            ended: BTreeMap::new(),
             rss_bytes_max,
             disk_bytes: cost.disk_bytes.clone(),
             cpu_s: cpu_s
@@ -202,9 +201,8 @@ impl Summary {
             checkpoints: spawned.map(|_| seen.checkpoints),
             history_indexed: seen.history_indexed,
             leaders: seen.leaders.clone(),
-            faults: Vec::new(),
-            verdict: Verdict::default(),
             calm: Latency::of(&tally.latency_calm),
+            ..Self::default()
         }
     }
 
@@ -231,6 +229,14 @@ impl Summary {
         self.faults = faults;
         self.verdict = verdict;
         self
+    }
+
+    /// The summary beside an earlier run's, if there is one.
+    pub(super) fn beside(mut self, earlier: Option<&Baseline>) -> serde_json::Result<Self> {
+        if let Some(earlier) = earlier {
+            self.baseline = Some(earlier.compare(&serde_json::to_value(&self)?));
+        }
+        Ok(self)
     }
 }
 
@@ -310,6 +316,7 @@ impl Show for Summary {
                 name.trim_matches('"')
             ));
         }
+        lines.extend(self.baseline.iter().flat_map(Comparison::lines));
         for line in self.verdict.lines() {
             let painted = match line.split_whitespace().next() {
                 Some("PASS" | "OK:") => paint.good(&line),

@@ -52,7 +52,8 @@ fn run(
     change(&mut plan);
     let streams = Streams { out_is_tty: false, err_is_tty: false, no_color: true };
     let screen = Screen::new(Format::Table, Color::Never, true, streams);
-    let stage = Stage { plan: &plan, files: &files, screen, program: Path::new("unused") };
+    let stage =
+        Stage { plan: &plan, files: &files, screen, program: Path::new("unused"), baseline: None };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let summary = runtime.block_on(LocalSet::new().run_until(stage.run())).unwrap();
     let json = serde_json::to_value(&summary).unwrap();
