@@ -86,6 +86,11 @@ fn a_rush_for_envelopes_outlives_its_leader() {
     assert!(paid > 100 && late > 2 * paid, "{summary}");
     assert_eq!(number(&summary["requests"]), paid + late);
     assert!(number(&summary["views"]) >= 2 * paid);
+    let yuan = |place: &str| number(&summary["conservation"][0][place]);
+    assert!(yuan("orders") > 0, "envelopes are sent ahead of their claims: {summary}");
+    assert_eq!(yuan("customers") + yuan("orders") + yuan("under_way"), yuan("opening"));
+    let page = std::fs::read_to_string(out.join("report.html")).unwrap();
+    assert!(page.contains("\"share_sizes_expected\":[") && page.contains("\"applied\":[{"));
     assert!(summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "it bit");
 
     let again = run(home.path(), &["verify", dir]);

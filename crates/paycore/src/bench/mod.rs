@@ -16,6 +16,7 @@ mod answers;
 mod args;
 mod baseline;
 mod batches;
+mod books;
 mod browser;
 mod chaos;
 mod cluster;

@@ -5,6 +5,7 @@ use serde::Serialize;
 use super::environment::Environment;
 use super::summary::Summary;
 use super::tally::{Second, Tally};
+use super::watch::Applied;
 
 /// The page; its script draws what stands in the data.
 const PAGE: &str = include_str!("page.html");
@@ -19,6 +20,7 @@ struct Data<'a> {
     seconds: &'a [Second],
     /// Parts of all requests, and within how many microseconds they had their final outcome.
     percentiles: Vec<(f64, u64)>,
+    applied: &'a [Applied],
     environment: &'a Environment,
 }
 
@@ -29,13 +31,15 @@ const POINTS_PER_HALF: u32 = 4;
 pub(super) fn write(
     summary: &Summary,
     tally: &Tally,
+    applied: &[Applied],
     environment: &Environment,
 ) -> anyhow::Result<String> {
     let (seconds, latency) = (tally.seconds(), &tally.latency);
     let points = latency.iter_quantiles(POINTS_PER_HALF);
     let percentiles = points.map(|at| (at.quantile_iterated_to(), at.value_iterated_to()));
     let percentiles = percentiles.collect();
-    let data = serde_json::to_string(&Data { summary, seconds, percentiles, environment })?;
+    let data =
+        serde_json::to_string(&Data { summary, seconds, percentiles, applied, environment })?;
     // Within a script, `</` would end it.
     Ok(PAGE.replacen(DATA, &data.replace("</", "<\\/"), 1))
 }
@@ -49,7 +53,7 @@ mod tests {
         let environment = Environment::gather(std::path::Path::new("."));
         let mut tally = Tally::new(0);
         tally.tick(1_000);
-        let page = write(&Summary::default(), &tally, &environment).unwrap();
+        let page = write(&Summary::default(), &tally, &[], &environment).unwrap();
         assert!(page.contains("\"posted_per_s\":0") && !page.contains(DATA));
         for outside in ["http://", "https://", "src=", "@import", "url("] {
             let allowed = page.replace("http://www.w3.org/2000/svg", "");

@@ -15,6 +15,7 @@ use tokio::sync::Notify;
 use super::accounts;
 use super::args::{Door, flag};
 use super::baseline::Baseline;
+use super::books;
 use super::chaos;
 use super::cluster::{Cluster, Layout};
 use super::environment::Environment;
@@ -104,14 +105,14 @@ impl Stage<'_> {
                     Some(midnight) => vec![midnight.ended().await?, midnight.counted().await?],
                     None => Vec::new(),
                 };
-                let (mut verdict, share_sizes) = self.judge(&load, &scene).await?;
-                summary = summary.with_sizes(share_sizes);
+                let mut verdict = self.judge(&load, &scene, &mut summary).await?;
                 for check in done {
                     verdict.add(check, |verdict| &mut verdict.wrong);
                 }
                 verdict
             }
         };
+        summary.conservation = books::audit(&scene.reader, &mut verdict).await;
         if let Some(cluster) = &cluster {
             verdict.add(crashes(cluster), |verdict| &mut verdict.crashed);
             cluster.stop_all().await?;
@@ -124,7 +125,7 @@ impl Stage<'_> {
 
         self.files.write_json("summary.json", &summary)?;
         self.files.write("latency.hdr", &latency_log(&load.tally)?)?;
-        let page = page::write(&summary, &load.tally, &environment)?;
+        let page = page::write(&summary, &load.tally, &seen.applied, &environment)?;
         self.files.write("report.html", page.as_bytes())?;
         Ok(summary)
     }
@@ -354,12 +355,16 @@ impl Stage<'_> {
         let judge = flow::Judge { load, reader, customer, files, cluster };
         let mut judged = flow::judge(judge, flow).await?;
         judged.verdict.add(self.all_ended(load), |verdict| &mut verdict.undecided);
-        audit(&scene.reader, &mut judged.verdict).await;
         Ok(judged)
     }
 
-    /// Compares what callers were told with what the ledger says, and keeps both. Says how large shares of envelopes were, too.
-    async fn judge(&self, load: &Load, scene: &Scene<'_>) -> anyhow::Result<(Verdict, Vec<u64>)> {
+    /// Compares what callers were told with what the ledger says, and keeps both. Tells the summary what became of envelopes.
+    async fn judge(
+        &self,
+        load: &Load,
+        scene: &Scene<'_>,
+        summary: &mut Summary,
+    ) -> anyhow::Result<Verdict> {
         let mut verdict = Verdict::default();
         verdict.add(self.all_ended(load), |verdict| &mut verdict.undecided);
         let replays = replays::ask(&Lane::to(scene.gate), load).await?;
@@ -378,8 +383,9 @@ impl Stage<'_> {
             let judge = Judge { whose, kept: &kept, envelopes: &load.envelopes };
             let record = rush::check(judge, &mut verdict).await?;
             self.keep_rush(rush, load, &kept, &record)?;
-            audit(&scene.reader, &mut verdict).await;
-            return Ok((verdict, rush::sizes(&record)));
+            summary.share_sizes = rush::sizes(&record);
+            summary.share_sizes_expected = rush::sizes_expected(rush, &record);
+            return Ok(verdict);
         }
         let keep = if load.calls.are_whole() && load.intents.accounts <= HISTORY_ACCOUNTS_MAX {
             Keep::Books(Books::default())
@@ -398,8 +404,7 @@ impl Stage<'_> {
                 kept.write(&self.files.told())?;
             }
         }
-        audit(&scene.reader, &mut verdict).await;
-        Ok((verdict, Vec::new()))
+        Ok(verdict)
     }
 
     /// Keeps what claimers were told and what the ledger says: as a history, unless there were too many.
@@ -469,24 +474,6 @@ struct Scene<'g> {
     reader: Reader,
     /// What the shards' own accounts had, if the run has them for itself.
     before: Option<Before>,
-}
-
-/// Has the ledger's own books compared, by the live audit.
-async fn audit(reader: &Reader, verdict: &mut Verdict) {
-    let mut audited = Check::of("the live audit could be made");
-    audited.looked_at(1);
-    let mut sums = Check::of("by the live audit, the books of all shards add up");
-    match reader.audit().await {
-        Ok(found) => {
-            sums.looked_at(u64::try_from(found.parts.len()).unwrap_or(u64::MAX));
-            for discrepancy in found.discrepancies {
-                sums.broken(|| discrepancy.detail);
-            }
-            verdict.add(sums, |verdict| &mut verdict.broken_books);
-        }
-        Err(why) => audited.broken(|| format!("{why:#}")),
-    }
-    verdict.add(audited, |verdict| &mut verdict.undecided);
 }
 
 fn crashes(cluster: &Cluster) -> Check {

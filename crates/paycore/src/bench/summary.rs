@@ -8,8 +8,9 @@ use serde::Serialize;
 
 use super::args::flag;
 use super::baseline::{Baseline, Comparison};
+use super::books::Conserved;
 use super::chaos::Struck;
-use super::plan::{Plan, Target};
+use super::plan::{Plan, Target, Until};
 use super::process::Usage;
 use super::rhythm::Part;
 use super::tally::{Slow, Tally, per_second};
@@ -27,6 +28,9 @@ pub(super) struct Summary {
     workload: String,
     seed: u64,
     duration_s: f64,
+    /// For how long requests were to be made, unless their number was said.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    planned_s: Option<f64>,
     nodes: Option<u8>,
     shards: u16,
     batch: usize,
@@ -76,7 +80,12 @@ pub(super) struct Summary {
     views: Option<u64>,
     /// How large their shares were: how many had so many tenths of an equal one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    share_sizes: Vec<u64>,
+    pub(super) share_sizes: Vec<u64>,
+    /// The same of as many that the bench has drawn itself, by the same rule.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) share_sizes_expected: Vec<u64>,
+    /// Where the money of the whole cluster was at the end, by currency.
+    pub(super) conservation: Vec<Conserved>,
     /// How many checkouts or repayments ended in which way, once banks had said what they did.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     ended: BTreeMap<&'static str, u64>,
@@ -164,6 +173,10 @@ impl Summary {
             workload: flag(&plan.workload),
             seed: plan.seed,
             duration_s: length.as_secs_f64(),
+            planned_s: match plan.until {
+                Until::Time(planned) => Some(planned.as_secs_f64()),
+                Until::Count(_) => None,
+            },
             nodes: spawned,
             shards: plan.shards,
             batch: plan.batch,
@@ -210,11 +223,6 @@ impl Summary {
     pub(super) fn of_rush(mut self, envelopes: u64, views: u64) -> Self {
         (self.envelopes, self.views) = (Some(envelopes), Some(views));
         self
-    }
-
-    /// The summary with how large shares were.
-    pub(super) fn with_sizes(self, share_sizes: Vec<u64>) -> Self {
-        Self { share_sizes, ..self }
     }
 
     /// The summary of checkouts or repayments: with how they ended.

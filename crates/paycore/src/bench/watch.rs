@@ -26,6 +26,8 @@ pub(super) struct Seen {
     /// Lines that the run has written to customers' statements, and that could be read when its clock stopped. Unknown
     /// where nodes are killed or not ours, or a shard changed its leader.
     pub(super) history_indexed: Option<u64>,
+    /// How far each node was whenever it answered.
+    pub(super) applied: Vec<Applied>,
     /// Each replica's newest checkpoint, by node and its place among the node's answers.
     newest: BTreeMap<(u64, usize), u64>,
 }
@@ -39,6 +41,16 @@ pub(super) struct Leader {
     pub(super) node: u64,
     /// Its term.
     pub(super) term: u64,
+}
+
+/// How far a node was.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct Applied {
+    /// When, in milliseconds after the beginning.
+    at_ms: u64,
+    node: u64,
+    /// Entries that it had applied, of all its shards together.
+    entries: u64,
 }
 
 /// Ends a second every second, and says what it was like, until dropped: in a line of its own, or drawn over the last.
@@ -95,6 +107,10 @@ pub(super) async fn nodes(cluster: &Cluster, shards: u16, clock: Clock, seen: &R
         for (node, address) in cluster.addresses() {
             let Ok(statuses) = status::ask(address, &shards).await else { continue };
             let mut seen = seen.borrow_mut();
+            if !statuses.is_empty() {
+                let entries = statuses.iter().map(|(_, status)| status.applied_index).sum();
+                seen.applied.push(Applied { at_ms: clock.now_ms(), node: *node, entries });
+            }
             for (shard, status) in &statuses {
                 if *shard == 0 && status.leads {
                     seen.leads(clock.now_ms(), *node, status.term);

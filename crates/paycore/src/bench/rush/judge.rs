@@ -8,14 +8,11 @@ use futures::stream;
 use wire::convert::EnvelopeId;
 use wire::proto::v1;
 
-use super::{EACH, Envelopes};
+use super::Envelopes;
 use crate::bench::intents::{Intents, OPENING};
 use crate::bench::statements::{self, CONCURRENT, Reader, Whose};
 use crate::bench::trial;
 use crate::verify::{Balances, Check, Envelope, Kept, RushRecord, Shares, Verdict};
-
-/// Sizes of shares that are told apart: up to three times an equal one.
-const SIZES: usize = 31;
 
 /// What a rush is judged by.
 pub(in crate::bench) struct Judge<'a> {
@@ -65,19 +62,6 @@ pub(in crate::bench) async fn check(
         trial::balance(whose.reader, before, &totals, verdict).await;
     }
     Ok(record)
-}
-
-/// How large shares were: how many had so many tenths of an equal one; the last number counts all above.
-pub(in crate::bench) fn sizes(record: &RushRecord) -> Vec<u64> {
-    let mut sizes = vec![0_u64; SIZES];
-    let shares = record.envelopes.iter().flat_map(|envelope| &envelope.shares);
-    for (_, amount) in shares {
-        let tenths = usize::try_from(amount.saturating_mul(10) / EACH).unwrap_or(usize::MAX);
-        if let Some(size) = sizes.get_mut(tenths.min(SIZES.saturating_sub(1))) {
-            *size = size.saturating_add(1);
-        }
-    }
-    sizes
 }
 
 async fn read(reader: &Reader, intents: Intents, id: EnvelopeId) -> anyhow::Result<Envelope> {

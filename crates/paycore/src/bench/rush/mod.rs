@@ -9,14 +9,16 @@ mod envelopes;
 mod history;
 mod judge;
 mod send;
+mod sizes;
 mod view;
 
 use serde::{Deserialize, Serialize};
 
 pub(super) use envelopes::Envelopes;
 pub(super) use history::{ended, grab, sent};
-pub(super) use judge::{Judge, check, sizes};
+pub(super) use judge::{Judge, check};
 pub(super) use send::Sender;
+pub(super) use sizes::{sizes, sizes_expected};
 pub(super) use view::Viewer;
 
 /// Envelopes that are claimed at the same time where nobody says otherwise: enough to keep every shard busy.

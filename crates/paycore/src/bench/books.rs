@@ -1,0 +1,56 @@
+//! The ledger's own books, by the live audit: whether they add up, and where the money is.
+
+use serde::Serialize;
+use wire::proto::v1;
+
+use super::statements::Reader;
+use crate::verify::{Check, Verdict};
+
+/// Where the money of one currency is in the whole cluster, in minor units. All but the opening make the opening.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Conserved {
+    currency: String,
+    customers: i64,
+    under_way: i64,
+    orders: i64,
+    suspense: i64,
+    banks: i64,
+    fees: i64,
+    opening: i64,
+}
+
+impl Conserved {
+    fn of(sum: v1::AuditSum) -> Self {
+        Self {
+            currency: sum.currency_code,
+            customers: sum.customers_minor,
+            under_way: sum.under_way_minor,
+            orders: sum.orders_minor,
+            suspense: sum.suspense_minor,
+            banks: sum.banks_minor,
+            fees: sum.fees_minor,
+            opening: sum.opening_minor,
+        }
+    }
+}
+
+/// Has the books compared, and adds to the verdict what is wrong with them. Says where the money is, if it could be asked.
+pub(super) async fn audit(reader: &Reader, verdict: &mut Verdict) -> Vec<Conserved> {
+    let mut audited = Check::of("the live audit could be made");
+    audited.looked_at(1);
+    let mut sums = Check::of("by the live audit, the books of all shards add up");
+    let mut conserved = Vec::new();
+    match reader.audit().await {
+        Ok(found) => {
+            sums.looked_at(u64::try_from(found.parts.len()).unwrap_or(u64::MAX));
+            for discrepancy in found.discrepancies {
+                sums.broken(|| discrepancy.detail);
+            }
+            verdict.add(sums, |verdict| &mut verdict.broken_books);
+            conserved.extend(found.sums.into_iter().map(Conserved::of));
+        }
+        Err(why) => audited.broken(|| format!("{why:#}")),
+    }
+    verdict.add(audited, |verdict| &mut verdict.undecided);
+    conserved
+}
