@@ -1,10 +1,17 @@
 //! The ledger's own books, by the live audit: whether they add up, and where the money is.
 
+use std::cell::RefCell;
+use std::time::Duration;
+
 use serde::Serialize;
 use wire::proto::v1;
 
 use super::statements::Reader;
+use super::watch::Seen;
 use crate::verify::{Check, Verdict};
+
+/// How long after one audit the next is made while a run goes on: seldom enough to be no part of its load.
+const AUDIT_AFTER: Duration = Duration::from_secs(2);
 
 /// Where the money of one currency is in the whole cluster, in minor units. All but the opening make the opening.
 #[derive(Clone, Debug, Serialize)]
@@ -31,6 +38,18 @@ impl Conserved {
             fees: sum.fees_minor,
             opening: sum.opening_minor,
         }
+    }
+}
+
+/// Has the books compared again and again while money moves, if there is somebody to ask, until dropped.
+pub(super) async fn watch(reader: Option<Reader>, seen: &RefCell<Seen>) {
+    let Some(reader) = reader else { return std::future::pending().await };
+    loop {
+        // One that cannot be made says nothing of the books; the one at the end has to be made.
+        if let Ok(found) = reader.audit().await {
+            seen.borrow_mut().audited(&found);
+        }
+        tokio::time::sleep(AUDIT_AFTER).await;
     }
 }
 

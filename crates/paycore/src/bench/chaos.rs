@@ -1,5 +1,6 @@
 //! What goes wrong on purpose during a run, and when.
 
+use std::cell::RefCell;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use tokio::sync::Notify;
 
 use super::cluster::{Cluster, Role};
 use super::load::SharedLoad;
+use super::watch::Seen;
 use crate::output::duration;
 
 /// How long what was killed stays dead.
@@ -92,7 +94,7 @@ pub(super) async fn strike(
     blows: &[Blow],
     seed: u64,
     cluster: &Cluster,
-    load: &SharedLoad,
+    (load, seen): (&SharedLoad, &RefCell<Seen>),
     over: &Notify,
 ) -> anyhow::Result<Vec<Struck>> {
     let clock = load.borrow().clock;
@@ -110,6 +112,7 @@ pub(super) async fn strike(
         for role in &roles {
             if let Some(pid) = cluster.kill(*role)? {
                 killed.push(Victim { process: role.to_string(), pid, new_pid: None });
+                seen.borrow_mut().blows.push((clock.now_ms(), format!("kill {role}")));
             }
         }
         let mut blow =
@@ -117,6 +120,7 @@ pub(super) async fn strike(
         tokio::time::sleep(DEAD_FOR).await;
         for role in &roles {
             let pid = cluster.start(*role)?;
+            seen.borrow_mut().blows.push((clock.now_ms(), format!("{role} back")));
             let name = role.to_string();
             for victim in blow.victims.iter_mut().filter(|victim| victim.process == name) {
                 victim.new_pid = Some(pid);

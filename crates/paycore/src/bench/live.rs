@@ -3,15 +3,20 @@
 use ledger::Currency;
 
 use super::load::Load;
+use super::summary::Latency;
 use super::tally::{Second, per_second};
-use super::watch::ms;
+use super::watch::{Leader, Seen, ms};
 use crate::output::money;
+use crate::verify::Check;
 
 /// Seconds that a curve shows.
 const CURVE: usize = 30;
 
 /// How long the bar is.
 const BAR: u64 = 24;
+
+/// Faults and new leaders that are shown: a line that is wider than the terminal would not be drawn over.
+const EVENTS: usize = 3;
 
 const BLOCKS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
@@ -23,8 +28,8 @@ pub(super) struct Live {
 
 impl Live {
     /// The lines as a terminal takes them: first up to where the last ones began.
-    pub(super) fn draw(&mut self, load: &Load, leader: Option<u64>) -> String {
-        let lines = lines(load, leader);
+    pub(super) fn draw(&mut self, load: &Load, seen: &Seen) -> String {
+        let lines = lines(load, seen);
         let up =
             if self.drawn == 0 { String::new() } else { format!("\x1b[{}A\x1b[J", self.drawn) };
         self.drawn = lines.len();
@@ -32,7 +37,7 @@ impl Live {
     }
 }
 
-fn lines(load: &Load, leader: Option<u64>) -> Vec<String> {
+fn lines(load: &Load, seen: &Seen) -> Vec<String> {
     let seconds = load.tally.seconds();
     let last = seconds.last().copied().unwrap_or_default();
     let (length, parts) = load.evening();
@@ -41,20 +46,11 @@ fn lines(load: &Load, leader: Option<u64>) -> Vec<String> {
     let done = now.saturating_mul(BAR).checked_div(end).unwrap_or(0);
     let bar: String = (0..BAR).map(|at| if at < done { '▓' } else { '░' }).collect();
     let part = parts.iter().rfind(|part| part.begins / 1_000_000 <= last.at_ms);
-    let clock = |ms: u64| format!("{:02}:{:02}", ms / 60_000, ms / 1_000 % 60);
     let rate = |count| per_second(count, last.length_ms);
     let refused: u64 = load.tally.rejected().values().sum();
     let moved = money(i128::from(load.tally.shared), Currency::CNY);
-    // Nobody looks who leads a cluster that was there before.
-    let leader = leader.map_or(String::new(), |node| format!("leader n{node}   "));
-    let faults: Vec<String> = load
-        .troubles()
-        .iter()
-        .map(|(from, to)| {
-            let to = to.map_or("now".to_owned(), |to| clock(to / 1_000_000));
-            format!("{} – {to}", clock(from / 1_000_000))
-        })
-        .collect();
+    let empty = load.tally.rejected().get("ENVELOPE_EMPTY").copied().unwrap_or(0);
+    let failed: u64 = load.tally.failed().values().sum();
     vec![
         format!(
             "phase     {bar} {:<10} {} / {}",
@@ -74,15 +70,62 @@ fn lines(load: &Load, leader: Option<u64>) -> Vec<String> {
             rate(last.posted),
             curve(seconds, |second| second.posted)
         ),
-        format!("too late  {refused:>10}  open {}", load.open()),
         format!(
-            "latency   p50 {}  p99 {}  max {} ms, from when each should have begun",
-            ms(last.p50_us),
-            ms(last.p99_us),
-            ms(last.max_us)
+            "empty     {empty:>10}  refused otherwise {}  failed {failed}  open {}",
+            refused.saturating_sub(empty),
+            load.open()
         ),
-        format!("cluster   {leader}faults {}", faults.join(", ")),
+        format!("latency   {}", Latency::of(&load.tally.latency).text()),
+        format!(
+            "  now     p50 {}  p99 {} ms, from when each should have begun",
+            ms(last.p50_us),
+            ms(last.p99_us)
+        ),
+        format!("raft      {}", raft(seen)),
+        format!("faults    {}", faults(seen)),
+        format!(
+            "checks    books add up {}  envelopes whole {}",
+            mark(seen.audits.as_ref()),
+            mark(Some(load.envelopes.views()))
+        ),
     ]
+}
+
+/// Who leads shard 0, how far it is, and by how many entries each replica lags. Nobody looks into a cluster that was there before.
+fn raft(seen: &Seen) -> String {
+    let Some(Leader { node, term, .. }) = seen.leaders.last() else { return "not seen".to_owned() };
+    let commit = seen.replicas.values().flatten().map(|it| it.committed).max().unwrap_or(0);
+    let lags = seen.replicas.iter().map(|(node, progress)| match progress {
+        Some(progress) => format!("n{node} {}", commit.saturating_sub(progress.applied)),
+        None => format!("n{node} down"),
+    });
+    let lags = lags.collect::<Vec<_>>().join(" · ");
+    format!("leader n{node} (term {term})  commit {commit}  lag {lags}")
+}
+
+/// The last that was done on purpose, and what came of it.
+fn faults(seen: &Seen) -> String {
+    let reigns = seen.leaders.iter().skip(1).map(|it| (it.at_ms, format!("n{} leads", it.node)));
+    let mut events: Vec<(u64, String)> = seen.blows.iter().cloned().chain(reigns).collect();
+    if events.is_empty() {
+        return "none so far".to_owned();
+    }
+    events.sort_by_key(|(at_ms, _)| *at_ms);
+    let last = events.iter().skip(events.len().saturating_sub(EVENTS));
+    last.map(|(at_ms, what)| format!("{} {what}", clock(*at_ms))).collect::<Vec<_>>().join(" → ")
+}
+
+/// How a check stands. What nobody has looked at has not passed.
+fn mark(check: Option<&Check>) -> String {
+    match check.filter(|check| check.facts > 0) {
+        None => "…".to_owned(),
+        Some(Check { facts, violations: 0, .. }) => format!("✓ ({facts})"),
+        Some(Check { facts, violations, .. }) => format!("✗ ({violations} of {facts})"),
+    }
+}
+
+fn clock(ms: u64) -> String {
+    format!("{:02}:{:02}", ms / 60_000, ms / 1_000 % 60)
 }
 
 /// The last seconds, each as high as it was beside the highest.
@@ -99,7 +142,36 @@ fn curve(seconds: &[Second], of: impl Fn(&Second) -> u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use wire::proto::v1;
+
     use super::*;
+    use crate::bench::watch::Progress;
+
+    #[test]
+    fn a_leaders_death_is_told_as_it_was_seen() {
+        let mut seen = Seen::default();
+        assert_eq!([raft(&seen), faults(&seen)], ["not seen", "none so far"]);
+        seen.leaders.push(Leader { at_ms: 0, node: 1, term: 1 });
+        seen.leaders.push(Leader { at_ms: 16_000, node: 2, term: 3 });
+        seen.blows.extend([(15_000, "kill n1".to_owned()), (17_000, "n1 back".to_owned())]);
+        let at = |committed, applied| Some(Progress { committed, applied });
+        seen.replicas.extend([(1, None), (2, at(90, 90)), (3, at(89, 88))]);
+        assert_eq!(raft(&seen), "leader n2 (term 3)  commit 90  lag n1 down · n2 0 · n3 2");
+        assert_eq!(faults(&seen), "00:15 kill n1 → 00:16 n2 leads → 00:17 n1 back");
+    }
+
+    #[test]
+    fn books_that_did_not_add_up_once_stay_marked() {
+        let mut seen = Seen::default();
+        assert_eq!(mark(seen.audits.as_ref()), "…");
+        let sound = v1::AuditResponse::default();
+        seen.audited(&sound);
+        assert_eq!(mark(seen.audits.as_ref()), "✓ (1)");
+        let discrepancies = vec![v1::AuditDiscrepancy::default()];
+        seen.audited(&v1::AuditResponse { discrepancies, ..v1::AuditResponse::default() });
+        seen.audited(&sound);
+        assert_eq!(mark(seen.audits.as_ref()), "✗ (1 of 3)");
+    }
 
     #[test]
     fn a_curve_is_as_high_as_its_seconds() {

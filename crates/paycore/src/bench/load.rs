@@ -385,11 +385,6 @@ impl Load {
         self.troubles.iter().any(|(from, to)| *from <= end && to.is_none_or(|to| start < to))
     }
 
-    /// When something was broken on purpose.
-    pub(super) fn troubles(&self) -> &[(u64, Option<u64>)] {
-        &self.troubles
-    }
-
     /// How long requests are made, and in which parts.
     pub(super) fn evening(&self) -> (Duration, &[Part]) {
         let length = match self.pace.until {

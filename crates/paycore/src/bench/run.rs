@@ -112,6 +112,9 @@ impl Stage<'_> {
                 verdict
             }
         };
+        if let Some(audits) = seen.audits.clone() {
+            verdict.add(audits, |verdict| &mut verdict.broken_books);
+        }
         summary.conservation = books::audit(&scene.reader, &mut verdict).await;
         if let Some(cluster) = &cluster {
             verdict.add(crashes(cluster), |verdict| &mut verdict.crashed);
@@ -227,17 +230,15 @@ impl Stage<'_> {
         let strike = async {
             match cluster {
                 Some(cluster) => {
-                    chaos::strike(&self.plan.chaos, self.plan.seed, cluster, &load, &over).await
+                    chaos::strike(&self.plan.chaos, self.plan.seed, cluster, (&load, &seen), &over)
+                        .await
                 }
                 None => Ok(Vec::new()),
             }
         };
-        let nodes = async {
-            match cluster {
-                Some(cluster) => watch::nodes(cluster, self.plan.shards, clock, &seen).await,
-                None => std::future::pending().await,
-            }
-        };
+        let nodes = watch::nodes(cluster, self.plan.shards, clock, &seen);
+        let auditor = self.plan.is_festival().then(|| Reader::to(gate)).transpose()?;
+        let audits = Box::pin(books::watch(auditor, &seen));
         let is_live = self.plan.is_festival() && self.screen.progress_is_live();
         let seconds = watch::seconds(Rc::clone(&load), &seen, (self.screen, is_live));
         // A run is over when its requests are; what was killed is started again all the same.
@@ -245,6 +246,7 @@ impl Stage<'_> {
         let ((), struck) = tokio::select! {
             done = requests => done,
             () = nodes => unreachable!("it looks until it is dropped"),
+            () = audits => unreachable!("it asks until it is dropped"),
             () = seconds => unreachable!("it counts until it is dropped"),
         };
         let struck = struck.context("the faults")?;

@@ -262,12 +262,14 @@ fn phases(plan: &Plan, tally: &Tally) -> Vec<Phase> {
 }
 
 impl Latency {
-    fn of(latency: &Histogram<u64>) -> Self {
+    /// Of what was recorded.
+    pub(super) fn of(latency: &Histogram<u64>) -> Self {
         let at = |quantile| latency.value_at_quantile(quantile);
         Self { p50: at(0.5), p90: at(0.9), p99: at(0.99), p999: at(0.999), max: latency.max() }
     }
 
-    fn text(&self) -> String {
+    /// For a person.
+    pub(super) fn text(&self) -> String {
         let [p50, p90, p99, p999, max] =
             [self.p50, self.p90, self.p99, self.p999, self.max].map(ms);
         format!("p50 {p50}  p90 {p90}  p99 {p99}  p99.9 {p999}  max {max} ms")

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Serialize;
+use wire::proto::v1;
 
 use super::cluster::Cluster;
 use super::live::Live;
@@ -12,6 +13,7 @@ use super::load::{Clock, SharedLoad};
 use super::status;
 use super::tally::{Second, per_second};
 use crate::output::Screen;
+use crate::verify::Check;
 
 /// How often.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -28,6 +30,12 @@ pub(super) struct Seen {
     pub(super) history_indexed: Option<u64>,
     /// How far each node was whenever it answered.
     pub(super) applied: Vec<Applied>,
+    /// The replicas of shard 0 at the last look, by node; `None` for one that did not answer.
+    pub(super) replicas: BTreeMap<u64, Option<Progress>>,
+    /// Who was killed or started again, and when, in milliseconds after the beginning.
+    pub(super) blows: Vec<(u64, String)>,
+    /// What audits found while the run went on, if any was made.
+    pub(super) audits: Option<Check>,
     /// Each replica's newest checkpoint, by node and its place among the node's answers.
     newest: BTreeMap<(u64, usize), u64>,
 }
@@ -53,6 +61,15 @@ pub(super) struct Applied {
     entries: u64,
 }
 
+/// How far a replica is in its log.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Progress {
+    /// The last entry that it knows a majority holds.
+    pub(super) committed: u64,
+    /// The last that it has applied.
+    pub(super) applied: u64,
+}
+
 /// Ends a second every second, and says what it was like, until dropped: in a line of its own, or drawn over the last.
 pub(super) async fn seconds(
     load: SharedLoad,
@@ -67,10 +84,11 @@ pub(super) async fn seconds(
         let mut load = load.borrow_mut();
         let now_ms = load.clock.now_ms();
         let second = load.tally.tick(now_ms);
-        let leader = seen.borrow().leaders.last().map(|leader| leader.node);
+        let seen = seen.borrow();
         if is_live {
-            screen.say(format_args!("{}", live.draw(&load, leader)));
+            screen.say(format_args!("{}", live.draw(&load, &seen)));
         } else {
+            let leader = seen.leaders.last().map(|leader| leader.node);
             screen.say(format_args!("{}", line(&second, load.open(), leader)));
         }
     }
@@ -98,20 +116,31 @@ pub(super) fn ms(micros: u64) -> String {
     format!("{}.{}", micros / 1_000, micros % 1_000 / 100)
 }
 
-/// Asks the nodes every second, until dropped. A node that does not answer is asked again later.
-pub(super) async fn nodes(cluster: &Cluster, shards: u16, clock: Clock, seen: &RefCell<Seen>) {
+/// Asks the nodes every second, if they are the run's own, until dropped. A node that does not answer is asked again later.
+pub(super) async fn nodes(
+    cluster: Option<&Cluster>,
+    shards: u16,
+    clock: Clock,
+    seen: &RefCell<Seen>,
+) {
+    let Some(cluster) = cluster else { return std::future::pending().await };
     let shards: Vec<u16> = (0..shards).collect();
     let mut every = tokio::time::interval(LOOK_EVERY);
     loop {
         every.tick().await;
         for (node, address) in cluster.addresses() {
-            let Ok(statuses) = status::ask(address, &shards).await else { continue };
+            let statuses = status::ask(address, &shards).await.unwrap_or_default();
             let mut seen = seen.borrow_mut();
+            seen.replicas.entry(*node).and_modify(|progress| *progress = None);
             if !statuses.is_empty() {
                 let entries = statuses.iter().map(|(_, status)| status.applied_index).sum();
                 seen.applied.push(Applied { at_ms: clock.now_ms(), node: *node, entries });
             }
             for (shard, status) in &statuses {
+                if *shard == 0 {
+                    let (committed, applied) = (status.committed_index, status.applied_index);
+                    seen.replicas.insert(*node, Some(Progress { committed, applied }));
+                }
                 if *shard == 0 && status.leads {
                     seen.leads(clock.now_ms(), *node, status.term);
                 }
@@ -122,6 +151,16 @@ pub(super) async fn nodes(cluster: &Cluster, shards: u16, clock: Clock, seen: &R
 }
 
 impl Seen {
+    /// An audit was made while the run went on.
+    pub(super) fn audited(&mut self, found: &v1::AuditResponse) {
+        let claim = "while money moved, the books added up at every audit";
+        let audits = self.audits.get_or_insert_with(|| Check::of(claim));
+        audits.looked_at(1);
+        if let Some(first) = found.discrepancies.first() {
+            audits.broken(|| format!("cut {}: {}", found.cut, first.detail));
+        }
+    }
+
     fn leads(&mut self, at_ms: u64, node: u64, term: u64) {
         // Two may believe that they lead; the later term is right.
         if self.leaders.last().is_none_or(|last| last.term < term) {

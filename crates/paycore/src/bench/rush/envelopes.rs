@@ -108,7 +108,7 @@ impl Envelopes {
     }
 
     /// How often somebody looked, and whether what he saw was whole.
-    pub(super) fn views(&self) -> &Check {
+    pub(in crate::bench) fn views(&self) -> &Check {
         &self.whole
     }
 }
