@@ -1,5 +1,7 @@
 //! Red envelopes: made and paid, read; a share is claimed by [`crate::Request::claim_envelope`].
 
+use std::time::Duration;
+
 use ledger::{AccountId, Amount, Currency, Time};
 use uuid::Uuid;
 use wire::convert::{CardId, EnvelopeId, account_id, account_name, envelope_id, envelope_name};
@@ -51,6 +53,7 @@ impl NewEnvelope {
             receivers: receivers.collect(),
             from_card: String::new(),
             is_within_limits: false,
+            ttl: None,
         };
         Self { message }
     }
@@ -66,6 +69,16 @@ impl NewEnvelope {
     #[must_use]
     pub const fn within_limits(mut self) -> Self {
         self.message.is_within_limits = true;
+        self
+    }
+
+    /// The same, which expires so long after it is paid, and not after 24 hours: 1 ms to that, whole milliseconds.
+    #[must_use]
+    pub fn expiring_in(mut self, ttl: Duration) -> Self {
+        self.message.ttl = Some(prost_types::Duration {
+            seconds: i64::try_from(ttl.as_secs()).unwrap_or(i64::MAX),
+            nanos: i32::try_from(ttl.subsec_nanos()).unwrap_or(i32::MAX),
+        });
         self
     }
 

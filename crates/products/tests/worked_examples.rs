@@ -275,6 +275,26 @@ fn an_unknown_outcome_waits_for_the_banks_file() {
     }
 }
 
+/// Its time counts from its payment, and ends before that in which it had to be paid.
+#[test]
+fn an_envelope_expires_when_its_sender_has_said() {
+    let mut run = Run::new(world::START, &[1_000, 0, 0, 0]);
+    let terms =
+        envelope::Terms { sender: person(0), total: fen(1_000), shares: 4, split: Split::Even };
+    assert_eq!(terms.encode_lasting(0), terms.encode());
+    let order = run.make(AccountKind::Envelope, terms.encode_lasting(5_000));
+    run.pass(60_000);
+    run.ask(transfer(person(0), order.payee(), 1_000)).unwrap();
+    let open = |run: &mut Run, who| {
+        run.act(order, envelope::Action::Open { receiver: person(who) }.encode())
+    };
+    run.pass(4_999);
+    open(&mut run, 1).unwrap();
+    run.pass(1);
+    assert_eq!((run.has(0), run.has(1), run.total(AccountKind::Envelope)), (750, 250, 0));
+    assert_eq!(open(&mut run, 2), Err(Rejection::EnvelopeExpired));
+}
+
 /// Of ten shares that make 100 yuan seven are opened.
 #[test]
 fn an_envelope_that_expires_gives_the_rest_back() {

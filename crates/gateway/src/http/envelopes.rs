@@ -69,6 +69,10 @@ pub(super) struct CreateEnvelope {
     /// Whether it counts against the sender's limits, as a customer's payment does.
     #[serde(default)]
     is_within_limits: bool,
+    /// How long it can be claimed once it is paid, in log time: 1 ms to 24 hours, in milliseconds. 24 hours, when absent.
+    #[serde(default)]
+    #[schema(nullable = false, minimum = 1, maximum = 86_400_000)]
+    ttl_ms: Option<u64>,
 }
 
 impl Document for CreateEnvelope {}
@@ -86,6 +90,7 @@ impl CreateEnvelope {
             account,
             units_minor,
         });
+        let ttl = self.ttl_ms.map(|ms| std::time::Duration::from_millis(ms).try_into());
         v1::CreateEnvelopeRequest {
             idempotency_key: key,
             sender_account: self.sender_account,
@@ -95,6 +100,8 @@ impl CreateEnvelope {
             receivers: receivers.collect(),
             from_card: self.from_card,
             is_within_limits: self.is_within_limits,
+            // Every number of milliseconds fits; the shared conversion has the bounds.
+            ttl: ttl.and_then(Result::ok),
         }
     }
 }
@@ -183,8 +190,8 @@ impl From<v1::Envelope> for Envelope {
 
 /// Send a red envelope
 ///
-/// Makes it, and pays it from the sender's account. Each receiver may claim one share of it within 24 hours; then what is left goes
-/// back to the sender.
+/// Makes it, and pays it from the sender's account. Each receiver may claim one share of it within 24 hours, or `ttl_ms`; then what is
+/// left goes back to the sender.
 #[utoipa::path(
     post, path = "/v1/envelopes", tag = "Envelopes",
     request_body = CreateEnvelope,

@@ -256,6 +256,7 @@ fn envelope(
         receivers: Vec::new(),
         from_card: String::new(),
         is_within_limits: false,
+        ttl: None,
     }
 }
 
@@ -440,6 +441,11 @@ async fn envelopes(run: &mut Run, lin: &str, wang: &str) {
     let sent = run.ask(Ask::Send(envelope("red", lin, 1_000, 3))).await;
     run.ask(Ask::Send(envelope("red", lin, 1_000, 3))).await;
     run.ask(Ask::Send(envelope("red", lin, 1_001, 3))).await;
+    for (seconds, said) in [(60, "KEY_REUSED"), (86_401, "INVALID_FIELD")] {
+        let ttl = Some(prost_types::Duration { seconds, nanos: 0 });
+        let asked = v1::CreateEnvelopeRequest { ttl, ..envelope("red", lin, 1_000, 3) };
+        assert_eq!(run.ask(Ask::Send(asked)).await["refused"], said);
+    }
     let name = sent["posted"]["resource"].as_str().unwrap().to_owned();
     let show = |stale_ok| Ask::Envelope(v1::GetEnvelopeRequest { name: name.clone(), stale_ok });
     let claimed = run.act(claim("claim", &name, wang)).await;

@@ -151,6 +151,7 @@ async fn nothing_is_made_whose_payment_is_not_allowed() {
         receivers: Vec::new(),
         from_card: String::new(),
         is_within_limits: false,
+        ttl: None,
     };
     for (verdict, said, seen) in
         [(Verdict::Hold, "RISK_HELD", 0), (Verdict::Deny, "RISK_DENIED", 1)]

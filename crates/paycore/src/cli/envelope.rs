@@ -1,5 +1,7 @@
 //! `paycore envelope`: red envelopes, sent, claimed, and looked into.
 
+use std::time::Duration;
+
 use clap::Subcommand;
 use client::{
     AccountId, Client, EnvelopeId, EnvelopeShare, EnvelopeState, Freshness, Money, NewEnvelope,
@@ -14,7 +16,7 @@ use super::options::{KeyArg, Reach};
 use super::teller::{Teller, read_money};
 use super::views::{Amount, Done, units};
 use crate::exit::Failure;
-use crate::output::{Paint, Show, time};
+use crate::output::{Paint, Show, duration, time};
 
 /// Send red envelopes, and claim shares of them
 #[derive(Debug, clap::Args)]
@@ -59,6 +61,9 @@ struct Send {
     /// Count it against the sender's limits, as `paycore pay` does
     #[arg(long)]
     within_limits: bool,
+    /// How long it can be claimed, such as 10m, instead of 24 hours and up to that
+    #[arg(long, value_name = "TIME", value_parser = duration)]
+    expires_in: Option<Duration>,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -142,6 +147,10 @@ fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
         };
         let new = NewEnvelope::new(sender, Money { amount, currency }, split);
         let new = if args.within_limits { new.within_limits() } else { new };
+        let new = match args.expires_in {
+            Some(ttl) => new.expiring_in(ttl),
+            None => new,
+        };
         let new = match &args.card {
             Some(card) => {
                 new.from_card(super::card::find(&teller.connect().await?, sender, card).await?)

@@ -28,7 +28,7 @@ pub const SHARE_MAX: u64 = 20_000;
 /// Shares of one envelope at the most.
 pub const SHARES_MAX: usize = 100;
 
-/// How long an envelope may be opened: 24 hours in log time.
+/// How long an envelope may be opened, unless its sender says less: 24 hours in log time.
 pub const OPEN_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// How an envelope is divided.

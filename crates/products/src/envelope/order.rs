@@ -5,7 +5,7 @@
 //!   └─15 min─▶ over └────24 h────▶ over, what is left goes back to the sender
 //! ```
 //!
-//! Its sender hears that it is paid and how it ended, wherever he lives; whoever opens it hears of his share when he has it.
+//! Its sender may give it less than 24 hours. He hears that it is paid and how it ended, wherever he lives; whoever opens it hears of his share when he has it.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -13,6 +13,7 @@ use ledger::{
 };
 
 use super::{Division, Envelope, OPEN_MS, Opening, Secret, Share};
+use crate::Appended;
 use crate::event::Happened;
 
 /// How long an envelope waits to be paid: 15 minutes in log time.
@@ -61,6 +62,12 @@ impl Terms {
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
     }
+
+    /// The same, of an envelope that expires so many milliseconds after it is paid: [`OPEN_MS`] at the most, and that long for 0.
+    #[must_use]
+    pub fn encode_lasting(&self, ttl_ms: u64) -> Vec<u8> {
+        encode(&(self, Appended(ttl_ms)))
+    }
 }
 
 impl Action {
@@ -80,6 +87,8 @@ pub struct Body {
     pub is_paid: bool,
     /// The envelope. Until it is paid, it expires when its time to be paid is over.
     pub envelope: Envelope,
+    /// How long it will be open, where its sender has said so; 0 otherwise, and once it is paid.
+    ttl_ms: Appended<u64>,
 }
 
 impl Body {
@@ -129,7 +138,12 @@ pub(crate) fn decide(order: &Order, occasion: Occasion<'_>, now: Time) -> Result
 }
 
 fn make(terms: &[u8], chance: &[u8; 32], now: Time) -> Result<Step, Rejection> {
-    let terms = codec::get_hot::<Terms>(terms).map_err(|_| Rejection::InvalidCommand)?;
+    let read = codec::get_hot::<(Terms, Appended<u64>)>(terms);
+    let (terms, ttl_ms) = read.map_err(|_| Rejection::InvalidCommand)?;
+    // A card's payment waits no longer than that for what comes back.
+    if ttl_ms.0 > OPEN_MS {
+        return Err(Rejection::InvalidCommand);
+    }
     let division = match terms.split {
         Split::Even => Division::Even,
         Split::Lucky => Division::Lucky(Secret::of(chance)),
@@ -137,7 +151,7 @@ fn make(terms: &[u8], chance: &[u8; 32], now: Time) -> Result<Step, Rejection> {
     };
     let mut envelope = Envelope::new(terms.total, terms.shares.into(), division, now)?;
     envelope.expires_at = now.plus_ms(PAY_MS);
-    Ok(Body { sender: terms.sender, is_paid: false, envelope }.step())
+    Ok(Body { sender: terms.sender, is_paid: false, envelope, ttl_ms }.step())
 }
 
 /// Its sender pays exactly what is to be in it, once.
@@ -147,7 +161,8 @@ fn pay(mut body: Body, (payer, amount): (AccountId, Amount), now: Time) -> Resul
         return Err(Rejection::OrderNotPayable);
     }
     body.is_paid = true;
-    body.envelope.expires_at = now.plus_ms(OPEN_MS);
+    let Appended(ttl_ms) = std::mem::take(&mut body.ttl_ms);
+    body.envelope.expires_at = now.plus_ms(if ttl_ms == 0 { OPEN_MS } else { ttl_ms });
     Ok(Step { reports: Happened::EnvelopePaid { total: amount }.to(payer), ..body.step() })
 }
 

@@ -2,7 +2,10 @@
 
 use ledger::{Command, Currency, Order, Time};
 use products::customer::{Payment, Way};
-use products::envelope::{Action, Body, Division, Envelope, SHARES_MAX, Share, Split, Terms};
+use products::envelope::{
+    Action, Body, Division, Envelope, OPEN_MS, SHARES_MAX, Share, Split, Terms,
+};
+use prost_types::Duration;
 
 use super::answers::{Made, timestamp};
 use super::behalf::Behalf;
@@ -11,7 +14,7 @@ use super::fields::Fields;
 use super::names::{EnvelopeId, account_name, envelope_name, key};
 use super::payments::pays;
 use super::refusal::Refusal;
-use super::requests::{Intent, ToIntent, intent};
+use super::requests::{Intent, ToIntent, intent, whole_ms};
 use crate::proto::v1;
 
 /// A new envelope or offer takes two requests, in this order and under the same key: it is made where it will live, and then paid.
@@ -44,11 +47,12 @@ pub fn new_envelope<'a>(
     let split = read_split(&mut fields, asked.split, named);
     let shares = split.as_ref().and_then(|split| read_count(&mut fields, asked, split));
     let from = fields.own_card("from_card", &asked.from_card, sender);
-    let read = sender.zip(money).zip(split.zip(shares)).zip(from);
-    let (((sender, (total, currency)), (split, shares)), from) = fields.done(read)?;
+    let ttl_ms = read_ttl(&mut fields, asked.ttl.as_ref());
+    let read = sender.zip(money).zip(split.zip(shares)).zip(from.zip(ttl_ms));
+    let (((sender, (total, currency)), (split, shares)), (from, ttl_ms)) = fields.done(read)?;
 
     let order = derived_envelope(tenant, key, sender);
-    let terms = Terms { sender, total, shares, split }.encode();
+    let terms = Terms { sender, total, shares, split }.encode_lasting(ttl_ms);
     let make = intent(key, tenant, Command::Make { order, currency, terms, chance });
     let (debit, credit, amount) = (sender, order.payee(), total);
     let pay = if from.is_some() || asked.is_within_limits {
@@ -110,6 +114,15 @@ fn read_count(
     })
 }
 
+/// How long it is open, in milliseconds; 0 where nothing is said.
+fn read_ttl(fields: &mut Fields<'_>, ttl: Option<&Duration>) -> Option<u64> {
+    let Some(ttl) = ttl else { return Some(0) };
+    whole_ms(ttl).filter(|ms| (1..=OPEN_MS).contains(ms)).or_else(|| {
+        fields.wrong("ttl", "1 ms to 24 hours, whole milliseconds");
+        None
+    })
+}
+
 impl ToIntent for v1::ClaimEnvelopeRequest {
     fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
         let behalf = behalf.into();
@@ -137,7 +150,7 @@ pub fn envelope_id(field: &'static str, name: &str) -> Result<EnvelopeId, Refusa
 /// An envelope as its reader sees it at a log time.
 #[must_use]
 pub fn envelope(order: &Order, now: Time, position: v1::Position) -> v1::Envelope {
-    let Body { sender, is_paid, envelope } = Body::of(order);
+    let Body { sender, is_paid, envelope, .. } = Body::of(order);
     let luckiest = envelope.luckiest().map(|share| share.receiver);
     let shares = envelope.opened().map(|share| v1::EnvelopeShare {
         account: account_name(share.receiver),

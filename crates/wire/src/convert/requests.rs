@@ -153,16 +153,19 @@ fn named_hold(fields: &mut Fields<'_>, name: &str, debit: Option<AccountId>) -> 
 }
 
 fn read_ttl(fields: &mut Fields<'_>, ttl: Option<&Duration>) -> Option<u64> {
-    let read = ttl.and_then(|Duration { seconds, nanos }| {
-        let nanos = u64::try_from(*nanos).ok().filter(|nanos| *nanos < 1_000_000_000)?;
-        let whole = u64::try_from(*seconds).ok()?.checked_mul(1_000)?;
-        nanos.is_multiple_of(1_000_000).then_some(())?;
-        whole.checked_add(nanos.checked_div(1_000_000)?)
-    });
+    let read = ttl.and_then(whole_ms);
     read.filter(|ms| (1..=HOLD_MS_MAX).contains(ms)).or_else(|| {
         fields.wrong("ttl", "1 ms to 400 days, whole milliseconds");
         None
     })
+}
+
+/// A duration in milliseconds, if it is a whole number of them.
+pub(super) fn whole_ms(Duration { seconds, nanos }: &Duration) -> Option<u64> {
+    let nanos = u64::try_from(*nanos).ok().filter(|nanos| *nanos < 1_000_000_000)?;
+    let whole = u64::try_from(*seconds).ok()?.checked_mul(1_000)?;
+    nanos.is_multiple_of(1_000_000).then_some(())?;
+    whole.checked_add(nanos.checked_div(1_000_000)?)
 }
 
 impl ToIntent for v1::PostHoldRequest {

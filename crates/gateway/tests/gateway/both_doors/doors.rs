@@ -559,6 +559,7 @@ fn new_envelope(m: &v1::CreateEnvelopeRequest) -> Single {
         ("share_count", m.share_count.into()),
         ("split", word(split, "ENVELOPE_SPLIT_")),
         ("receivers", receivers.collect()),
+        ("ttl_ms", m.ttl.as_ref().map(|ttl| ttl.seconds * 1_000).into()),
     ];
     let (target, key) = ("/v1/envelopes".to_owned(), m.idempotency_key.clone());
     Single { target, key, body: object(fields) }

@@ -118,6 +118,7 @@ impl Sender {
             receivers: Vec::new(),
             from_card: String::new(),
             is_within_limits: false,
+            ttl: None,
         })
     }
 }
