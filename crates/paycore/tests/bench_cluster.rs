@@ -64,6 +64,8 @@ fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
         assert!(has("by the live audit, the books of all shards add up"), "{checks:?}");
     }
 
+    new_years_eve(&cluster, &boss);
+
     let wrong = [
         (format!("{boss} --shards 2"), 64, "the cluster has 1 shards, and not 2"),
         (String::new(), 77, "UNAUTHENTICATED"),
@@ -74,4 +76,21 @@ fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
         let (code, _, err) = bench(&format!("wrong-{number}"), &more);
         assert!(code == exit && err.contains(said), "{more}: {code}: {err}");
     }
+}
+
+/// It ends with envelopes that expire, by the cluster's own clock.
+fn new_years_eve(cluster: &Cluster, boss: &str) {
+    let summary = cluster.json(&format!(
+        "bench spring-festival --cluster https://{} --duration 1s --rate 200 --accounts 201 \
+         --connections 2 --out festival --alone {boss}",
+        cluster.endpoint
+    ));
+    let expiry = |name: &str| summary["expiry"][name].as_u64().unwrap();
+    assert_eq!((expiry("envelopes"), expiry("claimed") + expiry("refunded")), (64, 64 * 8_888));
+    let checks = summary["verdict"]["checks"].as_array().unwrap();
+    let claim = "the rest of every expired envelope is back with its sender";
+    assert!(
+        checks.iter().any(|check| check["claim"] == claim && check["facts"] == 64),
+        "{summary}"
+    );
 }

@@ -139,8 +139,8 @@ pub(crate) enum Workload {
     TransferSingle,
     /// Far more people than there are shares claim red envelopes. Shares that are paid out count as posted.
     EnvelopeRush,
-    /// New Year's Eve: the same, with a warm-up, an evening, a countdown, a midnight of ten times the beginning, and a long tail. Unless
-    /// --chaos says otherwise, a leader of the run's own cluster is killed at midnight.
+    /// New Year's Eve: the same, with a warm-up, an evening, a countdown, a midnight of ten times the beginning, a long tail, and
+    /// envelopes that expire. Unless --chaos says otherwise, a leader of the run's own cluster is killed at midnight.
     SpringFestival,
     /// Merchants charge, customers pay, and merchants are settled with; one customer in ten has everything back.
     Checkout,

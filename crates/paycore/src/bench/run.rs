@@ -387,6 +387,12 @@ impl Stage<'_> {
             self.keep_rush(rush, load, &kept, &record)?;
             summary.share_sizes = rush::sizes(&record);
             summary.share_sizes_expected = rush::sizes_expected(rush, &record);
+            if self.plan.is_festival() {
+                self.screen.say(format_args!("expiry: the last envelopes are left to run out …"));
+                let expiry =
+                    rush::expire(scene.gate, &scene.reader, load.intents, &record, &mut verdict);
+                summary.expiry = Box::pin(expiry).await?;
+            }
             return Ok(verdict);
         }
         let keep = if load.calls.are_whole() && load.intents.accounts <= HISTORY_ACCOUNTS_MAX {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
+use ledger::Currency;
 use serde::Serialize;
 
 use super::args::flag;
@@ -13,9 +14,10 @@ use super::chaos::Struck;
 use super::plan::{Plan, Target, Until};
 use super::process::Usage;
 use super::rhythm::Part;
+use super::rush::Expiry;
 use super::tally::{Slow, Tally, per_second};
 use super::watch::{Leader, Seen, ms};
-use crate::output::{Paint, Show};
+use crate::output::{Paint, Show, money};
 use crate::verify::Verdict;
 
 /// The form of the document.
@@ -84,6 +86,9 @@ pub(super) struct Summary {
     /// The same of as many that the bench has drawn itself, by the same rule.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) share_sizes_expected: Vec<u64>,
+    /// What became of the envelopes that were left to expire at the end of New Year's Eve.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) expiry: Option<Expiry>,
     /// Where the money of the whole cluster was at the end, by currency.
     pub(super) conservation: Vec<Conserved>,
     /// How many checkouts or repayments ended in which way, once banks had said what they did.
@@ -296,6 +301,13 @@ impl Show for Summary {
         }
         if let (Some(envelopes), Some(views)) = (self.envelopes, self.views) {
             lines.push(format!("envelopes  {envelopes:>12}  looked at {views} times"));
+        }
+        if let Some(Expiry { envelopes, claimed, refunded }) = self.expiry {
+            let [claimed, refunded] =
+                [claimed, refunded].map(|fen| money(fen.into(), Currency::CNY));
+            lines.push(format!(
+                "expired    {envelopes:>12}  {claimed} claimed, {refunded} left for their senders"
+            ));
         }
         if !self.ended.is_empty() {
             let ended = self.ended.iter().map(|(how, count)| format!("{how} {count}"));

@@ -3,9 +3,11 @@
 //!
 //! Who claims which envelope is a function of the claim's number, as with transfers. The envelopes themselves are [sent](send)
 //! while the rush goes on, always some ahead of those who claim them; [viewers](view) keep pace with what was paid out. At the end
-//! every envelope and every account is [read](judge) and compared with what claimers were told.
+//! every envelope and every account is [read](judge) and compared with what claimers were told. New Year's Eve then ends with
+//! envelopes that [expire](expiry).
 
 mod envelopes;
+mod expiry;
 mod history;
 mod judge;
 mod send;
@@ -15,6 +17,7 @@ mod view;
 use serde::{Deserialize, Serialize};
 
 pub(super) use envelopes::Envelopes;
+pub(super) use expiry::{Expiry, expire};
 pub(super) use history::{ended, grab, sent};
 pub(super) use judge::{Judge, check};
 pub(super) use send::Sender;

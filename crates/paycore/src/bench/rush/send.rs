@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use futures::stream::{self, FuturesOrdered};
 use futures::{StreamExt, TryStreamExt};
 use prost::Message;
@@ -19,7 +19,8 @@ use crate::bench::load::{LIVENESS, SharedLoad};
 use crate::bench::statements::is_refusal;
 use crate::bench::template::CURRENCY;
 
-const PATH: &str = "/paycore.v1.Envelopes/CreateEnvelope";
+/// Where an envelope is made.
+pub(super) const PATH: &str = "/paycore.v1.Envelopes/CreateEnvelope";
 
 /// Envelopes that are sent at a time.
 const CONCURRENT: usize = 64;
@@ -86,24 +87,9 @@ impl Sender {
 
     /// Sends an envelope, however often it takes.
     async fn send(&self, envelope: u32) -> anyhow::Result<EnvelopeId> {
-        let message = encoded(&self.request(envelope)?);
-        let began = Instant::now();
-        loop {
-            match self.lane.call(&self.method, message.clone()).await {
-                Ok(answer) => {
-                    let v1::Posted { resource, .. } = v1::Posted::decode(answer)?;
-                    let name = resource.strip_prefix("envelopes/").context("an envelope's name")?;
-                    return Ok(name.parse()?);
-                }
-                Err(CallError::Status(status)) if is_refusal(status.code()) => {
-                    bail!("envelope {envelope} cannot be sent: {status}");
-                }
-                Err(why) if began.elapsed() >= LIVENESS => {
-                    bail!("envelope {envelope} cannot be sent, nobody answers: {why}");
-                }
-                Err(_) => tokio::time::sleep(RECONNECT_AFTER).await,
-            }
-        }
+        let answer = ask(&self.lane, &self.method, &self.request(envelope)?).await;
+        let sent = answer.and_then(|answer| answer.map_err(|status| anyhow!("{status}")));
+        made(&sent.with_context(|| format!("envelope {envelope} cannot be sent"))?)
     }
 
     fn request(&self, envelope: u32) -> anyhow::Result<v1::CreateEnvelopeRequest> {
@@ -121,4 +107,31 @@ impl Sender {
             ttl: None,
         })
     }
+}
+
+/// Makes a request, however often it takes, until it is posted or refused.
+///
+/// # Errors
+/// When nobody answers.
+pub(super) async fn ask(
+    lane: &Lane,
+    method: &MethodHead,
+    request: &impl Message,
+) -> anyhow::Result<Result<v1::Posted, Box<tonic::Status>>> {
+    let message = encoded(request);
+    let began = Instant::now();
+    loop {
+        match lane.call(method, message.clone()).await {
+            Ok(answer) => return Ok(Ok(v1::Posted::decode(answer)?)),
+            Err(CallError::Status(status)) if is_refusal(status.code()) => return Ok(Err(status)),
+            Err(why) if began.elapsed() >= LIVENESS => bail!("nobody answers: {why}"),
+            Err(_) => tokio::time::sleep(RECONNECT_AFTER).await,
+        }
+    }
+}
+
+/// The envelope that a request has made.
+pub(super) fn made(posted: &v1::Posted) -> anyhow::Result<EnvelopeId> {
+    let name = posted.resource.strip_prefix("envelopes/").context("an envelope's name")?;
+    Ok(name.parse()?)
 }
