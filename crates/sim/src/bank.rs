@@ -13,6 +13,9 @@ use shard::Heard;
 use crate::chance::Chance;
 use crate::machine::honest_ms;
 
+/// What the cluster's configuration would call it.
+pub(crate) const NUMBER: u16 = 1;
+
 /// Of a thousand questions, so many are not heard, and so many are not answered.
 const UNHEARD: u64 = 100;
 const UNTOLD: u64 = 100;
@@ -37,8 +40,15 @@ pub(crate) struct Bank(Arc<Mutex<State>>);
 #[derive(Debug)]
 struct State {
     chance: Chance,
-    payments: BTreeMap<OrderId, Payment>,
+    payments: BTreeMap<(OrderId, Flow), Payment>,
     announced: Vec<OrderId>,
+}
+
+/// Which way a payment goes. With its order that is its name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Flow {
+    FromCard,
+    ToCard,
 }
 
 /// A payment that it was asked for.
@@ -47,7 +57,6 @@ struct Payment {
     /// What it calls the card.
     card: String,
     minor: u64,
-    is_debit: bool,
     decision: Decision,
 }
 
@@ -80,9 +89,20 @@ impl Bank {
         self.lock().announced.clone()
     }
 
-    /// Whether it has made a payment.
-    pub(crate) fn has_paid(&self, order: &OrderId) -> bool {
-        self.lock().payments.get(order).is_some_and(|payment| payment.decision.is_some())
+    /// How much it has moved for an order, in minor units, if it has made that payment.
+    pub(crate) fn made(&self, order: OrderId, flow: Flow) -> Option<u64> {
+        let state = self.lock();
+        let payment = state.payments.get(&(order, flow))?;
+        payment.decision.map(|_| payment.minor)
+    }
+
+    /// The same of all orders.
+    pub(crate) fn all_made(&self, flow: Flow) -> BTreeMap<OrderId, u64> {
+        let state = self.lock();
+        let payments = state.payments.iter();
+        let made =
+            payments.filter(|((_, its), payment)| *its == flow && payment.decision.is_some());
+        made.map(|((order, _), payment)| (*order, payment.minor)).collect()
     }
 
     /// What it has made of payments that nobody asked for: whose account they came from, and how much they were in minor units.
@@ -99,9 +119,9 @@ impl Bank {
         let state = self.lock();
         let payments = state
             .payments
-            .values()
-            .filter(|payment| payment.decision.is_some() && !payment.is_debit);
-        let own = payments.filter_map(|Payment { card, minor, .. }| {
+            .iter()
+            .filter(|((_, flow), payment)| *flow == Flow::ToCard && payment.decision.is_some());
+        let own = payments.filter_map(|(_, Payment { card, minor, .. })| {
             let account = u128::from_str_radix(card.strip_prefix(prefix)?, 16).ok()?;
             Some((AccountId::from_u128(account), *minor))
         });
@@ -145,7 +165,11 @@ impl State {
     /// Makes a payment that may still be made, or says what became of it.
     fn act(&mut self, errand: &Errand) -> Vec<Word> {
         let (now, until) = (honest_ms(), errand.payment.cut_off().0);
-        let decision = match self.payments.get(&errand.reference) {
+        let flow = match errand.side {
+            repayment::Bank::Payers => Flow::FromCard,
+            repayment::Bank::Cards => Flow::ToCard,
+        };
+        let decision = match self.payments.get(&(errand.reference, flow)) {
             Some(payment) => payment.decision,
             None if until <= now => return vec![Word::NotFound, Word::NotInFile],
             None => {
@@ -153,8 +177,7 @@ impl State {
                 let later = now.saturating_add(self.chance.below(LATER_MS));
                 let decision = (!is_declined).then_some(later.min(until.saturating_sub(1)));
                 let (card, minor) = (errand.card.clone(), errand.amount.minor());
-                let is_debit = errand.side == repayment::Bank::Payers;
-                self.payments.insert(errand.reference, Payment { card, minor, is_debit, decision });
+                self.payments.insert((errand.reference, flow), Payment { card, minor, decision });
                 decision
             }
         };

@@ -1,5 +1,6 @@
 //! Clients: each does one piece of work after the other, and asks again until it hears.
 
+mod cards;
 mod products;
 
 use std::sync::Arc;
@@ -77,6 +78,7 @@ impl Client {
                 Work::Denial => self.deny().await,
                 Work::Autopay => self.autopay().await,
                 Work::Endpoint => self.endpoint().await,
+                Work::TopUp => self.top_up().await,
             }
             let pause = self.session.chance.time(0, 250);
             simulated::sleep(pause).await;

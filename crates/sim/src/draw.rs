@@ -15,6 +15,9 @@ use crate::work::Work;
 /// One seed in so many has all kinds of harm and all kinds of work.
 const ALL_EVERY: u64 = 8;
 
+/// The seeds up to this one draw no later work ([`Work::is_later`]): planted bugs are looked for among them.
+const FIRST_SEEDS: u64 = 100;
+
 /// The parameters of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Draw {
@@ -74,7 +77,7 @@ impl Draw {
         faults.extend(some_of(Part::Sessions, &mut later));
         let mut work: BTreeMap<Work, u64> = BTreeMap::new();
         let mut products = Chance::of(seed, "products");
-        for kind in Work::ALL {
+        for kind in Work::ALL.into_iter().filter(|kind| seed > FIRST_SEEDS || !kind.is_later()) {
             let chance = if kind.draws_apart() { &mut products } else { &mut chance };
             let is_on = has_all || kind == Work::Transfer || chance.happens(600);
             work.insert(kind, if is_on { chance.between(1, 6) } else { 0 });
@@ -183,6 +186,17 @@ mod tests {
         }
         for bad in ["", "nodes=3", "nodes=9 shards=2 replicas=3 clients=1 harm=1 work= faults="] {
             assert!(bad.parse::<Draw>().is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn later_work_is_left_to_later_seeds() {
+        for kind in Work::ALL.into_iter().filter(|kind| kind.is_later()) {
+            assert!(
+                (1..=FIRST_SEEDS).all(|seed| !Draw::of(seed).work.contains_key(&kind)),
+                "{kind}"
+            );
+            assert!((101..=200).any(|seed| Draw::of(seed).work[&kind] > 0), "{kind}");
         }
     }
 

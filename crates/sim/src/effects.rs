@@ -1,17 +1,21 @@
 //! What the outcomes that were told leave behind: a second, naive ledger, made of what clients heard and nothing else.
 
+mod cards;
+
 use std::collections::BTreeMap;
 
 use ledger::{
     AccountId, AccountKind, Command, HoldId, Leg, OrderId, Posted, Rejection, Shards, TenantId,
     Time, TransferId, codec,
 };
+use products::customer::Count;
 use products::{customer, merchant, offer};
 use wire::convert::customer_of;
 
 use crate::accounts::OPENING;
-use crate::bank::Bank;
+use crate::bank::{Bank, Flow};
 use crate::oracle::{self, Promise};
+use crate::work::Work;
 
 /// Where money goes that leaves the cluster.
 const NOWHERE: AccountId = AccountId::from_u128(0);
@@ -56,8 +60,12 @@ pub(crate) struct Effects {
     /// What each account has, and each order, by the id that pays it.
     pub(crate) balances: BTreeMap<AccountId, i128>,
     pub(crate) holds: BTreeMap<HoldId, HoldEffect>,
-    /// What each customer has paid within his limits.
-    pub(crate) paid: BTreeMap<AccountId, u64>,
+    /// What counts against customers' limits, in minor units.
+    counted: Vec<(AccountId, Count, u64)>,
+    /// What the bank may move for the orders that customers have asked their records for, in minor units; nothing, where it is absent.
+    pub(crate) ordered: BTreeMap<(OrderId, Flow), Option<u64>>,
+    /// How often the later kinds of work came to each of their ends.
+    pub(crate) ends: BTreeMap<String, u64>,
     /// How often each transfer was undone.
     pub(crate) undone: BTreeMap<TransferId, u64>,
     /// What each charge was paid, and what of it was refunded, in minor units.
@@ -102,6 +110,13 @@ impl Effects {
         }
         effects.settle_orders(promises, bank);
         Some(effects)
+    }
+
+    /// What counts against one of a customer's limits, in minor units.
+    pub(crate) fn used(&self, account: AccountId, count: Count) -> u64 {
+        let its =
+            self.counted.iter().filter(|(whose, what, _)| (*whose, *what) == (account, count));
+        its.map(|(_, _, minor)| *minor).sum()
     }
 
     fn begin(&mut self, promise: &Promise) {
@@ -238,18 +253,12 @@ impl Effects {
             {
                 let action = codec::get_hot(action).expect("a client wrote it");
                 if let customer::Action::Move(wanted) = &action {
-                    let order = posted.made(AccountKind::Repayment, customer.slot());
-                    let amount = wanted.amount.minor();
-                    self.moves(payer, order.payee(), amount);
-                    payers.insert(order, (payer, amount));
+                    self.move_with_card((payer, *posted), wanted, bank);
                 }
                 if let customer::Action::Pay(payment) = &action
                     && payment.from.is_none()
                 {
-                    let minor = payment.amount.minor();
-                    self.moves(payer, payment.payee, minor);
-                    let paid = self.paid.entry(payer).or_default();
-                    *paid = paid.saturating_add(minor);
+                    self.pay_from_account(payer, payment);
                 }
             }
         }
@@ -264,6 +273,7 @@ impl Effects {
         self.end_offers(&done, &payers);
         for (payer, amount) in bank.paid_by_itself() {
             self.moves(payer, NOWHERE, amount);
+            self.count(payer, &[Count::Out, Count::Moved], amount);
             let count = self.by_itself.entry(payer).or_default();
             *count = count.saturating_add(1);
         }
@@ -272,11 +282,17 @@ impl Effects {
                 *paid = amount;
             }
             if order.kind() == Some(AccountKind::Repayment) {
-                let to = if bank.has_paid(&order) { NOWHERE } else { payer };
+                let to = if bank.made(order, Flow::ToCard).is_some() { NOWHERE } else { payer };
                 self.moves(order.payee(), to, amount);
             }
         }
         self.balances.remove(&NOWHERE);
+    }
+
+    fn pay_from_account(&mut self, payer: AccountId, payment: &customer::Payment) {
+        let minor = payment.amount.minor();
+        self.moves(payer, payment.payee, minor);
+        self.count(payer, &[Count::Out, Count::Ever], minor);
     }
 
     /// What the bank has taken from cards and given back goes through their accounts. Gives the charges that were paid so, with payer and amount.
@@ -295,7 +311,9 @@ impl Effects {
             if let (Command::Act { order, action }, Some(Ok(posted))) = (&request.command, outcome)
                 && order.kind() == Some(AccountKind::Customer)
                 && let Ok(customer::Action::Pay(payment)) = codec::get_hot(action)
-                && bank.has_paid(&posted.made(AccountKind::Repayment, order.slot()))
+                && bank
+                    .made(posted.made(AccountKind::Repayment, order.slot()), Flow::FromCard)
+                    .is_some()
                 && let Some((payer, charge)) =
                     self.account_of(*order).zip(OrderId::of_payee(payment.payee))
             {
@@ -303,6 +321,7 @@ impl Effects {
                 self.moves(NOWHERE, payer, minor);
                 if paid.contains(&charge.to_u128()) {
                     self.moves(payer, payment.payee, minor);
+                    self.count(payer, &[Count::Out], minor);
                     self.by_card.insert(charge, payer);
                     payers.insert(charge, (payer, minor));
                 }
@@ -385,6 +404,18 @@ impl Effects {
         }
     }
 
+    fn count(&mut self, account: AccountId, counts: &[Count], minor: u64) {
+        self.counted.extend(counts.iter().map(|count| (account, *count, minor)));
+    }
+
+    /// A piece of work has come to one of its ends.
+    fn ended(&mut self, work: Work, how: &str) {
+        if work.is_later() {
+            let count = self.ends.entry(format!("{work}:{how}")).or_default();
+            *count = count.saturating_add(1);
+        }
+    }
+
     fn moves(&mut self, debit: AccountId, credit: AccountId, minor: u64) {
         let mut change = |account, by: i128| {
             let balance = self.balances.entry(account).or_default();
@@ -406,53 +437,4 @@ fn charges_made(done: &[(Posted, &Command)]) -> BTreeMap<OrderId, merchant::Term
 }
 
 #[cfg(test)]
-mod tests {
-    use ledger::{Amount, Key, Outcome, Request, TenantId};
-
-    use super::*;
-    use crate::accounts;
-
-    fn promise(key: u128, command: Command, outcome: Outcome) -> Promise {
-        let request = Request { key: Key::from_u128(key), tenant: TenantId(0), command };
-        Promise { request, outcome: Some(outcome), is_given_up: false }
-    }
-
-    fn posted(index: u64) -> Outcome {
-        Ok(Posted { transfer: TransferId { shard: 0, index, position: 0 }, at: Time(index) })
-    }
-
-    #[test]
-    fn outcomes_add_up() {
-        let shards = Shards::new(2).unwrap();
-        let all = accounts::all(shards);
-        let amount = |minor| Amount::from_minor(minor).unwrap();
-        let leg = |minor| Leg { debit: all[0], credit: all[1], amount: amount(minor) };
-        let hold = accounts::hold(leg(50), 1, 1_000);
-        let Command::Hold { hold: id, .. } = hold else { unreachable!() };
-        let part = Command::Post { hold: id, amount: Some(amount(20)), release_rest: false };
-        let rest = Command::Post { hold: id, amount: None, release_rest: true };
-        let promises = vec![
-            vec![promise(1, accounts::transfer(leg(100)), posted(1))],
-            vec![promise(2, accounts::transfer(leg(7)), Err(Rejection::KeyReused))],
-            vec![promise(3, hold, posted(2))],
-            vec![promise(4, part, posted(3))],
-            vec![promise(5, rest, posted(4))],
-            vec![promise(6, accounts::reverse(all[1], posted(1).unwrap().transfer), posted(5))],
-        ];
-        let given = oracle::Shares::new();
-        let bank = Bank::new(1);
-        let effects = Effects::of(&promises, (&given, &bank), &all, shards).unwrap();
-        let opening = i128::from(OPENING);
-        assert_eq!(effects.balances[&all[0]], opening - 50);
-        assert_eq!(effects.balances[&all[1]], opening + 50);
-        let hold = effects.holds[&id];
-        assert!(hold.has_ended() && hold.ends == 1 && hold.touched_at == Time(4));
-        assert_eq!(hold.expires_at, Time(1_002));
-        assert_eq!(effects.undone.values().copied().collect::<Vec<_>>(), [1]);
-        let mut open = promises;
-        open[0][0].outcome = None;
-        assert!(Effects::of(&open, (&given, &bank), &all, shards).is_none());
-        open[0][0].is_given_up = true;
-        assert!(Effects::of(&open, (&given, &bank), &all, shards).is_some());
-    }
-}
+mod tests;

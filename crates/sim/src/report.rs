@@ -34,6 +34,8 @@ pub struct Report {
     pub leader_changes: u64,
     /// How often each kind of fault has bitten.
     pub bites: BTreeMap<Fault, u64>,
+    /// How often the later kinds of work came to each of their ends, under names like `top-up:done`.
+    pub ends: BTreeMap<String, u64>,
     /// The hash of everything that happened.
     pub trace: u128,
     /// How much that was.
@@ -70,6 +72,7 @@ impl Report {
             "simulated_ms": u64::try_from(self.elapsed.as_millis()).unwrap_or(u64::MAX),
             "counts": self.counts(),
             "bites": bites,
+            "ends": self.ends,
             "broken": self.broken,
         })
         .to_string()
@@ -85,6 +88,9 @@ impl fmt::Display for Report {
         write!(f, "{} in sessions, {} given up, {reads} reads, ", self.in_sessions, self.given_up)?;
         write!(f, "{kinds} kinds of fault, {leader_changes} changes of leader, ")?;
         write!(f, "{} s", self.elapsed.as_secs())?;
+        for (end, count) in &self.ends {
+            write!(f, ", {count} {end}")?;
+        }
         if !self.counts() {
             write!(f, "; does not count")?;
         }
@@ -114,6 +120,8 @@ pub struct Summary {
     pub acknowledged: u64,
     /// Outcomes that the SDK's sessions brought.
     pub in_sessions: u64,
+    /// How often the later kinds of work came to each of their ends.
+    pub ends: BTreeMap<String, u64>,
     /// Of each kind of fault: in how many runs it was drawn, in how many it has bitten, and how often altogether.
     faults: BTreeMap<Fault, [u64; 3]>,
     simulated: Duration,
@@ -129,6 +137,9 @@ impl Summary {
         more(&mut self.acknowledged, report.acknowledged);
         more(&mut self.in_sessions, report.in_sessions);
         self.simulated = self.simulated.saturating_add(report.elapsed);
+        for (end, count) in &report.ends {
+            more(self.ends.entry(end.clone()).or_default(), *count);
+        }
         for fault in &report.draw.faults {
             let bites = report.bites.get(fault).copied().unwrap_or(0);
             let [drawn, bitten, times] = self.faults.entry(*fault).or_default();
@@ -141,10 +152,14 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { seeds, counted, failed, acknowledged, in_sessions, faults, simulated } = self;
+        let Self { seeds, counted, failed, acknowledged, in_sessions, ends, faults, simulated } =
+            self;
         writeln!(f, "fault               drawn   bitten    times")?;
         for (fault, [drawn, bitten, times]) in faults {
             writeln!(f, "{:<18} {drawn:>6} {bitten:>8} {times:>8}", fault.name())?;
+        }
+        for (end, count) in ends {
+            writeln!(f, "{end:<34} {count:>8}")?;
         }
         write!(f, "{seeds} seeds, {counted} count, {failed} failed; ")?;
         write!(f, "{acknowledged} acknowledged, {in_sessions} outcomes in sessions, ")?;

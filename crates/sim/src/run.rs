@@ -111,6 +111,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         reads: u64::try_from(oracle.sights().len()).unwrap_or(u64::MAX),
         leader_changes: cluster.plan.reigns.changes(),
         bites: bites.counts(),
+        ends: effects.map(|effects| effects.ends).unwrap_or_default(),
         trace,
         events,
         elapsed: simulated::elapsed(),

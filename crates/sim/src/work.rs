@@ -38,11 +38,13 @@ pub enum Work {
     Autopay,
     /// Accounts' events are sent to somebody who cannot be relied on.
     Endpoint,
+    /// Cards pay into accounts.
+    TopUp,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -58,6 +60,7 @@ impl Work {
         Self::Denial,
         Self::Autopay,
         Self::Endpoint,
+        Self::TopUp,
     ];
 
     /// Its name, as it is written and read.
@@ -79,6 +82,7 @@ impl Work {
             Self::Denial => "denial",
             Self::Autopay => "autopay",
             Self::Endpoint => "endpoint",
+            Self::TopUp => "top-up",
         }
     }
 
@@ -99,8 +103,14 @@ impl Work {
             | Self::Offer
             | Self::Denial
             | Self::Autopay
-            | Self::Endpoint => true,
+            | Self::Endpoint
+            | Self::TopUp => true,
         }
+    }
+
+    /// Whether the first seeds go without it. Tests name those for what they find, which any other mix of work would change.
+    pub(crate) fn is_later(self) -> bool {
+        self > Self::Endpoint
     }
 
     /// One kind, each as often as it weighs.

@@ -14,6 +14,10 @@ const COUNTED_MIN: u64 = 18;
 /// Every seed that ever failed, one a line: the seed, what it was drawn to be, and after a `#` what was wrong.
 const FAILED_ONCE: &str = include_str!("failed-once.txt");
 
+/// The work that the first seeds do not draw, and the ends to which it has to come.
+const LATER_WORK: &str = "top-up:1";
+const LATER_DONE: &[&str] = &["top-up:done"];
+
 /// Runs seeds on all processors: a run is one thread's.
 fn run_all(runs: &[(u64, Draw)]) -> Vec<Report> {
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
@@ -41,6 +45,22 @@ fn seeds_hold() {
         summary.add(&report);
     }
     assert!(summary.counted >= COUNTED_MIN, "hardly anything was proven: {summary}");
+}
+
+#[test]
+fn later_work_is_done_and_holds() {
+    let line = format!(
+        "nodes=3 shards=2 replicas=3 clients=24 harm=7000 work={LATER_WORK} faults=kill,cut-off,break"
+    );
+    let runs: [(u64, Draw); 2] = [(1, line.parse().unwrap()), (2, line.parse().unwrap())];
+    let mut summary = Summary::default();
+    for report in run_all(&runs) {
+        assert!(report.broken.is_empty(), "{report}");
+        summary.add(&report);
+    }
+    for end in LATER_DONE {
+        assert!(summary.ends.contains_key(*end), "no {end}: {summary}");
+    }
 }
 
 #[test]

@@ -251,11 +251,11 @@ impl Client {
 
     fn bank_card(&mut self, card: String) -> BankCard {
         let window_ms = u32::try_from(self.session.chance.between(1_000, 30_000)).expect("it fits");
-        BankCard { bank: 1, card, window_ms }
+        BankCard { bank: bank::NUMBER, card, window_ms }
     }
 
     /// Has a customer's record know a card.
-    async fn bind(&mut self, account: AccountId, id: CardId, card: BankCard) -> CardId {
+    pub(super) async fn bind(&mut self, account: AccountId, id: CardId, card: BankCard) -> CardId {
         let order = customer_of(TenantId(0), account);
         // Another client may have been first.
         let _known = self.make(order, customer::Terms { account }.encode()).await;

@@ -1,4 +1,5 @@
-//! I7: each repayment ends once. Its money is with the card's bank or back with its payer, and nothing is left on its way.
+//! I7: each repayment ends once. Its money is with the card's bank or back with its payer, and nothing is left on its way. The bank
+//! has moved what was ordered or nothing, and no card was paid with money that never came.
 
 use ledger::{AccountKind, Ledger, OrderId};
 use products::repayment::Body;
@@ -11,7 +12,13 @@ pub(super) fn are_over(cluster: &Cluster) -> bool {
 }
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {
-    left(view.cluster)
+    let bank = &view.cluster.plan.outside.bank;
+    let ordered = view.effects.iter().flat_map(|effects| &effects.ordered);
+    let differs = ordered.filter_map(|((order, flow), minor)| {
+        let made = bank.made(*order, *flow)?;
+        (Some(made) != *minor).then(|| format!("I7: {order} moved {made} {flow:?}, not {minor:?}"))
+    });
+    differs.chain(left(view.cluster)).collect()
 }
 
 fn left(cluster: &Cluster) -> Vec<String> {

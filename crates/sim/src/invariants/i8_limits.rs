@@ -1,30 +1,42 @@
-//! I8: what counts against a customer's limits is what he has paid, and nothing that came back.
+//! I8: what counts against a customer's limits is what he has paid, and nothing that came back; and it is within them.
 
-use ledger::TenantId;
+use ledger::{AccountId, TenantId};
 use products::BusinessDate;
 use products::customer::{Body, Count};
 use wire::convert::customer_of;
 
 use super::View;
 
+/// What is counted, and how much of it a customer of the first level and class may have, in minor units. A run lies within one day.
+const LIMITS: &[(Count, u64)] =
+    &[(Count::Ever, 100_000), (Count::Out, u64::MAX), (Count::Moved, 1_000_000)];
+
 pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let Some(effects) = view.effects else { return Vec::new() };
     let mut broken = Vec::new();
     for account in view.accounts {
-        let customer = customer_of(TenantId(0), *account);
-        let expected = effects.paid.get(account).copied().unwrap_or_default();
-        for (node, replica) in view.cluster.replicas(view.cluster.plan.shards.shard(account.slot()))
-        {
-            let counted = replica.with_ledger(|ledger| {
-                let body = Body::of(ledger.order(&customer)?);
-                Some(body.counters.used(Count::Ever, BusinessDate::at(ledger.now())).sum())
-            });
-            if counted.is_some_and(|counted| counted != expected) {
-                broken.push(format!(
-                    "I8: {account:?} on node {node} has {counted:?} counted, and has paid {expected}"
-                ));
+        for (count, most) in LIMITS {
+            let expected = effects.used(*account, *count);
+            if expected > *most {
+                broken.push(format!("I8: {account:?} has paid {expected} of {most} as {count:?}"));
             }
+            broken.extend(compare(view, *account, *count, expected));
         }
     }
     broken
+}
+
+fn compare(view: &View<'_>, account: AccountId, count: Count, expected: u64) -> Vec<String> {
+    let customer = customer_of(TenantId(0), account);
+    let replicas = view.cluster.replicas(view.cluster.plan.shards.shard(account.slot()));
+    let differs = replicas.into_iter().filter_map(|(node, replica)| {
+        let counted = replica.with_ledger(|ledger| {
+            let body = Body::of(ledger.order(&customer)?);
+            Some(body.counters.used(count, BusinessDate::at(ledger.now())).sum())
+        })?;
+        (counted != expected).then(|| {
+            format!("I8: {account:?} on node {node} has {counted} as {count:?}, not {expected}")
+        })
+    });
+    differs.collect()
 }

@@ -4,6 +4,7 @@
 mod a4_outcomes;
 mod a5_money;
 mod a7_time;
+mod books;
 mod callbacks;
 mod i12_ends;
 mod i15_replicas;
@@ -57,6 +58,7 @@ pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
         i9_refunds::check,
         i12_ends::check,
         i15_replicas::check,
+        books::check,
         callbacks::check,
         reads::check,
         statements::check,

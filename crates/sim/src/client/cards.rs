@@ -1,0 +1,55 @@
+//! What customers do with their debit cards.
+
+use ledger::{AccountId, AccountKind, Command, Currency, TenantId};
+use products::customer::{self, CardId, Wanted};
+use products::repayment::{BankCard, Kind};
+use wire::convert::customer_of;
+
+use super::Client;
+use crate::accounts::OPENING;
+use crate::bank;
+
+/// How long a debit card's bank may take at the most, in milliseconds. It is over before the third inquiry, so that a second bank has
+/// its time too before a run has to be at rest.
+const WINDOW_MS_MAX: u64 = 12_000;
+
+impl Client {
+    /// Somebody's card pays into his account.
+    pub(super) async fn top_up(&mut self) {
+        if self.session.is_sdk() {
+            return;
+        }
+        let account = self.account();
+        let card = self.bind_debit_card(account).await;
+        self.move_money(account, (Kind::TopUp, card, None), OPENING / 5).await;
+    }
+
+    async fn bind_debit_card(&mut self, account: AccountId) -> CardId {
+        let window_ms = self.session.chance.between(1_000, WINDOW_MS_MAX);
+        let window_ms = u32::try_from(window_ms).expect("it fits");
+        let card = BankCard { bank: bank::NUMBER, card: "tok_2".to_owned(), window_ms };
+        self.bind(account, CardId(4), card).await
+    }
+
+    /// Asks for up to three amounts at once. What the bank makes of them shows later.
+    async fn move_money(
+        &mut self,
+        account: AccountId,
+        (kind, card, from): (Kind, CardId, Option<CardId>),
+        most: u64,
+    ) {
+        let order = customer_of(TenantId(0), account);
+        let mut requests = Vec::new();
+        for _ in 0..self.session.chance.between(1, 3) {
+            let (amount, currency) = (self.amount(most), Currency::CNY);
+            let wanted = Wanted { kind, card, from, amount, currency };
+            let action = customer::Action::Move(wanted).encode();
+            requests.push(self.request(Command::Act { order, action }));
+        }
+        let outcomes = self.session.ask_all(requests).await;
+        for posted in outcomes.into_iter().flatten() {
+            let made = posted.made(AccountKind::Repayment, account.slot());
+            self.session.cluster.plan.outside.bank.announce(made);
+        }
+    }
+}

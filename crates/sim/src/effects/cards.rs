@@ -1,0 +1,44 @@
+//! Money between customers' accounts and their cards. The client has heard that an order was made; how it ended, the bank alone says.
+
+use ledger::{AccountId, AccountKind, Posted};
+use products::customer::{Count, Wanted};
+use products::repayment::Kind;
+
+use super::{Effects, NOWHERE};
+use crate::bank::{Bank, Flow};
+use crate::work::Work;
+
+impl Effects {
+    /// The order has its money from the account, or from a card if the bank has taken it. What no card is paid ends in the account.
+    pub(super) fn move_with_card(
+        &mut self,
+        (account, posted): (AccountId, Posted),
+        wanted: &Wanted,
+        bank: &Bank,
+    ) {
+        let order = posted.made(AccountKind::Repayment, account.slot());
+        let (work, amount) = (work_of(wanted), wanted.amount.minor());
+        let taken = bank.made(order, Flow::FromCard);
+        let whole = amount;
+        let is_from_card = work == Work::TopUp;
+        let is_funded = !is_from_card || taken.is_some();
+        let goes_to_card = is_funded && work != Work::TopUp;
+        self.ordered.insert((order, Flow::FromCard), is_from_card.then_some(whole));
+        self.ordered.insert((order, Flow::ToCard), goes_to_card.then_some(amount));
+        if !is_funded {
+            return self.ended(work, "not-funded");
+        }
+        self.moves(if is_from_card { NOWHERE } else { account }, order.payee(), whole);
+        if bank.made(order, Flow::ToCard).is_none() {
+            self.moves(order.payee(), account, whole);
+            return self.ended(work, if goes_to_card { "back" } else { "done" });
+        }
+        self.moves(order.payee(), NOWHERE, amount);
+        self.count(account, &[Count::Out, Count::Moved], amount);
+        self.ended(work, "done");
+    }
+}
+
+fn work_of(wanted: &Wanted) -> Work {
+    if wanted.kind == Kind::TopUp { Work::TopUp } else { Work::Repayment }
+}
