@@ -79,6 +79,7 @@ impl Client {
                 Work::Autopay => self.autopay().await,
                 Work::Endpoint => self.endpoint().await,
                 Work::TopUp => self.top_up().await,
+                Work::Withdrawal => self.withdraw().await,
             }
             let pause = self.session.chance.time(0, 250);
             simulated::sleep(pause).await;

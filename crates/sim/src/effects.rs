@@ -1,6 +1,7 @@
 //! What the outcomes that were told leave behind: a second, naive ledger, made of what clients heard and nothing else.
 
 mod cards;
+mod fees;
 
 use std::collections::BTreeMap;
 
@@ -64,6 +65,8 @@ pub(crate) struct Effects {
     counted: Vec<(AccountId, Count, u64)>,
     /// What the bank may move for the orders that customers have asked their records for, in minor units; nothing, where it is absent.
     pub(crate) ordered: BTreeMap<(OrderId, Flow), Option<u64>>,
+    /// What the service has earned by each order, in minor units.
+    pub(crate) fees: BTreeMap<OrderId, u64>,
     /// How often the later kinds of work came to each of their ends.
     pub(crate) ends: BTreeMap<String, u64>,
     /// How often each transfer was undone.

@@ -40,11 +40,13 @@ pub enum Work {
     Endpoint,
     /// Cards pay into accounts.
     TopUp,
+    /// Accounts pay out to cards, for a fee.
+    Withdrawal,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -61,6 +63,7 @@ impl Work {
         Self::Autopay,
         Self::Endpoint,
         Self::TopUp,
+        Self::Withdrawal,
     ];
 
     /// Its name, as it is written and read.
@@ -83,6 +86,7 @@ impl Work {
             Self::Autopay => "autopay",
             Self::Endpoint => "endpoint",
             Self::TopUp => "top-up",
+            Self::Withdrawal => "withdrawal",
         }
     }
 
@@ -104,7 +108,8 @@ impl Work {
             | Self::Denial
             | Self::Autopay
             | Self::Endpoint
-            | Self::TopUp => true,
+            | Self::TopUp
+            | Self::Withdrawal => true,
         }
     }
 

@@ -24,6 +24,16 @@ impl Client {
         self.move_money(account, (Kind::TopUp, card, None), OPENING / 5).await;
     }
 
+    /// Somebody's account pays out to his card, for a fee: the least one, or a part of the amount.
+    pub(super) async fn withdraw(&mut self) {
+        if self.session.is_sdk() {
+            return;
+        }
+        let account = self.account();
+        let card = self.bind_debit_card(account).await;
+        self.move_money(account, (Kind::Withdrawal, card, None), OPENING / 5).await;
+    }
+
     async fn bind_debit_card(&mut self, account: AccountId) -> CardId {
         let window_ms = self.session.chance.between(1_000, WINDOW_MS_MAX);
         let window_ms = u32::try_from(window_ms).expect("it fits");

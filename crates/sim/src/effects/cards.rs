@@ -4,12 +4,14 @@ use ledger::{AccountId, AccountKind, Posted};
 use products::customer::{Count, Wanted};
 use products::repayment::Kind;
 
+use super::fees::card_fee;
 use super::{Effects, NOWHERE};
 use crate::bank::{Bank, Flow};
 use crate::work::Work;
 
 impl Effects {
-    /// The order has its money from the account, or from a card if the bank has taken it. What no card is paid ends in the account.
+    /// The order has its money from the account, or from a card if the bank has taken it. What no card is paid ends in the account,
+    /// with the fee.
     pub(super) fn move_with_card(
         &mut self,
         (account, posted): (AccountId, Posted),
@@ -19,7 +21,8 @@ impl Effects {
         let order = posted.made(AccountKind::Repayment, account.slot());
         let (work, amount) = (work_of(wanted), wanted.amount.minor());
         let taken = bank.made(order, Flow::FromCard);
-        let whole = amount;
+        let fee = if work == Work::Withdrawal { card_fee(amount) } else { 0 };
+        let whole = amount.saturating_add(fee);
         let is_from_card = work == Work::TopUp;
         let is_funded = !is_from_card || taken.is_some();
         let goes_to_card = is_funded && work != Work::TopUp;
@@ -34,11 +37,16 @@ impl Effects {
             return self.ended(work, if goes_to_card { "back" } else { "done" });
         }
         self.moves(order.payee(), NOWHERE, amount);
+        self.earn(order, fee);
         self.count(account, &[Count::Out, Count::Moved], amount);
         self.ended(work, "done");
     }
 }
 
 fn work_of(wanted: &Wanted) -> Work {
-    if wanted.kind == Kind::TopUp { Work::TopUp } else { Work::Repayment }
+    match (wanted.kind, wanted.from) {
+        (Kind::TopUp, _) => Work::TopUp,
+        (Kind::Withdrawal, _) => Work::Withdrawal,
+        _ => Work::Repayment,
+    }
 }

@@ -1,4 +1,3 @@
-
 use ledger::{Amount, Key, Outcome, Request, TenantId};
 
 use super::*;

@@ -20,9 +20,10 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
         });
         let orders = replica.with_ledger(|ledger| {
             let totals = ledger.totals().iter();
-            // What a bank has paid out for a card is no longer an account's, and owed to the bank.
+            // What a bank has paid out for a card is no longer an account's, and owed to the bank; a fee is the service's.
             let its = totals.filter(|((_, kind), _)| {
-                kind.control().is_some() || matches!(kind, AccountKind::BankOut(_))
+                kind.control().is_some()
+                    || matches!(kind, AccountKind::BankOut(_) | AccountKind::Fees)
             });
             let has = its.map(|(_, total)| *total).fold(0, i128::saturating_add);
             // What it has taken from a card came from outside.

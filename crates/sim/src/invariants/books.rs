@@ -1,4 +1,5 @@
-//! The bank and the ledger agree: each shard's own accounts have what was moved for its orders, as those outside it know that.
+//! The bank and the ledger agree: each shard's own accounts have what the bank has moved for its orders, and the fees that follow
+//! from what clients heard.
 
 use ledger::{AccountKind, Currency};
 
@@ -6,10 +7,12 @@ use super::View;
 use crate::bank::{self, Flow};
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {
+    let Some(effects) = view.effects else { return Vec::new() };
     let (shards, bank) = (view.cluster.plan.shards, &view.cluster.plan.outside.bank);
     let known = [
         (AccountKind::BankIn(bank::NUMBER), bank.all_made(Flow::FromCard)),
         (AccountKind::BankOut(bank::NUMBER), bank.all_made(Flow::ToCard)),
+        (AccountKind::Fees, effects.fees.clone()),
     ];
     let mut broken = Vec::new();
     for (kind, orders) in known {
