@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ledger::{AccountId, Order, OrderId};
 use products::bank::Word;
-use products::repayment::{self, Action, Errand, errand};
+use products::repayment::{self, Action, Body, Errand, errand};
 use runtime::simulated;
 use shard::Heard;
 
@@ -133,8 +133,12 @@ impl Bank {
         let Some(errand) = errand(order) else { return Vec::new() };
         let (reference, side) = (errand.reference, errand.side);
         let inquiries = errand.payment.inquiries();
+        // The same word about the second payment of an order must not be taken for a repetition.
+        let is_second = side == repayment::Bank::Cards && Body::of(order).terms.from.is_some();
+        let second = if is_second { " second" } else { "" };
         let heard = self.answer(errand).await.into_iter().filter_map(|word| {
-            let key = wire::convert::key(&format!("{reference} {inquiries} {word:?}")).ok()?;
+            let key =
+                wire::convert::key(&format!("{reference}{second} {inquiries} {word:?}")).ok()?;
             Some(Heard { action: Action::Hear(side, word).encode(), key })
         });
         heard.collect()

@@ -80,6 +80,7 @@ impl Client {
                 Work::Endpoint => self.endpoint().await,
                 Work::TopUp => self.top_up().await,
                 Work::Withdrawal => self.withdraw().await,
+                Work::CardRepayment => self.repay_by_card().await,
             }
             let pause = self.session.chance.time(0, 250);
             simulated::sleep(pause).await;

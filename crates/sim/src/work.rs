@@ -42,11 +42,13 @@ pub enum Work {
     TopUp,
     /// Accounts pay out to cards, for a fee.
     Withdrawal,
+    /// Cards are repaid from other cards, for a fee.
+    CardRepayment,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 18] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -64,6 +66,7 @@ impl Work {
         Self::Endpoint,
         Self::TopUp,
         Self::Withdrawal,
+        Self::CardRepayment,
     ];
 
     /// Its name, as it is written and read.
@@ -87,6 +90,7 @@ impl Work {
             Self::Endpoint => "endpoint",
             Self::TopUp => "top-up",
             Self::Withdrawal => "withdrawal",
+            Self::CardRepayment => "card-repayment",
         }
     }
 
@@ -109,7 +113,8 @@ impl Work {
             | Self::Autopay
             | Self::Endpoint
             | Self::TopUp
-            | Self::Withdrawal => true,
+            | Self::Withdrawal
+            | Self::CardRepayment => true,
         }
     }
 

@@ -13,6 +13,9 @@ use crate::bank;
 /// its time too before a run has to be at rest.
 const WINDOW_MS_MAX: u64 = 12_000;
 
+/// What one card repays of another at the most, in minor units: a few of them use up the day's limit.
+const REPAID_MAX: u64 = 300_000;
+
 impl Client {
     /// Somebody's card pays into his account.
     pub(super) async fn top_up(&mut self) {
@@ -32,6 +35,18 @@ impl Client {
         let account = self.account();
         let card = self.bind_debit_card(account).await;
         self.move_money(account, (Kind::Withdrawal, card, None), OPENING / 5).await;
+    }
+
+    /// Somebody's debit card repays his credit card, for a fee. Either of the two payments may fail.
+    pub(super) async fn repay_by_card(&mut self) {
+        if self.session.is_sdk() {
+            return;
+        }
+        let account = self.account();
+        let from = self.bind_debit_card(account).await;
+        let to = self.bank_card("tok_1".to_owned());
+        let card = self.bind(account, CardId(1), to).await;
+        self.move_money(account, (Kind::Repayment, card, Some(from)), REPAID_MAX).await;
     }
 
     async fn bind_debit_card(&mut self, account: AccountId) -> CardId {

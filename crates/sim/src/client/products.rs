@@ -249,7 +249,7 @@ impl Client {
         self.ask_customer(account, customer::Action::Autopay(card, Some(schedule))).await;
     }
 
-    fn bank_card(&mut self, card: String) -> BankCard {
+    pub(super) fn bank_card(&mut self, card: String) -> BankCard {
         let window_ms = u32::try_from(self.session.chance.between(1_000, 30_000)).expect("it fits");
         BankCard { bank: bank::NUMBER, card, window_ms }
     }

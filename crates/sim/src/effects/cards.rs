@@ -21,9 +21,13 @@ impl Effects {
         let order = posted.made(AccountKind::Repayment, account.slot());
         let (work, amount) = (work_of(wanted), wanted.amount.minor());
         let taken = bank.made(order, Flow::FromCard);
-        let fee = if work == Work::Withdrawal { card_fee(amount) } else { 0 };
+        let fee = if matches!(work, Work::Withdrawal | Work::CardRepayment) {
+            card_fee(amount)
+        } else {
+            0
+        };
         let whole = amount.saturating_add(fee);
-        let is_from_card = work == Work::TopUp;
+        let is_from_card = matches!(work, Work::TopUp | Work::CardRepayment);
         let is_funded = !is_from_card || taken.is_some();
         let goes_to_card = is_funded && work != Work::TopUp;
         self.ordered.insert((order, Flow::FromCard), is_from_card.then_some(whole));
@@ -39,6 +43,9 @@ impl Effects {
         self.moves(order.payee(), NOWHERE, amount);
         self.earn(order, fee);
         self.count(account, &[Count::Out, Count::Moved], amount);
+        if is_from_card {
+            self.count(account, &[Count::ByCard], amount);
+        }
         self.ended(work, "done");
     }
 }
@@ -47,6 +54,7 @@ fn work_of(wanted: &Wanted) -> Work {
     match (wanted.kind, wanted.from) {
         (Kind::TopUp, _) => Work::TopUp,
         (Kind::Withdrawal, _) => Work::Withdrawal,
-        _ => Work::Repayment,
+        (_, Some(_)) => Work::CardRepayment,
+        (_, None) => Work::Repayment,
     }
 }

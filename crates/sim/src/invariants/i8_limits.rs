@@ -8,8 +8,12 @@ use wire::convert::customer_of;
 use super::View;
 
 /// What is counted, and how much of it a customer of the first level and class may have, in minor units. A run lies within one day.
-const LIMITS: &[(Count, u64)] =
-    &[(Count::Ever, 100_000), (Count::Out, u64::MAX), (Count::Moved, 1_000_000)];
+const LIMITS: &[(Count, u64)] = &[
+    (Count::Ever, 100_000),
+    (Count::Out, u64::MAX),
+    (Count::Moved, 1_000_000),
+    (Count::ByCard, u64::MAX),
+];
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let Some(effects) = view.effects else { return Vec::new() };
