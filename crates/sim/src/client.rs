@@ -1,6 +1,7 @@
 //! Clients: each does one piece of work after the other, and asks again until it hears.
 
 mod cards;
+mod directed;
 mod products;
 
 use std::sync::Arc;
@@ -81,6 +82,7 @@ impl Client {
                 Work::TopUp => self.top_up().await,
                 Work::Withdrawal => self.withdraw().await,
                 Work::CardRepayment => self.repay_by_card().await,
+                Work::Directed => self.directed_envelope().await,
             }
             let pause = self.session.chance.time(0, 250);
             simulated::sleep(pause).await;

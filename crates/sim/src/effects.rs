@@ -1,6 +1,7 @@
 //! What the outcomes that were told leave behind: a second, naive ledger, made of what clients heard and nothing else.
 
 mod cards;
+mod envelopes;
 mod fees;
 
 use std::collections::BTreeMap;
@@ -10,7 +11,7 @@ use ledger::{
     Time, TransferId, codec,
 };
 use products::customer::Count;
-use products::{customer, merchant, offer};
+use products::{customer, envelope, merchant, offer};
 use wire::convert::customer_of;
 
 use crate::accounts::OPENING;
@@ -75,6 +76,8 @@ pub(crate) struct Effects {
     pub(crate) charges: BTreeMap<OrderId, (u64, u64)>,
     /// The charges that cards have paid, and whose cards they are.
     pub(crate) by_card: BTreeMap<OrderId, AccountId>,
+    /// What each envelope was made with.
+    pub(crate) envelopes: BTreeMap<OrderId, envelope::Terms>,
     /// How each offer ended: whether its receiver was told that he has it, and somebody that it went back.
     pub(crate) offers: BTreeMap<OrderId, (bool, bool)>,
     /// How often somebody's card was repaid by itself.
@@ -108,9 +111,7 @@ impl Effects {
         for hold in holds {
             effects.moves(hold.debit, hold.credit, hold.moved());
         }
-        for ((order, receiver), share) in given {
-            effects.moves(order.payee(), *receiver, (*share).into());
-        }
+        effects.open_envelopes(promises, given);
         effects.settle_orders(promises, bank);
         Some(effects)
     }

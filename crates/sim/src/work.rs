@@ -44,11 +44,13 @@ pub enum Work {
     Withdrawal,
     /// Cards are repaid from other cards, for a fee.
     CardRepayment,
+    /// Envelopes are sent to people who are named, and claimed by them and by strangers.
+    Directed,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 19] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -67,6 +69,7 @@ impl Work {
         Self::TopUp,
         Self::Withdrawal,
         Self::CardRepayment,
+        Self::Directed,
     ];
 
     /// Its name, as it is written and read.
@@ -91,6 +94,7 @@ impl Work {
             Self::TopUp => "top-up",
             Self::Withdrawal => "withdrawal",
             Self::CardRepayment => "card-repayment",
+            Self::Directed => "directed",
         }
     }
 
@@ -114,7 +118,8 @@ impl Work {
             | Self::Endpoint
             | Self::TopUp
             | Self::Withdrawal
-            | Self::CardRepayment => true,
+            | Self::CardRepayment
+            | Self::Directed => true,
         }
     }
 

@@ -65,11 +65,15 @@ impl Client {
 
     fn claim(&mut self, order: OrderId) -> Request {
         let receiver = self.account();
+        self.claim_for(order, receiver)
+    }
+
+    pub(super) fn claim_for(&mut self, order: OrderId, receiver: AccountId) -> Request {
         self.request(Command::Act { order, action: Action::Open { receiver }.encode() })
     }
 
     /// An id of an order that no other has.
-    fn order(&self, kind: AccountKind, slot: Slot) -> OrderId {
+    pub(super) fn order(&self, kind: AccountKind, slot: Slot) -> OrderId {
         let number = self.session.number.saturating_mul(HOLDS_MAX).saturating_add(self.asked);
         OrderId::new(kind, u128::from(number) << 16, slot)
     }
@@ -82,7 +86,7 @@ impl Client {
     }
 
     /// Makes an order and pays it. Says whether both were done.
-    async fn make_and_pay(
+    pub(super) async fn make_and_pay(
         &mut self,
         (order, terms): (OrderId, Vec<u8>),
         (debit, amount): (AccountId, Amount),

@@ -10,6 +10,7 @@ mod i12_ends;
 mod i15_replicas;
 mod i3_channels;
 mod i4_holds;
+mod i5_envelopes;
 mod i6_once;
 mod i7_repayments;
 mod i8_limits;
@@ -52,6 +53,7 @@ pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
         a7_time::check,
         i3_channels::check,
         i4_holds::check,
+        i5_envelopes::check,
         i6_once::check,
         i7_repayments::check,
         i8_limits::check,

@@ -1,0 +1,53 @@
+//! Envelopes for people who are named. Only their sender's client knows of them.
+
+use std::collections::BTreeMap;
+
+use ledger::{AccountId, AccountKind, Amount};
+use products::envelope::{Share, Split, Terms};
+
+use super::Client;
+use crate::accounts::OPENING;
+
+/// Receivers of one at the most: fewer than there are accounts.
+const NAMED_MAX: u64 = 5;
+
+impl Client {
+    /// Sends one. Its receivers claim at once, some of them twice, and so does a stranger.
+    ///
+    /// The stranger comes when it is empty, or to one that never will be. An envelope that has ended answers without the log, and would
+    /// tell him that it is empty under a key whose first answer has left memory.
+    pub(super) async fn directed_envelope(&mut self) {
+        if self.session.is_sdk() {
+            return;
+        }
+        let (sender, slot) = (self.account(), self.account().slot());
+        let mut named: BTreeMap<AccountId, Amount> = BTreeMap::new();
+        for _ in 0..self.session.chance.between(1, NAMED_MAX) {
+            named.insert(self.account(), self.amount(OPENING / 50));
+        }
+        let minor: u64 = named.values().map(|amount| amount.minor()).sum();
+        let total = Amount::from_minor(minor).expect("at least one for each");
+        let shares = u16::try_from(named.len()).expect("a few");
+        let each = named.iter().map(|(&receiver, &amount)| Share { receiver, amount }).collect();
+        let terms = Terms { sender, total, shares, split: Split::Directed(each) }.encode();
+        let order = self.order(AccountKind::Envelope, slot);
+        if !self.make_and_pay((order, terms), (sender, total)).await {
+            return;
+        }
+        let one_stays_away = self.session.chance.happens(500);
+        let mut claims = Vec::new();
+        for receiver in named.keys().skip(usize::from(one_stays_away)) {
+            for _ in 0..self.session.chance.between(1, 2) {
+                claims.push(self.claim_for(order, *receiver));
+            }
+        }
+        if !one_stays_away {
+            self.all_at_once(std::mem::take(&mut claims)).await;
+        }
+        let strangers: Vec<AccountId> =
+            self.accounts.iter().copied().filter(|account| !named.contains_key(account)).collect();
+        let stranger = self.session.chance.pick(&strangers).expect("not everybody is named");
+        claims.push(self.claim_for(order, stranger));
+        self.all_at_once(claims).await;
+    }
+}
