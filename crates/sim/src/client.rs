@@ -1,6 +1,7 @@
 //! Clients: each does one piece of work after the other, and asks again until it hears.
 
 mod cards;
+mod codes;
 mod directed;
 mod products;
 
@@ -83,6 +84,7 @@ impl Client {
                 Work::Withdrawal => self.withdraw().await,
                 Work::CardRepayment => self.repay_by_card().await,
                 Work::Directed => self.directed_envelope().await,
+                Work::StaticCode => self.pay_by_static_code().await,
             }
             let pause = self.session.chance.time(0, 250);
             simulated::sleep(pause).await;

@@ -7,8 +7,8 @@ mod fees;
 use std::collections::BTreeMap;
 
 use ledger::{
-    AccountId, AccountKind, Command, HoldId, Leg, OrderId, Posted, Rejection, Shards, TenantId,
-    Time, TransferId, codec,
+    AccountId, AccountKind, Command, HoldId, Leg, Limit, OrderId, Posted, Rejection, Shards,
+    TenantId, Time, TransferId, codec,
 };
 use products::customer::Count;
 use products::{customer, envelope, merchant, offer};
@@ -103,6 +103,11 @@ impl Effects {
         // What is placed or transferred first, and then what names it: promises are in the order of their keys.
         for promise in promises.iter().flatten() {
             effects.begin(promise);
+            if let Some(Err(Rejection::LimitExceeded { limit: Limit::StaticQr, .. })) =
+                promise.outcome
+            {
+                effects.ended(Work::StaticCode, "over-limit");
+            }
         }
         for promise in promises.iter().flatten() {
             effects.go_on(promise, shards);
@@ -297,6 +302,10 @@ impl Effects {
         let minor = payment.amount.minor();
         self.moves(payer, payment.payee, minor);
         self.count(payer, &[Count::Out, Count::Ever], minor);
+        if payment.way == customer::Way::StaticCode {
+            self.count(payer, &[Count::StaticCodes], minor);
+            self.ended(Work::StaticCode, "done");
+        }
     }
 
     /// What the bank has taken from cards and given back goes through their accounts. Gives the charges that were paid so, with payer and amount.

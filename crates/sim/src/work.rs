@@ -46,11 +46,13 @@ pub enum Work {
     CardRepayment,
     /// Envelopes are sent to people who are named, and claimed by them and by strangers.
     Directed,
+    /// Customers pay by merchants' printed codes, up to the day's limit and beyond it.
+    StaticCode,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 20] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -70,6 +72,7 @@ impl Work {
         Self::Withdrawal,
         Self::CardRepayment,
         Self::Directed,
+        Self::StaticCode,
     ];
 
     /// Its name, as it is written and read.
@@ -95,6 +98,7 @@ impl Work {
             Self::Withdrawal => "withdrawal",
             Self::CardRepayment => "card-repayment",
             Self::Directed => "directed",
+            Self::StaticCode => "static-code",
         }
     }
 
@@ -119,7 +123,8 @@ impl Work {
             | Self::TopUp
             | Self::Withdrawal
             | Self::CardRepayment
-            | Self::Directed => true,
+            | Self::Directed
+            | Self::StaticCode => true,
         }
     }
 

@@ -79,7 +79,7 @@ impl Client {
     }
 
     /// Makes an order, of which nothing is left to chance.
-    async fn make(&mut self, order: OrderId, terms: Vec<u8>) -> bool {
+    pub(super) async fn make(&mut self, order: OrderId, terms: Vec<u8>) -> bool {
         let (currency, chance) = (Currency::CNY, [0; 32]);
         let make = self.request(Command::Make { order, currency, terms, chance });
         self.session.ask(make).await.is_ok()

@@ -13,6 +13,7 @@ const LIMITS: &[(Count, u64)] = &[
     (Count::Out, u64::MAX),
     (Count::Moved, 1_000_000),
     (Count::ByCard, u64::MAX),
+    (Count::StaticCodes, 50_000),
 ];
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {
