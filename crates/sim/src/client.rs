@@ -85,6 +85,7 @@ impl Client {
                 Work::CardRepayment => self.repay_by_card().await,
                 Work::Directed => self.directed_envelope().await,
                 Work::StaticCode => self.pay_by_static_code().await,
+                Work::Fee => self.charge_with_fee().await,
             }
             let pause = self.session.chance.time(0, 250);
             simulated::sleep(pause).await;

@@ -275,10 +275,10 @@ impl Effects {
             if let Command::Act { order, action } = command
                 && let Some((terms, (payer, _))) = charges.get(order).zip(payers.get(order))
             {
-                self.change_charge((*order, action), (terms.merchant, *payer));
+                self.change_charge((*order, action), (terms, *payer));
             }
         }
-        self.pay_funded_refunds(&done, &payers);
+        self.pay_funded_refunds(&done, &payers, &charges);
         self.end_offers(&done, &payers);
         for (payer, amount) in bank.paid_by_itself() {
             self.moves(payer, NOWHERE, amount);
@@ -351,16 +351,16 @@ impl Effects {
         &mut self,
         done: &[(Posted, &Command)],
         payers: &BTreeMap<OrderId, (AccountId, u64)>,
+        charges: &BTreeMap<OrderId, merchant::Terms>,
     ) {
         for (_, command) in done {
             if let Command::Transfer { credit, amount, .. } = command
                 && let Some(order) = OrderId::of_payee(*credit)
                 && *credit == order.refund_payee()
-                && let Some((payer, _)) = payers.get(&order)
+                && let Some((terms, (payer, _))) = charges.get(&order).zip(payers.get(&order))
             {
                 self.moves(*credit, *payer, amount.minor());
-                let (_, refunded) = self.charges.entry(order).or_default();
-                *refunded = refunded.saturating_add(amount.minor());
+                self.count_refund(order, terms, amount.minor());
             }
         }
     }
@@ -395,19 +395,18 @@ impl Effects {
     fn change_charge(
         &mut self,
         (order, action): (OrderId, &[u8]),
-        (merchant, payer): (AccountId, AccountId),
+        (terms, payer): (&merchant::Terms, AccountId),
     ) {
         let has = self.balances.get(&order.payee()).copied().unwrap_or_default();
         let has = u64::try_from(has).unwrap_or_default();
         match codec::get_hot(action).expect("a client wrote it") {
             merchant::Action::Close => {}
-            merchant::Action::Settle => self.moves(order.payee(), merchant, has),
+            merchant::Action::Settle => self.settle_charge(order, terms, has),
             merchant::Action::Refund(amount) => {
                 let its = amount.minor().min(has);
                 self.moves(order.payee(), payer, its);
-                self.moves(merchant, payer, amount.minor().saturating_sub(its));
-                let (_, refunded) = self.charges.entry(order).or_default();
-                *refunded = refunded.saturating_add(amount.minor());
+                self.moves(terms.merchant, payer, amount.minor().saturating_sub(its));
+                self.count_refund(order, terms, amount.minor());
             }
             merchant::Action::Share(shares) => {
                 for (receiver, amount) in shares {

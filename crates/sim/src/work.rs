@@ -48,11 +48,13 @@ pub enum Work {
     Directed,
     /// Customers pay by merchants' printed codes, up to the day's limit and beyond it.
     StaticCode,
+    /// Merchants are paid as by [`Self::Charge`], and pay a fee, of which refunds give parts back.
+    Fee,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 20] = [
+    pub const ALL: [Self; 21] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -73,6 +75,7 @@ impl Work {
         Self::CardRepayment,
         Self::Directed,
         Self::StaticCode,
+        Self::Fee,
     ];
 
     /// Its name, as it is written and read.
@@ -99,6 +102,7 @@ impl Work {
             Self::CardRepayment => "card-repayment",
             Self::Directed => "directed",
             Self::StaticCode => "static-code",
+            Self::Fee => "fee",
         }
     }
 
@@ -124,7 +128,8 @@ impl Work {
             | Self::Withdrawal
             | Self::CardRepayment
             | Self::Directed
-            | Self::StaticCode => true,
+            | Self::StaticCode
+            | Self::Fee => true,
         }
     }
 

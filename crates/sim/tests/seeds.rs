@@ -15,7 +15,7 @@ const COUNTED_MIN: u64 = 18;
 const FAILED_ONCE: &str = include_str!("failed-once.txt");
 
 /// The work that the first seeds do not draw, and the ends to which it has to come.
-const LATER_WORK: &str = "top-up:1,withdrawal:1,card-repayment:1,directed:1,static-code:1";
+const LATER_WORK: &str = "top-up:1,withdrawal:1,card-repayment:1,directed:1,static-code:1,fee:1";
 const LATER_DONE: &[&str] = &[
     "top-up:done",
     "withdrawal:done",
@@ -24,6 +24,8 @@ const LATER_DONE: &[&str] = &[
     "directed:stranger",
     "static-code:done",
     "static-code:over-limit",
+    "fee:taken",
+    "fee:returned",
 ];
 
 /// Runs seeds on all processors: a run is one thread's.

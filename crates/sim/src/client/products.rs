@@ -31,6 +31,9 @@ const SET_BEFORE_MS: u64 = 500;
 /// How often a merchant tries to refund what a card is to pay, a second or so apart: its bank takes some of them.
 const CARD_REFUNDS: u64 = 7;
 
+/// Merchants' fees, in parts of a million: the usual one, and those that leave less for shares and refunds.
+const FEES_PPM: [u32; 3] = [6_000, 38_000, 250_000];
+
 impl Client {
     /// Sends an envelope, or looks for one; then many claim at once, more of them than it has shares.
     pub(super) async fn envelope(&mut self) {
@@ -125,6 +128,16 @@ impl Client {
     /// Charges somebody, who pays. Then parts of it go back, others are shared, and the merchant wants the rest, all at once. Whoever has a
     /// share may give some of it back.
     pub(super) async fn charge(&mut self) {
+        self.charge_at(Rate::ZERO).await;
+    }
+
+    /// The same with a fee, which the settlement takes and later refunds give back.
+    pub(super) async fn charge_with_fee(&mut self) {
+        let fee = self.session.chance.pick(&FEES_PPM).and_then(Rate::from_ppm);
+        self.charge_at(fee.expect("each is a part of the whole")).await;
+    }
+
+    async fn charge_at(&mut self, fee: Rate) {
         // The SDK's sessions carry nothing of it.
         if self.session.is_sdk() {
             return;
@@ -134,9 +147,10 @@ impl Client {
         let is_shared = self.session.chance.happens(400);
         let share_cap =
             if is_shared { Rate::from_ppm(900_000).expect("most of it") } else { Rate::ZERO };
-        let terms = merchant::Terms { merchant, amount, fee: Rate::ZERO, share_cap }.encode();
+        let terms = merchant::Terms { merchant, amount, fee, share_cap }.encode();
         let order = self.order(AccountKind::Charge, merchant.bucket(self.asked.into()).slot());
-        if self.session.chance.happens(200) {
+        // What a card pays is not settled, so no fee would be taken.
+        if fee == Rate::ZERO && self.session.chance.happens(200) {
             if self.make(order, terms).await {
                 self.pay_by_card(order, (payer, amount)).await;
             }

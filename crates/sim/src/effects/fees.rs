@@ -1,8 +1,10 @@
 //! What the service earns. It is reckoned here once more, so that a wrong fee in the products is not the right one.
 
 use ledger::OrderId;
+use products::{PPM, merchant};
 
 use super::{Effects, NOWHERE};
+use crate::work::Work;
 
 /// What moving money to a card costs at the least, in minor units.
 const CARD_FEE_MIN: u64 = 10;
@@ -14,6 +16,39 @@ impl Effects {
         let earned = self.fees.entry(order).or_default();
         *earned = earned.saturating_add(fee);
     }
+
+    /// A charge that has so much is settled: it pays the fee on what was not refunded, as far as it can, and the merchant has the rest.
+    pub(super) fn settle_charge(&mut self, order: OrderId, terms: &merchant::Terms, has: u64) {
+        let refunded = self.charges.get(&order).map_or(0, |(_, refunded)| *refunded);
+        let whole = charge_fee(terms, terms.amount.minor());
+        let fee = whole.saturating_sub(charge_fee(terms, refunded)).min(has);
+        self.earn(order, fee);
+        self.moves(order.payee(), terms.merchant, has.saturating_sub(fee));
+        if fee > 0 {
+            self.ended(Work::Fee, "taken");
+        }
+    }
+
+    /// Counts a refund. Its part of the fee goes back to the merchant, as far as he has paid one: before the settlement he has not.
+    pub(super) fn count_refund(&mut self, order: OrderId, terms: &merchant::Terms, minor: u64) {
+        let (_, refunded) = self.charges.entry(order).or_default();
+        let before = charge_fee(terms, *refunded);
+        *refunded = refunded.saturating_add(minor);
+        let part = charge_fee(terms, *refunded).saturating_sub(before);
+        let Some(earned) = self.fees.get_mut(&order) else { return };
+        let back = part.min(*earned);
+        *earned = earned.saturating_sub(back);
+        self.moves(NOWHERE, terms.merchant, back);
+        if back > 0 {
+            self.ended(Work::Fee, "returned");
+        }
+    }
+}
+
+/// What of a charge's fee falls to so much of its amount.
+fn charge_fee(terms: &merchant::Terms, minor: u64) -> u64 {
+    let paid = terms.amount.minor();
+    part_of(part_of(paid, (terms.fee.ppm().into(), PPM)), (minor, paid))
 }
 
 /// What it costs to move so much to a card: a thousandth. Nothing costs nothing.

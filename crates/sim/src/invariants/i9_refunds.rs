@@ -1,4 +1,8 @@
-//! I9: of no charge more is refunded than was paid. What was shared before, the merchant then pays himself.
+//! I9: of no charge more is refunded than was paid. What was shared before, the merchant then pays himself. Of its fee the service keeps
+//! what the refunds have left.
+
+use ledger::AccountKind;
+use products::merchant::Body;
 
 use super::View;
 
@@ -7,7 +11,25 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let exceeded = charges.filter(|(_, (paid, refunded))| refunded > paid);
     let broken =
         exceeded.map(|(charge, (paid, refunded))| format!("I9: {refunded} of {paid} of {charge}"));
-    broken.chain(to_cards(view)).collect()
+    broken.chain(to_cards(view)).chain(fees(view)).collect()
+}
+
+/// Each charge that was settled knows what is still to be given back of its fee.
+fn fees(view: &View<'_>) -> Vec<String> {
+    let fees = view.effects.iter().flat_map(|effects| &effects.fees);
+    let mut broken = Vec::new();
+    for (charge, fee) in fees.filter(|(order, _)| order.kind() == Some(AccountKind::Charge)) {
+        let shard = view.cluster.plan.shards.shard(charge.slot());
+        for (node, replica) in view.cluster.replicas(shard) {
+            let body = replica.with_ledger(|ledger| ledger.order(charge).map(Body::of));
+            let kept = body.map(|body| body.fee_taken);
+            if kept != Some(*fee) {
+                broken
+                    .push(format!("I9: {charge} on node {node} has a fee of {kept:?}, not {fee}"));
+            }
+        }
+    }
+    broken
 }
 
 /// No card gets more back than merchants have refunded of what it paid.
