@@ -11,7 +11,7 @@ use runtime::simulated;
 use shard::Heard;
 
 use crate::chance::Chance;
-use crate::machine::honest_ms;
+use crate::machine::Calendar;
 
 /// What the cluster's configuration would call it.
 pub(crate) const NUMBER: u16 = 1;
@@ -40,6 +40,7 @@ pub(crate) struct Bank(Arc<Mutex<State>>);
 #[derive(Debug)]
 struct State {
     chance: Chance,
+    calendar: Calendar,
     payments: BTreeMap<(OrderId, Flow), Payment>,
     announced: Vec<OrderId>,
 }
@@ -74,9 +75,9 @@ const BY_ITSELF: &str = "auto_";
 const PAYING: &str = "pays_";
 
 impl Bank {
-    pub(crate) fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64, calendar: Calendar) -> Self {
         let (chance, payments) = (Chance::of(seed, "bank"), BTreeMap::new());
-        Self(Arc::new(Mutex::new(State { chance, payments, announced: Vec::new() })))
+        Self(Arc::new(Mutex::new(State { chance, calendar, payments, announced: Vec::new() })))
     }
 
     /// Notes a payment by a card, which no balance shows while it waits.
@@ -168,7 +169,7 @@ impl Bank {
 impl State {
     /// Makes a payment that may still be made, or says what became of it.
     fn act(&mut self, errand: &Errand) -> Vec<Word> {
-        let (now, until) = (honest_ms(), errand.payment.cut_off().0);
+        let (now, until) = (self.calendar.honest_ms(), errand.payment.cut_off().0);
         let flow = match errand.side {
             repayment::Bank::Payers => Flow::FromCard,
             repayment::Bank::Cards => Flow::ToCard,

@@ -12,7 +12,7 @@ use crate::chance::Chance;
 use crate::draw::Draw;
 use crate::driver::Door;
 use crate::host::{Host, Plan};
-use crate::machine::{Machine, Watchmaker};
+use crate::machine::{Calendar, Machine, Watchmaker};
 use crate::outside::Outside;
 use crate::receiver::Receiver;
 use crate::reigns::Reigns;
@@ -29,6 +29,7 @@ pub(crate) struct Cluster {
     /// The gateways' streams to the nodes.
     pub(crate) wires: Wires,
     seed: u64,
+    calendar: Calendar,
     places: Arc<Mutex<BTreeMap<u64, Place>>>,
 }
 
@@ -48,12 +49,13 @@ impl Cluster {
         let network = SimNetwork::new(Arc::new(sky.clone()));
         let shards = Shards::new(draw.shards).expect("a cluster may have so many");
         let (nodes, replicas) = (draw.nodes, draw.replicas);
-        let outside = Outside { bank: Bank::new(seed), receiver: Receiver::new(seed) };
+        let calendar = draw.calendar();
+        let outside = Outside { bank: Bank::new(seed, calendar), receiver: Receiver::new(seed) };
         let reigns = Reigns::default();
         let plan = Plan { nodes, replicas, shards, network, trace, reigns, outside };
         let (watchmaker, places) = (Watchmaker::default(), Arc::default());
         let wires = Wires::new(Chance::of(seed, "wires"));
-        let cluster = Self { plan, sky, watchmaker, wires, seed, places };
+        let cluster = Self { plan, sky, watchmaker, wires, seed, calendar, places };
         for id in 1..=nodes {
             cluster.add(id);
         }
@@ -61,7 +63,7 @@ impl Cluster {
     }
 
     fn add(&self, id: u64) {
-        let machine = Machine::new(Chance::of(self.seed, &format!("machine {id}")));
+        let machine = Machine::new(Chance::of(self.seed, &format!("machine {id}")), self.calendar);
         self.watchmaker.knows(&machine.clocks);
         let place = Place { machine: Some(machine), host: None, is_gone: false };
         self.places().insert(id, place);

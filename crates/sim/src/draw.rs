@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use crate::chance::Chance;
 use crate::faults::{Fault, Part};
+use crate::machine::Calendar;
 use crate::work::Work;
 
 /// One seed in so many has all kinds of harm and all kinds of work.
@@ -35,6 +36,8 @@ pub struct Draw {
     pub sessions: u64,
     /// How long harm is done, in milliseconds of simulated time.
     pub harm_ms: u64,
+    /// Whether it takes place in 2018, when repayments from cards had a free quota; in 2026 otherwise.
+    pub has_quota: bool,
     /// What the clients do, and how much of each for each other.
     pub work: BTreeMap<Work, u64>,
     /// What goes wrong.
@@ -89,7 +92,24 @@ impl Draw {
         let harm_ms = HARM_COST_MS.checked_div(cost).unwrap_or(0).clamp(HARM_MS_MIN, HARM_MS_MAX);
         let gateways = apart.between(1, GATEWAYS_MAX);
         let sessions = later.between(clients / 4, clients / 2);
-        Self { nodes, shards, replicas, clients, gateways, sessions, harm_ms, work, faults }
+        let repays_by_card = work.get(&Work::CardRepayment).is_some_and(|weight| *weight > 0);
+        let has_quota = repays_by_card && seed.is_multiple_of(2);
+        Self {
+            nodes,
+            shards,
+            replicas,
+            clients,
+            gateways,
+            sessions,
+            harm_ms,
+            has_quota,
+            work,
+            faults,
+        }
+    }
+
+    pub(crate) const fn calendar(&self) -> Calendar {
+        if self.has_quota { Calendar::WITH_QUOTA } else { Calendar::USUAL }
     }
 
     pub(crate) fn harm(&self) -> Duration {
@@ -114,8 +134,18 @@ const HARM_MS_MAX: u64 = 10_000;
 
 impl fmt::Display for Draw {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { nodes, shards, replicas, clients, gateways, sessions, harm_ms, work, faults } =
-            self;
+        let Self {
+            nodes,
+            shards,
+            replicas,
+            clients,
+            gateways,
+            sessions,
+            harm_ms,
+            has_quota,
+            work,
+            faults,
+        } = self;
         let work: Vec<_> = work.iter().map(|(kind, weight)| format!("{kind}:{weight}")).collect();
         let faults: Vec<_> = faults.iter().map(|fault| fault.name()).collect();
         write!(f, "nodes={nodes} shards={shards} replicas={replicas} clients={clients} ")?;
@@ -124,6 +154,9 @@ impl fmt::Display for Draw {
         }
         if *sessions > 0 {
             write!(f, "sessions={sessions} ")?;
+        }
+        if *has_quota {
+            write!(f, "year=2018 ")?;
         }
         write!(f, "harm={harm_ms} work={} faults={}", work.join(","), faults.join(","))
     }
@@ -162,7 +195,23 @@ impl FromStr for Draw {
         if gateways > GATEWAYS_MAX || sessions > sessions_max {
             return Err(bad());
         }
-        Ok(Self { nodes, shards, replicas, clients, gateways, sessions, harm_ms, work, faults })
+        let has_quota = match perhaps("year")? {
+            0 => false,
+            2018 => true,
+            _ => return Err(bad()),
+        };
+        Ok(Self {
+            nodes,
+            shards,
+            replicas,
+            clients,
+            gateways,
+            sessions,
+            harm_ms,
+            has_quota,
+            work,
+            faults,
+        })
     }
 }
 
@@ -181,7 +230,7 @@ mod tests {
         let line = "nodes=3 shards=2 replicas=3 clients=9 harm=9000 work= faults=kill";
         let draw: Draw = line.parse().unwrap();
         assert_eq!((draw.gateways, draw.sessions), (0, 0));
-        for bad in ["gateways=4", "sessions=1", "gateways=1 sessions=10"] {
+        for bad in ["year=2019", "gateways=4", "sessions=1", "gateways=1 sessions=10"] {
             assert!(format!("{line} {bad}").parse::<Draw>().is_err(), "{bad}");
         }
         for bad in ["", "nodes=3", "nodes=9 shards=2 replicas=3 clients=1 harm=1 work= faults="] {

@@ -66,6 +66,8 @@ pub(crate) struct Effects {
     counted: Vec<(AccountId, Count, u64)>,
     /// What the bank may move for the orders that customers have asked their records for, in minor units; nothing, where it is absent.
     pub(crate) ordered: BTreeMap<(OrderId, Flow), Option<u64>>,
+    /// What each customer has asked to repay from cards, whatever came of it, in minor units.
+    asked_by_card: BTreeMap<AccountId, u64>,
     /// What the service has earned by each order, in minor units.
     pub(crate) fees: BTreeMap<OrderId, u64>,
     /// How often the later kinds of work came to each of their ends.

@@ -20,11 +20,28 @@ pub(crate) fn data_dir() -> PathBuf {
     PathBuf::from("/node")
 }
 
-/// What falls due by the minute falls due then: the second minute of 2026 in London, which begins while harm is done.
-pub(crate) const DUE_MS: u64 = 1_767_225_660_000;
+/// How long before something falls due a run begins.
+const BEFORE_DUE_MS: u64 = 7_000;
 
-/// What every clock shows that is right, when a run begins.
-const EPOCH_MS: u64 = DUE_MS - 7_000;
+/// When a run takes place.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Calendar {
+    /// What falls due by the minute falls due then: the second minute of a month in London, which begins while harm is done.
+    pub(crate) due_ms: u64,
+}
+
+impl Calendar {
+    /// January 2026.
+    pub(crate) const USUAL: Self = Self { due_ms: 1_767_225_660_000 };
+
+    /// March 2018, when a part of each month's repayments was free. A table could say so too, but not before an hour has passed.
+    pub(crate) const WITH_QUOTA: Self = Self { due_ms: 1_519_862_460_000 };
+
+    /// What a clock shows that is always right.
+    pub(crate) fn honest_ms(self) -> u64 {
+        self.due_ms.saturating_sub(BEFORE_DUE_MS).saturating_add(uptime_ms())
+    }
+}
 
 /// How fast and how right a machine's clock is. Clones are the same one.
 #[derive(Clone, Debug)]
@@ -32,6 +49,7 @@ pub(crate) struct Clocks(Arc<ClockState>);
 
 #[derive(Debug)]
 struct ClockState {
+    calendar: Calendar,
     ahead_ms: u64,
     /// How much faster than time it runs, in millionths.
     fast_ppm: AtomicI64,
@@ -40,8 +58,9 @@ struct ClockState {
 }
 
 impl Clocks {
-    fn new(chance: &mut Chance) -> Self {
+    fn new(chance: &mut Chance, calendar: Calendar) -> Self {
         let state = ClockState {
+            calendar,
             ahead_ms: chance.below(400),
             fast_ppm: AtomicI64::new(
                 i64::try_from(chance.below(400)).unwrap_or(0).wrapping_sub(200),
@@ -66,14 +85,9 @@ impl Clocks {
         let uptime_ms = uptime_ms();
         let fast_ppm = self.0.fast_ppm.load(Ordering::Relaxed);
         let gained = i64::try_from(uptime_ms).unwrap_or(0).saturating_mul(fast_ppm) / 1_000_000;
-        let wall_ms = EPOCH_MS.saturating_add(self.0.ahead_ms).saturating_add(uptime_ms);
+        let wall_ms = self.0.calendar.honest_ms().saturating_add(self.0.ahead_ms);
         wall_ms.saturating_add_signed(gained)
     }
-}
-
-/// What a clock shows that is always right.
-pub(crate) fn honest_ms() -> u64 {
-    EPOCH_MS.saturating_add(uptime_ms())
 }
 
 fn uptime_ms() -> u64 {
@@ -122,8 +136,8 @@ impl DiskCopy {
 
 impl Machine {
     /// A new one.
-    pub(crate) fn new(mut chance: Chance) -> Self {
-        let clocks = Clocks::new(&mut chance);
+    pub(crate) fn new(mut chance: Chance, calendar: Calendar) -> Self {
+        let clocks = Clocks::new(&mut chance, calendar);
         let (log, files) = (SimDisk::new(chance.draw()), SimFiles::default());
         let (has_room, slow_ms) = (watch::Sender::new(true), Arc::default());
         Self { log, files, clocks, has_room, slow_ms, was_cut: false, frames: 0, chance }

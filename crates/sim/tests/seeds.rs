@@ -26,6 +26,7 @@ const LATER_DONE: &[&str] = &[
     "static-code:over-limit",
     "fee:taken",
     "fee:returned",
+    "card-repayment:free",
 ];
 
 /// Runs seeds on all processors: a run is one thread's.
@@ -62,7 +63,8 @@ fn later_work_is_done_and_holds() {
     let line = format!(
         "nodes=3 shards=2 replicas=3 clients=24 harm=7000 work={LATER_WORK} faults=kill,cut-off,break"
     );
-    let runs: [(u64, Draw); 2] = [(1, line.parse().unwrap()), (2, line.parse().unwrap())];
+    let runs: [(u64, Draw); 2] =
+        [(1, line.parse().unwrap()), (2, format!("year=2018 {line}").parse().unwrap())];
     let mut summary = Summary::default();
     for report in run_all(&runs) {
         assert!(report.broken.is_empty(), "{report}");

@@ -13,7 +13,7 @@ use crate::bank;
 /// its time too before a run has to be at rest.
 const WINDOW_MS_MAX: u64 = 12_000;
 
-/// What one card repays of another at the most, in minor units: a few of them use up the day's limit.
+/// What one card repays of another at the most, in minor units: a few of them use up the month's quota, and the day's limit.
 const REPAID_MAX: u64 = 300_000;
 
 impl Client {

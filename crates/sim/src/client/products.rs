@@ -17,7 +17,6 @@ use wire::convert::{customer_of, endpoint_of};
 use super::{Client, HOLDS_MAX};
 use crate::accounts::{self, OPENING};
 use crate::bank;
-use crate::machine::{DUE_MS, honest_ms};
 
 /// Shares of an envelope at the most.
 const SHARES_MAX: u64 = 8;
@@ -250,14 +249,16 @@ impl Client {
 
     /// Has a card repaid by itself in the one minute that begins while harm is done.
     pub(super) async fn autopay(&mut self) {
-        if self.session.is_sdk() || honest_ms().saturating_add(SET_BEFORE_MS) > DUE_MS {
+        let calendar = self.draw.calendar();
+        let is_late = calendar.honest_ms().saturating_add(SET_BEFORE_MS) > calendar.due_ms;
+        if self.session.is_sdk() || is_late {
             return;
         }
         let account = self.account();
         let to = self.bank_card(bank::token_of(account));
         let card = self.bind(account, CardId(2), to).await;
-        let today = BusinessDate::at(Time(DUE_MS));
-        let minute = DUE_MS.saturating_sub(today.start().0) / 60_000;
+        let today = BusinessDate::at(Time(calendar.due_ms));
+        let minute = calendar.due_ms.saturating_sub(today.start().0) / 60_000;
         let schedule = Schedule {
             day: 1,
             minute: u16::try_from(minute).expect("a minute of a day"),

@@ -1,6 +1,6 @@
 //! Money between customers' accounts and their cards. The client has heard that an order was made; how it ended, the bank alone says.
 
-use ledger::{AccountId, AccountKind, Posted};
+use ledger::{AccountId, AccountKind, Posted, Time};
 use products::customer::{Count, Wanted};
 use products::repayment::Kind;
 
@@ -8,6 +8,10 @@ use super::fees::card_fee;
 use super::{Effects, NOWHERE};
 use crate::bank::{Bank, Flow};
 use crate::work::Work;
+
+/// What could be repaid from cards for nothing in a month of 2018, in minor units, until August began in China.
+const QUOTA: u64 = 500_000;
+const QUOTA_ENDS: Time = Time(1_533_052_800_000);
 
 impl Effects {
     /// The order has its money from the account, or from a card if the bank has taken it. What no card is paid ends in the account,
@@ -21,7 +25,9 @@ impl Effects {
         let order = posted.made(AccountKind::Repayment, account.slot());
         let (work, amount) = (work_of(wanted), wanted.amount.minor());
         let taken = bank.made(order, Flow::FromCard);
-        let fee = if matches!(work, Work::Withdrawal | Work::CardRepayment) {
+        let fee = if work == Work::CardRepayment {
+            self.repayment_fee((account, posted.at), amount, taken)
+        } else if work == Work::Withdrawal {
             card_fee(amount)
         } else {
             0
@@ -46,7 +52,26 @@ impl Effects {
         if is_from_card {
             self.count(account, &[Count::ByCard], amount);
         }
-        self.ended(work, "done");
+        self.ended(work, if is_from_card && fee == 0 { "free" } else { "done" });
+    }
+
+    /// What a repayment from a card costs, behind those of its customer that stand before it in the log.
+    ///
+    /// Those of them that were repaid have used his quota. Those that failed used it too until the ledger heard of that, and nobody outside
+    /// knows when: so the fee lies between two bounds, and within them it is what the bank was asked for beside the amount.
+    fn repayment_fee(
+        &mut self,
+        (account, at): (AccountId, Time),
+        amount: u64,
+        taken: Option<u64>,
+    ) -> u64 {
+        let quota = if at < QUOTA_ENDS { QUOTA } else { 0 };
+        let fee_after = |used: u64| card_fee(amount.saturating_sub(quota.saturating_sub(used)));
+        let least = fee_after(self.used(account, Count::ByCard));
+        let asked = self.asked_by_card.entry(account).or_default();
+        let most = fee_after(*asked);
+        *asked = asked.saturating_add(amount);
+        taken.unwrap_or(0).saturating_sub(amount).clamp(least, most)
     }
 }
 

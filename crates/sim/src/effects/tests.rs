@@ -2,6 +2,7 @@ use ledger::{Amount, Key, Outcome, Request, TenantId};
 
 use super::*;
 use crate::accounts;
+use crate::machine::Calendar;
 
 fn promise(key: u128, command: Command, outcome: Outcome) -> Promise {
     let request = Request { key: Key::from_u128(key), tenant: TenantId(0), command };
@@ -31,7 +32,7 @@ fn outcomes_add_up() {
         vec![promise(6, accounts::reverse(all[1], posted(1).unwrap().transfer), posted(5))],
     ];
     let given = oracle::Shares::new();
-    let bank = Bank::new(1);
+    let bank = Bank::new(1, Calendar::USUAL);
     let effects = Effects::of(&promises, (&given, &bank), &all, shards).unwrap();
     let opening = i128::from(OPENING);
     assert_eq!(effects.balances[&all[0]], opening - 50);
