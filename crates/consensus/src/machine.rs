@@ -206,10 +206,7 @@ impl Machine {
     async fn fetch(&self, batch: &Batch) -> io::Result<Fetched> {
         let maybe = |name: &ColdName| self.cold.maybe(checkpoint::filter_of_name(name));
         let newest = self.cold.newest();
-        let may_be_cold = |scoped: &ScopedKey| {
-            let is_younger = scoped.key.time().is_some_and(|made| newest < Some(MadeMs(made.0)));
-            !is_younger && maybe(&ColdName::Outcome(*scoped))
-        };
+        let may_be_cold = |scoped: &ScopedKey| may_have_outcome(&self.cold, newest, scoped);
         let mut names = Vec::new();
         let mut fetched = {
             let ledger = self.shard.state.ledger();
@@ -233,6 +230,13 @@ impl Machine {
         }
         Ok(fetched)
     }
+}
+
+/// Whether volumes whose youngest key is `newest` may have a key's outcome; `false` is certain.
+#[inline]
+pub(crate) fn may_have_outcome(cold: &Cold, newest: Option<MadeMs>, scoped: &ScopedKey) -> bool {
+    let is_younger = scoped.key.time().is_some_and(|made| newest < Some(MadeMs(made.0)));
+    !is_younger && cold.maybe(checkpoint::filter_of_name(&ColdName::Outcome(*scoped)))
 }
 
 /// Reads records; those that do not exist are left out.

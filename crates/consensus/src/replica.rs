@@ -7,7 +7,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use ledger::{
     AccountId, ColdName, ColdValue, Decided, Event, EventId, EventKey, EventPlace, Ledger, Posting,
-    PostingKey, Time, event_range, posting_range,
+    PostingKey, ScopedKey, Time, event_range, posting_range,
 };
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
@@ -255,6 +255,14 @@ impl Replica {
     /// Reads the ledger as it is now. The closure must be short: the shard waits for it.
     pub fn with_ledger<T>(&self, read: impl FnOnce(&Ledger) -> T) -> T {
         read(&self.host.shard.state.ledger())
+    }
+
+    /// Whether a key's outcome may have left memory; `false` is certain. It reads no disk, and may be asked within [`Self::with_ledger`],
+    /// where nothing leaves memory meanwhile.
+    #[must_use]
+    pub fn may_be_cold(&self, scoped: &ScopedKey) -> bool {
+        let cold = self.host.shard.checkpoints.cold();
+        machine::may_have_outcome(&cold, cold.newest(), scoped)
     }
 
     /// The cluster's clock: what to stamp batches with.

@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 
 use client::{
     Account, AccountId, Amount, Authority, Currency, Error, FreezeScope, Hold, HoldId, Leg, Money,
-    Piece, Position, Posted, Request, Time, TransferId,
+    NewEnvelope, Piece, Position, Posted, Request, Split, Time, TransferId,
 };
 use futures::TryStreamExt as _;
 use ledger::Shards;
@@ -50,6 +50,11 @@ fn twenty_thousand_requests_have_one_effect_and_one_answer_whatever_happens() {
     let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, OFTEN);
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
+    let [named, stranger] = claims_of_a_directed_envelope(&bank);
+    let code = |claim| {
+        bank.answers(&[claim]).remove(0).err().and_then(|why| why.code().map(str::to_owned))
+    };
+    assert_eq!(code(&stranger).as_deref(), Some("ENVELOPE_FOR_OTHERS"));
     let all = Everything::ask(&bank, REQUESTS);
     all.count();
     let books = bank.books();
@@ -76,9 +81,26 @@ fn twenty_thousand_requests_have_one_effect_and_one_answer_whatever_happens() {
     }
     all.ask_again(&bank, "every node was restarted");
     assert_eq!(bank.books(), books, "after the restart");
+
+    // An empty envelope answers without the log; but not to a key whose first answer has long left memory.
+    assert_eq!(code(&named), None);
+    assert_eq!(code(&stranger).as_deref(), Some("ENVELOPE_FOR_OTHERS"));
     for shard in 0..SHARDS {
         cluster.settled_of(shard.into());
     }
+}
+
+/// Sends an envelope to one person: his claim, and somebody else's.
+fn claims_of_a_directed_envelope(bank: &Bank) -> [Request; 2] {
+    let (amount, currency) = (Amount::from_minor(5).unwrap(), Currency::CNY);
+    let people = [(); 2].map(|()| {
+        let open = Request::open_account(currency).with_opening(amount);
+        bank.answers(&[&open]).remove(0).unwrap().account.unwrap()
+    });
+    let split = Split::Directed(vec![(people[0], amount)]);
+    let new = NewEnvelope::new(people[1], Money { amount, currency }, split);
+    let sent = until("it is sent", || bank.runtime.block_on(bank.client.send_envelope(&new)).ok());
+    people.map(|receiver| Request::claim_envelope(sent.envelope.unwrap(), receiver))
 }
 
 #[test]

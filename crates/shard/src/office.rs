@@ -31,6 +31,7 @@ use crate::frames::Answered;
 use crate::letter::{self, Letter, LetterAnswer};
 use crate::mail::Carrier;
 use crate::meter::{Meter, Passage};
+use crate::outgoing::WholeBooks;
 use crate::places::Order;
 use crate::proposer::Entry;
 use crate::run::LetterNo;
@@ -220,7 +221,9 @@ impl Office {
             _ if self.draining => vec![self.refuse(&frame, Failure::Draining)],
             Some(desk) => {
                 Traffic::of(&frame.records).reaches(Moment::Taken);
-                self.replica.with_ledger(|ledger| desk.take(&frame, now, ledger))
+                let replica = &*self.replica;
+                replica
+                    .with_ledger(|ledger| desk.take(&frame, now, &WholeBooks { ledger, replica }))
             }
             None => vec![self.refuse(&frame, Failure::NoLeader)],
         };

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use consensus::Replica;
 use ledger::{AccountId, Command, HoldId, Ledger, Rejection, Request, Shards, Time, UNSETTLED_MAX};
 use products::merchant::merchant_of;
 
@@ -39,6 +40,36 @@ impl Books for Ledger {
 
     fn level(&self) -> u32 {
         self.directory().level()
+    }
+}
+
+/// A replica's ledger, together with what has left its memory.
+pub(crate) struct WholeBooks<'a> {
+    pub(crate) ledger: &'a Ledger,
+    pub(crate) replica: &'a Replica,
+}
+
+impl Books for WholeBooks<'_> {
+    fn unsettled(&self, peer: u16) -> u64 {
+        self.ledger.unsettled(peer)
+    }
+
+    fn payee_of(&self, hold: HoldId) -> Option<AccountId> {
+        self.ledger.payee_of(hold)
+    }
+
+    /// A key that a volume may have has heard something already, and the log says what (A4).
+    fn refusal_for_ever(&self, request: &Request) -> Option<Rejection> {
+        let refusal = self.ledger.refusal_for_ever(request);
+        refusal.filter(|_| !self.replica.may_be_cold(&request.scoped_key()))
+    }
+
+    fn told(&self) -> Time {
+        self.ledger.told()
+    }
+
+    fn level(&self) -> u32 {
+        self.ledger.level()
     }
 }
 

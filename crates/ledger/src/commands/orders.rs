@@ -164,7 +164,7 @@ impl Ledger {
 
     /// What this request hears for ever, if it asks an order that has ended for what it no longer has: nothing that any log may still
     /// hold can change that, so whoever knows it may say it without writing it down. `None` where the log has the word: the order goes
-    /// on, its asker has something of it, or the key was used before.
+    /// on, its asker has something of it, or the key was used before. Only memory is asked about the key: whoever has volumes asks them too.
     #[must_use]
     pub fn refusal_for_ever(&self, request: &Request) -> Option<Rejection> {
         let Command::Act { order, action } = &request.command else { return None };

@@ -13,9 +13,6 @@ const NAMED_MAX: u64 = 5;
 
 impl Client {
     /// Sends one. Its receivers claim at once, some of them twice, and so does a stranger.
-    ///
-    /// The stranger comes when it is empty, or to one that never will be. An envelope that has ended answers without the log, and would
-    /// tell him that it is empty under a key whose first answer has left memory.
     pub(super) async fn directed_envelope(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -40,9 +37,6 @@ impl Client {
             for _ in 0..self.session.chance.between(1, 2) {
                 claims.push(self.claim_for(order, *receiver));
             }
-        }
-        if !one_stays_away {
-            self.all_at_once(std::mem::take(&mut claims)).await;
         }
         let strangers: Vec<AccountId> =
             self.accounts.iter().copied().filter(|account| !named.contains_key(account)).collect();
