@@ -28,9 +28,30 @@ const SMALL_LEN: u64 = 1 << 20;
 /// No merge makes a file longer than this: it needs that much free disk while both lie there.
 const MERGED_LEN_MAX: u64 = 8 << 30;
 
+/// Volumes that fill faster than this, in bytes a millisecond of log time, are a rush's: some 50,000 transfers a second.
+const RUSH_LEN_PER_MS: u64 = 8_000;
+
+/// In a rush volumes of this length are left alone: they were merged once, and each pass over a rush's records takes a fifth of the
+/// processor time that the rush has taken.
+const MERGED_ONCE_LEN: u64 = 512 << 20;
+
+/// With so many volumes nothing is put off: a free-form key asks them all. It is some forty minutes of a rush at full speed.
+const VOLUMES_PUT_OFF_MAX: usize = 64;
+
+/// Whether the newest volumes have filled so fast that what can wait should.
+fn is_rush(volumes: &[VolumeFacts]) -> bool {
+    let Some(newest @ [first, .., last]) = volumes.last_chunk::<RUN_LEN_MIN>() else {
+        return false;
+    };
+    let ms = last.interval.last_ms.0.saturating_sub(first.interval.first_ms.0);
+    let len = newest.iter().map(|volume| volume.len).fold(0, u64::saturating_add);
+    len > ms.saturating_mul(RUSH_LEN_PER_MS)
+}
+
 /// Finds the neighbours to merge next: the newest run, because it is the shortest, and of those that end
 /// together the longest, so that no small volume is left behind between large ones.
 pub(in crate::store) fn due(volumes: &[VolumeFacts]) -> Option<ops::Range<usize>> {
+    let puts_off = volumes.len() < VOLUMES_PUT_OFF_MAX && is_rush(volumes);
     let ends = (RUN_LEN_MIN..=volumes.len()).rev();
     let mut runs = ends.flat_map(|end| {
         let starts = end.saturating_sub(RUN_LEN_MAX)..=end.saturating_sub(RUN_LEN_MIN);
@@ -41,7 +62,8 @@ pub(in crate::store) fn due(volumes: &[VolumeFacts]) -> Option<ops::Range<usize>
         let lens = run.iter().map(|volume| volume.len.max(SMALL_LEN));
         let longest = lens.clone().max().unwrap_or(0);
         let len = lens.fold(0, u64::saturating_add);
-        (longest.saturating_mul(GROWTH_MIN)..=MERGED_LEN_MAX).contains(&len)
+        let can_wait = puts_off && longest >= MERGED_ONCE_LEN;
+        !can_wait && (longest.saturating_mul(GROWTH_MIN)..=MERGED_LEN_MAX).contains(&len)
     })
 }
 

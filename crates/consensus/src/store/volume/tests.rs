@@ -265,15 +265,33 @@ fn filter_and_index_cost_three_percent_of_the_records() {
     assert!(overhead * 100 <= records * 3, "{overhead} bytes beside {records}");
 }
 
+/// Volumes of so many MiB, each of which took so many milliseconds a MiB to fill.
+fn filled(lens: &[u64], ms_per_mib: u64) -> Vec<VolumeFacts> {
+    let facts = write(&SimFiles::default(), 1, &Model::new());
+    let mut now = 0;
+    let volume = |mib: &u64| {
+        let first_ms = LogTimeMs(now);
+        now += mib * ms_per_mib;
+        let interval = Interval { first_ms, last_ms: LogTimeMs(now), ..facts.interval };
+        VolumeFacts { len: mib << 20, interval, ..facts }
+    };
+    lens.iter().map(volume).collect()
+}
+
+#[test]
+fn a_rush_merges_nothing_twice_until_volumes_are_many() {
+    let (rush, calm) = (40, 1_000);
+    let once = [1_200, 1_200, 1_200, 1_200, 150, 150, 150, 150];
+    assert_eq!(super::due(&filled(&once, calm)), Some(0..8));
+    assert_eq!(super::due(&filled(&once, rush)), None);
+    assert_eq!(super::due(&filled(&[once, [150; 8]].concat(), rush)), Some(4..16), "spills go on");
+    assert_eq!(super::due(&filled(&[600; 63], rush)), None);
+    assert_eq!(super::due(&filled(&[600; 64], rush)), Some(51..64));
+}
+
 #[test]
 fn a_run_is_due_when_it_is_four_times_its_longest() {
-    let files = SimFiles::default();
-    let facts = write(&files, 1, &Model::new());
-    let due = |lens: &[u64]| {
-        let volumes: Vec<_> =
-            lens.iter().map(|mib| VolumeFacts { len: mib << 20, ..facts }).collect();
-        super::due(&volumes)
-    };
+    let due = |lens: &[u64]| super::due(&filled(lens, 1_000));
     assert_eq!(due(&[1; 7]), None);
     assert_eq!(due(&[1; 8]), Some(0..8));
     assert_eq!(
@@ -290,17 +308,16 @@ fn a_run_is_due_when_it_is_four_times_its_longest() {
 /// However long it runs, volumes stay few and records are rewritten few times.
 #[test]
 fn many_checkpoints_leave_few_volumes_and_little_rewriting() {
-    let files = SimFiles::default();
-    let facts = write(&files, 1, &Model::new());
+    let lens: Vec<u64> = (0..2000_u64).map(|step| xxh3_64(&step.to_le_bytes()) % 64 + 1).collect();
     let (mut volumes, mut added, mut rewritten, mut most) = (Vec::new(), 0, 0, 0);
-    for step in 0..2000_u64 {
-        let len = (xxh3_64(&step.to_le_bytes()) % 64 + 1) << 20;
-        volumes.push(VolumeFacts { len, ..facts });
-        added += len;
+    for facts in filled(&lens, 1_000) {
+        volumes.push(facts);
+        added += facts.len;
         while let Some(run) = super::due(&volumes) {
             let len = volumes[run.clone()].iter().map(|volume| volume.len).sum();
+            let interval = volumes[run.start].interval.until(volumes[run.end - 1].interval);
             rewritten += len;
-            volumes.splice(run, [VolumeFacts { len, ..facts }]);
+            volumes.splice(run, [VolumeFacts { len, interval, ..facts }]);
         }
         most = most.max(volumes.len());
     }
