@@ -694,6 +694,8 @@ fn a_password_that_was_shown_lets_one_payment_pass() {
     assert_eq!(pay(&mut run, Way::Online, 1), Ok(()), "he has none");
     run.act(&Action::Password { old: None, new: Some(right) }).unwrap();
     assert_eq!((pay(&mut run, Way::Online, 1), run.repay(1, 1).1.map(drop)), (needed, needed));
+    let schedule = soon(run.world.at, Part::Fixed(minor(1)));
+    assert_eq!(run.act(&Action::Autopay(CardId(1), Some(schedule))).map(drop), needed);
     assert_eq!(pay(&mut run, Way::PaymentCode, 1), Ok(()));
     run.act(&Action::Prove(wrong)).unwrap_err();
     assert_eq!(pay(&mut run, Way::StaticCode, 1), needed);

@@ -294,6 +294,10 @@ fn reschedule(
     now: Time,
 ) -> Result<(), Rejection> {
     body.card_mut(card)?;
+    // It will move money without asking again.
+    if schedule.is_some_and(|schedule| schedule.part != Part::Nothing) {
+        body.use_password(now)?;
+    }
     if let Some(other) = schedule.and_then(|schedule| schedule.or_card)
         && body.card_mut(other)?.is_others
     {
