@@ -65,9 +65,14 @@ impl Reads {
         &self,
         behalf: Behalf<'_>,
         id: RepaymentId,
-        how: (bool, Instant),
+        (stale_ok, deadline): (bool, Instant),
     ) -> Result<v1::RepaymentKind, Status> {
-        match self.order(behalf, id.order(), how).await {
+        let mut read = self.order(behalf, id.order(), (stale_ok, deadline)).await;
+        // Another replica than the page's may have answered, one that lags: a filter would lose the line.
+        if stale_ok && read.as_ref().is_err_and(|status| status.code() == Code::NotFound) {
+            read = self.order(behalf, id.order(), (false, deadline)).await;
+        }
+        match read {
             Ok((order, ..)) => Ok(repayment_kind(Body::of(&order).terms.kind)),
             Err(status) if status.code() == Code::NotFound => Ok(v1::RepaymentKind::Unspecified),
             Err(status) => Err(status),
