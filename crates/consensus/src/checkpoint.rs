@@ -52,7 +52,8 @@ pub struct CheckpointOptions {
     /// So many bytes of batches since the last image, and twice what makes the next one due, are all that a restart is given: then
     /// the leader takes nothing more until it is written.
     pub gathered_bytes_max: u64,
-    /// Before that, history is spilled after so many bytes of batches. 64 MiB: it takes nearly three times as many in memory.
+    /// Before that, history is spilled after so many bytes of batches. 32 MiB: memory has three to five times as many, and twice
+    /// that while the spill before is still being written.
     pub spill_bytes: u64,
     /// How often this is looked at.
     pub look_every: Duration,
@@ -66,7 +67,7 @@ impl Default for CheckpointOptions {
             replay_bytes_max: 320 << 20,
             log_held_bytes_max: 1 << 30,
             gathered_bytes_max: 1 << 30,
-            spill_bytes: 64 << 20,
+            spill_bytes: 32 << 20,
             look_every: Duration::from_millis(250),
         }
     }

@@ -24,7 +24,8 @@ use super::{
     state_store, sums,
 };
 
-/// Memory for pages of one open generation: enough to write and to scan, whatever its size.
+/// Memory for pages of one open generation. sled takes it as a wish: it lets go of a leaf only after 64 visits to one of 256 parts of its
+/// cache, so that writing or scanning 200 MB of pages took 170 to 270 MB, until the generation was closed.
 const CACHE_LEN: u64 = 16 << 20;
 
 /// How long to wait for sled's threads to let go of a closed generation: it takes microseconds, or a

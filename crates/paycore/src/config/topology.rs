@@ -131,7 +131,7 @@ pub(crate) struct Store {
     /// What checkpoints are kept in.
     pub(crate) kind: StoreKind,
     /// A checkpoint is made when a shard's log has grown by so many bytes since the last (or twice its image, if that
-    /// is more). After each quarter of it history leaves memory.
+    /// is more). After each eighth of it history leaves memory.
     pub(crate) checkpoint_log_bytes: u64,
     /// A checkpoint is also made when a shard's oldest entry lies so many bytes of the node's log behind.
     pub(crate) checkpoint_behind_bytes: u64,

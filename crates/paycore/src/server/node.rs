@@ -144,7 +144,7 @@ impl Plan {
         };
         config.checkpoint = CheckpointOptions {
             log_bytes_min: store.checkpoint_log_bytes,
-            spill_bytes: store.checkpoint_log_bytes.div_ceil(4),
+            spill_bytes: store.checkpoint_log_bytes.div_ceil(8),
             log_held_bytes_max: store.checkpoint_behind_bytes,
             ..CheckpointOptions::default()
         };

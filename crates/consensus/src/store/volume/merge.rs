@@ -35,7 +35,10 @@ const RUSH_LEN_PER_MS: u64 = 8_000;
 /// processor time that the rush has taken.
 const MERGED_ONCE_LEN: u64 = 512 << 20;
 
-/// With so many volumes nothing is put off: a free-form key asks them all. It is some forty minutes of a rush at full speed.
+/// In a rush spills wait until they are so many: what comes of them is then long enough to be left alone.
+const RUSH_RUN_LEN_MIN: usize = 16;
+
+/// With so many volumes nothing is put off: a free-form key asks them all. It is over half an hour of a rush at full speed.
 const VOLUMES_PUT_OFF_MAX: usize = 64;
 
 /// Whether the newest volumes have filled so fast that what can wait should.
@@ -62,7 +65,7 @@ pub(in crate::store) fn due(volumes: &[VolumeFacts]) -> Option<ops::Range<usize>
         let lens = run.iter().map(|volume| volume.len.max(SMALL_LEN));
         let longest = lens.clone().max().unwrap_or(0);
         let len = lens.fold(0, u64::saturating_add);
-        let can_wait = puts_off && longest >= MERGED_ONCE_LEN;
+        let can_wait = puts_off && (longest >= MERGED_ONCE_LEN || run.len() < RUSH_RUN_LEN_MIN);
         !can_wait && (longest.saturating_mul(GROWTH_MIN)..=MERGED_LEN_MAX).contains(&len)
     })
 }

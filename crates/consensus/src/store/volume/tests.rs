@@ -284,7 +284,9 @@ fn a_rush_merges_nothing_twice_until_volumes_are_many() {
     let once = [1_200, 1_200, 1_200, 1_200, 150, 150, 150, 150];
     assert_eq!(super::due(&filled(&once, calm)), Some(0..8));
     assert_eq!(super::due(&filled(&once, rush)), None);
-    assert_eq!(super::due(&filled(&[once, [150; 8]].concat(), rush)), Some(4..16), "spills go on");
+    let and_spills = |spills| filled(&[once.to_vec(), vec![150; spills]].concat(), rush);
+    assert_eq!(super::due(&and_spills(11)), None, "fifteen spills wait");
+    assert_eq!(super::due(&and_spills(12)), Some(4..20), "sixteen are merged");
     assert_eq!(super::due(&filled(&[600; 63], rush)), None);
     assert_eq!(super::due(&filled(&[600; 64], rush)), Some(51..64));
 }
