@@ -185,7 +185,7 @@ impl Ledger {
         if !self.orders.is_in_order() {
             return Err(Violation::Deadlines);
         }
-        if !self.orders.are_counted() {
+        if !self.orders.are_counted() || !self.sent.are_counted() {
             return Err(Violation::Awaited);
         }
         let controls = self.totals.keys().filter(|(_, kind)| kind.control().is_some());

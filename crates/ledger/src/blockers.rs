@@ -23,11 +23,13 @@ pub enum Blocker {
     Unclaimed,
     /// Buckets. Its shard cannot know what is pending in them, so this is never over.
     Buckets,
+    /// Envelopes and offers that it has paid, and that are not over: they may come back.
+    Sent,
 }
 
 impl Blocker {
     /// All of them, in the order of their bits.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Balance,
         Self::Holds,
         Self::Payments,
@@ -36,6 +38,7 @@ impl Blocker {
         Self::Offers,
         Self::Unclaimed,
         Self::Buckets,
+        Self::Sent,
     ];
 
     /// What programs call it.
@@ -50,6 +53,7 @@ impl Blocker {
             Self::Offers => "offers",
             Self::Unclaimed => "unclaimed",
             Self::Buckets => "buckets",
+            Self::Sent => "sent",
         }
     }
 
@@ -64,6 +68,7 @@ impl Blocker {
             Self::Offers => 1 << 5,
             Self::Unclaimed => 1 << 6,
             Self::Buckets => 1 << 7,
+            Self::Sent => 1 << 8,
         }
     }
 }
@@ -80,6 +85,7 @@ impl fmt::Display for Blocker {
             Self::Offers => "offers to answer",
             Self::Unclaimed => "money that it could not take",
             Self::Buckets => "buckets",
+            Self::Sent => "envelopes or offers that it has sent",
         })
     }
 }
@@ -130,7 +136,7 @@ mod tests {
     #[test]
     fn each_has_a_bit_of_its_own() {
         let bits = Blocker::ALL.map(|blocker| Blockers::from_iter([blocker]).bits());
-        assert_eq!(bits, [1, 2, 4, 8, 16, 32, 64, 128]);
+        assert_eq!(bits, [1, 2, 4, 8, 16, 32, 64, 128, 256]);
         let all: Blockers = Blocker::ALL.into_iter().collect();
         assert!(all.iter().eq(Blocker::ALL));
     }

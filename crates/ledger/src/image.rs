@@ -25,6 +25,7 @@ use crate::ledger::{Books, Ledger, Stored};
 use crate::order::Order;
 use crate::orders::Kept;
 use crate::retention::Retention;
+use crate::sent::Gift;
 use crate::slots::Shards;
 use crate::table::{Page, Table};
 
@@ -70,6 +71,7 @@ pub struct Image {
     accounts: Vec<Arc<Page<Stored>>>,
     holds: Vec<Arc<Page<Hold>>>,
     orders: Vec<Arc<Page<Kept>>>,
+    sent: Vec<Arc<Page<Gift>>>,
     channels: Vec<(u16, Channel)>,
     pending: Vec<(TransferId, Pending)>,
     cuts: Cuts,
@@ -102,6 +104,7 @@ impl Ledger {
             accounts: self.accounts.image(),
             holds: self.holds.image(),
             orders: self.orders.image(),
+            sent: self.sent.image(),
             channels: self
                 .channels
                 .peers()
@@ -199,6 +202,7 @@ impl Image {
             .chain(holds)
             .chain(cuts)
             .chain(self.order_pages())
+            .chain(self.sent_pages())
             .chain(waiting)
     }
 
@@ -211,6 +215,13 @@ impl Image {
             (!page.is_empty()).then(|| page_bytes(&page))
         });
         (0_u32..).zip(pages).map(|(number, page)| (page_name(b'o', number), page))
+    }
+
+    fn sent_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        (0_u32..).zip(&self.sent).filter_map(|(number, page)| {
+            let rows: Vec<Gift> = page.iter().flatten().copied().collect();
+            (!rows.is_empty()).then(|| (page_name(b's', number), page_bytes(&rows)))
+        })
     }
 
     /// First the head, then the rows; nothing, as long as nothing was ever known.
@@ -386,6 +397,11 @@ impl Restore {
                         return Err(Corrupt::new("order", "it has ended"));
                     }
                     self.ledger.orders.put(order);
+                }
+            }
+            Some(b's') => {
+                for gift in read_page::<Vec<Gift>>(value)? {
+                    self.ledger.sent.put(gift);
                 }
             }
             Some(b'c') => self.channel_page(name, value)?,

@@ -26,6 +26,7 @@ use crate::plant::Plant;
 use crate::recent::Recent;
 use crate::rejection::Rejection;
 use crate::retention::Retention;
+use crate::sent::Sent;
 use crate::slots::Shards;
 use crate::table::{Record, Table};
 
@@ -67,6 +68,7 @@ pub struct Ledger {
     pub(crate) orders: Orders,
     /// What the business does with them.
     pub(crate) products: &'static dyn Products,
+    pub(crate) sent: Sent,
     pub(crate) recent: Recent,
     pub(crate) totals: BTreeMap<(Currency, AccountKind), i128>,
     /// The accounts' and active holds' part of the digest.
@@ -108,6 +110,7 @@ impl Ledger {
             holds: Holds::new(),
             orders: Orders::new(),
             products: &NoProducts,
+            sent: Sent::new(),
             recent: Recent::new(),
             totals: BTreeMap::new(),
             counted: 0,
@@ -344,7 +347,8 @@ impl Ledger {
         let facts = hash::part(&(self.now, &self.retention));
         let (channels, cuts) = (self.channels.digest(), self.cuts.digest());
         let (recent, orders) = (self.recent.digest(), self.orders.digest());
-        let rest = [recent, orders, channels, cuts, self.directory.digest(), facts];
+        let rest =
+            [recent, orders, self.sent.digest(), channels, cuts, self.directory.digest(), facts];
         rest.into_iter().fold(self.sealed, u128::wrapping_add)
     }
 

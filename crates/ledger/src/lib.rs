@@ -61,6 +61,7 @@ pub mod plant;
 mod recent;
 mod rejection;
 mod retention;
+mod sent;
 mod slots;
 mod standing;
 mod table;

@@ -364,6 +364,17 @@ pub trait Products: Debug + Send + Sync {
         None
     }
 
+    /// Whether whoever pays an order, on any shard, stays open until it is over. Such an order must end by itself, and report that to him
+    /// ([`Self::is_last`]) in the step that pays him what is left.
+    fn keeps_payer(&self, _order: OrderId) -> bool {
+        false
+    }
+
+    /// Whether a report of such an order says that it is over.
+    fn is_last(&self, _what: &[u8]) -> bool {
+        false
+    }
+
     /// Whose account has to stay open for an order that has not ended: it will pay him, or may, or waits for his word. It is an account of
     /// the order's own shard and tenant, or a bucket there ([`AccountId::bucket`]), and follows from the order alone.
     fn awaits(&self, order: &Order) -> Option<AccountId>;

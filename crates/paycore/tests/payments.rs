@@ -220,14 +220,15 @@ fn over_http(run: &Run) {
     assert_eq!(run.balance(lin), 64_700);
 }
 
-/// Offers on several shards come back to a closed account, and the operator pays them to another.
+/// Offers on several shards are accepted for closed accounts, and the operator pays them to another.
 fn unclaimed_money(run: &Run) {
-    let (gone, heir) = (run.open("--opening 6.00"), run.open(""));
-    let send = |_| run.done(&format!("offer send {gone} {} 1.00 --currency CNY", run.open("")));
-    let offers: Vec<Value> = (0..6).map(send).collect();
-    run.done(&format!("account close {gone}"));
-    for offer in offers {
-        run.done(&format!("offer return {}", offer["offer"].as_str().unwrap()));
+    let (sender, heir) = (run.open("--opening 6.00"), run.open(""));
+    let closed: Vec<String> = (0..6).map(|_| run.open("")).collect();
+    for gone in &closed {
+        run.done(&format!("account close {gone}"));
+        let offer = run.done(&format!("offer send {sender} {gone} 1.00 --currency CNY"));
+        run.refused(&format!("account close {sender}"), &["offers that it has sent"]);
+        run.done(&format!("offer accept {} {gone}", offer["offer"].as_str().unwrap()));
     }
     let list = || run.done("unclaimed list")["unclaimed"].as_array().cloned();
     let all = until("all of it is listed", || list().filter(|all| all.len() == 6));
@@ -245,7 +246,7 @@ fn unclaimed_money(run: &Run) {
     let (status, said) = run.ask("release", &path, &json!({ "credit_account": heir }));
     assert_eq!(status, 200, "{said}");
     for found in &all[1..] {
-        assert_eq!(found["receiver_account"], gone.as_str());
+        assert!(closed.iter().any(|gone| found["receiver_account"] == gone.as_str()), "{found}");
         let release = format!("unclaimed release {} {heir}", found["name"].as_str().unwrap());
         for replayed in [false, true] {
             assert_eq!(run.done(&format!("{release} --idempotency-key k"))["replayed"], replayed);

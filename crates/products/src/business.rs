@@ -110,12 +110,30 @@ impl Products for Business {
         if order.kind() == AccountKind::Repayment { repayment::watches(order) } else { None }
     }
 
+    fn keeps_payer(&self, order: OrderId) -> bool {
+        matches!(order.kind(), Some(AccountKind::Envelope | AccountKind::Offer))
+    }
+
+    // Only what was paid keeps anybody, so how the unpaid end does not matter.
+    fn is_last(&self, what: &[u8]) -> bool {
+        matches!(
+            Happened::read(what),
+            Some(
+                Happened::EnvelopeEmptied { .. }
+                    | Happened::EnvelopeExpired { .. }
+                    | Happened::OfferAccepted { .. }
+                    | Happened::OfferReturned { .. }
+                    | Happened::OfferExpired { .. }
+            )
+        )
+    }
+
     fn awaits(&self, order: &Order) -> Option<AccountId> {
         match order.kind() {
             AccountKind::Offer => offer::awaits(order),
             AccountKind::Repayment => repayment::awaits(order),
             AccountKind::Charge => merchant::awaits(order),
-            // An envelope's sender lives anywhere, and what is known of customers and endpoints ends with nobody.
+            // An envelope's sender is kept by his own shard, and what is known of customers and endpoints ends with nobody.
             AccountKind::Envelope
             | AccountKind::Customer
             | AccountKind::Endpoint

@@ -382,6 +382,12 @@ impl Run {
         let all = i128::from(OPENING) * i128::from(PEOPLE);
         assert_eq!(people + unclaimed + suspense, all, "nothing is lost or doubled");
         self.check_shares();
+        for who in 0..PEOPLE {
+            let closed = self.ask(Command::Close { account: person(who) });
+            if let (Err(Rejection::AccountInUse { blockers }), _) = self.outcomes[&closed] {
+                assert!(blockers.iter().all(|blocker| blocker != Blocker::Sent), "{who} is kept");
+            }
+        }
     }
 
     /// I5, by what everybody was told.

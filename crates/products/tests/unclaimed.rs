@@ -29,18 +29,20 @@ fn ask(cluster: &mut Cluster, command: Command) -> Result<(), Rejection> {
     cluster.outcomes[&key].map(drop)
 }
 
-/// Person 1 offers all he has to person 0, who answers after something has happened.
-fn offered(meanwhile: Command, answer: offer::Action) -> Cluster {
+/// Person 1 offers all he has to person 0, who accepts after something has happened.
+fn offered(happened: Command) -> Cluster {
     let mut cluster = Cluster::new(OPENING);
     let (sender, receiver) = (person(1), person(0));
     let (amount, currency) = (Amount::from_minor(OPENING).unwrap(), Currency::CNY);
     let order = OrderId::new(AccountKind::Offer, 1 << 16, receiver.slot());
     let terms = offer::Terms { sender, receiver, amount }.encode();
     for command in [
+        // Whoever has nothing can close.
+        Command::Transfer { debit: receiver, credit: person(4), amount, currency },
+        happened,
         Command::Make { order, currency, terms, chance: [0; 32] },
         Command::Transfer { debit: sender, credit: order.payee(), amount, currency },
-        meanwhile,
-        Command::Act { order, action: answer.encode() },
+        Command::Act { order, action: offer::Action::Accept { receiver }.encode() },
     ] {
         ask(&mut cluster, command).unwrap();
     }
@@ -67,7 +69,7 @@ fn release(cluster: &mut Cluster, order: OrderId, to: AccountId) -> Result<(), R
 #[test]
 fn money_for_a_closed_account_is_released_once() {
     for heir in [person(3), person(2)] {
-        let mut cluster = offered(Command::Close { account: person(1) }, offer::Action::Return);
+        let mut cluster = offered(Command::Close { account: person(0) });
         cluster.shards[0].checkpoint();
         cluster.shards[0].restart(0);
         let first = listed(&cluster)[0];
@@ -84,15 +86,14 @@ fn money_for_a_closed_account_is_released_once() {
         }
         assert_eq!(cluster.at(heir.to_u128()).ledger.account(&heir).unwrap().posted, 1_000);
         assert_eq!(listed(&cluster), []);
-        assert_eq!([person(1), heir].map(|who| heard(&mut cluster, who)), [[1, 0], [0, 1]]);
+        assert_eq!([person(0), heir].map(|who| heard(&mut cluster, who)), [[1, 0], [0, 1]]);
     }
 }
 
 #[test]
 fn money_for_a_frozen_account_stays_its_own() {
     let (account, scope, authority) = (person(0), FreezeScope::All, Authority::Judicial);
-    let accept = offer::Action::Accept { receiver: account };
-    let mut cluster = offered(Command::Freeze { account, scope, authority }, accept);
+    let mut cluster = offered(Command::Freeze { account, scope, authority });
     let order = listed(&cluster)[0];
     assert_eq!(release(&mut cluster, order, person(3)), Err(Rejection::UnclaimedStillOwed));
     assert_eq!(heard(&mut cluster, account), [1, 0]);

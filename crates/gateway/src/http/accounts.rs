@@ -80,7 +80,8 @@ pub(super) async fn unfreeze(
 /// Close an account
 ///
 /// For ever, once it has neither balance nor holds, and nothing is left that would pay it or waits for it: `ACCOUNT_IN_USE` names all that
-/// is in the way, as `blockers` in its metadata. The body may be absent.
+/// is in the way, as `blockers` in its metadata. Envelopes and offers that it has sent are, as `sent`, until they are taken or have come
+/// back. The body may be absent.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}:close", tag = "Accounts",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`")),

@@ -80,8 +80,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// What keeps an account open. Orders that live on other shards are not known here, and what has just fallen due counts until its turn
-    /// comes.
+    /// What keeps an account open. Of the orders on other shards only those are known here that it has sent, and what has just fallen due
+    /// counts until its turn comes.
     fn blockers(&self, account: &Account) -> Blockers {
         let awaits = |kind| self.orders.await_account(account, kind);
         let found = Blocker::ALL.into_iter().filter(|blocker| match blocker {
@@ -93,8 +93,17 @@ impl Ledger {
             Blocker::Offers => awaits(AccountKind::Offer),
             Blocker::Unclaimed => awaits(AccountKind::Unclaimed),
             Blocker::Buckets => account.id.buckets() != Buckets::ONE,
+            Blocker::Sent => self.sent.has_any(&account.id),
         });
         found.collect()
+    }
+
+    /// An account has paid an order, here or on another shard.
+    #[cold]
+    pub(crate) fn keep_payer(&mut self, payer: AccountId, order: OrderId) {
+        if self.products.keeps_payer(order) {
+            self.sent.paid(payer, order);
+        }
     }
 
     /// The shard's own account of a kind, as it is or as it will begin.

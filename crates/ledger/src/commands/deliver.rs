@@ -173,6 +173,12 @@ impl Ledger {
             legs.push(PostedLeg { debit: due, credit: payee, amount, remote });
         }
         self.write(position, &Journal::new(JournalKind::Return, &legs));
+        for (Payment { debit, credit, kind, .. }, _) in returned {
+            if let Some(order) = OrderId::of_payee(*credit).filter(|_| *kind == JournalKind::Order)
+            {
+                self.sent.refused(*debit, order);
+            }
+        }
         for (order, payment, why) in unclaimed {
             let Payment { transfer, leg, credit: receiver, amount, currency, .. } = payment;
             let payout = Payout { receiver, amount };

@@ -208,6 +208,7 @@ impl Ledger {
         let (order, step) = self.paid((id, credit), payer.id, (amount, currency))?;
         let debit = payer.after_debit(amount)?;
 
+        self.keep_payer(payer.id, id);
         let remote = Remote { account: id.payee(), transfer: None };
         self.write_paid(position, (order, step), (debit, amount, remote));
         Ok(())
@@ -398,8 +399,11 @@ impl Ledger {
     }
 
     /// Keeps what an order says to an account of this shard. Who is another tenant's, or has another currency, is not told: no order of his
-    /// could say it.
+    /// could say it. But he may have paid it, and stays open for it no longer when it is over.
     pub(crate) fn hear(&mut self, Notice { order, tenant, currency, to, what }: &Notice) {
+        if self.sent.has(*to, *order) && self.products.is_last(what) {
+            self.sent.remove(*to, *order);
+        }
         if !self.owned(to, *tenant).is_ok_and(|account| account.currency == *currency) {
             return;
         }

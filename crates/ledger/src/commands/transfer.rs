@@ -57,8 +57,12 @@ impl Ledger {
         let debit = payer.after_debit(amount)?;
         let leg = self.leg_away(debit, &self.due_to(&credit, currency), amount, credit)?;
 
-        let is_order = OrderId::of_payee(credit).is_some();
-        let kind = if is_order { JournalKind::Order } else { JournalKind::Transfer };
+        let kind = if let Some(order) = OrderId::of_payee(credit) {
+            self.keep_payer(payer.id, order);
+            JournalKind::Order
+        } else {
+            JournalKind::Transfer
+        };
         self.write(position, &Journal::new(kind, &[leg]));
         let away = vec![Away { leg: 0, debit: payer.id, credit, amount }];
         Ok(Dispatch { currency, kind, legs: 1, away, reverses: None, spent_by: None })

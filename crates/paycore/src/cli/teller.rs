@@ -253,6 +253,9 @@ const fn way_out(blocker: Blocker) -> &'static str {
         Blocker::Buckets => {
             "freeze it instead: one with buckets stays open (`paycore account freeze`)"
         }
+        Blocker::Sent => {
+            "wait until its envelopes and offers are taken or come back: a day at the most"
+        }
         Blocker::Unclaimed => {
             "have it unfrozen, and take within a day what it could not (`paycore account unfreeze`)"
         }

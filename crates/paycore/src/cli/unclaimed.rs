@@ -27,7 +27,7 @@ enum Command {
 
 /// List the unclaimed money of all tenants
 ///
-/// For example the rest of an envelope whose sender has closed his account. Operators only.
+/// For example a share of an envelope that was claimed for a closed account. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore unclaimed list")]
 struct List {
