@@ -1,5 +1,8 @@
 //! Top-ups, withdrawals and repayments in a statement. A posting names the repayment on its other side and no more, so what that is, is read
-//! from the repayment: one question for each.
+//! from the repayment: one question for each, and only ever to the account's own shard.
+//!
+//! Whatever moves money between an account and a card lives in the account's slot. The one repayment that pays an account from elsewhere, or
+//! is paid by it, is the clearing of a payment in suspense: that lives beside what has booked the payment.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,14 +44,17 @@ impl Reads {
         postings: &mut [v1::Posting],
         how: (bool, Instant),
     ) -> Result<(), Status> {
+        let account = named_account("parent", account, behalf).map_err(refused)?;
         // A shard's own accounts have everybody's repayments, and reconciliation reads all of their lines.
-        if AccountKind::reserves(named_account("parent", account, behalf).map_err(refused)?) {
+        if AccountKind::reserves(account) {
             return Ok(());
         }
         let ids: BTreeSet<RepaymentId> = postings.iter().filter_map(repayment_of).collect();
-        let ids: Vec<RepaymentId> = ids.into_iter().collect();
-        let mut kinds: BTreeMap<RepaymentId, v1::RepaymentKind> = BTreeMap::new();
-        for some in ids.chunks(LOOK_UPS) {
+        let (beside, elsewhere): (Vec<RepaymentId>, Vec<RepaymentId>) =
+            ids.into_iter().partition(|id| id.order().slot() == account.slot());
+        let mut kinds: BTreeMap<RepaymentId, v1::RepaymentKind> =
+            elsewhere.into_iter().map(|id| (id, v1::RepaymentKind::Clearing)).collect();
+        for some in beside.chunks(LOOK_UPS) {
             let asking: Vec<_> = some.iter().map(|id| self.kind_of(behalf, *id, how)).collect();
             let found = try_join_all(asking).await?;
             kinds.extend(some.iter().copied().zip(found));

@@ -1,5 +1,7 @@
 //! A bank that has declined reports the payment after all. However late and however often, it is booked once.
 
+use std::sync::atomic::Ordering;
+
 use client::{Client, Money, Request};
 use ledger::{AccountId, AccountKind, Amount, Command, Currency, OrderId, TenantId};
 use products::bank::Word;
@@ -148,6 +150,23 @@ async fn what_was_taken_in_unasked_is_paid_out_once() {
     run.report().await;
     let late = RepaymentId::from(wire::convert::late_id(run.order, Bank::Payers)).to_string();
     assert_eq!(run.clear(&late, paid, "late").await.unwrap_err(), "ORDER_NOT_FOUND");
+}
+
+#[tokio::test]
+async fn a_statement_asks_no_other_shard_about_what_came_out_of_suspense() {
+    let mut run = Run::new(&[]).await;
+    let money = Money { amount: Amount::from_minor(70).unwrap(), currency: Currency::CNY };
+    let written = run.client.write_down_payment(("sim", "from_x"), money, true).await.unwrap();
+    let name = run.cluster.wallet("open lin", 0).await;
+    let lin = wire::convert::account_id("name", &name).unwrap();
+    assert_ne!(lin.slot(), written.repayment.unwrap().order().slot());
+    assert_eq!(run.clear("from_x", (lin, false), "one").await, Ok(false));
+
+    run.cluster.shared.orders_read.store(0, Ordering::SeqCst);
+    let mut http = Http::connect(&run.cluster.http).await;
+    let page = http.get(&format!("/v1/{name}/postings"), &[]).await.json();
+    assert_eq!(page["data"][0]["repayment_kind"], "clearing", "{page}");
+    assert_eq!(run.cluster.shared.orders_read.load(Ordering::SeqCst), 0);
 }
 
 #[tokio::test]

@@ -163,6 +163,7 @@ impl Doors {
                 Some(Told::Hold(bytes.into()))
             }
             Question::Order(asked) => {
+                self.shared.orders_read.fetch_add(1, Ordering::SeqCst);
                 put_hot(ledger.order(&OrderId::from_u128(sixteen(&asked.order)?))?, &mut bytes);
                 Some(Told::Order(bytes.into()))
             }
