@@ -321,7 +321,7 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     });
     let book = earlier.concat() + &lines.concat();
     std::fs::write(cluster.home.path().join("bank.jsonl"), book).unwrap();
-    let _sim = BankSim::start(&cluster, &address, "");
+    let sim = BankSim::start(&cluster, &address, "");
     let (today, topology) = (BusinessDate::at(Time(now)), cluster.topology());
     let reconcile = format!("repayment reconcile sim {today} --topology {}", topology.display());
     let (_, found, _) = cluster.run(&reconcile);
@@ -341,6 +341,23 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     });
     assert_eq!(cluster.json(&reconcile)["matched"], names.len());
     a_day_is_settled_once(&cluster, BusinessDate::at(Time(before)));
+    drop(sim);
+    std::fs::write(cluster.home.path().join("bank.jsonl"), earlier[1..].concat()).unwrap();
+    let _sim = BankSim::start(&cluster, &address, "");
+    a_side_that_is_dropped_is_flagged(&cluster, BusinessDate::at(Time(before)));
+}
+
+/// The bank has issued that day's file again, without what it had taken in.
+fn a_side_that_is_dropped_is_flagged(cluster: &support::Cluster, day: BusinessDate) {
+    let topology = cluster.topology();
+    let words = format!("repayment reconcile sim {day} --topology {} -o json", topology.display());
+    let (code, out, err) = cluster.run(&words);
+    let found: Value = serde_json::from_str(&out).unwrap_or_else(|_| panic!("{out}{err}"));
+    let settled = serde_json::json!([
+        { "is_funding": false, "amount": 900, "currency": "CNY", "is_booked": true },
+        { "is_funding": true, "amount": 0, "currency": "CNY", "is_booked": false },
+    ]);
+    assert_eq!((code, &found["settled"]), (1, &settled), "{err}");
 }
 
 /// On that day the bank has taken in 3.00 and paid out 9.00, which nobody had asked it for.

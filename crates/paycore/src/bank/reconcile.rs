@@ -223,7 +223,8 @@ impl Reconciler {
         differences.extend(self.unlisted(date, &file, &before).await?);
         self.correct_all((date, &file), &mut differences).await?;
         differences.sort_by(|one, other| one.reference.cmp(&other.reference));
-        let settled = if is_over { self.settle(date, &file).await? } else { Vec::new() };
+        let settled =
+            if is_over { self.settle((date, &file), &currencies).await? } else { Vec::new() };
 
         let paid = |(reference, listed): (&String, &Listed)| {
             let (id, side) = read_reference(reference)?;
@@ -258,7 +259,7 @@ impl Reconciler {
         Err(no_file(date))
     }
 
-    /// The currencies of a file, and those in which the ledger owes banks anything.
+    /// The currencies of a file, and all of the books: a file may lack one that an earlier file of its day had.
     async fn currencies(&self, file: &DayFile) -> Result<BTreeSet<Currency>, Failure> {
         let codes: BTreeSet<&str> =
             file.payments.values().map(|listed| listed.currency.as_str()).collect();
@@ -269,8 +270,7 @@ impl Reconciler {
         let mut currencies: BTreeSet<Currency> =
             codes.into_iter().map(read).collect::<Result<_, _>>()?;
         let audit = self.books.audit().await?;
-        let owed = audit.sums.iter().filter(|sum| sum.banks != 0);
-        currencies.extend(owed.map(|sum| sum.currency));
+        currencies.extend(audit.sums.iter().map(|sum| sum.currency));
         Ok(currencies)
     }
 

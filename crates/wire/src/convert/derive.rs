@@ -110,11 +110,8 @@ pub fn clearing_id(booked: OrderId) -> OrderId {
 }
 
 /// The one order that settles a side of a bank's day in a currency. All live in one slot, so each reserve is one account.
-pub(super) fn settlement_id(
-    (bank, side): (u16, Bank),
-    date: BusinessDate,
-    currency: Currency,
-) -> OrderId {
+#[must_use]
+pub fn settlement_id((bank, side): (u16, Bank), date: BusinessDate, currency: Currency) -> OrderId {
     let scope = format!("{bank} {} {date} {}", side == Bank::Payers, currency.code());
     let hash = hash(b"paycore/stle", TenantId(0), scope.as_bytes());
     OrderId::new(AccountKind::Repayment, hash, Slot::of(0))
