@@ -159,6 +159,12 @@ groups:
         annotations:
           summary: "node {{ $labels.instance }} keeps {{ $value | humanize1024 }}B of log for shard {{ $labels.shard }}"
           action: "No checkpoint is made, so that a restart takes long. Its log says why."
+      - alert: PaycoreRepaymentManual
+        expr: increase(paycore_manual_inquiries_total[2h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "node {{ $labels.instance }}: a bank has not said for three days what became of a repayment"
+          action: "The node's log names each one every hour (`has not said for days`). Ask the bank, and `paycore repayment resolve` it."
       - alert: PaycoreKeysReused
         expr: sum by (job) (rate(paycore_idempotency_conflicts_total[15m])) > 0.1
         for: 15m

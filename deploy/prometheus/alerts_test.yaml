@@ -108,3 +108,14 @@ tests:
         eval_time: 2h
         exp_samples:
           - {labels: 'ALERTS{alertname="PaycoreDiskFilling",alertstate="firing",instance="n1",job="paycore",severity="warning"}', value: 1}
+
+  - name: a repayment that needs a person is not forgotten between two inquiries
+    interval: 4m
+    input_series:
+      - {series: 'paycore_manual_inquiries_total{job="paycore",instance="n1"}', values: '0x4 1x20'}
+      - {series: 'paycore_manual_inquiries_total{job="paycore",instance="n2"}', values: '0x25'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 90m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="PaycoreRepaymentManual",alertstate="firing",instance="n1",job="paycore",severity="warning"}', value: 1}

@@ -152,6 +152,9 @@ pub struct Repayment {
     pub progress: Vec<(RepaymentStage, Time)>,
     /// How often its bank was asked.
     pub inquiries: u32,
+    /// Since when it needs a person, in log time: its bank has not said for days what it did. It stays under way until the bank or an
+    /// operator says that.
+    pub manual_since: Option<Time>,
     /// Up to where this answer is true.
     pub position: Position,
 }
@@ -183,6 +186,7 @@ impl Repayment {
             value_date: repayment.value_date.clone(),
             progress: repayment.progress.iter().map(reached).collect::<Option<_>>()?,
             inquiries: repayment.inquiries,
+            manual_since: time(repayment.manual_time.as_ref()),
             position: Position::read(repayment.position.as_ref())?,
         })
     }

@@ -133,11 +133,12 @@ impl BankPayment {
         Some(self.asked_at.plus_ms(after))
     }
 
-    /// Whether it is open for so long that somebody has to ask the bank in person.
+    /// Since when somebody has to ask the bank in person, if it is open for so long: from the beginning of the third day after it was asked
+    /// for. That ends nothing: the bank is still inquired at, and heard.
     #[must_use]
-    pub fn is_manual(&self, now: Time) -> bool {
-        let days = BusinessDate::at(now).days_since(BusinessDate::at(self.asked_at));
-        self.fate == Fate::Open && days >= DAYS_TO_MANUAL
+    pub fn manual_since(&self, now: Time) -> Option<Time> {
+        let since = BusinessDate::at(self.asked_at).plus_days(DAYS_TO_MANUAL).start();
+        (self.fate == Fate::Open && since <= now).then_some(since)
     }
 
     /// Where it stands.
@@ -186,7 +187,9 @@ mod tests {
         let seconds: Vec<u64> = seconds.take(10).collect();
         assert_eq!(seconds, [5, 15, 30, 60, 180, 600, 1_800, 3_600, 7_200, 10_800]);
         assert_eq!(asked.after(Word::Paid, NOW).next_inquiry(), None);
-        let third_day = NOW.plus_ms(3 * 24 * HOUR);
-        assert!(asked.is_manual(third_day) && !asked.is_manual(NOW.plus_ms(24 * HOUR)));
+        let third_day = BusinessDate::at(NOW.plus_ms(3 * 24 * HOUR)).start();
+        assert_eq!(asked.manual_since(Time(third_day.0.saturating_sub(1))), None);
+        assert_eq!(asked.manual_since(third_day), Some(third_day));
+        assert_eq!(asked.after(Word::Paid, NOW).manual_since(third_day), None);
     }
 }

@@ -30,6 +30,7 @@ const DURATION: &str = "paycore_operation_duration_seconds";
 const HITS: &str = "paycore_idempotency_hits_total";
 const CONFLICTS: &str = "paycore_idempotency_conflicts_total";
 const BATCH: &str = "paycore_batch_requests";
+const MANUAL: &str = "paycore_manual_inquiries_total";
 
 /// Every series that a node's shards have, and what it says.
 pub const SERIES: &[(&str, &str)] = &[
@@ -44,6 +45,7 @@ pub const SERIES: &[(&str, &str)] = &[
     (HITS, "Requests answered with the outcome of an earlier one under the same key."),
     (CONFLICTS, "Requests refused because their key had been used for something else."),
     (BATCH, "Requests in one entry of the log."),
+    (MANUAL, "Inquiries after repayments that need a person: one an hour for each."),
 ];
 
 /// The buckets of its histograms.
@@ -123,6 +125,7 @@ pub struct Meter {
     hits: Counter,
     conflicts: Counter,
     batch: Histogram,
+    manual: Counter,
     depth: Depth,
 }
 
@@ -143,8 +146,8 @@ impl Meter {
     /// Handles of this recorder.
     #[must_use]
     pub fn new(recorder: Arc<dyn Recorder + Send + Sync>) -> Self {
-        let (hits, conflicts, batch) = metrics::with_local_recorder(&recorder, || {
-            (counter!(HITS), counter!(CONFLICTS), histogram!(BATCH))
+        let (hits, conflicts, batch, manual) = metrics::with_local_recorder(&recorder, || {
+            (counter!(HITS), counter!(CONFLICTS), histogram!(BATCH), counter!(MANUAL))
         });
         Self {
             recorder,
@@ -153,6 +156,7 @@ impl Meter {
             hits,
             conflicts,
             batch,
+            manual,
             depth: Depth::default(),
         }
     }
@@ -187,6 +191,11 @@ impl Meter {
     /// A batch of so many requests went into the log.
     pub(crate) fn proposed(&self, requests: u32) {
         self.batch.record(f64::from(requests));
+    }
+
+    /// A bank is asked about a repayment that needs a person.
+    pub(crate) fn inquired_after_manual(&self) {
+        self.manual.increment(1);
     }
 
     /// A batch with these kinds of requests in it has passed all its stages.

@@ -194,6 +194,11 @@ pub(super) struct Repayment {
     progress: Vec<RepaymentProgress>,
     /// How often its bank was asked.
     inquiries: u32,
+    /// Since when it needs a person, in log time: its bank had not said what it did by the third day after it was asked. It stays under way
+    /// until the bank or an operator says that. Absent before, and after.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime, nullable = false)]
+    manual_time: Option<String>,
     /// Up to where this answer is true.
     position: Position,
 }
@@ -214,6 +219,7 @@ impl From<v1::Repayment> for Repayment {
             value_date: repayment.value_date,
             progress: repayment.progress.into_iter().map(RepaymentProgress::from).collect(),
             inquiries: repayment.inquiries,
+            manual_time: repayment.manual_time.map(|at| time(Some(at))),
             position: repayment.position.into(),
         }
     }

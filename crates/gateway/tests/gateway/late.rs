@@ -88,6 +88,29 @@ async fn a_late_payment_is_booked_once() {
 }
 
 #[tokio::test]
+async fn a_silent_banks_repayment_needs_a_person_from_the_third_day_until_it_ends() {
+    let run = Run::new(&[(Bank::Payers, Word::Paid)]).await;
+    let id = RepaymentId::from(run.order);
+    let read = || run.client.repayment(id, client::Freshness::Linearizable);
+    assert_eq!(read().await.unwrap().manual_since, None);
+
+    run.cluster.shared.pass(3 * 86_400_000);
+    let found = read().await.unwrap();
+    let &(_, asked_at) = found.progress.last().unwrap();
+    let third_day = products::BusinessDate::at(asked_at).plus_days(3).start();
+    assert_eq!(found.manual_since, Some(third_day));
+    assert_eq!(run.total(AccountKind::Repayment), 510);
+    let mut http = Http::connect(&run.cluster.http).await;
+    let shown = http.get(&format!("/v1/repayments/{id}"), &[]).await.json();
+    assert!(shown["state"] == "under_way" && shown["manual_time"].is_string(), "{shown}");
+
+    run.report().await;
+    let found = read().await.unwrap();
+    assert_eq!((found.state, found.manual_since), (client::RepaymentState::Done, None));
+    assert_eq!(run.total(AccountKind::Repayment), 0);
+}
+
+#[tokio::test]
 async fn what_a_repayment_books_cannot_be_written_down_too() {
     let run = Run::new(&[(Bank::Payers, Word::Declined)]).await;
     let money = Money { amount: Amount::from_minor(510).unwrap(), currency: Currency::CNY };

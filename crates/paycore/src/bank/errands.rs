@@ -70,9 +70,9 @@ impl Banks {
         let words = ask(bank, &errand, order.tenant).await;
         let is_certain =
             |word: &Word| matches!(word, Word::Paid | Word::Declined | Word::NotInFile);
-        if !words.iter().any(is_certain) && errand.payment.is_manual(now()) {
+        if !words.iter().any(is_certain) && errand.payment.manual_since(now()).is_some() {
             let repayment = reference(errand.reference, errand.side);
-            tracing::warn!(%repayment, "its bank has not said for days what it did: ask, and `paycore repayment resolve` it");
+            tracing::warn!(%repayment, tenant = order.tenant.0, "its bank has not said for days what it did: ask, and `paycore repayment resolve` it");
         }
         words.into_iter().filter_map(|word| heard(&errand, word)).collect()
     }

@@ -330,6 +330,8 @@ struct RepaymentView {
     value_date: String,
     progress: Vec<StageView>,
     inquiries: u32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    manual_time: Option<String>,
     position: u64,
     #[serde(skip)]
     payer: String,
@@ -357,6 +359,7 @@ impl RepaymentView {
             value_date: repayment.value_date.clone(),
             progress: repayment.progress.iter().map(StageView::new).collect(),
             inquiries: repayment.inquiries,
+            manual_time: repayment.manual_since.map(time),
             position: repayment.position.index,
             payer: repayment.payer.map_or_else(|| "nobody".to_owned(), |payer| teller.name(payer)),
         }
@@ -389,6 +392,10 @@ impl Show for RepaymentView {
                 self.state, self.inquiries
             ),
         ];
+        if let Some(since) = &self.manual_time {
+            let next = "somebody has to ask its bank, and `paycore repayment resolve` it";
+            lines.push(format!("manual     since {since}: {next}"));
+        }
         for (place, stage) in progress.enumerate() {
             let title = if place == 0 { "progress" } else { "" };
             lines.push(format!("{title:<10} {stage}"));

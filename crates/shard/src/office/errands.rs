@@ -19,6 +19,7 @@ use ledger::{
     AccountId, AccountKind, Command, Event, EventId, Key, Order, OrderId, Request, TenantId,
 };
 use products::endpoint::{Wanted, wanted};
+use products::repayment;
 use wire::convert::endpoint_of;
 
 use super::{End, Office};
@@ -166,6 +167,10 @@ impl Office {
                 self.errands.of(id).running.remove(&id);
                 continue;
             };
+            let payment = repayment::errand(&order).map(|errand| errand.payment);
+            if payment.and_then(|payment| payment.manual_since(self.log_now())).is_some() {
+                self.meter.inquired_after_manual();
+            }
             let (reign, tenant, runner) = (self.reigns, order.tenant, runner.clone());
             let (replica, wanted) = (self.replica.clone(), wanted(&order, self.log_now()));
             self.work(async move {

@@ -317,6 +317,7 @@ pub fn repayment(
         payee: terms.payee.map(counter_name).unwrap_or_default(),
         value_date: value_date.unwrap_or_default(),
         progress: progress.into_iter().map(reached).collect(),
+        manual_time: payment.and_then(|payment| payment.manual_since(now)).map(timestamp),
     }
 }
 
