@@ -46,6 +46,7 @@ mod payroll;
 mod pending;
 mod place;
 mod problem;
+mod reconciliation;
 mod repayments;
 mod requests;
 mod server;

@@ -51,6 +51,53 @@ impl Doors {
         Ok(heard)
     }
 
+    /// Writes down what a bank has moved without being asked.
+    pub(crate) async fn write_down_payment(
+        &self,
+        grant: &Grant,
+        asked: &v1::WriteDownPaymentRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        grant.check_operates().map_err(refused)?;
+        let intent = unasked_payment(asked, grant.behalf(), &self.banks);
+        self.carry_out(intent, caller).await
+    }
+
+    /// Books to suspense by how much a bank's files differ from a repayment.
+    pub(crate) async fn correct_repayment(
+        &self,
+        grant: &Grant,
+        asked: &v1::CorrectRepaymentRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        grant.check_operates().map_err(refused)?;
+        let (behalf, fresh) = (grant.behalf(), (false, caller.deadline));
+        let new = NewCorrection::read(asked, behalf, &self.banks).map_err(refused)?;
+        let (booked, ..) = self.reads.order(behalf, new.repayment, fresh).await?;
+        let first = match self.reads.order(behalf, new.first, fresh).await {
+            Ok((first, ..)) => Some(first),
+            Err(status) if status.code() == Code::NotFound => None,
+            Err(status) => return Err(status),
+        };
+        let make =
+            new.after(&booked, first.as_ref()).map_err(|why| status::rejection(&why, false))?;
+        self.send(make, caller).await
+    }
+
+    /// Books that a bank has settled one side of a day.
+    pub(crate) async fn settle_bank_day(
+        &self,
+        grant: &Grant,
+        asked: &v1::SettleBankDayRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        grant.check_operates().map_err(refused)?;
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let now = Time(u64::try_from(now.as_millis()).unwrap_or(0));
+        let intent = bank_settlement(asked, &self.banks, now);
+        self.carry_out(intent, caller).await
+    }
+
     /// Takes a bank's payment out of suspense.
     pub(crate) async fn clear_suspense(
         &self,
@@ -145,9 +192,7 @@ impl Repayments for Doors {
         call: Request<v1::WriteDownPaymentRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.moving(&call)?;
-        grant.check_operates().map_err(refused)?;
-        let intent = unasked_payment(call.get_ref(), grant.behalf(), &self.banks);
-        self.carry_out(intent, caller).await.map(Response::new)
+        self.write_down_payment(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
     async fn correct_repayment(
@@ -155,18 +200,7 @@ impl Repayments for Doors {
         call: Request<v1::CorrectRepaymentRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.moving(&call)?;
-        grant.check_operates().map_err(refused)?;
-        let (behalf, fresh) = (grant.behalf(), (false, caller.deadline));
-        let new = NewCorrection::read(call.get_ref(), behalf, &self.banks).map_err(refused)?;
-        let (booked, ..) = self.reads.order(behalf, new.repayment, fresh).await?;
-        let first = match self.reads.order(behalf, new.first, fresh).await {
-            Ok((first, ..)) => Some(first),
-            Err(status) if status.code() == Code::NotFound => None,
-            Err(status) => return Err(status),
-        };
-        let make =
-            new.after(&booked, first.as_ref()).map_err(|why| status::rejection(&why, false))?;
-        self.send(make, caller).await.map(Response::new)
+        self.correct_repayment(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
     async fn clear_suspense(
@@ -190,11 +224,7 @@ impl Repayments for Doors {
         call: Request<v1::SettleBankDayRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.moving(&call)?;
-        grant.check_operates().map_err(refused)?;
-        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        let now = Time(u64::try_from(now.as_millis()).unwrap_or(0));
-        let intent = bank_settlement(call.get_ref(), &self.banks, now);
-        self.carry_out(intent, caller).await.map(Response::new)
+        self.settle_bank_day(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
     async fn get_repayment(

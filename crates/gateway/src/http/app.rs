@@ -16,8 +16,8 @@ use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
     accounts, banks, batch, bills, charges, customers, envelopes, events, holds, offers, openapi,
-    outcome, pages, passwords, payments, payroll, pending, repayments, statement, suspense, tables,
-    transfers, unclaimed,
+    outcome, pages, passwords, payments, payroll, pending, reconciliation, repayments, statement,
+    suspense, tables, transfers, unclaimed,
 };
 use crate::grpc::Doors;
 
@@ -135,6 +135,9 @@ fn operations(config: &mut ServiceConfig) {
         .service(get("/v1/suspense", suspense::list_suspense))
         .service(post("/v1/suspense:clear", suspense::clear_suspense))
         .service(post("/v1/repayments/{id:[^/:]+}:resolve", suspense::resolve_repayment))
+        .service(post("/v1/suspense:write-down", reconciliation::write_down_payment))
+        .service(post("/v1/repayments/{id:[^/:]+}:correct", reconciliation::correct_repayment))
+        .service(post("/v1/bank-settlements", reconciliation::settle_bank_day))
         .service(get("/v1/unclaimed", unclaimed::list_unclaimed))
         .service(post("/v1/unclaimed/{id:[^/:]+}:release", unclaimed::release_unclaimed))
         .service(get("/v1/tables/{id:[^/:]+}", tables::show_table));

@@ -20,8 +20,8 @@ use wire::catalogue::{CATALOGUE, Entry};
 use super::problem::{self, PROBLEM_JSON};
 use super::{
     accounts, batch, bills, charges, customers, envelopes, events, holds, offers, outcome,
-    passwords, payments, payroll, pending, repayments, statement, suspense, tables, transfers,
-    unclaimed,
+    passwords, payments, payroll, pending, reconciliation, repayments, statement, suspense, tables,
+    transfers, unclaimed,
 };
 
 #[derive(OpenApi)]
@@ -44,6 +44,7 @@ use super::{
         offers::create, offers::accept, offers::give_back, offers::show,
         repayments::create, repayments::top_up, repayments::withdraw, repayments::show,
         suspense::resolve_repayment, suspense::list_suspense, suspense::clear_suspense,
+        reconciliation::write_down_payment, reconciliation::correct_repayment, reconciliation::settle_bank_day,
         customers::bind, customers::label, customers::unbind, customers::autopay, customers::stop_autopay, customers::remind,
         passwords::set, passwords::check, payments::pay, payments::create_code, payments::collect,
         customers::set_level, customers::set_identity, customers::set_limit, customers::show, customers::card, customers::bill,

@@ -172,6 +172,9 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
             ("GET", "/v1/suspense"),
             ("POST", "/v1/suspense:clear"),
             ("POST", "/v1/repayments/x:resolve"),
+            ("POST", "/v1/suspense:write-down"),
+            ("POST", "/v1/repayments/x:correct"),
+            ("POST", "/v1/bank-settlements"),
         ] {
             let answer = http.send(method, target, &headers, Some(b"")).await;
             assert_eq!(answer.code(), expected.unwrap_or("INVALID_FIELD"), "{scope:?} {target}");

@@ -267,3 +267,28 @@ async fn suspense_is_filled_listed_and_cleared_over_http() {
     assert!(run.client.suspense(Currency::CNY).await.unwrap().is_empty());
     assert_eq!(run.total(AccountKind::Wallet), 510 - 500 + 70);
 }
+
+#[tokio::test]
+async fn a_banks_file_is_booked_over_http() {
+    let run = Run::new(&[(Bank::Payers, Word::Paid), (Bank::Cards, Word::Paid)]).await;
+    let mut http = Http::connect(&run.cluster.http).await;
+    let correct = format!("/v1/repayments/{}:correct", RepaymentId::from(run.order));
+    let forgotten = http.post(&correct, "f", &json!({ "bank": "sim" })).await;
+    assert_eq!(forgotten.places(), ["/listed_minor"]);
+
+    let now = run.cluster.shared.ledger.lock().unwrap().now();
+    let date = products::BusinessDate::at(ledger::Time(now.0 - 2 * 86_400_000)).to_string();
+    let amount = json!({ "amount": 70, "currency": "CNY" });
+    let unasked = json!({ "bank": "sim", "reference": "x", "amount": amount, "is_funding": true });
+    let day = json!({ "bank": "sim", "date": date, "amount": amount, "is_funding": true });
+    for (target, body) in [
+        ("/v1/suspense:write-down", unasked),
+        (correct.as_str(), json!({ "bank": "sim", "listed_minor": 520 })),
+        ("/v1/bank-settlements", day),
+    ] {
+        let booked = http.post(target, "once", &body).await;
+        assert_eq!(booked.status, 201, "{target}: {}", booked.text());
+    }
+    let kinds = [AccountKind::Suspense, AccountKind::Late, AccountKind::Reserve(1)];
+    assert_eq!(kinds.map(|kind| run.total(kind)), [70, 20, 70]);
+}
