@@ -1,7 +1,9 @@
-//! Many statements at once, at both doors: their bounds, and how one goes on.
+//! Many statements at once, at both doors: their bounds, and how one goes on. And what a filter finds in one.
+
+use std::sync::atomic::Ordering;
 
 use crate::support::http::Http;
-use crate::support::{Cluster, code, transfer};
+use crate::support::{Cluster, code, transfer, yuan};
 use serde_json::json;
 use wire::proto::v1;
 
@@ -56,4 +58,29 @@ async fn too_few_too_many_and_what_is_no_account_are_refused() {
     }
     let refused = cluster.client.batch_list_postings(many(vec![id], -1)).await.unwrap_err();
     assert_eq!(code(&refused), "INVALID_FIELD");
+}
+
+#[tokio::test]
+async fn a_filter_loses_no_line_to_a_replica_that_lags() {
+    let mut cluster = Cluster::start().await;
+    let lin = cluster.wallet("open lin", 1_000).await;
+    let repayment = v1::CreateRepaymentRequest {
+        idempotency_key: "repay".to_owned(),
+        payer_account: lin.clone(),
+        card: "sim/tok_lin".to_owned(),
+        amount: Some(yuan(600)),
+        from_card: String::new(),
+    };
+    let name = cluster.repayments.create_repayment(repayment).await.unwrap().into_inner().resource;
+
+    cluster.shared.orders_lag.store(true, Ordering::SeqCst);
+    let filtered = v1::ListPostingsRequest {
+        parent: lin,
+        stale_ok: true,
+        repayment_kind: v1::RepaymentKind::Repayment.into(),
+        ..Default::default()
+    };
+    let page = cluster.client.list_postings(filtered).await.unwrap().into_inner();
+    let counters: Vec<_> = page.postings.into_iter().map(|line| line.counter_account).collect();
+    assert_eq!(counters, [name]);
 }

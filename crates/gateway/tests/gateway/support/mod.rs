@@ -7,7 +7,7 @@ pub(crate) mod http;
 mod node;
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
@@ -75,6 +75,8 @@ pub(crate) struct Shared {
     pub(crate) hints: Mutex<Hints>,
     addresses: Mutex<BTreeMap<u64, String>>,
     faults: Mutex<VecDeque<Fault>>,
+    /// Whether a question for an order that takes a stale answer meets a replica that has none yet.
+    pub(crate) orders_lag: AtomicBool,
     /// How often each key reached a node, whatever became of it.
     pub(crate) seen: Mutex<HashMap<Key, usize>>,
     /// How many frames reached a node.
@@ -94,6 +96,7 @@ impl Shared {
             hints: Mutex::new(Hints::True),
             addresses: Mutex::default(),
             faults: Mutex::default(),
+            orders_lag: AtomicBool::new(false),
             seen: Mutex::default(),
             frames: AtomicU64::new(0),
             pages_left: AtomicU64::new(u64::MAX),

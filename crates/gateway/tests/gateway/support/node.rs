@@ -82,7 +82,10 @@ impl Shard for Doors {
         if !asked.stale_ok && !status && !self.shared.leads(self.id) {
             return Err(status::failure(Failure::NoLeader, self.shared.leader().as_ref()));
         }
-        let answer = self.answer(question);
+        let lags = asked.stale_ok
+            && matches!(question, Question::Order(_))
+            && self.shared.orders_lag.load(Ordering::SeqCst);
+        let answer = if lags { None } else { self.answer(question) };
         let ledger = self.shared.ledger.lock().unwrap();
         let reply = ReadReply { index: ledger.index(), time_ms: ledger.now().0, answer };
         Ok(Response::new(reply))
