@@ -1,5 +1,7 @@
 //! The bank whose cards are repaid: every node's leaders ask the same one. It takes its time, forgets to answer, pays later than it was
-//! asked, and declines. Whatever it does, it does once for each name.
+//! asked, and declines. Whatever it does, it does once for each name. Its files may say otherwise (`bank/files.rs`).
+
+mod files;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,6 +14,8 @@ use shard::Heard;
 
 use crate::chance::Chance;
 use crate::machine::Calendar;
+
+pub(crate) use files::Surprise;
 
 /// What the cluster's configuration would call it.
 pub(crate) const NUMBER: u16 = 1;
@@ -43,6 +47,10 @@ struct State {
     calendar: Calendar,
     payments: BTreeMap<(OrderId, Flow), Payment>,
     announced: Vec<OrderId>,
+    /// By the repayment for which each was declined, or else by the order that books it.
+    surprises: BTreeMap<OrderId, Surprise>,
+    /// What each day that has ended adds up to, in minor units.
+    days: BTreeMap<Flow, Vec<u64>>,
 }
 
 /// Which way a payment goes. With its order that is its name.
@@ -77,10 +85,11 @@ const PAYING: &str = "pays_";
 impl Bank {
     pub(crate) fn new(seed: u64, calendar: Calendar) -> Self {
         let (chance, payments) = (Chance::of(seed, "bank"), BTreeMap::new());
-        Self(Arc::new(Mutex::new(State { chance, calendar, payments, announced: Vec::new() })))
+        let (announced, surprises, days) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+        Self(Arc::new(Mutex::new(State { chance, calendar, payments, announced, surprises, days })))
     }
 
-    /// Notes a payment by a card, which no balance shows while it waits.
+    /// Notes an order that no balance shows while it waits: a payment by a card, or what books a file.
     pub(crate) fn announce(&self, payment: OrderId) {
         self.lock().announced.push(payment);
     }

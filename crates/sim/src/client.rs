@@ -3,6 +3,7 @@
 mod cards;
 mod codes;
 mod directed;
+mod files;
 mod products;
 
 use std::sync::Arc;
@@ -86,6 +87,9 @@ impl Client {
                 Work::Directed => self.directed_envelope().await,
                 Work::StaticCode => self.pay_by_static_code().await,
                 Work::Fee => self.charge_with_fee().await,
+                Work::Late => self.pay_late().await,
+                Work::Suspense => self.pay_unasked().await,
+                Work::Settlement => self.settle_day().await,
             }
             let pause = self.session.chance.time(0, 250);
             simulated::sleep(pause).await;

@@ -3,6 +3,7 @@
 mod cards;
 mod envelopes;
 mod fees;
+mod files;
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,7 @@ use products::{customer, envelope, merchant, offer};
 use wire::convert::customer_of;
 
 use crate::accounts::OPENING;
-use crate::bank::{Bank, Flow};
+use crate::bank::{Bank, Flow, Surprise};
 use crate::oracle::{self, Promise};
 use crate::work::Work;
 
@@ -84,6 +85,10 @@ pub(crate) struct Effects {
     pub(crate) offers: BTreeMap<OrderId, (bool, bool)>,
     /// How often somebody's card was repaid by itself.
     pub(crate) by_itself: BTreeMap<AccountId, u64>,
+    /// What the bank's files have brought into suspense, and nobody has cleared.
+    pub(crate) in_suspense: Vec<Surprise>,
+    /// How often somebody was told that he has cleared such a payment, by the order that clears it.
+    pub(crate) cleared: BTreeMap<OrderId, u64>,
     /// Transfers by their names, with the legs that were posted.
     transfers: BTreeMap<TransferId, Vec<Leg>>,
 }
@@ -282,6 +287,7 @@ impl Effects {
         }
         self.pay_funded_refunds(&done, &payers, &charges);
         self.end_offers(&done, &payers);
+        self.book_files(&done, bank);
         for (payer, amount) in bank.paid_by_itself() {
             self.moves(payer, NOWHERE, amount);
             self.count(payer, &[Count::Out, Count::Moved], amount);
@@ -292,7 +298,7 @@ impl Effects {
             if let Some((paid, _)) = self.charges.get_mut(&order) {
                 *paid = amount;
             }
-            if order.kind() == Some(AccountKind::Repayment) {
+            if order.kind() == Some(AccountKind::Repayment) && !self.cleared.contains_key(&order) {
                 let to = if bank.made(order, Flow::ToCard).is_some() { NOWHERE } else { payer };
                 self.moves(order.payee(), to, amount);
             }

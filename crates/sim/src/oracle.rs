@@ -29,10 +29,14 @@ impl Promise {
         self.outcome.is_none() && !self.is_given_up
     }
 
-    /// Whether its answer need not be written down: who comes too late for an envelope or an offer hears the same for ever.
+    /// Whether its answer need not be written down: who comes too late for an envelope or an offer hears the same for ever, and so
+    /// does who releases what has left suspense.
     fn may_be_unwritten(&self) -> bool {
         let late = [Rejection::EnvelopeEmpty, Rejection::EnvelopeExpired, Rejection::OfferEnded];
-        late.into_iter().any(|late| self.outcome == Some(Err(late)))
+        let is_repayment = |order: &OrderId| order.kind() == Some(AccountKind::Repayment);
+        let is_released = self.outcome == Some(Err(Rejection::OrderNotPayable))
+            && matches!(&self.request.command, Command::Act { order, .. } if is_repayment(order));
+        is_released || late.into_iter().any(|late| self.outcome == Some(Err(late)))
     }
 
     /// Whether it was told that its key belongs to another request.

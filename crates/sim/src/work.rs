@@ -50,11 +50,17 @@ pub enum Work {
     StaticCode,
     /// Merchants are paid as by [`Self::Charge`], and pay a fee, of which refunds give parts back.
     Fee,
+    /// The bank has paid what it had declined, and an operator says so more than once.
+    Late,
+    /// The bank has paid what nobody asked for; that is written down, and mostly cleared.
+    Suspense,
+    /// The bank's days are settled, each more than once.
+    Settlement,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 21] = [
+    pub const ALL: [Self; 24] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -76,6 +82,9 @@ impl Work {
         Self::Directed,
         Self::StaticCode,
         Self::Fee,
+        Self::Late,
+        Self::Suspense,
+        Self::Settlement,
     ];
 
     /// Its name, as it is written and read.
@@ -103,6 +112,9 @@ impl Work {
             Self::Directed => "directed",
             Self::StaticCode => "static-code",
             Self::Fee => "fee",
+            Self::Late => "late",
+            Self::Suspense => "suspense",
+            Self::Settlement => "settlement",
         }
     }
 
@@ -129,7 +141,10 @@ impl Work {
             | Self::CardRepayment
             | Self::Directed
             | Self::StaticCode
-            | Self::Fee => true,
+            | Self::Fee
+            | Self::Late
+            | Self::Suspense
+            | Self::Settlement => true,
         }
     }
 

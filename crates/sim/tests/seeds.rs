@@ -16,6 +16,7 @@ const FAILED_ONCE: &str = include_str!("failed-once.txt");
 
 /// The work that the first seeds do not draw, and the ends to which it has to come.
 const LATER_WORK: &str = "top-up:1,withdrawal:1,card-repayment:1,directed:1,static-code:1,fee:1";
+const OPERATORS_WORK: &str = "late:4,suspense:1,settlement:1,card-repayment:1";
 const LATER_DONE: &[&str] = &[
     "top-up:done",
     "withdrawal:done",
@@ -27,6 +28,13 @@ const LATER_DONE: &[&str] = &[
     "fee:taken",
     "fee:returned",
     "card-repayment:free",
+    "late:told",
+    "late:apart",
+    "late:credited",
+    "suspense:released",
+    "suspense:collected",
+    "suspense:left",
+    "settlement:done",
 ];
 
 /// Runs seeds on all processors: a run is one thread's.
@@ -60,11 +68,15 @@ fn seeds_hold() {
 
 #[test]
 fn later_work_is_done_and_holds() {
-    let line = format!(
-        "nodes=3 shards=2 replicas=3 clients=24 harm=7000 work={LATER_WORK} faults=kill,cut-off,break"
-    );
-    let runs: [(u64, Draw); 2] =
-        [(1, line.parse().unwrap()), (2, format!("year=2018 {line}").parse().unwrap())];
+    let draw = |year: &str, work: &str| -> Draw {
+        let cluster = "nodes=3 shards=2 replicas=3 clients=24 harm=7000";
+        format!("{year} {cluster} work={work} faults=kill,cut-off,break").parse().unwrap()
+    };
+    let runs = [
+        (1, draw("", LATER_WORK)),
+        (2, draw("year=2018", LATER_WORK)),
+        (3, draw("", OPERATORS_WORK)),
+    ];
     let mut summary = Summary::default();
     for report in run_all(&runs) {
         assert!(report.broken.is_empty(), "{report}");

@@ -1,24 +1,31 @@
-//! The bank and the ledger agree: each shard's own accounts have what the bank has moved for its orders, and the fees that follow
-//! from what clients heard.
+//! The bank and the ledger agree: each shard's own accounts have what the bank has moved for its orders and has not settled, and the fees
+//! and the suspense that follow from what clients heard. Each line of a file and each day count once here, however often they were told.
 
-use ledger::{AccountKind, Currency};
+use ledger::{AccountKind, Currency, Slot};
 
 use super::View;
-use crate::bank::{self, Flow};
+use crate::bank::{self, Bank, Flow};
+use crate::effects::Effects;
+
+const KINDS: [AccountKind; 6] = [
+    Flow::FromCard.account(),
+    Flow::ToCard.account(),
+    AccountKind::Reserve(bank::NUMBER),
+    AccountKind::Fees,
+    AccountKind::Suspense,
+    AccountKind::Late,
+];
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let Some(effects) = view.effects else { return Vec::new() };
-    let (shards, bank) = (view.cluster.plan.shards, &view.cluster.plan.outside.bank);
-    let known = [
-        (AccountKind::BankIn(bank::NUMBER), bank.all_made(Flow::FromCard)),
-        (AccountKind::BankOut(bank::NUMBER), bank.all_made(Flow::ToCard)),
-        (AccountKind::Fees, effects.fees.clone()),
-    ];
+    let shards = view.cluster.plan.shards;
+    let lines = lines(&view.cluster.plan.outside.bank, effects);
     let mut broken = Vec::new();
-    for (kind, orders) in known {
+    for kind in KINDS {
         for shard in shards.groups() {
-            let here = orders.iter().filter(|(order, _)| shards.shard(order.slot()) == shard);
-            let expected: i128 = here.map(|(_, minor)| i128::from(*minor)).sum();
+            let here =
+                lines.iter().filter(|(its, slot, _)| *its == kind && shards.shard(*slot) == shard);
+            let expected: i128 = here.map(|(_, _, minor)| *minor).sum();
             for (node, replica) in view.cluster.replicas(shard) {
                 let found = replica.with_ledger(|ledger| {
                     ledger.totals().get(&(Currency::CNY, kind)).copied().unwrap_or_default()
@@ -32,4 +39,31 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
         }
     }
     broken
+}
+
+/// By how many minor units each account has grown, and in which slot that was booked.
+fn lines(bank: &Bank, effects: &Effects) -> Vec<(AccountKind, Slot, i128)> {
+    let mut lines = Vec::new();
+    for flow in [Flow::FromCard, Flow::ToCard] {
+        for (order, minor) in bank.all_made(flow) {
+            lines.push((flow.account(), order.slot(), i128::from(minor)));
+        }
+        // All days are settled in one slot.
+        let (slot, settled) = (Slot::of(0), i128::from(bank.days(flow).iter().sum::<u64>()));
+        let inwards = if flow == Flow::FromCard { settled } else { settled.saturating_neg() };
+        lines.push((flow.account(), slot, settled.saturating_neg()));
+        lines.push((AccountKind::Reserve(bank::NUMBER), slot, inwards));
+    }
+    for (order, minor) in &effects.fees {
+        lines.push((AccountKind::Fees, order.slot(), i128::from(*minor)));
+    }
+    for listed in bank.surprises() {
+        lines.push((listed.flow.account(), listed.booked_by.slot(), i128::from(listed.minor)));
+    }
+    for left in &effects.in_suspense {
+        let kind =
+            if left.flow == Flow::ToCard { AccountKind::Late } else { AccountKind::Suspense };
+        lines.push((kind, left.booked_by.slot(), i128::from(left.minor)));
+    }
+    lines
 }

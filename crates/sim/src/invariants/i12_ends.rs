@@ -1,5 +1,6 @@
 //! I12: no exit from a final state. A hold is ended once, and touched by nobody after its time; no more is posted of it than
-//! was held; a transfer is undone once. An offer is taken or goes back. A card is repaid by itself once a month.
+//! was held; a transfer is undone once. An offer is taken or goes back. A card is repaid by itself once a month. A payment leaves
+//! suspense once.
 
 use super::View;
 
@@ -17,6 +18,8 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
         .extend(often.map(|(transfer, count)| format!("I12: {transfer} was undone {count} times")));
     let both = effects.offers.iter().filter(|(_, ends)| **ends == (true, true));
     broken.extend(both.map(|(offer, _)| format!("I12: {offer} was taken, and went back")));
+    let often = effects.cleared.iter().filter(|(_, count)| **count > 1);
+    broken.extend(often.map(|(order, count)| format!("I12: {order} has cleared {count} times")));
     let often = effects.by_itself.iter().filter(|(_, count)| **count > 1);
     broken
         .extend(often.map(|(payer, count)| {

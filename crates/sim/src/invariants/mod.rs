@@ -6,6 +6,7 @@ mod a5_money;
 mod a7_time;
 mod books;
 mod callbacks;
+mod i11_coverage;
 mod i12_ends;
 mod i15_replicas;
 mod i3_channels;
@@ -20,7 +21,7 @@ mod statements;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{AccountId, EventPlace, Posting};
+use ledger::{AccountId, AccountKind, EventPlace, Posting};
 
 use crate::cluster::Cluster;
 use crate::effects::Effects;
@@ -45,6 +46,23 @@ pub(crate) struct View<'a> {
     pub(crate) events: &'a BTreeMap<AccountId, Vec<EventPlace>>,
 }
 
+impl View<'_> {
+    /// What the accounts of some kinds have on all shards together, by one replica of each.
+    fn total(&self, is_wanted: impl Fn(AccountKind) -> bool) -> i128 {
+        let mut total = 0_i128;
+        for shard in self.cluster.plan.shards.groups() {
+            let Some((_, replica)) = self.cluster.replicas(shard).into_iter().next() else {
+                continue;
+            };
+            total = replica.with_ledger(|ledger| {
+                let wanted = ledger.totals().iter().filter(|((_, kind), _)| is_wanted(*kind));
+                wanted.map(|(_, sum)| *sum).fold(total, i128::saturating_add)
+            });
+        }
+        total
+    }
+}
+
 /// Everything that does not hold.
 pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
     let checks = [
@@ -58,6 +76,7 @@ pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
         i7_repayments::check,
         i8_limits::check,
         i9_refunds::check,
+        i11_coverage::check,
         i12_ends::check,
         i15_replicas::check,
         books::check,

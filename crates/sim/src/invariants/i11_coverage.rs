@@ -1,0 +1,28 @@
+//! I11: what customers are owed is there, in the reserve, from opening balances, or at the bank until it settles. It falls short by exactly
+//! what the bank has paid out late or unasked and nobody has made good, less what it has taken in for nobody, and less the fees.
+
+use ledger::AccountKind;
+
+use super::View;
+use crate::bank::Flow;
+
+pub(super) fn check(view: &View<'_>) -> Vec<String> {
+    let Some(effects) = view.effects else { return Vec::new() };
+    let owed = view.total(|kind| kind == AccountKind::Wallet || kind.control().is_some());
+    let there = view.total(|kind| {
+        matches!(kind, AccountKind::Opening | AccountKind::Reserve(_) | AccountKind::BankIn(_))
+    });
+    let there = there.saturating_sub(view.total(|kind| matches!(kind, AccountKind::BankOut(_))));
+    let short = owed.saturating_sub(there);
+
+    let left = |flow: Flow| -> i128 {
+        let its = effects.in_suspense.iter().filter(|left| left.flow == flow);
+        its.map(|left| i128::from(left.minor)).sum()
+    };
+    let fees = i128::from(effects.fees.values().sum::<u64>());
+    let explained = left(Flow::ToCard).saturating_sub(left(Flow::FromCard)).saturating_sub(fees);
+    if short == explained {
+        return Vec::new();
+    }
+    vec![format!("I11: {owed} is owed and {there} is there: short by {short}, not by {explained}")]
+}
