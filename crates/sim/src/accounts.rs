@@ -15,6 +15,9 @@ const PER_SLOT: u16 = 3;
 /// What makes an id a UUIDv7.
 const UNIQUE: u128 = 0x0192_0000_0000_7000_8000_0000_0000_0000;
 
+/// What the ids of spare accounts begin with, instead of its first 16 bits.
+const SPARE: u128 = 0x0193;
+
 /// All of them. The first of each shard is a large merchant, with a bucket on every shard.
 pub(crate) fn all(shards: Shards) -> Vec<AccountId> {
     let numbers = (0..shards.count()).flat_map(|shard| (0..PER_SHARD).map(move |n| (shard, n)));
@@ -32,6 +35,17 @@ pub(crate) fn all(shards: Shards) -> Vec<AccountId> {
 /// An account that nobody ever opens.
 pub(crate) fn nobody(slot: Slot) -> AccountId {
     AccountId::in_slot(UNIQUE | 0xdead_u128 << 20, slot)
+}
+
+/// An account that one client opens for himself, under a number that no other of the run has.
+pub(crate) fn spare(number: u64, slot: Slot) -> AccountId {
+    let rest = UNIQUE & (u128::MAX >> 16);
+    AccountId::in_slot(SPARE << 112 | rest | u128::from(number) << 14, slot)
+}
+
+/// Whether it is one of those.
+pub(crate) const fn is_spare(account: AccountId) -> bool {
+    account.to_u128() >> 112 == SPARE
 }
 
 /// How one comes into being.

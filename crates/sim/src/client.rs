@@ -4,6 +4,7 @@ mod cards;
 mod codes;
 mod directed;
 mod files;
+mod freezes;
 mod products;
 
 use std::sync::Arc;
@@ -90,6 +91,7 @@ impl Client {
                 Work::Late => self.pay_late().await,
                 Work::Suspense => self.pay_unasked().await,
                 Work::Settlement => self.settle_day().await,
+                Work::Freeze => self.freeze().await,
             }
             let pause = self.session.chance.time(0, 250);
             simulated::sleep(pause).await;

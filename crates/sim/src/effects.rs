@@ -114,6 +114,10 @@ impl Effects {
                 promise.outcome
             {
                 effects.ended(Work::StaticCode, "over-limit");
+            } else if promise.outcome == Some(Err(Rejection::AccountFrozen)) {
+                effects.ended(Work::Freeze, "frozen");
+            } else if promise.outcome == Some(Err(Rejection::AccountClosed)) {
+                effects.ended(Work::Freeze, "closed");
             }
         }
         for promise in promises.iter().flatten() {

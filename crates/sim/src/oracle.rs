@@ -10,6 +10,8 @@ use ledger::{
     AccountId, AccountKind, Command, OrderId, Outcome, Rejection, Request, ScopedKey, Time,
 };
 
+use crate::accounts::is_spare;
+
 /// What is wrong is said so many times at the most: the first few are what one reads.
 const BROKEN_MAX: usize = 64;
 
@@ -211,14 +213,17 @@ impl Oracle {
         self.lock().promises.values().cloned().collect()
     }
 
-    /// Posted transfers that a reversal may undo: some of the latest.
+    /// Posted transfers that a reversal may undo: some of the latest. A spare account is left to the client who will close it.
     pub(crate) fn posted(&self, most: usize) -> Vec<(Command, ledger::Posted)> {
         let state = self.lock();
         let promises = state.promises.values().rev().flatten();
         let posted = promises.filter_map(|promise| {
             let Promise { request: Request { command, .. }, outcome, .. } = promise;
-            let is_transfer =
-                matches!(command, Command::Transfer { .. } | Command::MultiTransfer { .. });
+            let is_transfer = if let Command::Transfer { debit, credit, .. } = command {
+                !is_spare(*debit) && !is_spare(*credit)
+            } else {
+                matches!(command, Command::MultiTransfer { .. })
+            };
             Some((command.clone(), (*outcome)?.ok()?)).filter(|_| is_transfer)
         });
         posted.take(most).collect()

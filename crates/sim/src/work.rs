@@ -56,11 +56,13 @@ pub enum Work {
     Suspense,
     /// The bank's days are settled, each more than once.
     Settlement,
+    /// Accounts are frozen while they pay, thawed, and closed.
+    Freeze,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 24] = [
+    pub const ALL: [Self; 25] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -85,6 +87,7 @@ impl Work {
         Self::Late,
         Self::Suspense,
         Self::Settlement,
+        Self::Freeze,
     ];
 
     /// Its name, as it is written and read.
@@ -115,6 +118,7 @@ impl Work {
             Self::Late => "late",
             Self::Suspense => "suspense",
             Self::Settlement => "settlement",
+            Self::Freeze => "freeze",
         }
     }
 
@@ -144,7 +148,8 @@ impl Work {
             | Self::Fee
             | Self::Late
             | Self::Suspense
-            | Self::Settlement => true,
+            | Self::Settlement
+            | Self::Freeze => true,
         }
     }
 

@@ -16,7 +16,7 @@ const FAILED_ONCE: &str = include_str!("failed-once.txt");
 
 /// The work that the first seeds do not draw, and the ends to which it has to come.
 const LATER_WORK: &str = "top-up:1,withdrawal:1,card-repayment:1,directed:1,static-code:1,fee:1";
-const OPERATORS_WORK: &str = "late:4,suspense:1,settlement:1,card-repayment:1";
+const OPERATORS_WORK: &str = "late:4,suspense:1,settlement:1,freeze:1,card-repayment:1";
 const LATER_DONE: &[&str] = &[
     "top-up:done",
     "withdrawal:done",
@@ -35,6 +35,8 @@ const LATER_DONE: &[&str] = &[
     "suspense:collected",
     "suspense:left",
     "settlement:done",
+    "freeze:frozen",
+    "freeze:closed",
 ];
 
 /// Runs seeds on all processors: a run is one thread's.

@@ -8,6 +8,7 @@ mod books;
 mod callbacks;
 mod i11_coverage;
 mod i12_ends;
+mod i14_frozen;
 mod i15_replicas;
 mod i3_channels;
 mod i4_holds;
@@ -78,6 +79,7 @@ pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
         i9_refunds::check,
         i11_coverage::check,
         i12_ends::check,
+        i14_frozen::check,
         i15_replicas::check,
         books::check,
         callbacks::check,

@@ -1,0 +1,54 @@
+//! Accounts that are frozen and closed. Each is opened for that: all other work counts on its accounts being able to pay.
+
+use futures::future::join;
+use ledger::{
+    AccountId, AccountKind, Amount, Authority, Command, Currency, FreezeScope, Leg, Request,
+};
+
+use super::{Client, HOLDS_MAX};
+use crate::accounts;
+
+/// What such an account is given, and what it pays at a time, in minor units: it never runs out.
+const GIVEN: u64 = 100;
+const PAID: u64 = 10;
+
+const AUTHORITIES: [Authority; 3] = [Authority::User, Authority::Risk, Authority::Judicial];
+
+impl Client {
+    /// An account is frozen while it pays, and tries again. Then it is thawed, emptied and closed, and tries once more.
+    pub(super) async fn freeze(&mut self) {
+        if self.session.is_sdk() {
+            return;
+        }
+        let number = self.session.number.saturating_mul(HOLDS_MAX).saturating_add(self.asked);
+        let (account, other) = (accounts::spare(number, self.account().slot()), self.account());
+        let (currency, kind) = (Currency::CNY, AccountKind::Wallet);
+        self.ask(Command::Open { account, currency, kind, opening: None }).await;
+        let give = self.request(accounts::transfer(leg(other, account, GIVEN)));
+        if self.session.ask(give).await.is_err() {
+            return;
+        }
+
+        let authority = self.session.chance.pick(&AUTHORITIES).expect("there are some");
+        let scope =
+            if self.session.chance.happens(500) { FreezeScope::All } else { FreezeScope::Debit };
+        let freeze = self.request(Command::Freeze { account, scope, authority });
+        let pays = leg(account, other, PAID);
+        let racing: Vec<Request> = (0..3).map(|_| self.request(accounts::transfer(pays))).collect();
+        let mut second = self.session.clone();
+        let (raced, _frozen) = join(self.session.ask_all(racing), second.ask(freeze)).await;
+        self.ask(accounts::transfer(pays)).await;
+        self.ask(accounts::hold(pays, number, 3_600_000)).await;
+        self.ask(Command::Unfreeze { account, authority }).await;
+
+        let rest = raced.iter().flatten().fold(GIVEN, |rest, _| rest.saturating_sub(PAID));
+        self.ask(accounts::transfer(leg(account, other, rest))).await;
+        self.ask(Command::Close { account }).await;
+        self.ask(accounts::transfer(leg(other, account, PAID))).await;
+        self.ask(accounts::transfer(pays)).await;
+    }
+}
+
+fn leg(debit: AccountId, credit: AccountId, minor: u64) -> Leg {
+    Leg { debit, credit, amount: Amount::from_minor(minor).expect("it is more than nothing") }
+}
