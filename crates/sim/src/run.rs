@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use ledger::{AccountId, EventPlace, Posting};
+use ledger::{AccountId, Event, EventPlace, Posting};
 use runtime::simulated;
 use tracing::subscriber::NoSubscriber;
 
@@ -239,15 +239,17 @@ async fn statements(
 }
 
 /// What was reported to each account, as its shard tells it, oldest first.
-async fn events(cluster: &Cluster, accounts: &[AccountId]) -> BTreeMap<AccountId, Vec<EventPlace>> {
+async fn events(
+    cluster: &Cluster,
+    accounts: &[AccountId],
+) -> BTreeMap<AccountId, Vec<(EventPlace, Event)>> {
     let mut events = BTreeMap::new();
     for account in accounts {
         let shard = cluster.plan.shards.shard(account.slot());
         let Some((host, replica)) = cluster.leader(shard) else { continue };
         let account = *account;
         let reading = host.life.live(async move {
-            let page = replica.events(account, EventPlace::default(), EVENTS_MAX).await.ok()?;
-            Some(page.into_iter().map(|(place, _)| place).collect())
+            replica.events(account, EventPlace::default(), EVENTS_MAX).await.ok()
         });
         let read = simulated::timeout(LIVENESS, reading).await.flatten();
         events.extend(read.map(|read| (account, read)));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ledger::{AccountId, EventPlace, TenantId};
+use ledger::{AccountId, Event, EventPlace, TenantId};
 use products::endpoint::Body;
 use wire::convert::endpoint_of;
 
@@ -13,7 +13,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     events.flat_map(|(account, events)| missed(view, *account, events)).collect()
 }
 
-fn missed(view: &View<'_>, account: AccountId, events: &[EventPlace]) -> Vec<String> {
+fn missed(view: &View<'_>, account: AccountId, events: &[(EventPlace, Event)]) -> Vec<String> {
     let endpoint = endpoint_of(TenantId(0), account);
     let taken = view.cluster.plan.outside.receiver.taken(&endpoint);
     let shard = view.cluster.plan.shards.shard(account.slot());
@@ -23,7 +23,8 @@ fn missed(view: &View<'_>, account: AccountId, events: &[EventPlace]) -> Vec<Str
             continue;
         };
         let late: BTreeSet<EventPlace> = body.late.iter().map(|late| late.event.place).collect();
-        let done = events.iter().filter(|place| **place <= body.after && !late.contains(place));
+        let places = events.iter().map(|(place, _)| place);
+        let done = places.filter(|place| **place <= body.after && !late.contains(place));
         missed.extend(done.filter(|place| !taken.contains(place)).map(|place| {
             format!("{account:?} was never sent {place:?}, and node {node} says that it was")
         }));

@@ -8,6 +8,7 @@ mod books;
 mod callbacks;
 mod i11_coverage;
 mod i12_ends;
+mod i13_events;
 mod i14_frozen;
 mod i15_replicas;
 mod i3_channels;
@@ -22,7 +23,7 @@ mod statements;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{AccountId, AccountKind, EventPlace, Posting};
+use ledger::{AccountId, AccountKind, Event, EventPlace, Posting};
 
 use crate::cluster::Cluster;
 use crate::effects::Effects;
@@ -44,7 +45,7 @@ pub(crate) struct View<'a> {
     /// Each account's postings, oldest first; without those whose shard could not say.
     pub(crate) statements: &'a BTreeMap<AccountId, Vec<Posting>>,
     /// What was reported to each account, in the same way.
-    pub(crate) events: &'a BTreeMap<AccountId, Vec<EventPlace>>,
+    pub(crate) events: &'a BTreeMap<AccountId, Vec<(EventPlace, Event)>>,
 }
 
 impl View<'_> {
@@ -79,6 +80,7 @@ pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
         i9_refunds::check,
         i11_coverage::check,
         i12_ends::check,
+        i13_events::check,
         i14_frozen::check,
         i15_replicas::check,
         books::check,

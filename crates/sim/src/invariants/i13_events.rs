@@ -1,0 +1,120 @@
+//! I13: each change is reported by exactly one event to each who is to hear of it. (That events are then sent, `callbacks.rs` sees to.) A
+//! repayment's events tell its whole course, which ends once and is never left (I7, I12), also where the bank pays late.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ledger::{AccountId, OrderId};
+use products::Happened;
+use products::repayment::State;
+
+use super::View;
+use crate::bank::Flow;
+use crate::effects::Effects;
+use crate::oracle::Shares;
+
+/// What each order has reported, and to whom; to each account in the order in which it heard it.
+struct Reported(BTreeMap<OrderId, Vec<(AccountId, Happened)>>);
+
+impl Reported {
+    fn by(&self, order: OrderId) -> &[(AccountId, Happened)] {
+        self.0.get(&order).map(Vec::as_slice).unwrap_or_default()
+    }
+
+    fn count(&self, order: OrderId, is_it: fn(&Happened) -> bool) -> usize {
+        self.by(order).iter().filter(|(_, happened)| is_it(happened)).count()
+    }
+
+    fn blame(&self, order: OrderId, what: &str) -> String {
+        format!("I13: {order} {what}, and has reported {:?}", self.by(order))
+    }
+}
+
+pub(super) fn check(view: &View<'_>) -> Vec<String> {
+    let are_all_read = view.events.len() == view.accounts.len();
+    let Some(effects) = view.effects.filter(|_| are_all_read) else { return Vec::new() };
+    let mut reported = Reported(BTreeMap::new());
+    for (account, events) in view.events {
+        for (_, event) in events {
+            let happened = Happened::read(&event.what).map(|happened| (*account, happened));
+            reported.0.entry(event.order).or_default().extend(happened);
+        }
+    }
+    let mut broken = repayments(view, effects, &reported);
+    broken.extend(shares(&view.oracle.shares(), &reported));
+    broken.extend(others(effects, &reported));
+    broken
+}
+
+/// Of those that were ordered, that the bank has paid for, or that have reported anything.
+fn repayments(view: &View<'_>, effects: &Effects, reported: &Reported) -> Vec<String> {
+    let bank = &view.cluster.plan.outside.bank;
+    let mut known: BTreeSet<OrderId> = effects.ordered.keys().map(|(order, _)| *order).collect();
+    known.extend(bank.all_made(Flow::FromCard).into_keys());
+    known.extend(bank.all_made(Flow::ToCard).into_keys());
+    let is_state = |happened: &Happened| matches!(happened, Happened::Repayment { .. });
+    known.extend(reported.0.keys().copied().filter(|order| reported.count(*order, is_state) > 0));
+    let wrong = known.into_iter().filter(|order| {
+        let states = reported.by(*order).iter().filter_map(|(_, happened)| {
+            if let Happened::Repayment { state, .. } = happened { Some(*state) } else { None }
+        });
+        !is_course(&states.collect::<Vec<State>>())
+    });
+    wrong.map(|order| reported.blame(order, "has ended")).collect()
+}
+
+/// Whether a repayment can go through just these states.
+fn is_course(states: &[State]) -> bool {
+    use State::{Done, Funding, NotFunded, Paying, Refunded, UnderWay};
+    matches!(
+        states,
+        [Funding, NotFunded | Done]
+            | [UnderWay, Done | Refunded]
+            | [Funding, UnderWay, Done | Refunded]
+            | [Funding, UnderWay, Paying, Done | Refunded]
+    )
+}
+
+/// Whoever has a share of an envelope hears of it once, however often he has claimed it.
+fn shares(given: &Shares, reported: &Reported) -> Vec<String> {
+    let mut broken = Vec::new();
+    for ((order, receiver), minor) in given {
+        let heard = reported.by(*order).iter().filter_map(|(to, happened)| {
+            let Happened::EnvelopeOpened { share } = happened else { return None };
+            (to == receiver).then_some(share.minor())
+        });
+        if !heard.eq([u64::from(*minor)]) {
+            broken.push(reported.blame(*order, &format!("gave {receiver} {minor}")));
+        }
+    }
+    broken
+}
+
+/// Offers, charges, and what has cleared suspense.
+fn others(effects: &Effects, reported: &Reported) -> Vec<String> {
+    let mut broken = Vec::new();
+    for (&offer, &(is_taken, is_back)) in &effects.offers {
+        let found = [
+            reported.count(offer, |happened| matches!(happened, Happened::OfferPaid { .. })),
+            reported.count(offer, |happened| matches!(happened, Happened::OfferAccepted { .. })),
+            reported.count(offer, |happened| matches!(happened, Happened::OfferReturned { .. })),
+        ];
+        // Both sides hear how it has ended.
+        if found != [1, if is_taken { 2 } else { 0 }, if is_back { 2 } else { 0 }] {
+            broken.push(reported.blame(offer, "was paid and has ended"));
+        }
+    }
+    for (&charge, &(_, refunded)) in &effects.charges {
+        let paid =
+            reported.count(charge, |happened| matches!(happened, Happened::ChargePaid { .. }));
+        let refunds = reported.by(charge).iter().filter_map(|(_, happened)| {
+            let Happened::ChargeRefunded { amount, .. } = happened else { return None };
+            Some(amount.minor())
+        });
+        if paid != 1 || refunds.sum::<u64>() != refunded {
+            broken.push(reported.blame(charge, &format!("was paid and has refunded {refunded}")));
+        }
+    }
+    let cleared = effects.cleared.keys().filter(|order| reported.by(**order).len() != 1);
+    broken.extend(cleared.map(|order| reported.blame(*order, "has cleared a payment")));
+    broken
+}
