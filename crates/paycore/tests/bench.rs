@@ -27,6 +27,15 @@ fn errors(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
+/// How much a check has looked at, by the first words of its claim.
+fn facts(summary: &Value, claim: &str) -> u64 {
+    let checks = summary.pointer("/verdict/checks").and_then(Value::as_array);
+    let found = checks.into_iter().flatten().find(|check| {
+        check.get("claim").and_then(Value::as_str).is_some_and(|its| its.starts_with(claim))
+    });
+    found.and_then(|check| check.get("facts")?.as_u64()).expect(claim)
+}
+
 #[test]
 fn a_leader_and_a_gateway_killed_under_load_lose_nothing() {
     let home = tempfile::tempdir().unwrap();
@@ -127,11 +136,9 @@ fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
         let (done, refunded) = (number(&ended["done"]), number(&ended["refunded"]));
         assert!(done + refunded == 600 && done > 400 && refunded > 10, "{summary}");
         assert!(summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "it bit");
+        assert_eq!(facts(&summary, "what customers are owed is covered"), 1);
         if workload == "checkout" {
-            let claim = "every charge is refunded as its customer was told";
-            let checks = summary["verdict"]["checks"].as_array().unwrap();
-            let check = checks.iter().find(|check| check["claim"] == claim).unwrap();
-            assert_eq!(check["facts"], 600, "{summary}");
+            assert_eq!(facts(&summary, "every charge is refunded as its customer was told"), 600);
         }
 
         assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(0));

@@ -61,6 +61,8 @@ fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
         let checks = summary["verdict"]["checks"].as_array().unwrap();
         let has = |claim: &str| checks.iter().any(|check| check["claim"] == claim);
         assert!(has("the trial balance of every shard is zero"), "{checks:?}");
+        let covered = "what customers are owed is covered, but for what banks have paid in error";
+        assert!(has(covered), "{checks:?}");
         assert!(has("by the live audit, the books of all shards add up"), "{checks:?}");
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 use wire::proto::v1;
 
+use super::coverage;
 use super::statements::Reader;
 use super::watch::Seen;
 use crate::verify::{Check, Verdict};
@@ -54,13 +55,21 @@ pub(super) async fn watch(reader: Option<Reader>, seen: &RefCell<Seen>) {
 }
 
 /// Has the books compared, and adds to the verdict what is wrong with them. Says where the money is, if it could be asked.
-pub(super) async fn audit(reader: &Reader, verdict: &mut Verdict) -> Vec<Conserved> {
+/// `gap` is how much of what customers are owed must be without cover, where that is known.
+pub(super) async fn audit(
+    reader: &Reader,
+    gap: Option<i64>,
+    verdict: &mut Verdict,
+) -> Vec<Conserved> {
     let mut audited = Check::of("the live audit could be made");
     audited.looked_at(1);
     let mut sums = Check::of("by the live audit, the books of all shards add up");
     let mut conserved = Vec::new();
     match reader.audit().await {
         Ok(found) => {
+            if let Some(gap) = gap {
+                verdict.add(coverage::check(&found, gap), |verdict| &mut verdict.broken_books);
+            }
             sums.looked_at(u64::try_from(found.parts.len()).unwrap_or(u64::MAX));
             for discrepancy in found.discrepancies {
                 sums.broken(|| discrepancy.detail);

@@ -23,6 +23,7 @@ mod cluster;
 mod codes;
 mod command;
 mod counters;
+mod coverage;
 mod environment;
 mod files;
 mod flow;

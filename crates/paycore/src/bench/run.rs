@@ -18,6 +18,7 @@ use super::baseline::Baseline;
 use super::books;
 use super::chaos;
 use super::cluster::{Cluster, Layout};
+use super::coverage;
 use super::environment::Environment;
 use super::files::Files;
 use super::flow::{self, Customer, Flow};
@@ -94,10 +95,12 @@ impl Stage<'_> {
         }
 
         self.screen.say(format_args!("reading the ledger's record …"));
+        let mut gap = scene.gap;
         let mut verdict = match (load.intents.flow, &cluster) {
             (Some(flow), Some(cluster)) => {
                 let judged = self.judge_flow(&load, &scene, (flow, cluster)).await?;
                 summary = summary.of_flow(judged.ended);
+                gap = judged.gap;
                 judged.verdict
             }
             (Some(_) | None, _) => {
@@ -115,7 +118,7 @@ impl Stage<'_> {
         if let Some(audits) = seen.audits.clone() {
             verdict.add(audits, |verdict| &mut verdict.broken_books);
         }
-        summary.conservation = books::audit(&scene.reader, &mut verdict).await;
+        summary.conservation = books::audit(&scene.reader, gap, &mut verdict).await;
         if let Some(cluster) = &cluster {
             verdict.add(crashes(cluster), |verdict| &mut verdict.crashed);
             cluster.stop_all().await?;
@@ -153,6 +156,7 @@ impl Stage<'_> {
     /// What has to be known before the run to judge it afterwards.
     async fn scene<'g>(&self, gate: &'g Gate) -> anyhow::Result<Scene<'g>> {
         let (reader, shards) = (Reader::to(gate)?, self.plan.shards);
+        let mut gap = Some(0);
         let before = match &self.plan.target {
             // Those for whom something falls due have opened accounts.
             Target::Spawn { .. } if self.plan.due.is_some() => {
@@ -160,7 +164,9 @@ impl Stage<'_> {
             }
             Target::Spawn { .. } => Some(Before::nothing(shards)?),
             Target::Cluster { is_alone, .. } => {
-                let found = reader.audit().await?.parts.len();
+                let audit = reader.audit().await?;
+                gap = is_alone.then(|| coverage::gap(&audit));
+                let found = audit.parts.len();
                 if found != usize::from(shards) {
                     let what = format!("the cluster has {found} shards, and not {shards}");
                     let hint = format!("say --shards {found}");
@@ -169,7 +175,7 @@ impl Stage<'_> {
                 if *is_alone { Some(Before::read(&reader, shards).await?) } else { None }
             }
         };
-        Ok(Scene { gate, reader, before })
+        Ok(Scene { gate, reader, before, gap })
     }
 
     /// What the run's requests are made from.
@@ -482,6 +488,8 @@ struct Scene<'g> {
     reader: Reader,
     /// What the shards' own accounts had, if the run has them for itself.
     before: Option<Before>,
+    /// How much of what customers were owed had no cover, likewise.
+    gap: Option<i64>,
 }
 
 fn crashes(cluster: &Cluster) -> Check {

@@ -58,6 +58,16 @@ pub(in crate::bench) struct Judged {
     pub(in crate::bench) verdict: Verdict,
     /// How many requests ended in which way.
     pub(in crate::bench) ended: BTreeMap<&'static str, u64>,
+    /// What the bank's errors have left without cover, in minor units; `None` when it was not reconciled with.
+    pub(in crate::bench) gap: Option<i64>,
+}
+
+/// What the bank has paid although the payer had his money back, by its own record.
+#[derive(Clone, Copy, Debug, Default)]
+struct Late {
+    count: u64,
+    /// What it had declined of that, in minor units.
+    declined: i64,
 }
 
 /// How a request ended, by the ledger's record.
@@ -124,12 +134,13 @@ pub(in crate::bench) async fn judge(judge: Judge<'_>, flow: Flow) -> anyhow::Res
         let paid: Vec<Checkout> = paid.collect();
         refunds::check(judge.cluster.1, &paid, &mut verdict).await;
     }
-    let mut ended = tale.counts;
+    let (mut ended, mut gap) = (tale.counts, (flow != Flow::Repayment).then_some(0));
     if let Some((agree, late)) = reconciled {
         verdict.add(agree, |verdict| &mut verdict.broken_books);
-        ended.insert("paid_late", late);
+        ended.insert("paid_late", late.count);
+        gap = Some(late.declined);
     }
-    Ok(Judged { verdict, ended })
+    Ok(Judged { verdict, ended, gap })
 }
 
 /// Whether whoever asks again hears the same, and whether everybody hears something.
@@ -361,13 +372,13 @@ impl Judge<'_> {
         Ok(known.collect())
     }
 
-    /// Compares the bank's files with the books, and adds what its cards have. Gives whether the two agree, and how many payments the bank
-    /// has made although the payer had his money back.
+    /// Compares the bank's files with the books, and adds what its cards have. Gives whether the two agree, and what the bank
+    /// has paid although the payer had his money back.
     async fn reconcile(
         &self,
         (again, ends): (&[Again], &BTreeMap<u64, End>),
         last: &mut Event,
-    ) -> anyhow::Result<(Check, u64)> {
+    ) -> anyhow::Result<(Check, Late)> {
         tokio::time::sleep(CONTRADICTED_AFTER).await;
         let Reconciled { differences, paid, .. } = self.all_days().await?;
         let mut agree = Check::of("the bank's files and the books say the same");
@@ -378,15 +389,17 @@ impl Judge<'_> {
         let mut cards: BTreeMap<String, i64> =
             Flow::Repayment.others().into_iter().map(|card| (card, 0)).collect();
         let declined = crate::bank::sim::declined(&self.files.dir().join(BANK_DATA))?;
-        let (mut late, mut total) = (0_u64, 0_i64);
+        let (mut late, mut total) = (Late::default(), 0_i64);
         for Again { n, made } in again {
             let id = made.name.trim_start_matches("repayments/").parse::<RepaymentId>().ok();
             let Some((id, amount)) = id.and_then(|id| Some((id, paid.get(&id)?))) else { continue };
             let amount = i64::try_from(*amount)?;
             total = total.saturating_add(amount);
             if ends.get(n) == Some(&End::Returned) {
-                late = late.saturating_add(1);
-                if !declined.contains(&id.to_string()) {
+                late.count = late.count.saturating_add(1);
+                if declined.contains(&id.to_string()) {
+                    late.declined = late.declined.saturating_add(amount);
+                } else {
                     agree.broken(|| format!("request {n} was paid, never declined, and refunded"));
                 }
                 continue;

@@ -1,0 +1,61 @@
+//! What customers are owed is there for them (I11): from opening balances, in the reserve, and at banks that have not settled.
+//!
+//! A run charges no fee, so only a bank that pays what it has declined leaves a gap, of exactly that much. Settling a bank's day moves money
+//! between its accounts and the reserve, and so changes nothing here.
+
+use wire::proto::v1;
+
+use super::template::CURRENCY;
+use crate::verify::Check;
+
+/// By how much customers are owed more than there is for them, in minor units of the run's currency; below zero when they are owed less.
+pub(super) fn gap(audit: &v1::AuditResponse) -> i64 {
+    audit.sums.iter().find(|sum| sum.currency_code == CURRENCY).map_or(0, |sum| {
+        let owed = sum.customers_minor.saturating_add(sum.under_way_minor);
+        let there = sum.opening_minor.saturating_sub(sum.banks_minor);
+        owed.saturating_add(sum.orders_minor).saturating_sub(there)
+    })
+}
+
+/// Compares the gap with what is explained: by the one that was there before the run, or by its bank's errors.
+pub(super) fn check(audit: &v1::AuditResponse, explained: i64) -> Check {
+    let mut check =
+        Check::of("what customers are owed is covered, but for what banks have paid in error");
+    check.looked_at(1);
+    let found = gap(audit);
+    if found != explained {
+        check.broken(|| format!("{found} fen are not covered, and {explained} are explained"));
+    }
+    check
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Of 1,000, 10 are between shards and 90 in orders; the bank has paid 300, and settled 200 of that.
+    fn is_sound(customers_minor: i64, explained: i64) -> bool {
+        let sum = v1::AuditSum {
+            currency_code: CURRENCY.to_owned(),
+            customers_minor,
+            under_way_minor: 10,
+            orders_minor: 90,
+            banks_minor: 300,
+            reserve_minor: -200,
+            opening_minor: 1_000,
+            ..v1::AuditSum::default()
+        };
+        let audit = v1::AuditResponse { sums: vec![sum], ..v1::AuditResponse::default() };
+        check(&audit, explained).violations == 0
+    }
+
+    #[test]
+    fn the_gap_is_what_the_bank_has_paid_in_error_and_nothing_else() {
+        assert!(is_sound(600, 0));
+        assert!(is_sound(640, 40), "a payer has 40 back, and the bank has paid them");
+        assert!(!is_sound(640, 0), "nothing explains it");
+        assert!(!is_sound(680, 40), "he has them back twice");
+        assert!(!is_sound(600, 40), "they were taken from him again");
+        assert!(!is_sound(599, 0), "customers are owed too little");
+    }
+}
