@@ -95,6 +95,7 @@ fn a_rush_for_envelopes_outlives_its_leader() {
     assert!(paid > 100 && late > 2 * paid, "{summary}");
     assert_eq!(number(&summary["requests"]), paid + late);
     assert!(number(&summary["views"]) >= 2 * paid);
+    assert!(facts(&summary, "every change of an order is reported once") > 100);
     let yuan = |place: &str| number(&summary["conservation"][0][place]);
     assert!(yuan("orders") > 0, "envelopes are sent ahead of their claims: {summary}");
     assert_eq!(yuan("customers") + yuan("orders") + yuan("under_way"), yuan("opening"));
@@ -135,6 +136,8 @@ fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
         let ended = &summary["ended"];
         let (done, refunded) = (number(&ended["done"]), number(&ended["refunded"]));
         assert!(done + refunded == 600 && done > 400 && refunded > 10, "{summary}");
+        let events = if workload == "offer" { 1_800 } else { 1_200 };
+        assert!(facts(&summary, "every change of an order is reported once") >= events);
         assert!(summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "it bit");
         assert_eq!(facts(&summary, "what customers are owed is covered"), 1);
         if workload == "checkout" {

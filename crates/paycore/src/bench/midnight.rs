@@ -16,8 +16,10 @@ use products::BusinessDate;
 use wire::convert::CardNumber;
 
 use super::counters;
+use super::events;
 use super::flow::BANK;
-use crate::verify::Check;
+use super::statements::Reader;
+use crate::verify::{Check, Verdict};
 
 /// How long the run goes on before midnight, and how long midnight is said to last.
 pub(super) const BEFORE: Duration = Duration::from_secs(20);
@@ -141,6 +143,11 @@ impl Midnight {
     /// When the cluster cannot be asked.
     pub(super) async fn counted(&self) -> anyhow::Result<Check> {
         counters::check(&self.client, &self.customers).await
+    }
+
+    /// Adds to the verdict whether customers have heard of their repayments, once those have [ended](Self::ended).
+    pub(super) async fn reported(&self, reader: &Reader, verdict: &mut Verdict) {
+        events::check_repaid(reader, &self.customers, verdict).await;
     }
 }
 

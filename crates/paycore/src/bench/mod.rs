@@ -25,6 +25,7 @@ mod command;
 mod counters;
 mod coverage;
 mod environment;
+mod events;
 mod files;
 mod flow;
 mod gate;

@@ -115,6 +115,9 @@ impl Stage<'_> {
                 verdict
             }
         };
+        if let Some(midnight) = &midnight {
+            midnight.reported(&scene.reader, &mut verdict).await;
+        }
         if let Some(audits) = seen.audits.clone() {
             verdict.add(audits, |verdict| &mut verdict.broken_books);
         }
@@ -393,12 +396,14 @@ impl Stage<'_> {
             self.keep_rush(rush, load, &kept, &record)?;
             summary.share_sizes = rush::sizes(&record);
             summary.share_sizes_expected = rush::sizes_expected(rush, &record);
+            let mut events = rush::reported((load.intents, rush), &load.envelopes, &record);
             if self.plan.is_festival() {
                 self.screen.say(format_args!("expiry: the last envelopes are left to run out …"));
-                let expiry =
-                    rush::expire(scene.gate, &scene.reader, load.intents, &record, &mut verdict);
+                let door = (scene.gate, &scene.reader);
+                let expiry = rush::expire(door, load.intents, &record, &mut events, &mut verdict);
                 summary.expiry = Box::pin(expiry).await?;
             }
+            events.check(&scene.reader, &mut verdict).await;
             return Ok(verdict);
         }
         let keep = if load.calls.are_whole() && load.intents.accounts <= HISTORY_ACCOUNTS_MAX {

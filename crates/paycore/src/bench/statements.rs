@@ -390,6 +390,7 @@ pub(super) struct Reader {
     charge: MethodHead,
     offer: MethodHead,
     repayment: MethodHead,
+    events: MethodHead,
 }
 
 impl Reader {
@@ -407,6 +408,7 @@ impl Reader {
             charge: MethodHead::new(gate, "/paycore.v1.Charges/GetCharge")?,
             offer: MethodHead::new(gate, "/paycore.v1.Offers/GetOffer")?,
             repayment: MethodHead::new(gate, "/paycore.v1.Repayments/GetRepayment")?,
+            events: MethodHead::new(gate, "/paycore.v1.Events/ListEvents")?,
         })
     }
 
@@ -466,6 +468,18 @@ impl Reader {
     pub(super) async fn repayment(&self, name: &str) -> anyhow::Result<Option<v1::Repayment>> {
         let question = v1::GetRepaymentRequest { name: name.to_owned(), stale_ok: false };
         self.ask(&self.repayment, &question).await
+    }
+
+    /// A page of an account's events: those after one, or from the first on.
+    pub(super) async fn events(
+        &self,
+        id: AccountId,
+        after: String,
+    ) -> anyhow::Result<Vec<v1::Event>> {
+        let (parent, page_size) = (id.to_string(), i32::try_from(PAGE_SIZE_MAX)?);
+        let question = v1::ListEventsRequest { parent, after, page_size, stale_ok: false };
+        let answer: Option<v1::ListEventsResponse> = self.ask(&self.events, &question).await?;
+        Ok(answer.context("there is no such account")?.events)
     }
 
     /// The live audit of the whole cluster, through whoever leads each shard now.

@@ -23,6 +23,7 @@ use crate::bank::{Reconciled, Reconciler};
 use crate::bench::answers::Heard;
 use crate::bench::cluster::BANK_DATA;
 use crate::bench::codes::Codes;
+use crate::bench::events::Expected;
 use crate::bench::files::Files;
 use crate::bench::history::{self, Books, Told};
 use crate::bench::intents::OPENING;
@@ -140,7 +141,46 @@ pub(in crate::bench) async fn judge(judge: Judge<'_>, flow: Flow) -> anyhow::Res
         ended.insert("paid_late", late.count);
         gap = Some(late.declined);
     }
+    reported(load, (&again, &ends), flow).check(judge.reader, &mut verdict).await;
     Ok(Judged { verdict, ended, gap })
+}
+
+/// The events that follow from how requests have ended.
+fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: Flow) -> Expected {
+    let mut expected = Expected::among(load.intents, ends.len().saturating_mul(3));
+    for Again { n, made } in again {
+        let is_back = match ends.get(n) {
+            Some(End::Moved(_)) => false,
+            Some(End::Returned) => true,
+            Some(End::Open) | None => continue,
+        };
+        let (Wanted { debit, credit, .. }, order) = (load.intents.wanted(*n), made.name.as_str());
+        match flow {
+            Flow::Checkout => {
+                expected.once(credit, order, "charge.paid");
+                if is_back {
+                    expected.once(credit, order, "charge.refunded");
+                    // When its day is over.
+                    expected.perhaps(credit, order, "charge.settled");
+                } else {
+                    expected.once(credit, order, "charge.settled");
+                }
+            }
+            Flow::Offer => {
+                let end = if is_back { "offer.returned" } else { "offer.accepted" };
+                expected.once(credit, order, "offer.paid");
+                expected.once(credit, order, end);
+                expected.once(debit, order, end);
+            }
+            // What a bank pays after it has declined changes no state.
+            Flow::Repayment => {
+                let end = if is_back { "repayment.refunded" } else { "repayment.done" };
+                expected.once(debit, order, "repayment.under_way");
+                expected.once(debit, order, end);
+            }
+        }
+    }
+    expected
 }
 
 /// Whether whoever asks again hears the same, and whether everybody hears something.

@@ -15,6 +15,7 @@ use wire::proto::v1;
 use wire::status::Said;
 
 use super::send::{self, ask, made};
+use crate::bench::events::Expected;
 use crate::bench::gate::Gate;
 use crate::bench::grpc::MethodHead;
 use crate::bench::intents::Intents;
@@ -72,16 +73,16 @@ struct Door<'a> {
     intents: Intents,
 }
 
-/// Lets envelopes expire, and adds to the verdict what is wrong with that. Where something is wrong or undecided already, nobody can say
-/// what accounts must have, and nothing is sent.
+/// Lets envelopes expire, and adds to the verdict what is wrong with that, and to the events what must be heard of it. Where something is
+/// wrong or undecided already, nobody can say what accounts must have, and nothing is sent.
 ///
 /// # Errors
 /// When the gate's address is none.
 pub(in crate::bench) async fn expire(
-    gate: &Gate,
-    reader: &Reader,
+    (gate, reader): (&Gate, &Reader),
     intents: Intents,
     record: &RushRecord,
+    events: &mut Expected,
     verdict: &mut Verdict,
 ) -> anyhow::Result<Option<Expiry>> {
     if verdict.is_violated() || verdict.undecided > 0 {
@@ -101,7 +102,10 @@ pub(in crate::bench) async fn expire(
     for life in ended {
         followed.looked_at(1);
         match life {
-            Ok(life) => lives.push(life),
+            Ok((envelope, life)) => {
+                reported(&envelope_name(envelope), &life, events);
+                lives.push(life);
+            }
             Err(why) => followed.broken(|| format!("{why:#}")),
         }
     }
@@ -117,6 +121,14 @@ pub(in crate::bench) async fn expire(
         claimed: lives.iter().map(|life| life.share).sum(),
         refunded: lives.iter().map(|life| life.rest).sum(),
     }))
+}
+
+fn reported(envelope: &str, life: &Life, events: &mut Expected) {
+    events.once(life.sender, envelope, "envelope.paid");
+    events.once(life.sender, envelope, "envelope.expired");
+    if life.share > 0 {
+        events.once(life.receiver, envelope, "envelope.opened");
+    }
 }
 
 fn closed(lives: &[Life]) -> Check {
@@ -162,12 +174,12 @@ fn refunded(expected: &[i64], found: &[Option<i64>], followed: &mut Check) -> Ch
 }
 
 impl Door<'_> {
-    async fn life(&self, sender: u32, receiver: u32) -> anyhow::Result<Life> {
+    async fn life(&self, sender: u32, receiver: u32) -> anyhow::Result<(EnvelopeId, Life)> {
         let envelope = self.send(sender).await?;
         let share = self.claim(envelope, receiver).await?;
         let rest = self.rest(envelope).await?;
         let late = self.claim(envelope, sender).await?;
-        Ok(Life { sender, receiver, share, rest, late })
+        Ok((envelope, Life { sender, receiver, share, rest, late }))
     }
 
     async fn send(&self, sender: u32) -> anyhow::Result<EnvelopeId> {

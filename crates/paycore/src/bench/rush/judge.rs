@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use anyhow::Context;
 use futures::StreamExt;
 use futures::stream;
-use wire::convert::EnvelopeId;
+use wire::convert::{EnvelopeId, envelope_name};
 use wire::proto::v1;
 
-use super::Envelopes;
+use super::{Envelopes, Rush};
+use crate::bench::events::Expected;
 use crate::bench::intents::{Intents, OPENING};
 use crate::bench::statements::{self, CONCURRENT, Reader, Whose};
 use crate::bench::trial;
@@ -62,6 +63,27 @@ pub(in crate::bench) async fn check(
         trial::balance(whose.reader, before, &totals, verdict).await;
     }
     Ok(record)
+}
+
+/// The events that follow from the record.
+pub(in crate::bench) fn reported(
+    (intents, rush): (Intents, Rush),
+    envelopes: &Envelopes,
+    record: &RushRecord,
+) -> Expected {
+    let events = record.envelopes.iter().map(|envelope| envelope.shares.len().saturating_add(2));
+    let mut expected = Expected::among(intents, events.sum());
+    for ((number, id), envelope) in (0..).zip(&envelopes.sent).zip(&record.envelopes) {
+        let (sender, name) = (rush.sender(number, intents.accounts), envelope_name(*id));
+        expected.once(sender, &name, "envelope.paid");
+        for (receiver, _) in &envelope.shares {
+            expected.once(*receiver, &name, "envelope.opened");
+        }
+        if envelope.remaining == 0 {
+            expected.once(sender, &name, "envelope.emptied");
+        }
+    }
+    expected
 }
 
 async fn read(reader: &Reader, intents: Intents, id: EnvelopeId) -> anyhow::Result<Envelope> {

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 pub(super) use envelopes::Envelopes;
 pub(super) use expiry::{Expiry, expire};
 pub(super) use history::{ended, grab, sent};
-pub(super) use judge::{Judge, check};
+pub(super) use judge::{Judge, check, reported};
 pub(super) use send::Sender;
 pub(super) use sizes::{sizes, sizes_expected};
 pub(super) use view::Viewer;
