@@ -57,6 +57,7 @@ fn a_leader_and_a_gateway_killed_under_load_lose_nothing() {
             "it bit: {fault}"
         );
     }
+    assert!(facts(&summary, "replicas at the same entry") <= 2, "two beside the first");
     let leaders = summary["leaders"].as_array().unwrap();
     assert!(leaders.len() > 1, "another node led: {leaders:?}");
     for process in ["n1", "n2", "n3"] {

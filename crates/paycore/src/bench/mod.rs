@@ -44,6 +44,7 @@ mod plan;
 mod process;
 mod record;
 mod replays;
+mod replicas;
 mod rhythm;
 mod run;
 mod rush;

@@ -36,6 +36,7 @@ use super::plan::{Plan, Target};
 use super::process::Usage;
 use super::record::RunRecord;
 use super::replays;
+use super::replicas;
 use super::rush::{self, Envelopes, Judge, Rush, Sender, Viewer};
 use super::session::{self, Manner};
 use super::statements::{self, Keep, Reader, Whose};
@@ -123,6 +124,8 @@ impl Stage<'_> {
         }
         summary.conservation = books::audit(&scene.reader, gap, &mut verdict).await;
         if let Some(cluster) = &cluster {
+            let alike = Box::pin(replicas::check(cluster, self.plan.shards)).await;
+            verdict.add(alike, |verdict| &mut verdict.broken_books);
             verdict.add(crashes(cluster), |verdict| &mut verdict.crashed);
             cluster.stop_all().await?;
         }

@@ -1,0 +1,74 @@
+//! Replicas that have applied the same entries have the same state (I15).
+//!
+//! Nodes compare their digests at every thousandth entry, and one that differs stops. What a run did after the last of those, and all of a
+//! short one, is compared here. A replica that is still behind is compared with nobody: being slow breaks nothing.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use wire::proto::cluster::ReplicaStatus;
+
+use super::cluster::Cluster;
+use super::status;
+use crate::verify::Check;
+
+/// How long replicas are given to stand at the same entry, and how often they are asked.
+const LEVEL_MAX: Duration = Duration::from_secs(3);
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+
+/// Asks the nodes of a cluster at rest.
+pub(super) async fn check(cluster: &Cluster, shards: u16) -> Check {
+    let (shards, began) = ((0..shards).collect::<Vec<u16>>(), Instant::now());
+    loop {
+        let mut said = Vec::new();
+        for address in cluster.addresses().values() {
+            said.extend(status::ask(address, &shards).await.unwrap_or_default());
+        }
+        let (check, places) = compare(&said);
+        if check.violations > 0 || places == shards.len() || began.elapsed() > LEVEL_MAX {
+            return check;
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
+/// Compares each replica with the first one of its shard at the same entry. Also gives at how many entries they stand, over all shards.
+fn compare(said: &[(u16, ReplicaStatus)]) -> (Check, usize) {
+    let mut check = Check::of("replicas at the same entry have the same state");
+    let mut firsts: BTreeMap<(u16, u64), &ReplicaStatus> = BTreeMap::new();
+    for (shard, status) in said {
+        let (node, index) = (status.node_id, status.applied_index);
+        let first = *firsts.entry((*shard, index)).or_insert(status);
+        check.looked_at(u64::from(first.node_id != node));
+        if first.digest != status.digest {
+            check.broken(|| format!("shard {shard} at {index}: n{} and n{node}", first.node_id));
+        }
+    }
+    (check, firsts.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Facts, violations and entries, of node 1 at entry 7 of shard 0 with digest 1, and of node 2 as it is said.
+    fn beside(shard: u16, applied_index: u64, digest: u8) -> (u64, u64, usize) {
+        let status = |node_id: u64, applied_index: u64, digest: u8| ReplicaStatus {
+            node_id,
+            applied_index,
+            digest: vec![digest; 16].into(),
+            ..ReplicaStatus::default()
+        };
+        let said = [(0, status(1, 7, 1)), (shard, status(2, applied_index, digest))];
+        let (check, places) = compare(&said);
+        (check.facts, check.violations, places)
+    }
+
+    #[test]
+    fn replicas_differ_only_at_the_same_entry_of_the_same_shard() {
+        assert_eq!(beside(0, 7, 1), (1, 0, 1));
+        assert_eq!(beside(0, 7, 2), (1, 1, 1));
+        assert_eq!(beside(0, 6, 2), (0, 0, 2), "it is behind");
+        assert_eq!(beside(1, 7, 2), (0, 0, 2), "another shard");
+    }
+}
