@@ -34,6 +34,14 @@ impl Chain {
                 transfer.unpack(),
             ));
         }
+        // I4 holds after every entry, and not only at the end.
+        if balance < 0 {
+            return Err(format!(
+                "account {}: {} leaves {balance}",
+                line.account,
+                transfer.unpack()
+            ));
+        }
         // Lines of one shard's log stand in the log's order.
         let out_of_order = older_than.is_some_and(|newer| {
             newer.unpack().shard == transfer.unpack().shard && newer < transfer
@@ -78,6 +86,12 @@ mod tests {
     fn a_missing_line_is_seen_wherever_it_is() {
         assert!(walk(&[(9, true, 30, 80), (1, false, 100, 100)]).is_err(), "in the middle");
         assert!(walk(&[(9, true, 30, 80), (5, false, 10, 110)]).is_err(), "at the end");
+    }
+
+    #[test]
+    fn an_overdraft_is_seen_although_it_was_made_good() {
+        let lines = [(9, false, 50, 20), (5, true, 130, -30), (1, false, 100, 100)];
+        assert!(walk(&lines).is_err());
     }
 
     #[test]

@@ -1,6 +1,8 @@
 //! Envelopes: each who was told that he has a share has it, once and as told; nobody else has one; and what is in an envelope is
 //! what was claimed and what is left.
 
+use products::envelope::SHARE_MAX;
+
 use super::facts::{Ending, Line, Requests};
 use super::kept::Kept;
 use super::verdict::{Check, Verdict};
@@ -27,6 +29,7 @@ pub(crate) struct Shares<'a> {
     /// By envelope, whether every share was claimed.
     emptied: Vec<bool>,
     whole: Check,
+    bounded: Check,
     single: Check,
     explained: Check,
 }
@@ -41,6 +44,9 @@ impl<'a> Shares<'a> {
             found: vec![0; told.len()],
             emptied: Vec::new(),
             whole: Check::of("what was claimed of an envelope and what is left make its amount"),
+            bounded: Check::of(
+                "no envelope gives too many shares, an empty one or too large a one",
+            ),
             single: Check::of("nobody has two shares of an envelope"),
             explained: Check::of("every share was claimed by somebody who asked for it"),
         }
@@ -70,6 +76,11 @@ impl<'a> Shares<'a> {
         let is_emptied = envelope.shares.len() == usize::from(rush.shares);
         if rest != envelope.remaining || is_emptied != (rest == 0) {
             self.whole.broken(|| format!("envelope {number} of {}: {envelope:?}", rush.total()));
+        }
+        self.bounded.looked_at(1);
+        let are_sound = envelope.shares.iter().all(|(_, amount)| (1..=SHARE_MAX).contains(amount));
+        if !are_sound || envelope.shares.len() > usize::from(rush.shares) {
+            self.bounded.broken(|| format!("envelope {number}: {envelope:?}"));
         }
         balances.stands(account, i128::from(envelope.remaining));
         self.emptied.push(is_emptied);
@@ -123,6 +134,7 @@ impl<'a> Shares<'a> {
             }
         }
         verdict.add(self.whole, |verdict| &mut verdict.broken_books);
+        verdict.add(self.bounded, |verdict| &mut verdict.broken_books);
         verdict.add(self.single, |verdict| &mut verdict.doubled);
         verdict.add(self.explained, |verdict| &mut verdict.unexplained);
         verdict.add(present, |verdict| &mut verdict.lost);

@@ -79,3 +79,11 @@ fn each_lie_is_seen() {
     let short = verdict([Got(700), Nothing, Nothing, Nothing], &[(1, 700)], 1_200);
     assert!(short.broken_books > 0 && short.imbalance == 100, "{:#?}", short.lines());
 }
+
+#[test]
+fn shares_beyond_their_bounds_are_seen_although_they_add_up() {
+    let empty = verdict([Nothing; 4], &[(1, 0)], 2_000);
+    assert_eq!(empty.broken_books, 1, "{:#?}", empty.lines());
+    let too_many = verdict([Nothing; 4], &[(1, 1), (2, 1), (3, 1)], 1_997);
+    assert_eq!(too_many.broken_books, 1, "{:#?}", too_many.lines());
+}
