@@ -67,6 +67,9 @@ fn a_leader_and_a_gateway_killed_under_load_lose_nothing() {
     for process in ["bench", "gateway", "n1", "n2", "n3"] {
         assert!(summary["cpu_s"][process].is_f64());
     }
+    let stages = summary["stages"].as_array().unwrap();
+    let stages: Vec<&str> = stages.iter().map(|stage| stage["name"].as_str().unwrap()).collect();
+    assert_eq!(stages.join(" "), "gateway leader queue propose commit fsync apply reply");
 
     let again = run(home.path(), &["verify", dir]);
     assert_eq!(again.status.code(), Some(0), "{}", errors(&again));

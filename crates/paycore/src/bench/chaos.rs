@@ -12,6 +12,7 @@ use tokio::sync::Notify;
 
 use super::cluster::{Cluster, Role};
 use super::load::SharedLoad;
+use super::stages;
 use super::watch::Seen;
 use crate::output::duration;
 
@@ -106,6 +107,8 @@ pub(super) async fn strike(
             () = over.notified() => break,
             () = clock.sleep_until(u64::try_from(blow.at.as_nanos()).unwrap_or(u64::MAX)) => {}
         }
+        // What the victims have measured dies with them.
+        stages::read(Some(cluster), seen).await;
         let roles = victims(blow.fault, cluster, &mut rng).await;
         load.borrow_mut().trouble(true);
         let mut killed = Vec::new();

@@ -76,6 +76,8 @@ pub(crate) struct Cluster {
     gateway: String,
     http: String,
     nodes: BTreeMap<u64, String>,
+    /// Where nodes and gateway show their metrics.
+    admins: BTreeMap<Role, String>,
     processes: RefCell<BTreeMap<Role, Process>>,
 }
 
@@ -139,12 +141,16 @@ impl Cluster {
         Layout { nodes, shards, store, bank_errors }: Layout,
     ) -> anyhow::Result<Self> {
         std::fs::create_dir_all(dir.join("logs"))?;
-        let mut ports = free_ports(usize::from(nodes).saturating_add(3))?.into_iter();
+        // Two for each node, three for the gateway, one for the bank.
+        let mut ports =
+            free_ports(usize::from(nodes).saturating_mul(2).saturating_add(4))?.into_iter();
         let mut address =
             || ports.next().map(|port| format!("127.0.0.1:{port}")).context("a free port");
         let mut listed = Vec::new();
+        let mut admins = BTreeMap::from([(Role::Gateway, address()?)]);
         for id in 1..=u64::from(nodes) {
             listed.push(Node { id, grpc: address()? });
+            admins.insert(Role::Node(id), address()?);
         }
         let gateway = Gateway { grpc: address()?, http: address()? };
         let bank = bank_errors.map(|errors| Ok::<_, anyhow::Error>((address()?, errors)));
@@ -155,6 +161,7 @@ impl Cluster {
             gateway: gateway.grpc.clone(),
             http: gateway.http.clone(),
             nodes: listed.iter().map(|node| (node.id, node.grpc.clone())).collect(),
+            admins,
             processes: RefCell::default(),
         };
         let banks = cluster.bank.as_ref().map(|(address, errors)| {
@@ -201,7 +208,7 @@ impl Cluster {
 
     fn command_line(&self, role: Role) -> anyhow::Result<Vec<String>> {
         let topology = text(&self.topology())?;
-        let words = match role {
+        let mut words = match role {
             Role::Node(id) => {
                 let data = text(&self.data(id))?;
                 vec![
@@ -217,6 +224,9 @@ impl Cluster {
             Role::Gateway => vec!["gateway".into(), "--topology".into(), topology],
             Role::Bank => self.bank_command_line(None)?,
         };
+        if let Some(admin) = self.admins.get(&role) {
+            words.extend(["--admin".to_owned(), admin.clone()]);
+        }
         Ok(words)
     }
 
@@ -374,6 +384,16 @@ impl Cluster {
     /// The nodes' gRPC addresses.
     pub(super) const fn addresses(&self) -> &BTreeMap<u64, String> {
         &self.nodes
+    }
+
+    /// The process id and the admin port of each node and gateway that runs.
+    pub(super) fn admin_ports(&self) -> Vec<(u32, &str)> {
+        let processes = self.processes.borrow();
+        let running = self.admins.iter().filter_map(|(role, address)| {
+            let pid = processes.get(role)?.pid()?;
+            Some((pid, address.as_str()))
+        });
+        running.collect()
     }
 
     /// The gateway's gRPC address.

@@ -50,6 +50,7 @@ mod run;
 mod rush;
 mod session;
 mod slo;
+mod stages;
 mod statements;
 mod status;
 mod summary;

@@ -39,6 +39,7 @@ use super::replays;
 use super::replicas;
 use super::rush::{self, Envelopes, Judge, Rush, Sender, Viewer};
 use super::session::{self, Manner};
+use super::stages;
 use super::statements::{self, Keep, Reader, Whose};
 use super::status;
 use super::summary::{Cost, LOADER, Summary};
@@ -221,6 +222,8 @@ impl Stage<'_> {
             midnight.begins().await?;
         }
         let lines_before = self.statement_lines(cluster).await;
+        let seen = RefCell::new(Seen::default());
+        stages::begin(cluster, &seen).await;
         let before = cost(cluster);
         let clock = Clock::start();
         let keys = Keys::new(self.plan.keys, intents);
@@ -228,7 +231,6 @@ impl Stage<'_> {
         let pace = Pace { until, rhythm: self.plan.rhythm(), retries };
         let calls = Calls::up_to(self.plan.calls_max);
         let load = Rc::new(RefCell::new(Load::new((intents, envelopes), keys, pace, calls, clock)));
-        let seen = RefCell::new(Seen::default());
         let over = Notify::new();
 
         let mut workers = self.workers(&load, gate, cluster)?;
@@ -271,6 +273,7 @@ impl Stage<'_> {
         load.borrow_mut().tally.tick(clock.now_ms());
         let cost = cost(cluster).since(&before);
         let lines = lines_before.zip(self.statement_lines(cluster).await);
+        stages::read(cluster, &seen).await;
         let mut seen = seen.into_inner();
         seen.history_indexed = lines.and_then(|(before, now)| status::lines_since(&before, &now));
         let load = Rc::try_unwrap(load).ok().context("a worker outlived the run")?.into_inner();

@@ -15,6 +15,7 @@ use super::plan::{Plan, Target, Until};
 use super::process::Usage;
 use super::rhythm::Part;
 use super::rush::Expiry;
+use super::stages::StageLatency;
 use super::tally::{Slow, Tally, per_second};
 use super::watch::{Leader, Seen, ms};
 use crate::output::{Paint, Show, money};
@@ -69,6 +70,9 @@ pub(super) struct Summary {
     /// The parts of New Year's Eve, or those around midnight.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     phases: Vec<Phase>,
+    /// Where the time went, by the metrics of a cluster of the run's own.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    stages: Vec<StageLatency>,
     /// Those that took longest, the slowest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     slowest: Vec<Slow>,
@@ -211,6 +215,7 @@ impl Summary {
             pause_max_us: tally.pause_max_us,
             slowest: tally.slowest.clone(),
             phases: phases(plan, tally),
+            stages: seen.histograms.stages(),
             rss_bytes_max,
             disk_bytes: cost.disk_bytes.clone(),
             cpu_s: cpu_s

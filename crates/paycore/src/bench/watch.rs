@@ -10,6 +10,7 @@ use wire::proto::v1;
 use super::cluster::Cluster;
 use super::live::Live;
 use super::load::{Clock, SharedLoad};
+use super::stages::Histograms;
 use super::status;
 use super::tally::{Second, per_second};
 use crate::output::Screen;
@@ -36,6 +37,8 @@ pub(super) struct Seen {
     pub(super) blows: Vec<(u64, String)>,
     /// What audits found while the run went on, if any was made.
     pub(super) audits: Option<Check>,
+    /// What nodes and gateway have measured themselves.
+    pub(super) histograms: Histograms,
     /// Each replica's newest checkpoint, by node and its place among the node's answers.
     newest: BTreeMap<(u64, usize), u64>,
 }

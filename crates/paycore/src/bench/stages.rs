@@ -1,0 +1,207 @@
+//! Where a run's time went, by the histograms that its nodes and its gateway export.
+//!
+//! They are read before the run, after it, and before anybody is killed. A process counts from nothing and never backwards, so of each
+//! process id the most that it has said is kept: neither a restart nor two answers that overtake each other count anything twice.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures::future::join_all;
+use serde::Serialize;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+use super::cluster::Cluster;
+use super::watch::Seen;
+
+/// How long a process may take to answer: longer than it waits itself for a serving thread that is busy.
+const ASK_MAX: Duration = Duration::from_secs(5);
+
+const BATCHES: &str = "paycore_operation_duration_seconds";
+
+/// Each stage, the outermost first: its name, its series, and what tells it from others of that series.
+const STAGES: [(&str, &str, &str); 8] = [
+    ("gateway", "paycore_gateway_call_duration_seconds", ""),
+    ("leader", "paycore_gateway_frame_duration_seconds", ""),
+    ("queue", BATCHES, "stage=\"queue\""),
+    ("propose", BATCHES, "stage=\"propose\""),
+    ("commit", BATCHES, "stage=\"commit\""),
+    ("fsync", "paycore_fsync_duration_seconds", ""),
+    ("apply", BATCHES, "stage=\"apply\""),
+    ("reply", BATCHES, "stage=\"reply\""),
+];
+
+/// The bound of the last bucket, which has none.
+const UNBOUNDED: u64 = u64::MAX;
+
+/// How long one stage took, in microseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub(super) struct StageLatency {
+    name: &'static str,
+    /// How often it was passed.
+    count: u64,
+    mean_us: u64,
+    /// The bound of the bucket within which half of them were; `None` beyond the last.
+    p50_within_us: Option<u64>,
+    /// The same of 99 in 100.
+    p99_within_us: Option<u64>,
+}
+
+/// One number of a histogram.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Number {
+    /// The microseconds of all together.
+    Sum,
+    /// How many took at most so many microseconds.
+    Within(u64),
+}
+
+/// By process id and stage.
+type Numbers = BTreeMap<(u32, &'static str, Number), u64>;
+
+/// What the processes have said.
+#[derive(Debug, Default)]
+pub(super) struct Histograms {
+    /// Before the run; `None` unless all of them said it.
+    before: Option<Numbers>,
+    now: Numbers,
+}
+
+/// Reads what was counted before the run, if the cluster is the run's own.
+pub(super) async fn begin(cluster: Option<&Cluster>, seen: &RefCell<Seen>) {
+    if read(cluster, seen).await {
+        seen.borrow_mut().histograms.begin();
+    }
+}
+
+/// Reads every process that runs, and says whether all have answered.
+pub(super) async fn read(cluster: Option<&Cluster>, seen: &RefCell<Seen>) -> bool {
+    let Some(cluster) = cluster else { return false };
+    let asking = cluster.admin_ports().into_iter().map(|(pid, address)| async move {
+        let Ok(Ok(page)) = tokio::time::timeout(ASK_MAX, scrape(address)).await else {
+            return false;
+        };
+        seen.borrow_mut().histograms.take(pid, &page);
+        true
+    });
+    join_all(asking).await.into_iter().all(|has_answered| has_answered)
+}
+
+/// The page with its head, of which no line reads as a series. An admin port hangs up after one request.
+async fn scrape(address: &str) -> std::io::Result<String> {
+    let mut socket = TcpStream::connect(address).await?;
+    socket.write_all(b"GET /metrics HTTP/1.1\r\nHost: bench\r\n\r\n").await?;
+    let mut page = String::new();
+    socket.read_to_string(&mut page).await?;
+    Ok(page)
+}
+
+impl Histograms {
+    /// Every stage that was passed since the beginning.
+    pub(super) fn stages(&self) -> Vec<StageLatency> {
+        STAGES.into_iter().filter_map(|(name, _, _)| self.stage(name)).collect()
+    }
+
+    fn begin(&mut self) {
+        self.before = Some(self.now.clone());
+    }
+
+    fn take(&mut self, pid: u32, page: &str) {
+        let mut said = Numbers::new();
+        for (stage, number, value) in page.lines().filter_map(parse) {
+            let sum = said.entry((pid, stage, number)).or_default();
+            *sum = sum.saturating_add(value);
+        }
+        for (key, value) in said {
+            let most = self.now.entry(key).or_default();
+            *most = value.max(*most);
+        }
+    }
+
+    fn stage(&self, name: &'static str) -> Option<StageLatency> {
+        let before = self.before.as_ref()?;
+        let mut since: BTreeMap<Number, u64> = BTreeMap::new();
+        for (key, now) in self.now.iter().filter(|(key, _)| key.1 == name) {
+            let more = now.saturating_sub(before.get(key).copied().unwrap_or(0));
+            let sum = since.entry(key.2).or_default();
+            *sum = sum.saturating_add(more);
+        }
+        let count = *since.get(&Number::Within(UNBOUNDED))?;
+        let mean_us = since.get(&Number::Sum)?.checked_div(count)?;
+        let within = |percent: u64| {
+            let enough = count.saturating_mul(percent).div_ceil(100);
+            since.iter().find_map(|(number, so_many)| match *number {
+                Number::Within(bound) if bound != UNBOUNDED && *so_many >= enough => Some(bound),
+                Number::Within(_) | Number::Sum => None,
+            })
+        };
+        let (p50_within_us, p99_within_us) = (within(50), within(99));
+        Some(StageLatency { name, count, mean_us, p50_within_us, p99_within_us })
+    }
+}
+
+/// What a line says of a stage, if anything.
+fn parse(line: &str) -> Option<(&'static str, Number, u64)> {
+    let (head, value) = line.rsplit_once(' ')?;
+    let (stage, rest) = STAGES.into_iter().find_map(|(stage, series, label)| {
+        let rest = head.strip_prefix(series)?;
+        rest.contains(label).then_some((stage, rest))
+    })?;
+    if rest.starts_with("_sum") {
+        return Some((stage, Number::Sum, micros(value)?));
+    }
+    let (_, bound) = rest.strip_prefix("_bucket")?.rsplit_once("le=\"")?;
+    let (bound, _) = bound.split_once('"')?;
+    let bound = if bound == "+Inf" { UNBOUNDED } else { micros(bound)? };
+    Some((stage, Number::Within(bound), value.parse().ok()?))
+}
+
+fn micros(seconds: &str) -> Option<u64> {
+    let length = Duration::try_from_secs_f64(seconds.parse().ok()?).ok()?;
+    u64::try_from(length.as_micros()).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// So many batches took 1 ms and so many 2 s, of each of two kinds.
+    fn page(fast: u64, slow: u64) -> String {
+        let all = fast.saturating_add(slow);
+        let sum_ms = slow.saturating_mul(2_000).saturating_add(fast);
+        let sum = Duration::from_millis(sum_ms).as_secs_f64();
+        let of = |kind: &str| {
+            let labels = format!("kind=\"{kind}\",stage=\"commit\"");
+            format!(
+                "{BATCHES}_bucket{{{labels},le=\"0.00005\"}} 0\n\
+                 {BATCHES}_bucket{{{labels},le=\"0.0025\"}} {fast}\n\
+                 {BATCHES}_bucket{{{labels},le=\"+Inf\"}} {all}\n\
+                 {BATCHES}_sum{{{labels}}} {sum}\n\
+                 {BATCHES}_count{{{labels}}} {all}\n"
+            )
+        };
+        format!("HTTP/1.1 200 OK\r\n\r\n# TYPE {BATCHES} histogram\n{}{}", of("make"), of("act"))
+    }
+
+    #[test]
+    fn every_life_of_a_process_counts_once_and_nothing_from_before_the_run() {
+        let mut histograms = Histograms::default();
+        histograms.take(7, &page(0, 500));
+        assert!(histograms.stages().is_empty(), "nobody knows what was before");
+        histograms.begin();
+        assert!(histograms.stages().is_empty(), "nothing has passed");
+        histograms.take(7, &page(40, 500));
+        // An answer that was overtaken, and the same node after a restart.
+        histograms.take(7, &page(30, 500));
+        histograms.take(8, &page(9, 1));
+        let commit = StageLatency {
+            name: "commit",
+            count: 100,
+            mean_us: 40_980,
+            p50_within_us: Some(2_500),
+            p99_within_us: None,
+        };
+        assert_eq!(histograms.stages(), [commit]);
+    }
+}
