@@ -1,6 +1,7 @@
 //! What a person sees while New Year's Eve goes on: a few lines that are drawn over and over.
 
 use ledger::Currency;
+use rustix::termios::tcgetwinsize;
 
 use super::load::Load;
 use super::summary::Latency;
@@ -15,7 +16,7 @@ const CURVE: usize = 30;
 /// How long the bar is.
 const BAR: u64 = 24;
 
-/// Faults and new leaders that are shown: a line that is wider than the terminal would not be drawn over.
+/// Faults and new leaders that are shown: as many as fit a line.
 const EVENTS: usize = 3;
 
 const BLOCKS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
@@ -23,6 +24,7 @@ const BLOCKS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█
 /// Lines that are drawn over the ones before.
 #[derive(Debug, Default)]
 pub(super) struct Live {
+    /// The rows that they took.
     drawn: usize,
 }
 
@@ -32,9 +34,15 @@ impl Live {
         let lines = lines(load, seen);
         let up =
             if self.drawn == 0 { String::new() } else { format!("\x1b[{}A\x1b[J", self.drawn) };
-        self.drawn = lines.len();
+        let columns = tcgetwinsize(std::io::stderr()).map_or(0, |size| usize::from(size.ws_col));
+        self.drawn = lines.iter().map(|line| rows(line, columns)).sum();
         up + &lines.join("\n")
     }
+}
+
+/// A line that is wider than the terminal takes several rows. One that does not know its width says 0.
+fn rows(line: &str, columns: usize) -> usize {
+    if columns == 0 { 1 } else { line.chars().count().div_ceil(columns) }
 }
 
 fn lines(load: &Load, seen: &Seen) -> Vec<String> {
@@ -91,7 +99,8 @@ fn lines(load: &Load, seen: &Seen) -> Vec<String> {
     ]
 }
 
-/// Who leads shard 0, how far it is, and by how many entries each replica lags. Nobody looks into a cluster that was there before.
+/// Who leads shard 0, how far it is, by how many entries each replica lags, and how long syncs take. Nobody looks into a cluster that
+/// was there before.
 fn raft(seen: &Seen) -> String {
     let Some(Leader { node, term, .. }) = seen.leaders.last() else { return "not seen".to_owned() };
     let commit = seen.replicas.values().flatten().map(|it| it.committed).max().unwrap_or(0);
@@ -100,7 +109,10 @@ fn raft(seen: &Seen) -> String {
         None => format!("n{node} down"),
     });
     let lags = lags.collect::<Vec<_>>().join(" · ");
-    format!("leader n{node} (term {term})  commit {commit}  lag {lags}")
+    // A bound is rounded up.
+    let fsync = seen.histograms.fsync_p99_us().map(|us| ms(us.saturating_add(99)));
+    let fsync = fsync.map(|bound| format!("  fsync p99 ≤ {bound} ms")).unwrap_or_default();
+    format!("leader n{node} (term {term})  commit {commit}  lag {lags}{fsync}")
 }
 
 /// The last that was done on purpose, and what came of it.
@@ -158,6 +170,22 @@ mod tests {
         seen.replicas.extend([(1, None), (2, at(90, 90)), (3, at(89, 88))]);
         assert_eq!(raft(&seen), "leader n2 (term 3)  commit 90  lag n1 down · n2 0 · n3 2");
         assert_eq!(faults(&seen), "00:15 kill n1 → 00:16 n2 leads → 00:17 n1 back");
+    }
+
+    #[test]
+    fn syncs_are_told_by_their_bucket_in_a_line_that_may_wrap() {
+        let mut seen = Seen::default();
+        seen.leaders.push(Leader { at_ms: 0, node: 1, term: 1 });
+        seen.histograms.begin();
+        let page = [
+            "paycore_fsync_duration_seconds_bucket{le=\"0.0001\"} 98",
+            "paycore_fsync_duration_seconds_bucket{le=\"0.00025\"} 99",
+            "paycore_fsync_duration_seconds_bucket{le=\"+Inf\"} 100",
+            "paycore_fsync_duration_seconds_sum 2",
+        ];
+        seen.histograms.take(7, &page.join("\n"));
+        assert!(raft(&seen).ends_with("  fsync p99 ≤ 0.3 ms"), "{}", raft(&seen));
+        assert_eq!([0, 3, 4].map(|columns| rows("≤ ms", columns)), [1, 2, 1]);
     }
 
     #[test]

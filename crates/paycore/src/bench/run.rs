@@ -250,10 +250,10 @@ impl Stage<'_> {
                 None => Ok(Vec::new()),
             }
         };
-        let nodes = watch::nodes(cluster, self.plan.shards, clock, &seen);
+        let is_live = self.plan.is_festival() && self.screen.progress_is_live();
+        let nodes = watch::nodes(cluster, self.plan.shards, clock, &seen, is_live);
         let auditor = self.plan.is_festival().then(|| Reader::to(gate)).transpose()?;
         let audits = Box::pin(books::watch(auditor, &seen));
-        let is_live = self.plan.is_festival() && self.screen.progress_is_live();
         let seconds = watch::seconds(Rc::clone(&load), &seen, (self.screen, is_live));
         // A run is over when its requests are; what was killed is started again all the same.
         let requests = async { tokio::join!(working, strike) };

@@ -103,11 +103,18 @@ impl Histograms {
         STAGES.into_iter().filter_map(|(name, _, _)| self.stage(name)).collect()
     }
 
-    fn begin(&mut self) {
+    /// The bound within which 99 of 100 syncs of all nodes' logs were since the beginning, in microseconds.
+    pub(super) fn fsync_p99_us(&self) -> Option<u64> {
+        self.stage("fsync")?.p99_within_us
+    }
+
+    /// What was said so far is not the run's.
+    pub(super) fn begin(&mut self) {
         self.before = Some(self.now.clone());
     }
 
-    fn take(&mut self, pid: u32, page: &str) {
+    /// A process has shown its metrics.
+    pub(super) fn take(&mut self, pid: u32, page: &str) {
         let mut said = Numbers::new();
         for (stage, number, value) in page.lines().filter_map(parse) {
             let sum = said.entry((pid, stage, number)).or_default();

@@ -10,7 +10,7 @@ use wire::proto::v1;
 use super::cluster::Cluster;
 use super::live::Live;
 use super::load::{Clock, SharedLoad};
-use super::stages::Histograms;
+use super::stages::{self, Histograms};
 use super::status;
 use super::tally::{Second, per_second};
 use crate::output::Screen;
@@ -120,11 +120,13 @@ pub(super) fn ms(micros: u64) -> String {
 }
 
 /// Asks the nodes every second, if they are the run's own, until dropped. A node that does not answer is asked again later.
+/// Their metrics cost them more, and are read only for somebody who looks on.
 pub(super) async fn nodes(
     cluster: Option<&Cluster>,
     shards: u16,
     clock: Clock,
     seen: &RefCell<Seen>,
+    is_live: bool,
 ) {
     let Some(cluster) = cluster else { return std::future::pending().await };
     let shards: Vec<u16> = (0..shards).collect();
@@ -149,6 +151,9 @@ pub(super) async fn nodes(
                 }
                 seen.checkpoint((*node, usize::from(*shard)), status.checkpoint_index);
             }
+        }
+        if is_live {
+            stages::read(Some(cluster), seen).await;
         }
     }
 }
