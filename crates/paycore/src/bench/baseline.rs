@@ -97,6 +97,11 @@ impl Baseline {
         if before != now {
             caveats.push(format!("faults were {before}, and are {now}"));
         }
+        for (which, summary) in [("it", &self.summary), ("this run", later)] {
+            if at(summary, "steered").is_some() {
+                caveats.push(format!("{which} was steered by hand"));
+            }
+        }
         if at(&self.summary, "verdict/ok").and_then(Value::as_bool) != Some(true) {
             caveats.push("its verdict was not OK".to_owned());
         }
@@ -155,5 +160,7 @@ mod tests {
         );
         assert_eq!(compared.caveats, ["shards was 1, and is 4", "its verdict was not OK"]);
         assert_eq!(compared.lines().len(), 6);
+        let steered = Baseline::read(dir.path()).unwrap().compare(&json!({ "steered": [{}] }));
+        assert_eq!(steered.caveats[0], "this run was steered by hand");
     }
 }

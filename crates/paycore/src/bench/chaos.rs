@@ -11,8 +11,10 @@ use serde::Serialize;
 use tokio::sync::Notify;
 
 use super::cluster::{Cluster, Role};
-use super::load::SharedLoad;
+use super::load::{Clock, SharedLoad};
+use super::plan::Plan;
 use super::stages;
+use super::steering::Press;
 use super::watch::Seen;
 use crate::output::duration;
 
@@ -90,26 +92,36 @@ pub(super) struct Victim {
     pub(super) new_pid: Option<u32>,
 }
 
-/// Strikes when it is time, and heals after a while, until there are no more requests to trouble.
+/// Strikes a cluster of the run's own when it is time, and its leader when asked to; heals after a while; until there are no more requests
+/// to trouble.
 pub(super) async fn strike(
-    blows: &[Blow],
-    seed: u64,
-    cluster: &Cluster,
+    plan: &Plan,
+    cluster: Option<&Cluster>,
     (load, seen): (&SharedLoad, &RefCell<Seen>),
-    over: &Notify,
+    (over, asked): (&Notify, &Notify),
 ) -> anyhow::Result<Vec<Struck>> {
+    let Some(cluster) = cluster else { return Ok(Vec::new()) };
     let clock = load.borrow().clock;
-    let mut rng = StdRng::seed_from_u64(seed);
+    let mut rng = StdRng::seed_from_u64(plan.seed);
     let mut struck = Vec::new();
-    for blow in blows {
-        tokio::select! {
+    let mut blows = plan.chaos.iter().copied();
+    let mut next = blows.next();
+    loop {
+        let fault = tokio::select! {
             biased;
             () = over.notified() => break,
-            () = clock.sleep_until(u64::try_from(blow.at.as_nanos()).unwrap_or(u64::MAX)) => {}
-        }
+            fault = due(next, clock) => {
+                next = blows.next();
+                fault
+            }
+            () = asked.notified() => {
+                load.borrow_mut().steer(Press::Fault);
+                Fault::LeaderKill
+            }
+        };
         // What the victims have measured dies with them.
         stages::read(Some(cluster), seen).await;
-        let roles = victims(blow.fault, cluster, &mut rng).await;
+        let roles = victims(fault, cluster, &mut rng).await;
         load.borrow_mut().trouble(true);
         let mut killed = Vec::new();
         for role in &roles {
@@ -118,8 +130,7 @@ pub(super) async fn strike(
                 seen.borrow_mut().blows.push((clock.now_ms(), format!("kill {role}")));
             }
         }
-        let mut blow =
-            Struck { fault: blow.fault, at_ms: clock.now_ms(), healed_ms: 0, victims: killed };
+        let mut blow = Struck { fault, at_ms: clock.now_ms(), healed_ms: 0, victims: killed };
         tokio::time::sleep(DEAD_FOR).await;
         for role in &roles {
             let pid = cluster.start(*role)?;
@@ -134,6 +145,13 @@ pub(super) async fn strike(
         struck.push(blow);
     }
     Ok(struck)
+}
+
+/// Waits for a blow's time; for ever, where none is left.
+async fn due(blow: Option<Blow>, clock: Clock) -> Fault {
+    let Some(Blow { fault, at }) = blow else { return std::future::pending().await };
+    clock.sleep_until(u64::try_from(at.as_nanos()).unwrap_or(u64::MAX)).await;
+    fault
 }
 
 async fn victims(fault: Fault, cluster: &Cluster, rng: &mut impl Rng) -> Vec<Role> {

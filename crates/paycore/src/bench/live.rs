@@ -22,16 +22,26 @@ const EVENTS: usize = 3;
 const BLOCKS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
 /// Lines that are drawn over the ones before.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Live {
     /// The rows that they took.
     drawn: usize,
+    /// The keys that do something, if any are heard.
+    keys: Option<String>,
 }
 
 impl Live {
+    /// Nothing is drawn yet. Only a cluster of the run's own can be struck.
+    pub(super) fn new(has_keyboard: bool, has_cluster: bool) -> Self {
+        let fault = if has_cluster { "[f] fault  " } else { "" };
+        let keys = format!("{fault}[p] pause  [+/-] rate  [q] stop and report");
+        Self { drawn: 0, keys: has_keyboard.then_some(keys) }
+    }
+
     /// The lines as a terminal takes them: first up to where the last ones began.
     pub(super) fn draw(&mut self, load: &Load, seen: &Seen) -> String {
-        let lines = lines(load, seen);
+        let mut lines = lines(load, seen);
+        lines.extend(self.keys.as_ref().map(|keys| format!("{keys}{}", pace(load))));
         let up =
             if self.drawn == 0 { String::new() } else { format!("\x1b[{}A\x1b[J", self.drawn) };
         let columns = tcgetwinsize(std::io::stderr()).map_or(0, |size| usize::from(size.ws_col));
@@ -97,6 +107,16 @@ fn lines(load: &Load, seen: &Seen) -> Vec<String> {
             mark(Some(load.envelopes.views()))
         ),
     ]
+}
+
+/// What the keys have made of the rate.
+fn pace(load: &Load) -> String {
+    match load.steering.rate_percent() {
+        _ if load.gives_up().is_some() => "  · ending".to_owned(),
+        0 => "  · paused".to_owned(),
+        100 => String::new(),
+        percent => format!("  · {percent} % of the rate"),
+    }
 }
 
 /// Who leads shard 0, how far it is, by how many entries each replica lags, and how long syncs take. Nobody looks into a cluster that

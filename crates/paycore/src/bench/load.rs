@@ -26,6 +26,7 @@ use super::pauses::Pauses;
 use super::plan::Until;
 use super::rhythm::{Part, Rhythm};
 use super::rush::{Envelopes, Rush};
+use super::steering::{Press, Steering};
 use super::tally::{Slow, Tally, Took};
 use super::template::{Claim, Template, Transfer};
 use crate::verify::{Ending, Wanted};
@@ -134,6 +135,8 @@ pub(super) struct Load {
     pub(super) calls: Calls,
     /// What is claimed, if this is a rush.
     pub(super) envelopes: Envelopes,
+    /// What a person has done to it.
+    pub(super) steering: Steering,
     pub(super) clock: Clock,
     pace: Pace,
     pauses: Pauses,
@@ -171,6 +174,7 @@ impl Load {
             codes: Codes::default(),
             calls,
             clock,
+            steering: Steering::none(),
             pace,
             pauses: Pauses::of(intents.shards),
             told: Vec::new(),
@@ -231,7 +235,8 @@ impl Load {
             return Turn::Over;
         }
         let next = self.count();
-        let start = self.pace.rhythm.as_ref().map_or(now, |rhythm| rhythm.start(next));
+        let planned = self.pace.rhythm.as_ref();
+        let start = planned.map_or(now, |planned| self.steering.start(planned, next, now));
         let over = match self.pace.until {
             Until::Count(count) => next >= count,
             // What is late at the end is not made any more: the run is that long and no longer.
@@ -244,7 +249,7 @@ impl Load {
         let over = over || self.intents.flow.is_some() && !self.calls.takes(next);
         let liveness = u64::try_from(LIVENESS.as_nanos()).unwrap_or(u64::MAX);
         // Where nobody answers for so long, nobody will: a run of so many requests has to end, too.
-        let is_dead = now.saturating_sub(self.last_final) > liveness;
+        let is_dead = !self.steering.is_paused() && now.saturating_sub(self.last_final) > liveness;
         if !over && !is_dead {
             let may_begin = self.intents.rush.is_none_or(|rush| self.may_claim(rush, next));
             return Turn::Wait(if may_begin { start } else { now.saturating_add(CLAIM_AFTER_NS) });
@@ -360,6 +365,24 @@ impl Load {
         }
         if self.open == 0 {
             self.tally.ended_at = now;
+        }
+    }
+
+    /// A person has pressed a key. Only requests that begin on time can be steered.
+    pub(super) fn steer(&mut self, press: Press) {
+        self.steer_at(press, self.clock.now());
+    }
+
+    fn steer_at(&mut self, press: Press, now: u64) {
+        let Some(planned) = &self.pace.rhythm else { return };
+        if self.steering.is_paused() {
+            // Nobody was asked, so nobody has failed to answer.
+            self.last_final = now;
+        }
+        let next = self.count();
+        self.steering.take(press, planned, next, now);
+        if press == Press::Stop {
+            self.pace.until = Until::Time(Duration::from_nanos(now));
         }
     }
 
@@ -538,6 +561,34 @@ mod tests {
             }
             assert_eq!(load.count(), due);
         }
+    }
+
+    #[test]
+    fn a_steered_run_pauses_changes_its_rate_and_stops_without_giving_anything_up() {
+        let mut load = load(Until::Time(Duration::from_secs(600)), Some(4));
+        let open = load.begin(0, 0);
+        load.steer_at(Press::Pause, 1);
+        let later = 100 * NS_PER_S;
+        assert!(matches!(load.next_start(later), Turn::Wait(then) if then > later));
+        load.steer_at(Press::Faster, later);
+        load.steer_at(Press::Pause, later);
+        let Turn::Wait(start) = load.next_start(later) else { panic!("a pause is no death") };
+        assert!(start > later, "nothing is made up for");
+        load.begin(start, start);
+        assert_eq!(load.next_start(start), Turn::Wait(start + NS_PER_S / 5));
+
+        load.steer_at(Press::Stop, start);
+        assert_eq!(load.next_start(start), Turn::Over);
+        load.answered(open, &failed(true), start);
+        assert_eq!((load.open(), load.retries.len(), load.tally.unknown), (2, 1, 0));
+
+        let mut summary = crate::bench::summary::Summary::default();
+        summary.steered = load.steering.steered().to_vec();
+        let json = serde_json::to_value(&summary).unwrap();
+        let percents = [0, 1, 2, 3].map(|n| json["steered"][n]["rate_percent"].as_u64().unwrap());
+        assert_eq!(percents, [0, 0, 125, 0]);
+        let objective: crate::bench::slo::Objective = "unknown<=0".parse().unwrap();
+        assert!(objective.missed(&summary).unwrap().contains("steered"));
     }
 
     #[test]

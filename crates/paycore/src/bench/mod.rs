@@ -8,7 +8,7 @@
 //! - Request `n` is a function of the run's seed ([`intents`]): nothing has to be remembered to know what was asked.
 //! - The loader is one thread on the `h2` crate ([`grpc`]): a ready-made client costs more than the gateway it measures.
 //! - Where envelopes are claimed, [`rush`] has what differs; where merchants are paid or cards repaid, [`flow`].
-//! - Requests that do not wait for each other have a [`rhythm`]; on New Year's Eve a person sees it [`live`].
+//! - Requests that do not wait for each other have a [`rhythm`]; on New Year's Eve a person sees it [`live`], and may steer it ([`steering`]).
 //! - What it starts, it stops ([`cluster`]): nodes and gateway are children that do not outlive it.
 
 mod accounts;
@@ -33,6 +33,7 @@ mod grpc;
 mod history;
 mod http;
 mod intents;
+mod keyboard;
 mod keys;
 mod lane;
 mod live;
@@ -53,6 +54,7 @@ mod slo;
 mod stages;
 mod statements;
 mod status;
+mod steering;
 mod summary;
 mod tally;
 mod template;

@@ -68,6 +68,22 @@ impl Rhythm {
         Self(["before", "midnight", "after"].into_iter().zip(begins).map(part).collect())
     }
 
+    /// What is left of it from a time on at which request `first` begins, at so many hundredths of its rates.
+    pub(super) fn rest(&self, (mut first, from): (u64, u64), percent: u64) -> Self {
+        let mut rest: Vec<Part> = Vec::new();
+        for part in self.0.iter().skip(self.part_at(from)) {
+            let begins = part.begins.max(from);
+            if let Some(last) = rest.last() {
+                let takes = u128::from(begins.saturating_sub(last.begins));
+                let count = takes.saturating_mul(last.rate.into()).div_ceil(NS_PER_S);
+                first = first.saturating_add(whole(count));
+            }
+            let rate = (part.rate.saturating_mul(percent) / 100).max(1);
+            rest.push(Part { name: part.name, begins, rate, first });
+        }
+        Self(rest)
+    }
+
     /// When a leader dies on New Year's Eve: in the first third of midnight.
     pub(super) fn worst_moment(&self) -> Duration {
         let begins = |part: usize| self.0.get(part).map_or(0, |part| part.begins);
@@ -126,5 +142,10 @@ mod tests {
         assert_eq!(counts, [1_000, 6_000, 9_000, 25_000, 7_500]);
         let worst = rhythm.worst_moment();
         assert_eq!(worst.as_secs(), 45 + 8);
+
+        // From five seconds before the long tail on, twice as many.
+        let rest = rhythm.rest((7, 65_000_000_000), 200);
+        let starts = [7, 8, 10_007, 10_008].map(|n| rest.start(n) / 1_000);
+        assert_eq!(starts, [65_000_000, 65_000_500, 70_000_000, 70_002_000]);
     }
 }

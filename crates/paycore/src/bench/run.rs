@@ -27,8 +27,10 @@ use super::grpc::MethodHead;
 use super::history::{self, Books, Calls, Told};
 use super::http::HttpCaller;
 use super::intents::Intents;
+use super::keyboard::{self, Keyboard};
 use super::keys::Keys;
 use super::lane::Lane;
+use super::live::Live;
 use super::load::{Clock, Load, Pace, SharedLoad};
 use super::midnight::Midnight;
 use super::page;
@@ -42,6 +44,7 @@ use super::session::{self, Manner};
 use super::stages;
 use super::statements::{self, Keep, Reader, Whose};
 use super::status;
+use super::steering;
 use super::summary::{Cost, LOADER, Summary};
 use super::tally::Tally;
 use super::trial::Before;
@@ -91,6 +94,7 @@ impl Stage<'_> {
         let performance = self.perform(cluster.as_ref(), &gate, midnight.as_ref()).await?;
         let Performance { load, seen, struck, cost } = performance;
         let mut summary = Summary::of(self.plan, load.count(), &load.tally, &cost, &seen);
+        summary.steered = load.steering.steered().to_vec();
         if load.intents.rush.is_some() {
             let (envelopes, views) = load.envelopes.counts();
             summary = summary.of_rush(envelopes, views);
@@ -231,7 +235,7 @@ impl Stage<'_> {
         let pace = Pace { until, rhythm: self.plan.rhythm(), retries };
         let calls = Calls::up_to(self.plan.calls_max);
         let load = Rc::new(RefCell::new(Load::new((intents, envelopes), keys, pace, calls, clock)));
-        let over = Notify::new();
+        let (over, asked) = (Notify::new(), Notify::new());
 
         let mut workers = self.workers(&load, gate, cluster)?;
         if let Some((sender, rush)) = sender.zip(intents.rush) {
@@ -241,20 +245,15 @@ impl Stage<'_> {
             join_all(workers).await;
             over.notify_one();
         };
-        let strike = async {
-            match cluster {
-                Some(cluster) => {
-                    chaos::strike(&self.plan.chaos, self.plan.seed, cluster, (&load, &seen), &over)
-                        .await
-                }
-                None => Ok(Vec::new()),
-            }
-        };
+        let strike = chaos::strike(self.plan, cluster, (&load, &seen), (&over, &asked));
         let is_live = self.plan.is_festival() && self.screen.progress_is_live();
         let nodes = watch::nodes(cluster, self.plan.shards, clock, &seen, is_live);
         let auditor = self.plan.is_festival().then(|| Reader::to(gate)).transpose()?;
         let audits = Box::pin(books::watch(auditor, &seen));
-        let seconds = watch::seconds(Rc::clone(&load), &seen, (self.screen, is_live));
+        let keyboard = is_live.then(Keyboard::open).flatten();
+        let live = is_live.then(|| Live::new(keyboard.is_some(), cluster.is_some()));
+        let presses = keyboard::listen(keyboard, &load, &asked);
+        let seconds = watch::seconds(Rc::clone(&load), &seen, self.screen, live);
         // A run is over when its requests are; what was killed is started again all the same.
         let requests = async { tokio::join!(working, strike) };
         let ((), struck) = tokio::select! {
@@ -262,9 +261,11 @@ impl Stage<'_> {
             () = nodes => unreachable!("it looks until it is dropped"),
             () = audits => unreachable!("it asks until it is dropped"),
             () = seconds => unreachable!("it counts until it is dropped"),
+            () = presses => unreachable!("it listens until it is dropped"),
         };
         let struck = struck.context("the faults")?;
-        let missed = self.plan.chaos.len().saturating_sub(struck.len());
+        let by_hand = steering::faults(load.borrow().steering.steered());
+        let missed = self.plan.chaos.len().saturating_add(by_hand).saturating_sub(struck.len());
         if cluster.is_some() && missed > 0 {
             self.screen.warn(format_args!("the run was over before {missed} of its faults"));
         }

@@ -43,8 +43,11 @@ const MEASURES: &str =
     "p50, p90, p99, p999, max, calm_p99, pause_max, posted_per_s, attempts_per_s, unknown, retries";
 
 impl Objective {
-    /// Whether a run reached it; if not, what it reached instead.
+    /// Whether a run reached it; if not, what it reached instead. One that was steered reaches none: a pause makes any latency.
     pub(super) fn missed(&self, summary: &Summary) -> Option<String> {
+        if !summary.steered.is_empty() {
+            return Some(format!("{self} was asked for, of a run that was steered by hand"));
+        }
         let reached = self.measure.of(summary);
         let met = match self.comparison {
             Comparison::AtMost => reached <= self.bound,

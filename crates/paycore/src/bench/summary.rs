@@ -16,6 +16,7 @@ use super::process::Usage;
 use super::rhythm::Part;
 use super::rush::Expiry;
 use super::stages::StageLatency;
+use super::steering::{self, Steered};
 use super::tally::{Slow, Tally, per_second};
 use super::watch::{Leader, Seen, ms};
 use crate::output::{Paint, Show, money};
@@ -105,6 +106,9 @@ pub(super) struct Summary {
     history_indexed: Option<u64>,
     leaders: Vec<Leader>,
     faults: Vec<Struck>,
+    /// The keys that a person pressed while it went on. `rate`, `planned_s` and the phases' rates are what was planned.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) steered: Vec<Steered>,
     /// The run beside an earlier one, if one was named.
     #[serde(skip_serializing_if = "Option::is_none")]
     baseline: Option<Comparison>,
@@ -343,6 +347,7 @@ impl Show for Summary {
                 name.trim_matches('"')
             ));
         }
+        lines.extend(steering::line(&self.steered));
         lines.extend(self.baseline.iter().flat_map(Comparison::lines));
         for line in self.verdict.lines() {
             let painted = match line.split_whitespace().next() {

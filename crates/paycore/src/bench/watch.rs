@@ -77,9 +77,9 @@ pub(super) struct Progress {
 pub(super) async fn seconds(
     load: SharedLoad,
     seen: &RefCell<Seen>,
-    (screen, is_live): (Screen, bool),
+    screen: Screen,
+    mut live: Option<Live>,
 ) {
-    let mut live = Live::default();
     let mut every = tokio::time::interval(LOOK_EVERY);
     every.tick().await;
     loop {
@@ -88,7 +88,7 @@ pub(super) async fn seconds(
         let now_ms = load.clock.now_ms();
         let second = load.tally.tick(now_ms);
         let seen = seen.borrow();
-        if is_live {
+        if let Some(live) = &mut live {
             screen.say(format_args!("{}", live.draw(&load, &seen)));
         } else {
             let leader = seen.leaders.last().map(|leader| leader.node);

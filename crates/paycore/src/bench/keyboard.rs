@@ -1,0 +1,129 @@
+//! The keys of the live view: the terminal gives them at once and does not show them, for as long as requests are made.
+//!
+//! It is put back when the [`Keyboard`] is dropped, as it is on an error, SIGINT and SIGTERM too, and by a panic, which drops nothing in
+//! a release. The keys that would suspend or quit the process behind its back do nothing meanwhile.
+
+use std::fs::File;
+use std::io::Read;
+use std::os::fd::AsFd;
+use std::time::Duration;
+
+use rustix::process::getpgrp;
+use rustix::termios::{
+    LocalModes, OptionalActions, SpecialCodeIndex, Termios, tcgetattr, tcgetpgrp, tcsetattr,
+};
+use tokio::sync::Notify;
+
+use super::load::SharedLoad;
+use super::steering::Press;
+
+/// How often keys are looked for: sooner than a person notices. A thread that waited for one could not be ended.
+const LOOK_AFTER: Duration = Duration::from_millis(50);
+
+/// A terminal that gives keys.
+#[derive(Debug)]
+pub(super) struct Keyboard {
+    terminal: File,
+    /// How it was.
+    found: Termios,
+}
+
+impl Keyboard {
+    /// Standard input, if it is a terminal and this process is in its foreground: one in the background would be stopped for touching it.
+    pub(super) fn open() -> Option<Self> {
+        let terminal = File::from(std::io::stdin().as_fd().try_clone_to_owned().ok()?);
+        if tcgetpgrp(&terminal).ok()? != getpgrp() {
+            return None;
+        }
+        let keyboard = Self::of(terminal)?;
+        let (found, earlier) = (keyboard.found.clone(), std::panic::take_hook());
+        std::panic::set_hook(Box::new(move |panic| {
+            put_back(std::io::stdin(), &found);
+            earlier(panic);
+        }));
+        Some(keyboard)
+    }
+
+    fn of(terminal: File) -> Option<Self> {
+        let found = tcgetattr(&terminal).ok()?;
+        let mut keys = found.clone();
+        keys.local_modes.remove(LocalModes::ICANON | LocalModes::ECHO);
+        // A read waits for no byte and no time, and no key suspends or quits.
+        keys.special_codes[SpecialCodeIndex::VMIN] = 0;
+        keys.special_codes[SpecialCodeIndex::VTIME] = 0;
+        keys.special_codes[SpecialCodeIndex::VSUSP] = 0;
+        keys.special_codes[SpecialCodeIndex::VQUIT] = 0;
+        // What was typed before was not meant for the run.
+        tcsetattr(&terminal, OptionalActions::Flush, &keys).ok()?;
+        Some(Self { terminal, found })
+    }
+
+    /// What was pressed since the last look.
+    fn pressed(&mut self) -> Vec<Press> {
+        let mut keys = [0_u8; 16];
+        let count = self.terminal.read(&mut keys).unwrap_or(0);
+        keys.into_iter().take(count).filter_map(press).collect()
+    }
+}
+
+impl Drop for Keyboard {
+    fn drop(&mut self) {
+        put_back(&self.terminal, &self.found);
+    }
+}
+
+/// Steers the run by the keys, if there are any, until dropped. A fault is for whoever waits to strike: nobody does while a node is dead.
+pub(super) async fn listen(keyboard: Option<Keyboard>, load: &SharedLoad, fault: &Notify) {
+    let Some(mut keyboard) = keyboard else { return std::future::pending().await };
+    loop {
+        tokio::time::sleep(LOOK_AFTER).await;
+        for press in keyboard.pressed() {
+            if load.borrow().gives_up().is_some() {
+                // No new requests are made any more: there is nothing left to steer.
+                break;
+            }
+            if press == Press::Fault {
+                fault.notify_waiters();
+            } else {
+                load.borrow_mut().steer(press);
+            }
+        }
+    }
+}
+
+const fn press(key: u8) -> Option<Press> {
+    match key {
+        b'f' => Some(Press::Fault),
+        b'p' => Some(Press::Pause),
+        b'+' | b'=' => Some(Press::Faster),
+        b'-' => Some(Press::Slower),
+        b'q' => Some(Press::Stop),
+        _ => None,
+    }
+}
+
+fn put_back(terminal: impl AsFd, found: &Termios) {
+    // One that is gone needs nothing put back.
+    let _ = tcsetattr(terminal, OptionalActions::Now, found);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_terminal_is_left_as_it_was_found_and_a_file_is_none() {
+        assert!(Keyboard::of(tempfile::tempfile().unwrap()).is_none());
+        let terminal = File::options().read(true).write(true).open("/dev/ptmx").unwrap();
+        let modes = || {
+            let now = tcgetattr(&terminal).unwrap();
+            (now.local_modes, now.special_codes[SpecialCodeIndex::VSUSP])
+        };
+        let found = modes();
+        let keyboard = Keyboard::of(terminal.try_clone().unwrap()).unwrap();
+        assert_eq!(modes(), (found.0.difference(LocalModes::ICANON | LocalModes::ECHO), 0));
+        assert_ne!(modes(), found);
+        drop(keyboard);
+        assert_eq!(modes(), found);
+    }
+}
