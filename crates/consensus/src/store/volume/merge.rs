@@ -65,7 +65,8 @@ pub(in crate::store) fn due(volumes: &[VolumeFacts]) -> Option<ops::Range<usize>
         let lens = run.iter().map(|volume| volume.len.max(SMALL_LEN));
         let longest = lens.clone().max().unwrap_or(0);
         let len = lens.fold(0, u64::saturating_add);
-        let can_wait = puts_off && (longest >= MERGED_ONCE_LEN || run.len() < RUSH_RUN_LEN_MIN);
+        let is_too_short = longest > SMALL_LEN && run.len() < RUSH_RUN_LEN_MIN;
+        let can_wait = puts_off && (longest >= MERGED_ONCE_LEN || is_too_short);
         !can_wait && (longest.saturating_mul(GROWTH_MIN)..=MERGED_LEN_MAX).contains(&len)
     })
 }

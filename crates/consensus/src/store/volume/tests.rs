@@ -287,6 +287,7 @@ fn a_rush_merges_nothing_twice_until_volumes_are_many() {
     let and_spills = |spills| filled(&[once.to_vec(), vec![150; spills]].concat(), rush);
     assert_eq!(super::due(&and_spills(11)), None, "fifteen spills wait");
     assert_eq!(super::due(&and_spills(12)), Some(4..20), "sixteen are merged");
+    assert_eq!(super::due(&filled(&[1; 8], 0)), Some(0..8), "small ones never wait");
     assert_eq!(super::due(&filled(&[600; 63], rush)), None);
     assert_eq!(super::due(&filled(&[600; 64], rush)), Some(51..64));
 }
