@@ -52,9 +52,11 @@ pub struct CheckpointOptions {
     /// So many bytes of batches since the last image, and twice what makes the next one due, are all that a restart is given: then
     /// the leader takes nothing more until it is written.
     pub gathered_bytes_max: u64,
-    /// Before that, history is spilled after so many bytes of batches. 32 MiB: memory has three to five times as many, and twice
-    /// that while the spill before is still being written.
+    /// Before that, history is spilled after so many bytes of batches. 32 MiB: memory has three to five times as many.
     pub spill_bytes: u64,
+    /// With so many the spill is late, and nothing more is applied until the one before is written: memory has the history of twice as
+    /// many at the most. 40 MiB, and no less than [`Self::spill_bytes`].
+    pub spill_bytes_max: u64,
     /// How often this is looked at.
     pub look_every: Duration,
 }
@@ -68,6 +70,7 @@ impl Default for CheckpointOptions {
             log_held_bytes_max: 1 << 30,
             gathered_bytes_max: 1 << 30,
             spill_bytes: 32 << 20,
+            spill_bytes_max: 40 << 20,
             look_every: Duration::from_millis(250),
         }
     }

@@ -157,7 +157,7 @@ impl Machine {
         self.applied = Some(log_id);
         self.shard.state.applied(codec::term(log_id), log_id.index, bytes);
         if let Some(spiller) = &self.spiller {
-            spiller.begin_if_due();
+            spiller.keep_up().await;
         }
         Ok(decided)
     }

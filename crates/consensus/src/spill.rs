@@ -2,17 +2,21 @@
 //!
 //! An image costs by the number of accounts, so a large shard takes one seldom; memory for history must not wait for that. A spill
 //! promises nothing. The log stays as it is, and whoever starts again before the next checkpoint makes the same history anew.
+//!
+//! Applying is faster than spilling, above all of a log that is there already. So that memory has a bound, the ledger waits for a spill
+//! that is late; and with it, on a leader, whoever waits for an answer.
 
 use std::sync::Arc;
 use std::time::Instant;
 
 use ledger::History;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::checkpoint::{self, CheckpointOptions};
 use crate::machine::Shard;
 use crate::runtime;
 use crate::space::Room;
+use crate::state::Writing;
 use crate::store::{Checkpoints, Interval, LogIndex, LogTimeMs, StoreError};
 
 /// Spills the history of one shard.
@@ -27,6 +31,15 @@ pub(crate) struct Spiller {
     idle: Arc<Semaphore>,
 }
 
+/// A spill that has only to be written.
+struct Frozen {
+    history: History,
+    /// The last log entry of which it has anything.
+    index: u64,
+    writing: Writing,
+    turn: OwnedSemaphorePermit,
+}
+
 impl Spiller {
     pub(crate) fn new(
         shard: Shard,
@@ -37,37 +50,62 @@ impl Spiller {
         Self { shard, options, turns, room, idle: Arc::new(Semaphore::new(1)) }
     }
 
-    /// Begins a spill if one is due and none is under way. Waits for nothing.
-    pub(crate) fn begin_if_due(&self) {
-        if !self.is_due() {
-            return;
+    /// Begins a spill if one is due, and waits only if it is late. Called between two batches.
+    pub(crate) async fn keep_up(&self) {
+        if self.has_gathered(self.options.spill_bytes_max) {
+            self.catch_up().await;
+        } else if self.has_gathered(self.options.spill_bytes) {
+            self.begin_unless_busy();
         }
+    }
+
+    fn has_gathered(&self, bytes: u64) -> bool {
+        self.shard.state.bytes_since_history() >= bytes
+    }
+
+    fn begin_unless_busy(&self) {
         let Ok(busy) = Arc::clone(&self.idle).try_acquire_owned() else { return };
         let spiller = self.clone();
         runtime::spawn(async move {
-            spiller.spill().await;
+            if let Ok(turn) = Arc::clone(&spiller.turns).acquire_owned().await
+                && let Some(frozen) = spiller.freeze(turn).await
+            {
+                spiller.spill(frozen).await;
+            }
             runtime::sleep(spiller.options.look_every).await;
             drop(busy);
         });
     }
 
-    fn is_due(&self) -> bool {
-        self.shard.state.bytes_since_history() >= self.options.spill_bytes
+    /// Waits until the spill before has left memory and the next one is frozen: for disks, and never for anything that needs the state
+    /// machine. Where no spill has room it does not wait; then the leader stops taking requests.
+    async fn catch_up(&self) {
+        let state = &self.shard.state;
+        let Ok(turn) = Arc::clone(&self.turns).acquire_owned().await else { return };
+        state.until_history_is_written().await;
+        state.evict();
+        state.put_history_first();
+        if let Some(frozen) = self.freeze(turn).await {
+            let spiller = self.clone();
+            runtime::spawn(async move { spiller.spill(frozen).await });
+        }
     }
 
-    async fn spill(&self) {
-        let Shard { number: shard, state, checkpoints, offload, stop, .. } = &self.shard;
-        let Ok(_turn) = self.turns.acquire().await else { return };
+    async fn freeze(&self, turn: OwnedSemaphorePermit) -> Option<Frozen> {
+        let Shard { state, stop, .. } = &self.shard;
         // It must not take the room of a checkpoint, its own shard's or another's. That there is none is said when one is due.
         let bytes = checkpoint::bytes_of(state.mark().as_ref(), state.bytes_since_history());
-        if !self.room.fits_beside(bytes).await {
-            return;
-        }
+        let has_room = self.room.fits_beside(bytes).await;
         // A checkpoint may have taken it meanwhile.
-        if !self.is_due() || stop.is_stopped() {
-            return;
+        if !has_room || !self.has_gathered(self.options.spill_bytes) || stop.is_stopped() {
+            return None;
         }
-        let Some((history, index, writing)) = state.freeze_history() else { return };
+        let (history, index, writing) = state.freeze_history()?;
+        Some(Frozen { history, index, writing, turn })
+    }
+
+    async fn spill(&self, Frozen { history, index, writing, turn }: Frozen) {
+        let Shard { number: shard, state, checkpoints, offload, .. } = &self.shard;
         let (checkpoints, state, begun) =
             (Arc::clone(checkpoints), Arc::clone(state), Instant::now());
         let work = move || {
@@ -79,6 +117,7 @@ impl Spiller {
             Err(StoreError::Superseded) => {}
             Err(error) => drop(self.shard.store_failed(error)),
         }
+        drop(turn);
     }
 }
 

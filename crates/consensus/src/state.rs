@@ -157,6 +157,16 @@ impl State {
     /// Returns when no spill is being written, and lets none begin before the next image: then [`Self::freeze`] holds up no batch.
     pub(crate) async fn make_way_for_image(&self) {
         self.is_image_wanted.store(true, Ordering::Release);
+        self.until_history_is_written().await;
+    }
+
+    /// Lets spills begin although an image is wanted: that is taken between two runs of entries, and one that catches up may be a gigabyte.
+    pub(crate) fn put_history_first(&self) {
+        self.is_image_wanted.store(false, Ordering::Release);
+    }
+
+    /// Returns when what is frozen, with an image or without, is in a volume or given up.
+    pub(crate) async fn until_history_is_written(&self) {
         drop(self.writing.lock().await);
     }
 
@@ -291,6 +301,14 @@ mod tests {
         drop(writing);
         assert!(state.freeze_history().is_none(), "no other begins");
         assert!(state.freeze().now_or_never().is_some());
+        assert!(state.freeze_history().is_some());
+    }
+
+    #[test]
+    fn history_does_not_wait_for_an_image_without_end() {
+        let state = state();
+        assert!(state.make_way_for_image().now_or_never().is_some());
+        state.put_history_first();
         assert!(state.freeze_history().is_some());
     }
 }

@@ -63,6 +63,7 @@ impl Plan {
         config.log.cache_bytes = SEGMENT_BYTES;
         config.checkpoint.log_bytes_min = CHECKPOINT_BYTES;
         config.checkpoint.spill_bytes = CHECKPOINT_BYTES / 3;
+        config.checkpoint.spill_bytes_max = CHECKPOINT_BYTES / 2;
         config.checkpoint.image_factor = 1;
         config.checkpoint.log_held_bytes_max = LOG_HELD_BYTES;
         config

@@ -145,6 +145,25 @@ async fn a_leader_whose_checkpoints_are_behind_takes_no_more() {
 }
 
 #[tokio::test]
+async fn the_ledger_waits_for_a_spill_that_is_late() {
+    let mut cluster = Cluster::planned(1, 1).await;
+    cluster.checkpoint =
+        CheckpointOptions { spill_bytes: 1, spill_bytes_max: 1, ..CheckpointOptions::default() };
+    let cluster = cluster.started().await;
+    let (replica, node) = (cluster.replica(1, 0), &cluster.nodes[&1].node.0);
+    let others_turn = node.turns.spill.acquire().await.unwrap();
+    let mut opening = std::pin::pin!(replica.propose(Bytes::from(accounts().encode().unwrap())));
+    let early = tokio::time::timeout(Duration::from_millis(300), &mut opening).await;
+    assert!(early.is_err(), "it goes on although nothing leaves memory");
+    drop(others_turn);
+    let opened = soon("it goes on", opening).await.unwrap();
+
+    cluster.propose(0, &batch(NOON, vec![transfer(key(3, NOON), 1, 2, 1)])).await;
+    let written = replica.host.shard.checkpoints.written_upto().unwrap();
+    assert!(written.0 >= opened.index, "memory has no more than two spills");
+}
+
+#[tokio::test]
 async fn a_checkpoint_is_not_begun_on_a_disk_that_has_no_room_for_it() {
     let mut cluster = Cluster::planned(1, 1).await;
     let config = cluster.config(1);

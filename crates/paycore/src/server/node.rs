@@ -142,11 +142,14 @@ impl Plan {
             election_max_ms: consensus.election_max_ms,
             ..Timing::default()
         };
+        let (usual, spill_bytes) =
+            (CheckpointOptions::default(), store.checkpoint_log_bytes.div_ceil(8));
         config.checkpoint = CheckpointOptions {
             log_bytes_min: store.checkpoint_log_bytes,
-            spill_bytes: store.checkpoint_log_bytes.div_ceil(8),
+            spill_bytes,
+            spill_bytes_max: spill_bytes.saturating_add(spill_bytes / 4).max(usual.spill_bytes_max),
             log_held_bytes_max: store.checkpoint_behind_bytes,
-            ..CheckpointOptions::default()
+            ..usual
         };
         config.log.segment_bytes = store.log_segment_bytes;
         config.space = SpaceOptions {
