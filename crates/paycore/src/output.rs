@@ -5,6 +5,7 @@
 //! went wrong. Colour is for terminals, and never where `NO_COLOR` or `--no-color` says so.
 
 use std::fmt;
+use std::fs::File;
 use std::io::{self, IsTerminal, Write};
 
 use clap::ValueEnum;
@@ -85,6 +86,7 @@ pub(crate) struct Screen {
     out: Paint,
     err: Paint,
     streams: Streams,
+    transcript: Option<&'static File>,
 }
 
 impl Screen {
@@ -96,7 +98,19 @@ impl Screen {
             Color::Auto => is_tty && !streams.no_color,
         };
         let (out, err) = (Paint::new(on(streams.out_is_tty)), Paint::new(on(streams.err_is_tty)));
-        Self { format, quiet, out, err, streams }
+        Self { format, quiet, out, err, streams, transcript: None }
+    }
+
+    /// The same, and records and words go into a file too: as plain text, whatever the format, and `--quiet` or not.
+    pub(crate) const fn with_transcript(self, file: &'static File) -> Self {
+        Self { transcript: Some(file), ..self }
+    }
+
+    /// Writes into the transcript alone. A command does not fail for want of one.
+    pub(crate) fn record(&self, words: fmt::Arguments<'_>) {
+        if let Some(mut file) = self.transcript {
+            drop(file.write_all(format!("{words}\n").as_bytes()));
+        }
     }
 
     /// How data is written.
@@ -119,6 +133,9 @@ impl Screen {
     /// # Errors
     /// When stdout does not take it.
     pub(crate) fn show(&self, record: &impl Show) -> Result<(), Failure> {
+        if self.transcript.is_some() {
+            self.record(format_args!("{}", record.text(Paint::new(false))));
+        }
         match self.format {
             Format::Table => self.line(&record.text(self.out)),
             Format::Json => {
@@ -151,13 +168,21 @@ impl Screen {
 
     /// Says something to a person.
     pub(crate) fn say(&self, words: fmt::Arguments<'_>) {
+        self.record(words);
         if !self.quiet {
             tell(words);
         }
     }
 
+    /// Draws progress where it [is live](Self::progress_is_live). A transcript has a line in its place.
+    pub(crate) fn draw(&self, picture: &str, line: &str) {
+        self.record(format_args!("{line}"));
+        tell(format_args!("{picture}"));
+    }
+
     /// Says something that must not be missed, `--quiet` or not.
     pub(crate) fn warn(&self, words: fmt::Arguments<'_>) {
+        self.record(format_args!("warning: {words}"));
         tell(format_args!("{} {words}", self.err.warn("warning:")));
     }
 

@@ -264,3 +264,31 @@ fn a_call_is_one_trace_from_every_door_to_the_ledger() {
     let all = collector.0.lock().unwrap().len();
     assert_eq!(all, 9 + 1 + 9 + 9 + 1 + 1, "nobody else is traced");
 }
+
+#[test]
+fn the_slowest_of_a_run_name_traces_that_a_collector_has() {
+    let collector = Collector::default();
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let mut cluster = start(&runtime, &collector);
+    let out = cluster.home.path().join("run");
+    let (code, _, err) = cluster.run(&format!(
+        "bench transfer-uniform --cluster {} --count 60 --accounts 9 --batch 4 --trace --quiet --out {}",
+        cluster.endpoint,
+        out.display()
+    ));
+    assert_eq!(code, 0, "{err}");
+    assert!(cluster.stop_gateway().success() && cluster.stop_node(1).success());
+
+    let read = |name: &str| std::fs::read_to_string(out.join(name)).unwrap();
+    let summary: Value = serde_json::from_str(&read("summary.json")).unwrap();
+    let (slowest, seen) = (summary["slowest"].as_array().unwrap(), collector.0.lock().unwrap());
+    assert_eq!(slowest.len(), 10);
+    for slow in slowest {
+        let is_its = |span: &Span| span.name == "apply" && slow["trace"] == hex(&span.trace_id);
+        assert!(seen.iter().any(|(_, span)| is_its(span)), "{slow}");
+    }
+    assert!(read("config.toml").contains("\ncount = 60\n"));
+    let said = read("console.log");
+    assert!(said.contains("opening 9 accounts") && said.contains("0 lost"), "{said}");
+}

@@ -106,6 +106,10 @@ pub(crate) struct Args {
     /// The run's folder. A new one in `runs` if nothing is said.
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
+    /// Every frame of a session asks to be traced, and the report names the traces in which the slowest requests were answered. Gateways
+    /// and nodes send them to their collector: those that the run starts, to the one in `PAYCORE__TRACE__OTLP`.
+    #[arg(long)]
+    pub(super) trace: bool,
     /// Show the report in a browser at the end: the program that BROWSER names, or the desktop's.
     #[arg(long)]
     pub(super) open: bool,

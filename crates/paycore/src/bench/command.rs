@@ -27,8 +27,13 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), exit::Failure>
     let baseline = args.baseline.as_deref().map(Baseline::read).transpose()?;
     let files = Files::create(args.out.as_deref(), &flag(&plan.workload))?;
     let program = std::env::current_exe().context("where this program is")?;
-    let (screen, baseline) = (around.screen, baseline.as_ref());
+    let (screen, baseline) = (around.screen.with_transcript(files.console()?), baseline.as_ref());
     let stage = Stage { plan: &plan, files: &files, screen, program: &program, baseline };
+    perform(args, &stage).inspect_err(|failure| screen.record(format_args!("error: {failure}")))
+}
+
+fn perform(args: &Args, stage: &Stage<'_>) -> Result<(), exit::Failure> {
+    let Stage { files, screen, .. } = *stage;
     stage.announce();
     let local = LocalSet::new();
     let summary = block_on(local.run_until(async {
@@ -42,13 +47,11 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), exit::Failure>
             }
         }
     }))?;
-    around.screen.show(&summary)?;
+    screen.show(&summary)?;
     let dir = files.dir().display();
-    around
-        .screen
-        .say(format_args!("report     {dir}/report.html\nagain      paycore verify {dir}"));
+    screen.say(format_args!("report     {dir}/report.html\nagain      paycore verify {dir}"));
     if args.open {
-        browser::open(&files.dir().join("report.html"), around.screen);
+        browser::open(&files.dir().join("report.html"), screen);
     }
     conclude(args, &summary)
 }

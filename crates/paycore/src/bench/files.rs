@@ -105,6 +105,14 @@ impl Files {
         serde_json::from_str(&text).with_context(|| format!("{} is no run", path.display()))
     }
 
+    /// Begins the file for all that the run says. It stays open as long as the process lives.
+    pub(super) fn console(&self) -> anyhow::Result<&'static fs::File> {
+        let path = self.dir.join("console.log");
+        let file =
+            fs::File::create(&path).with_context(|| format!("writing {}", path.display()))?;
+        Ok(Box::leak(Box::new(file)))
+    }
+
     /// Writes one of the run's documents.
     pub(super) fn write(&self, name: &str, bytes: &[u8]) -> anyhow::Result<()> {
         let path = self.dir.join(name);

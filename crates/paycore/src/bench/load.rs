@@ -11,6 +11,7 @@
 use std::cell::RefCell;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::num::NonZeroU64;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
@@ -29,6 +30,7 @@ use super::rush::{Envelopes, Rush};
 use super::steering::{Press, Steering};
 use super::tally::{Slow, Tally, Took};
 use super::template::{Claim, Template, Transfer};
+use super::trace::TraceId;
 use crate::verify::{Ending, Wanted};
 
 /// How long after the last new request everything must be answered: as long as the fault suite grants a healed
@@ -94,6 +96,8 @@ pub(super) struct Item {
     pub(super) start: u64,
     /// Whether an earlier attempt may have been carried out.
     pub(super) may_be_done: bool,
+    /// The frame that has carried it last, if that was traced.
+    pub(super) traced_in: Option<NonZeroU64>,
     /// The shard at which it begins.
     home: u16,
 }
@@ -299,7 +303,7 @@ impl Load {
         let home = self.intents.home(n);
         self.pauses.begun(home, start);
         self.open = self.open.saturating_add(1);
-        Item { n, start, may_be_done: false, home }
+        Item { n, start, may_be_done: false, traced_in: None, home }
     }
 
     /// Takes an answer to a request.
@@ -356,7 +360,9 @@ impl Load {
                 let is_beside = self.intents.hot > 0 && !self.intents.is_hot(item.n);
                 let part = self.pace.rhythm.as_ref().map(|rhythm| rhythm.part_at(item.start));
                 let took_us = now.saturating_sub(item.start) / 1_000;
-                self.tally.note(Slow { request: item.n, at_ms: item.start / 1_000_000, took_us });
+                let trace = item.traced_in.map(|frame| TraceId { seed: self.intents.seed, frame });
+                let at_ms = item.start / 1_000_000;
+                self.tally.note(Slow { request: item.n, at_ms, took_us, trace });
                 let is_calm = !self.is_troubled(item.start, now);
                 self.tally.took(took_us, Took { is_beside, part, is_calm });
             }

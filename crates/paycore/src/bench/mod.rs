@@ -22,6 +22,7 @@ mod chaos;
 mod cluster;
 mod codes;
 mod command;
+mod config;
 mod counters;
 mod coverage;
 mod environment;
@@ -60,6 +61,7 @@ mod tally;
 mod template;
 #[cfg(test)]
 mod tests;
+mod trace;
 mod trial;
 mod unary;
 mod watch;

@@ -62,6 +62,8 @@ pub(super) struct Plan {
     pub(super) door: Door,
     /// What keys look like.
     pub(super) keys: KeyOrder,
+    /// Whether every frame asks to be traced.
+    pub(super) is_traced: bool,
     /// What goes wrong, in the order of time.
     pub(super) chaos: Vec<Blow>,
     /// What requests are made from.
@@ -169,6 +171,7 @@ impl Plan {
             due: (args.workload == Workload::Midnight).then_some(args.due),
             door,
             keys: args.keys,
+            is_traced: is_traced(args, door)?,
             chaos,
             seed: args.seed.unwrap_or_else(|| rand::random::<u64>() >> SEED_SPARE_BITS),
             calls_max: CALLS_MAX,
@@ -281,6 +284,14 @@ fn rush(args: &Args, door: Door) -> Result<Option<Rush>, exit::Failure> {
         return Err(exit::Failure::usage(why));
     }
     Ok(Some(rush))
+}
+
+fn is_traced(args: &Args, door: Door) -> Result<bool, exit::Failure> {
+    if args.trace && door != Door::Session {
+        let hint = "single calls are traced by the gateway's `trace.sample_ratio`";
+        return Err(exit::Failure::usage("--trace names the frames of a session").with_hint(hint));
+    }
+    Ok(args.trace)
 }
 
 /// There must be accounts to pay: in every shard two, or in two shards one each.

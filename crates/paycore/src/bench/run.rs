@@ -18,6 +18,7 @@ use super::baseline::Baseline;
 use super::books;
 use super::chaos;
 use super::cluster::{Cluster, Layout};
+use super::config;
 use super::coverage;
 use super::environment::Environment;
 use super::files::Files;
@@ -82,6 +83,7 @@ impl Stage<'_> {
     pub(super) async fn run(&self) -> anyhow::Result<Summary> {
         let environment = Environment::gather(self.files.dir());
         self.files.write_json("env.json", &environment)?;
+        self.files.write("config.toml", config::write(self.plan)?.as_bytes())?;
         let (cluster, gate) = self.target().await?;
         let midnight = match (self.plan.due, &cluster) {
             (Some(due), Some(cluster)) => {
@@ -315,6 +317,7 @@ impl Stage<'_> {
                         gate: gate.clone(),
                         batch: self.plan.batch,
                         inflight: self.plan.inflight,
+                        is_traced: self.plan.is_traced,
                     };
                     workers.push(Box::pin(session::run(Rc::clone(load), manner)));
                 }

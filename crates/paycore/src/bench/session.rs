@@ -4,6 +4,7 @@
 //! same keys, over this connection's successor or another.
 
 use std::collections::{HashMap, VecDeque};
+use std::num::NonZeroU64;
 
 use h2::SendStream;
 use prost::Message;
@@ -14,6 +15,7 @@ use super::grpc::{Answers, CallError, Channel, MethodHead, put_message};
 use super::lane::{ANSWER_TIMEOUT, RECONNECT_AFTER};
 use super::load::{Item, SharedLoad, Turn};
 use super::template::Template;
+use super::trace::TraceId;
 use super::unary::MESSAGE_BYTES;
 
 /// The door.
@@ -31,6 +33,8 @@ pub(super) struct Manner {
     pub(super) batch: usize,
     /// Frames open at a time.
     pub(super) inflight: usize,
+    /// Whether each frame asks to be traced.
+    pub(super) is_traced: bool,
 }
 
 /// Sends until there is nothing to send any more.
@@ -48,6 +52,15 @@ pub(super) async fn run(load: SharedLoad, manner: Manner) {
         }
         tokio::time::sleep(RECONNECT_AFTER).await;
     }
+}
+
+/// Names a frame's trace, which its requests remember.
+fn trace(seed: u64, items: &mut [Item]) -> TraceId {
+    let frame = NonZeroU64::MIN.saturating_add(items.first().map_or(0, |item| item.n));
+    for item in items {
+        item.traced_in = Some(frame);
+    }
+    TraceId { seed, frame }
 }
 
 enum End {
@@ -130,8 +143,12 @@ impl<'a> Session<'a> {
             let id = self.next_id;
             self.next_id = id.saturating_add(1);
             bytes.reserve(items.len().saturating_mul(MESSAGE_BYTES));
+            let trace = self.manner.is_traced.then(|| trace(load.intents.seed, &mut items));
             put_message(&mut bytes, |to| {
                 prost::encoding::uint64::encode(1, &id, to);
+                if let Some(trace) = trace {
+                    prost::encoding::string::encode(4, &trace.parent(), to);
+                }
                 for item in &items {
                     load.put(item.n, &self.template, to);
                 }

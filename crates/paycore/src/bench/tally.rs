@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use hdrhistogram::Histogram;
 use serde::Serialize;
 
+use super::trace::TraceId;
+
 /// The longest latency that is told apart from longer ones: an hour. No request stays open half as long.
 const LATENCY_MAX_US: u64 = 3_600_000_000;
 
@@ -59,6 +61,9 @@ pub(super) struct Slow {
     pub(super) at_ms: u64,
     /// From then to its final outcome, in microseconds.
     pub(super) took_us: u64,
+    /// The trace of the attempt that was answered, if frames were traced.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) trace: Option<TraceId>,
 }
 
 /// One second of a run.
@@ -241,7 +246,7 @@ mod tests {
         let mut tally = Tally::new(0);
         for request in 0..100 {
             let took_us = request * 37 % 100;
-            tally.note(Slow { request, at_ms: 0, took_us });
+            tally.note(Slow { request, at_ms: 0, took_us, trace: None });
         }
         let slowest: Vec<u64> = tally.slowest.iter().map(|slow| slow.took_us).collect();
         assert_eq!(slowest, (90..100).rev().collect::<Vec<_>>());

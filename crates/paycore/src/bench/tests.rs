@@ -34,6 +34,7 @@ fn plan(address: &str) -> Plan {
         flow: None,
         door: Door::Session,
         keys: KeyOrder::Ordered,
+        is_traced: false,
         chaos: Vec::new(),
         seed: 42,
         calls_max: 100_000,
@@ -80,9 +81,15 @@ fn an_honest_door_passes_by_every_way_in() {
         assert!(summary.verdict.ok, "{:#?}", summary.verdict.lines());
         assert_eq!((json["posted"].as_u64(), json["unknown"].as_u64()), (Some(5_000), Some(0)));
         assert_eq!(json["loop"], "closed");
-        for name in
-            ["summary.json", "report.html", "latency.hdr", "history.jsonl", "env.json", "run.json"]
-        {
+        for name in [
+            "summary.json",
+            "report.html",
+            "latency.hdr",
+            "history.jsonl",
+            "env.json",
+            "run.json",
+            "config.toml",
+        ] {
             assert!(dir.path().join(name).metadata().unwrap().len() > 100, "{name}");
         }
     }

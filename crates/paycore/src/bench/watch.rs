@@ -88,11 +88,10 @@ pub(super) async fn seconds(
         let now_ms = load.clock.now_ms();
         let second = load.tally.tick(now_ms);
         let seen = seen.borrow();
-        if let Some(live) = &mut live {
-            screen.say(format_args!("{}", live.draw(&load, &seen)));
-        } else {
-            let leader = seen.leaders.last().map(|leader| leader.node);
-            screen.say(format_args!("{}", line(&second, load.open(), leader)));
+        let line = line(&second, load.open(), seen.leaders.last().map(|leader| leader.node));
+        match &mut live {
+            Some(live) => screen.draw(&live.draw(&load, &seen), &line),
+            None => screen.say(format_args!("{line}")),
         }
     }
 }

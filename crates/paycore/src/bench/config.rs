@@ -1,0 +1,91 @@
+//! `config.toml`: what a run was to do, with all that its flags left open filled in. Names are the flags'.
+
+use serde::Serialize;
+
+use super::args::{Door, KeyOrder, Store, Workload};
+use super::chaos::Fault;
+use super::plan::{Plan, Target, Until};
+
+/// Certificates and keys are no part of it: a run's folder is passed around.
+#[derive(Serialize)]
+struct Config<'a> {
+    workload: Workload,
+    /// As text: TOML's integers end at 2^63.
+    seed: String,
+    spawn: Option<u8>,
+    store: Option<Store>,
+    bank_errors_percent: Option<u8>,
+    cluster: Option<&'a str>,
+    alone: Option<bool>,
+    shards: u16,
+    duration_s: Option<f64>,
+    count: Option<u64>,
+    rate: Option<u64>,
+    accounts: u32,
+    door: Door,
+    connections: usize,
+    inflight: usize,
+    batch: usize,
+    keys: KeyOrder,
+    retries: bool,
+    trace: bool,
+    hot_percent: u8,
+    cross_percent: Option<u8>,
+    shares: Option<u16>,
+    claims: Option<u16>,
+    views: Option<u16>,
+    due: Option<u32>,
+    chaos: Vec<Chaos>,
+}
+
+#[derive(Serialize)]
+struct Chaos {
+    fault: Fault,
+    at_s: f64,
+}
+
+/// Writes a plan down.
+pub(super) fn write(plan: &Plan) -> anyhow::Result<String> {
+    let (spawn, store, bank_errors_percent, cluster, alone) = match &plan.target {
+        Target::Spawn { nodes, store, bank_errors } => {
+            (Some(*nodes), Some(*store), *bank_errors, None, None)
+        }
+        Target::Cluster { gate, is_alone } => {
+            (None, None, None, Some(gate.address()), Some(*is_alone))
+        }
+    };
+    let (duration_s, count) = match plan.until {
+        Until::Time(length) => (Some(length.as_secs_f64()), None),
+        Until::Count(count) => (None, Some(count)),
+    };
+    let chaos =
+        plan.chaos.iter().map(|blow| Chaos { fault: blow.fault, at_s: blow.at.as_secs_f64() });
+    Ok(toml::to_string(&Config {
+        workload: plan.workload,
+        seed: plan.seed.to_string(),
+        spawn,
+        store,
+        bank_errors_percent,
+        cluster,
+        alone,
+        shards: plan.shards,
+        duration_s,
+        count,
+        rate: plan.rate,
+        accounts: plan.accounts,
+        door: plan.door,
+        connections: plan.connections,
+        inflight: plan.inflight,
+        batch: plan.batch,
+        keys: plan.keys,
+        retries: plan.retries,
+        trace: plan.is_traced,
+        hot_percent: plan.hot,
+        cross_percent: plan.cross,
+        shares: plan.rush.map(|rush| rush.shares),
+        claims: plan.rush.map(|rush| rush.claims),
+        views: plan.rush.map(|rush| rush.views),
+        due: plan.due,
+        chaos: chaos.collect(),
+    })?)
+}
