@@ -215,7 +215,9 @@ const fn asked(operation: Operation) -> v1::Operation {
         | Operation::Cut
         | Operation::Direct
         | Operation::Report
-        | Operation::Make => v1::Operation::Unspecified,
+        | Operation::Make
+        | Operation::Challenge
+        | Operation::Review => v1::Operation::Unspecified,
         #[cfg(next_level)]
         Operation::Extend => v1::Operation::Unspecified,
     }

@@ -252,6 +252,11 @@ impl Finished {
         }
     }
 
+    /// Whether a ledger has said yes or no to each request.
+    pub(crate) fn are_all_answered(&self) -> bool {
+        self.places.iter().all(|place| matches!(place, Place::Replied(Reply::Answer(_))))
+    }
+
     /// What became of each request, in order, as a link would say it.
     #[cfg(feature = "simulated")]
     pub(crate) fn replies(&self) -> Vec<Reply> {

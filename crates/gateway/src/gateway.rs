@@ -323,7 +323,7 @@ impl Gateway {
         let (callbacks, passwords) = (self.callbacks.clone(), self.passwords.clone());
         let desk = |engine| {
             let (meter, reads) = (Arc::clone(&self.meter), Arc::clone(&reads));
-            RiskDesk { engine, meter, reads }
+            RiskDesk { engine, meter, reads, router: Arc::clone(&router) }
         };
         let (risk, watchers) = (self.risk.clone().map(desk), Arc::default());
         Arc::new(Doors {

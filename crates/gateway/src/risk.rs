@@ -4,7 +4,8 @@
 //! ever, and whoever repeats one that was done hears that it was. What it wants a proof for, or has not decided, goes no further, unless it was
 //! done before: then its caller hears that.
 //!
-//! What it allows carries the verdict into the log ([`ledger::Command::Allow`]), where it becomes an event about the order.
+//! What it allows carries the verdict into the log ([`ledger::Command::Allow`]), where it becomes an event about the order. What it lets wait is
+//! noted there before its caller hears of it ([`ledger::Command::Defer`]).
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -14,16 +15,18 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
 use ledger::codec::get_hot;
-use ledger::{AccountId, AccountKind, Amount, Command, Currency, Leg, OrderId};
+use ledger::{
+    AccountId, AccountKind, Amount, Command, Currency, Deferral, Deferred, Leg, OrderId, Request,
+};
 use products::{customer, merchant};
 use runtime::Instant;
 use serde::{Deserialize, Serialize};
 use wire::Failure;
-use wire::convert::{Intent, account_name, charge_name, counter_name};
+use wire::convert::{Intent, Refusal, counter_name};
 
 use crate::meter::Meter;
 use crate::reads::Reads;
-use crate::router::Halt;
+use crate::router::{Halt, Router};
 
 /// Keys that are looked up at once, and how long that may take: others wait behind them.
 const LOOK_UPS: usize = 64;
@@ -83,7 +86,8 @@ pub struct Payment {
 /// One payer's part of a request.
 struct Part {
     by: &'static str,
-    payer: String,
+    /// An account, or a charge as the payee that it is.
+    payer: AccountId,
     payees: Vec<AccountId>,
     minor: Option<u64>,
     currency: Option<Currency>,
@@ -92,8 +96,13 @@ struct Part {
 impl Part {
     fn of(by: &'static str, payer: AccountId, payee: AccountId, money: (Amount, Currency)) -> Self {
         let (amount, currency) = money;
-        let (payer, payees) = (account_name(payer), vec![payee]);
-        Self { by, payer, payees, minor: Some(amount.minor()), currency: Some(currency) }
+        Self {
+            by,
+            payer,
+            payees: vec![payee],
+            minor: Some(amount.minor()),
+            currency: Some(currency),
+        }
     }
 
     /// Each account that a request of many legs debits, with its own legs.
@@ -106,7 +115,7 @@ impl Part {
         }
         let part = |(payer, (payees, minor))| Self {
             by: "transfer",
-            payer: account_name(payer),
+            payer,
             payees,
             minor: Some(minor),
             currency: Some(currency),
@@ -121,10 +130,10 @@ impl Part {
             let minor =
                 shares.iter().map(|(_, amount)| amount.minor()).fold(0, u64::saturating_add);
             let payees = shares.into_iter().map(|(receiver, _)| receiver).collect();
-            let (payer, minor) = (charge_name(order.into()), Some(minor));
+            let (payer, minor) = (order.payee(), Some(minor));
             return Some(Self { by: "share", payer, payees, minor, currency: None });
         }
-        let payer = account_name(payer.filter(|_| order.kind() == Some(AccountKind::Customer))?);
+        let payer = payer.filter(|_| order.kind() == Some(AccountKind::Customer))?;
         let payees = Vec::new();
         match get_hot(action).ok()? {
             customer::Action::Move(wanted) => {
@@ -158,12 +167,36 @@ impl Part {
             | customer::Action::Remind(..) => None,
         }
     }
+
+    /// As the engine is told of it.
+    fn payment(self, request: &Request, proof: Option<&Arc<str>>) -> Payment {
+        let Self { by, payer, payees, minor, currency } = self;
+        Payment {
+            tenant: request.tenant.0,
+            key: format!("{:032x}", request.key.to_u128()),
+            by,
+            payer: counter_name(payer),
+            payees: payees.into_iter().map(counter_name).collect(),
+            units_minor: minor,
+            currency: currency.map(Currency::code),
+            proof: proof.cloned(),
+        }
+    }
+
+    /// What tells the payer that it waits.
+    fn deferred(self, &Request { key, tenant, .. }: &Request, deferral: Deferral) -> Intent {
+        let Self { payer, payees, minor, .. } = self;
+        let order = std::iter::once(payer).chain(payees).find_map(OrderId::of_payee);
+        let amount = minor.and_then(|minor| Amount::from_minor(minor).ok());
+        let command = Command::Defer(Box::new(Deferred { payer, deferral, key, order, amount }));
+        Intent { request: Request { key, tenant, command }, made: None, payer: None }
+    }
 }
 
 /// The payments that an intent would make. What only gives back (refunds, reversals) and what a hold was placed for is none; but a share that
 /// comes back to a charge is, because only the charge can tell it from its payment.
-fn payments(Intent { request, payer, .. }: &Intent, proof: Option<&Arc<str>>) -> Vec<Payment> {
-    let parts = match &request.command {
+fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
+    match &request.command {
         Command::Transfer { debit, credit, amount, currency } => {
             vec![Part::of("transfer", *debit, *credit, (*amount, *currency))]
         }
@@ -190,29 +223,20 @@ fn payments(Intent { request, payer, .. }: &Intent, proof: Option<&Arc<str>>) ->
         | Command::StateCut { .. }
         | Command::Make { .. }
         | Command::Deny { .. }
-        | Command::Allow(_) => Vec::new(),
+        | Command::Allow(_)
+        | Command::Defer(_) => Vec::new(),
         #[cfg(next_level)]
         Command::Extend { .. } => Vec::new(),
-    };
-    let payment = |Part { by, payer, payees, minor, currency }| Payment {
-        tenant: request.tenant.0,
-        key: format!("{:032x}", request.key.to_u128()),
-        by,
-        payer,
-        payees: payees.into_iter().map(counter_name).collect(),
-        units_minor: minor,
-        currency: currency.map(Currency::code),
-        proof: proof.cloned(),
-    };
-    parts.into_iter().map(payment).collect()
+    }
 }
 
-/// The risk engine, who counts what it says, and who knows what was done already.
+/// The risk engine, who counts what it says, who knows what was done already, and who notes what waits.
 #[derive(Clone, Debug)]
 pub(crate) struct RiskDesk {
     pub(crate) engine: Arc<dyn RiskEngine>,
     pub(crate) meter: Arc<Meter>,
     pub(crate) reads: Arc<Reads>,
+    pub(crate) router: Arc<Router>,
 }
 
 impl RiskDesk {
@@ -225,7 +249,11 @@ impl RiskDesk {
         let (mut asked, mut counts) = (Vec::new(), Vec::with_capacity(requests.len()));
         for read in &requests {
             let before = asked.len();
-            asked.extend(read.iter().flat_map(|intent| payments(intent, proof)));
+            if let Ok(intent) = read {
+                asked.extend(
+                    parts(intent).into_iter().map(|part| part.payment(&intent.request, proof)),
+                );
+            }
             counts.push(asked.len().saturating_sub(before));
         }
         if asked.is_empty() {
@@ -254,7 +282,7 @@ impl RiskDesk {
         let intent = read?;
         let Some(verdict) = verdict else { return Ok(intent) };
         self.meter.judged(verdict);
-        let failure = match verdict {
+        let (deferral, failure) = match verdict {
             Verdict::Allow | Verdict::AllowByDefault => {
                 let request = intent.request.allowed(verdict == Verdict::AllowByDefault);
                 return Ok(Intent { request, ..intent });
@@ -267,16 +295,27 @@ impl RiskDesk {
                     Err(_) => intent,
                 });
             }
-            Verdict::Challenge => Failure::RiskChallenged,
-            Verdict::Hold => Failure::RiskHeld,
+            Verdict::Challenge => (Deferral::Challenge, Failure::RiskChallenged),
+            Verdict::Hold => (Deferral::Review, Failure::RiskHeld),
         };
         // What was done under this key is not done again: the ledger says what became of it.
         let soon =
             Instant::now().checked_add(LOOK_UP_MAX).map_or(deadline, |soon| soon.min(deadline));
         match self.reads.is_known(&intent.request.scoped_key(), soon).await {
             Ok(true) => Ok(intent),
-            Ok(false) => Err(Halt::Failed(failure)),
+            Ok(false) => {
+                let is_noted = self.note(&intent, deferral, deadline).await;
+                Err(Halt::Failed(if is_noted { failure } else { Failure::OutcomeUnknown }))
+            }
             Err(_) => Err(Halt::Failed(Failure::OutcomeUnknown)),
         }
+    }
+
+    /// Has each payer's shard note that his payment waits, and says whether all have answered. Nothing is noted of a payer whom nobody knows,
+    /// or of another payment under the same key.
+    async fn note(&self, intent: &Intent, deferral: Deferral, deadline: Instant) -> bool {
+        let notes = parts(intent).into_iter().map(|part| part.deferred(&intent.request, deferral));
+        let finished = self.router.send(deadline, notes.map(Ok::<_, Refusal>));
+        finished.await.is_ok_and(|finished| finished.are_all_answered())
     }
 }

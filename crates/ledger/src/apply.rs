@@ -131,7 +131,8 @@ impl Ledger {
                 | Command::WholeCut { .. }
                 | Command::StateCut { .. }
                 | Command::Deny { .. }
-                | Command::Allow(_) => {}
+                | Command::Allow(_)
+                | Command::Defer(_) => {}
             }
         }
     }
@@ -278,6 +279,7 @@ impl Ledger {
                 return self.ask_order(position, *tenant, (*order, action), fetched);
             }
             Command::Deny { .. } => return Err(Rejection::RiskDenied),
+            Command::Defer(deferred) => self.check_payer(*tenant, deferred.payer)?,
             Command::Allow(_) => unreachable!("no verdict is on a verdict"),
             #[cfg(next_level)]
             Command::Extend { hold, timeout_ms } => {
@@ -300,7 +302,9 @@ impl Ledger {
             | Operation::Direct
             | Operation::Report
             | Operation::Make
-            | Operation::Act => {}
+            | Operation::Act
+            | Operation::Challenge
+            | Operation::Review => {}
             Operation::Post | Operation::Void => {
                 self.touch_hold(HoldId::from_u128(command.subject()));
             }

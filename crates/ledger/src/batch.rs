@@ -12,11 +12,13 @@
 //! a shard reads key, tenant, operation and subject at fixed places ([`Head::peek`]) and leaves the rest alone.
 
 mod allowed;
+mod deferred;
 mod transfer;
 
 use bincode::{Decode, Encode};
 
 pub use self::allowed::Allowed;
+pub use self::deferred::{Deferral, Deferred};
 use crate::account::{AccountKind, Authority, FreezeScope};
 use crate::amount::{Amount, Currency};
 use crate::channels::Message;
@@ -236,6 +238,8 @@ pub enum Command {
     },
     /// Does what the risk department has allowed, and reports the verdict in the same entry.
     Allow(Box<Allowed>),
+    /// Reports to a payer that the risk department lets his payment wait. Moves nothing.
+    Defer(Box<Deferred>),
     /// Gives an active hold another deadline, counted from now. Known from feature level [`LEVEL_EXTEND`] on.
     #[cfg(next_level)]
     Extend {
@@ -275,6 +279,7 @@ impl Command {
             Self::Act { .. } => Operation::Act,
             Self::Deny { operation, .. } => *operation,
             Self::Allow(allowed) => allowed.operation,
+            Self::Defer(deferred) => deferred.deferral.operation(),
             #[cfg(next_level)]
             Self::Extend { .. } => Operation::Extend,
         }
@@ -301,7 +306,8 @@ impl Command {
             | Self::StateCut { .. }
             | Self::Make { .. }
             | Self::Act { .. }
-            | Self::Allow(_) => false,
+            | Self::Allow(_)
+            | Self::Defer(_) => false,
             // Nobody is asked about anything else.
             Self::Deny { operation, .. } => {
                 !matches!(operation, Operation::Transfer | Operation::Hold | Operation::Act)
@@ -335,7 +341,8 @@ impl Command {
             | Self::Make { .. }
             | Self::Act { .. }
             | Self::Deny { .. }
-            | Self::Allow(_) => LEVEL_FIRST,
+            | Self::Allow(_)
+            | Self::Defer(_) => LEVEL_FIRST,
             #[cfg(next_level)]
             Self::Extend { .. } => LEVEL_EXTEND,
         }
@@ -368,7 +375,8 @@ impl Command {
             | Self::Report { .. }
             | Self::WholeCut { .. }
             | Self::StateCut { .. }
-            | Self::Deny { .. } => false,
+            | Self::Deny { .. }
+            | Self::Defer(_) => false,
             Self::Allow(allowed) => allowed.command.asks_tables(),
             Self::Make { order, .. } | Self::Act { order, .. } => {
                 let kinds = [AccountKind::Charge, AccountKind::Customer, AccountKind::Repayment];
@@ -391,6 +399,7 @@ impl Command {
             Self::MultiTransfer { initiator, .. } => initiator.to_u128(),
             Self::Deny { subject, .. } => *subject,
             Self::Allow(allowed) => allowed.subject,
+            Self::Defer(deferred) => deferred.payer.to_u128(),
             Self::Post { hold, .. } | Self::Void { hold } => hold.to_u128(),
             Self::Make { order, .. } | Self::Act { order, .. } => order.to_u128(),
             #[cfg(next_level)]

@@ -102,6 +102,10 @@ pub enum Operation {
     Make,
     /// Asking something of an order.
     Act,
+    /// Noting that a payment waits for its payer's proof.
+    Challenge,
+    /// Noting that a payment waits for somebody to look at it.
+    Review,
     /// Giving a hold another deadline.
     #[cfg(next_level)]
     Extend,

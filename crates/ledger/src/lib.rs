@@ -72,7 +72,7 @@ pub use account::{Account, AccountKind, Authority, BALANCE_MAX, FreezeScope, Fre
 pub use amount::{AMOUNT_MAX, Amount, Currency};
 pub use apply::TIMERS_PER_BATCH_MAX;
 pub use audit::Violation;
-pub use batch::{Batch, BatchError, Command, Head, Leg, Request};
+pub use batch::{Batch, BatchError, Command, Deferral, Deferred, Head, Leg, Request};
 pub use blockers::{Blocker, Blockers};
 pub use buckets::{Buckets, Unsettled};
 pub use channels::{Message, Numbered, Payment, PeerSet, Refusal, UNSETTLED_MAX};

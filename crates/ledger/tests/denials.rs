@@ -13,8 +13,8 @@ mod world;
 use std::collections::BTreeMap;
 
 use ledger::{
-    AccountId, AccountKind, Amount, Books, Command, Currency, Outcome, Rejection, Request, Said,
-    Shards, Slot,
+    AccountId, AccountKind, Amount, Books, Command, Currency, Deferral, Deferred, Outcome,
+    Rejection, Request, Said, Shards, Slot, TenantId,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -107,4 +107,27 @@ fn what_is_under_way_to_another_shard_is_not_denied() {
         matches!(said(denial), Said::Later { replayed: true }),
         "it hears what the other hears"
     );
+}
+
+#[test]
+fn that_a_payment_waits_is_noted_by_its_payers_tenant_alone_and_leaves_its_key_free() {
+    let mut world = World::new();
+    (0..2).for_each(|number| open(&mut world, number));
+    let payment = pay(1, account(1), 5);
+    let note = |deferral| {
+        let (payer, key) = (account(0), payment.key);
+        let deferred = Deferred { payer, deferral, key, order: None, amount: None };
+        request(1, Command::Defer(Box::new(deferred)))
+    };
+    let answers = world.apply(vec![
+        Request { tenant: TenantId(payment.tenant.0 + 1), ..note(Deferral::Review) },
+        note(Deferral::Review),
+        note(Deferral::Challenge),
+        note(Deferral::Review),
+        payment.clone(),
+    ]);
+    let said: Vec<_> = answers.iter().map(|said| (said.outcome.err(), said.replayed)).collect();
+    let (foreign, new) = ((Some(Rejection::AccountNotFound), false), (None, false));
+    assert_eq!(said, [foreign, new, new, (None, true), new]);
+    assert_eq!(world.statement(account(0)).len(), 2, "its opening, and the payment");
 }

@@ -109,7 +109,8 @@ fn check_log(golden: &mut Golden) {
     let mut orders = state.split_off(2);
     let mut denial = orders.split_off(2);
     let mut notice = denial.split_off(1);
-    let allowed = notice.split_off(1);
+    let mut allowed = notice.split_off(1);
+    let deferred = allowed.split_off(1);
     let batches = [
         ("batch", requests),
         ("batch-2", later),
@@ -121,6 +122,7 @@ fn check_log(golden: &mut Golden) {
         ("batch-8", denial),
         ("batch-9", notice),
         ("batch-10", allowed),
+        ("batch-11", deferred),
     ];
     for (name, requests) in batches {
         let batch = Batch::new(Time(1_767_225_600_123), requests).unwrap();

@@ -116,9 +116,13 @@ fn payments_are_judged_before_they_are_made() {
     assert_eq!(code(&client, &challenged).as_deref(), Some("RISK_CHALLENGED"));
     assert_eq!(code(&client.clone().with_proof("face").unwrap(), &challenged), None);
     assert_eq!(code(&client, &pay(3)).as_deref(), Some("RISK_DENIED"));
-    let soon = client.clone().with_timeout(std::time::Duration::from_secs(1));
+    let soon = client.clone().with_timeout(std::time::Duration::from_secs(10));
     assert_eq!(code(&soon, &pay(4)).as_deref(), Some("RISK_HELD"));
     assert_eq!(code(&client, &pay(5)).as_deref(), Some("RISK_DENIED"), "nothing was said");
     let posted = runtime.block_on(client.account(wang, client::Freshness::default()));
     assert_eq!(posted.unwrap().posted, 3);
+    let (_, events, _) = cluster.run(&format!("event list {lin}"));
+    for waited in ["risk.challenged requests/", "risk.held requests/"] {
+        assert_eq!(events.matches(waited).count(), 1, "{events}");
+    }
 }

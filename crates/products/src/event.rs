@@ -2,7 +2,7 @@
 //! has come of an envelope to its sender, and of an offer to both sides; and what has changed about a customer or his account.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, Authority, Report, codec};
+use ledger::{AccountId, Amount, Authority, Deferral, Report, codec};
 
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
@@ -186,6 +186,15 @@ pub enum Happened {
     SuspenseCollected {
         /// How much.
         amount: Amount,
+    },
+    /// The risk engine lets a payment wait.
+    RiskDeferred {
+        /// Which.
+        about: Judged,
+        /// For what.
+        deferral: Deferral,
+        /// How much it is, where the request says so.
+        amount: Option<Amount>,
     },
 }
 

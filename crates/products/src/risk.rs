@@ -1,10 +1,11 @@
-//! The verdict that let a payment pass is an event of its payer's, about the order that it made or paid.
+//! The verdict that let a payment pass, or lets it wait, is an event of its payer's, about the order that it makes or pays.
 
 use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Command, HoldId, Order, OrderId, Posted, Report, TransferId, codec,
+    AccountId, AccountKind, Command, Deferred, HoldId, Key, Order, OrderId, Posted, Report,
+    TransferId, codec,
 };
 
 use crate::customer::{self, Action, CardId, Payment};
@@ -22,10 +23,15 @@ pub enum Judged {
     Hold(HoldId),
     /// A card's autopay.
     Autopay(CardId),
+    /// A payment that waits, and has no name yet but its key.
+    Request(Key),
 }
 
 /// What each payer hears of a command that carries a verdict.
 pub(crate) fn reports(command: &Command, posted: Posted, order: Option<&Order>) -> Vec<Report> {
+    if let Command::Defer(deferred) = command {
+        return waits(deferred, order).into_iter().collect();
+    }
     let Command::Allow(allowed) = command else { return Vec::new() };
     let (command, is_default) = (command.bare(), allowed.is_default());
     let payers = if let Command::Transfer { debit, credit, .. } = command {
@@ -42,6 +48,20 @@ pub(crate) fn reports(command: &Command, posted: Posted, order: Option<&Order>) 
     };
     let report = |(payer, about)| Happened::RiskAllowed { about, is_default }.to(payer);
     payers.into_iter().filter_map(report).collect()
+}
+
+/// Of a charge's money its merchant hears.
+fn waits(deferred: &Deferred, paying: Option<&Order>) -> Option<Report> {
+    let Deferred { payer, deferral, key, order, amount } = *deferred;
+    let hears = match paying {
+        None => payer,
+        Some(charge) if charge.kind() == AccountKind::Charge => {
+            merchant::Body::of(charge).terms.merchant
+        }
+        Some(_) => return None,
+    };
+    let about = order.map_or(Judged::Request(key), Judged::Order);
+    Happened::RiskDeferred { about, deferral, amount }.to(hears)
 }
 
 fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Judged)> {

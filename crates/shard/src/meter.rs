@@ -240,6 +240,8 @@ pub(crate) const fn name(kind: Operation) -> &'static str {
         Operation::Report => "report",
         Operation::Make => "make",
         Operation::Act => "act",
+        Operation::Challenge => "challenge",
+        Operation::Review => "review",
         #[cfg(next_level)]
         Operation::Extend => "extend",
     }

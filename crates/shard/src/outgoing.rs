@@ -154,7 +154,8 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         | Command::WholeCut { .. }
         | Command::StateCut { .. }
         | Command::Deny { .. }
-        | Command::Allow(_) => {}
+        | Command::Allow(_)
+        | Command::Defer(_) => {}
         #[cfg(next_level)]
         Command::Extend { .. } => {}
     }

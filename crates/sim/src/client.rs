@@ -356,7 +356,8 @@ impl Client {
             | Command::Make { .. }
             | Command::Act { .. }
             | Command::Deny { .. }
-            | Command::Allow(_) => None,
+            | Command::Allow(_)
+            | Command::Defer(_) => None,
         };
         let Some(credit) = credit else { return };
         let undo = self.request(accounts::reverse(credit, posted.transfer));

@@ -178,7 +178,8 @@ impl Effects {
             | Command::Make { .. }
             | Command::Act { .. }
             | Command::Deny { .. }
-            | Command::Allow(_) => return,
+            | Command::Allow(_)
+            | Command::Defer(_) => return,
         };
         let came_back = match promise.outcome {
             Some(Ok(_)) => 0,
@@ -241,7 +242,8 @@ impl Effects {
             | Command::Make { .. }
             | Command::Act { .. }
             | Command::Deny { .. }
-            | Command::Allow(_) => {}
+            | Command::Allow(_)
+            | Command::Defer(_) => {}
         }
     }
 

@@ -127,7 +127,8 @@ fn wanted(request: &Request) -> client::Request {
         | Command::StateCut { .. }
         | Command::Make { .. }
         | Command::Deny { .. }
-        | Command::Allow(_) => unreachable!("no client works with {request:?}"),
+        | Command::Allow(_)
+        | Command::Defer(_) => unreachable!("no client works with {request:?}"),
     };
     wanted.with_key(format!("{:032x}", request.key.to_u128()))
 }

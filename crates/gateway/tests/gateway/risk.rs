@@ -44,6 +44,27 @@ async fn judged() -> (Cluster, Arc<Engine>, [String; 2]) {
     (cluster, engine, [lin, wang])
 }
 
+fn gift(sender: &str) -> v1::CreateEnvelopeRequest {
+    v1::CreateEnvelopeRequest {
+        idempotency_key: "gift".into(),
+        sender_account: sender.to_owned(),
+        amount: Some(yuan(100)),
+        share_count: 1,
+        split: v1::EnvelopeSplit::Even.into(),
+        is_within_limits: true,
+        ..Default::default()
+    }
+}
+
+/// Type and subject of what an account has heard from the risk department.
+async fn verdicts(cluster: &Cluster, account: &str) -> Vec<serde_json::Value> {
+    let mut http = Http::connect(&cluster.http).await;
+    let page = http.get(&format!("/v1/{account}/events"), &[]).await.json();
+    let events = page["data"].as_array().unwrap().iter();
+    let verdicts = events.filter(|event| event["type"].as_str().unwrap().contains(".risk."));
+    verdicts.map(|event| json!([event["type"], event["subject"]])).collect()
+}
+
 #[tokio::test]
 async fn what_is_denied_is_denied_for_ever_and_what_was_done_stays_done() {
     let (mut cluster, engine, [lin, wang]) = judged().await;
@@ -109,7 +130,7 @@ async fn what_is_not_decided_waits() {
     engine.now_says(Verdict::Hold);
     let pay = || transfer("held", &lin, &wang, 5);
     let held = cluster.client.transfer(pay()).await.unwrap_err();
-    assert_eq!((code(&held), cluster.seen("held")), ("RISK_HELD", 0));
+    assert_eq!((code(&held), cluster.balance(&wang)), ("RISK_HELD", 0));
     engine.now_says(Verdict::Allow);
     assert!(!cluster.client.transfer(pay()).await.unwrap().into_inner().replayed);
     assert_eq!(cluster.balance(&wang), 5);
@@ -153,8 +174,9 @@ async fn nothing_is_made_whose_payment_is_not_allowed() {
         is_within_limits: false,
         ttl: None,
     };
+    // Under its key the shard sees the verdict, and nothing else.
     for (verdict, said, seen) in
-        [(Verdict::Hold, "RISK_HELD", 0), (Verdict::Deny, "RISK_DENIED", 1)]
+        [(Verdict::Hold, "RISK_HELD", 1), (Verdict::Deny, "RISK_DENIED", 2)]
     {
         engine.now_says(verdict);
         let refused = cluster.envelopes.create_envelope(request.clone()).await.unwrap_err();
@@ -163,17 +185,33 @@ async fn nothing_is_made_whose_payment_is_not_allowed() {
 }
 
 #[tokio::test]
+async fn what_a_payment_has_waited_for_is_kept_once_and_with_its_order() {
+    let (mut cluster, engine, [lin, wang]) = judged().await;
+    let gift = gift(&lin);
+    for verdict in [Verdict::Challenge, Verdict::Hold, Verdict::Challenge, Verdict::Hold] {
+        engine.now_says(verdict);
+        cluster.envelopes.create_envelope(gift.clone()).await.unwrap_err();
+    }
+    engine.now_says(Verdict::Allow);
+    let sent = cluster.envelopes.create_envelope(gift).await.unwrap().into_inner().resource;
+    engine.now_says(Verdict::Hold);
+    cluster.client.transfer(transfer("plain", &lin, &wang, 7)).await.unwrap_err();
+    let key = engine.heard.lock().unwrap().last().unwrap().key.clone();
+
+    let expected = [
+        json!(["paycore.risk.challenged.v1", sent]),
+        json!(["paycore.risk.held.v1", sent]),
+        json!(["paycore.risk.allowed.v1", sent]),
+        json!(["paycore.risk.held.v1", format!("requests/{key}")]),
+    ];
+    assert_eq!(verdicts(&cluster, &lin).await, expected);
+    assert_eq!((cluster.balance(&lin), cluster.balance(&wang)), (9_900, 0));
+}
+
+#[tokio::test]
 async fn the_first_verdict_is_kept_with_what_it_allowed() {
     let (mut cluster, engine, [lin, wang]) = judged().await;
-    let gift = v1::CreateEnvelopeRequest {
-        idempotency_key: "gift".into(),
-        sender_account: lin.clone(),
-        amount: Some(yuan(100)),
-        share_count: 1,
-        split: v1::EnvelopeSplit::Even.into(),
-        is_within_limits: true,
-        ..Default::default()
-    };
+    let gift = gift(&lin);
     let pay = || transfer("once", &lin, &wang, 7);
     let sent = cluster.envelopes.create_envelope(gift.clone()).await.unwrap().into_inner();
     engine.now_says(Verdict::AllowByDefault);
@@ -186,14 +224,9 @@ async fn the_first_verdict_is_kept_with_what_it_allowed() {
         assert!(again.into_inner().replayed);
     }
 
-    let mut http = Http::connect(&cluster.http).await;
-    let page = http.get(&format!("/v1/{lin}/events"), &[]).await.json();
-    let events = page["data"].as_array().unwrap().iter();
-    let verdicts = events.filter(|event| event["type"].as_str().unwrap().contains(".risk."));
-    let verdicts: Vec<_> = verdicts.map(|event| json!([event["type"], event["subject"]])).collect();
     let expected = [
         json!(["paycore.risk.allowed.v1", sent.resource]),
         json!(["paycore.risk.allowed_by_default.v1", paid.transfer]),
     ];
-    assert_eq!(verdicts, expected);
+    assert_eq!(verdicts(&cluster, &lin).await, expected);
 }

@@ -2,7 +2,7 @@
 
 use crate::batch::{Command, Request};
 use crate::event::Notice;
-use crate::id::OrderId;
+use crate::id::{AccountId, OrderId, TenantId};
 use crate::ledger::Ledger;
 use crate::order::{Payout, Report};
 use crate::outcome::Posted;
@@ -13,12 +13,27 @@ impl Command {
     pub(crate) const fn is_reported(&self) -> bool {
         matches!(
             self,
-            Self::Allow(_) | Self::Freeze { .. } | Self::Unfreeze { .. } | Self::Close { .. }
+            Self::Allow(_)
+                | Self::Defer(_)
+                | Self::Freeze { .. }
+                | Self::Unfreeze { .. }
+                | Self::Close { .. }
         )
     }
 }
 
 impl Ledger {
+    /// Nobody has anything reported to another tenant's account or order by asking for its money.
+    #[cold]
+    pub(crate) fn check_payer(&self, tenant: TenantId, payer: AccountId) -> Result<(), Rejection> {
+        let Some(order) = OrderId::of_payee(payer) else {
+            return self.owned(&payer, tenant).map(drop);
+        };
+        let order =
+            self.order(&order).filter(|order| order.tenant == tenant && order.ended_at.is_none());
+        order.map(drop).ok_or(Rejection::OrderNotFound)
+    }
+
     /// A request is done, or its money is on its way.
     #[cold]
     pub(crate) fn report_done(&mut self, position: u16, Request { command, .. }: &Request) {

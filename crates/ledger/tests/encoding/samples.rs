@@ -6,9 +6,10 @@ use ledger::batch::put_record;
 use ledger::codec::put_cold;
 use ledger::directory::{ApiKeyRecord, Name, NodeRecord, Placement, Record, TenantRecord};
 use ledger::{
-    AccountId, AccountKind, Amount, Answer, Authority, Blocker, Command, Currency, FreezeScope,
-    HoldId, HoldState, JournalKind, Key, Leg, Limit, Message, Notice, Operation, OrderId, Payment,
-    Posted, Refusal, Rejection, Request, Slot, TenantId, Time, TransferId,
+    AccountId, AccountKind, Amount, Answer, Authority, Blocker, Command, Currency, Deferral,
+    Deferred, FreezeScope, HoldId, HoldState, JournalKind, Key, Leg, Limit, Message, Notice,
+    Operation, OrderId, Payment, Posted, Refusal, Rejection, Request, Slot, TenantId, Time,
+    TransferId,
 };
 
 use crate::hex;
@@ -70,7 +71,14 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
     ];
     let commands = commands.into_iter().chain(directory()).chain(state_cut(debit)).chain(orders());
     let allowed = request(Command::Transfer { debit, credit, amount, currency }).allowed(true);
-    let commands = commands.chain([notice(debit), allowed.command]);
+    let deferred = Command::Defer(Box::new(Deferred {
+        payer: debit,
+        deferral: Deferral::Review,
+        key: Key::from_u128(0x0102_0304),
+        order: None,
+        amount: Some(amount),
+    }));
+    let commands = commands.chain([notice(debit), allowed.command, deferred]);
     commands.into_iter().map(|command| (name(&command), command)).collect()
 }
 
@@ -214,6 +222,7 @@ fn name(command: &Command) -> &'static str {
         Command::Act { .. } => "act",
         Command::Deny { .. } => "deny",
         Command::Allow(_) => "allow",
+        Command::Defer(_) => "defer",
     }
 }
 
@@ -309,7 +318,7 @@ fn all<T: bincode::Encode>(values: &[T]) -> Vec<u8> {
 }
 
 /// The numbers of the small enums' variants: new ones only ever come at the end.
-pub(crate) fn small_enums() -> [(&'static str, Vec<u8>); 23] {
+pub(crate) fn small_enums() -> [(&'static str, Vec<u8>); 25] {
     let operations = [
         Operation::Open,
         Operation::Freeze,
@@ -354,6 +363,8 @@ pub(crate) fn small_enums() -> [(&'static str, Vec<u8>); 23] {
         ("journal-kind-order", all(&[JournalKind::Order])),
         ("journal-kind-refund", all(&[JournalKind::Refund])),
         ("operation-order", all(&[Operation::Make, Operation::Act])),
+        ("operation-deferral", all(&[Operation::Challenge, Operation::Review])),
+        ("deferral", all(&[Deferral::Challenge, Deferral::Review])),
         ("refusal-order", all(later_refusals)),
     ]
 }

@@ -211,7 +211,8 @@ impl State {
             | Command::Make { .. }
             | Command::Act { .. }
             | Command::Deny { .. }
-            | Command::Allow(_) => {
+            | Command::Allow(_)
+            | Command::Defer(_) => {
                 unreachable!(
                     "`channels.rs`, `denials.rs`, `directory.rs` and `products` have these"
                 )

@@ -367,7 +367,8 @@ fn change(command: &mut Command) {
         | Command::Make { .. }
         | Command::Act { .. }
         | Command::Deny { .. }
-        | Command::Allow(_) => {}
+        | Command::Allow(_)
+        | Command::Defer(_) => {}
     }
 }
 

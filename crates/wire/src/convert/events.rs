@@ -1,6 +1,6 @@
 //! Events: how a node writes a page of them, how a gateway reads it, and what their reader sees.
 
-use ledger::{AccountId, Currency, Event, EventId, EventPlace, codec};
+use ledger::{AccountId, Currency, Deferral, Event, EventId, EventPlace, codec};
 use products::repayment::{Kind, State};
 use products::{Happened, Judged};
 
@@ -54,7 +54,6 @@ pub fn event(
     (id, event): (EventId, &Event),
     (account, currency): (AccountId, Currency),
 ) -> v1::Event {
-    let money = |minor| Some(money(currency, minor));
     let shown = v1::Event {
         id: id.to_string(),
         // What a newer release has written, this one can only name.
@@ -67,6 +66,15 @@ pub fn event(
     let Some((happened, out_trade_no)) = Happened::read_numbered(&event.what) else { return shown };
     let shown =
         v1::Event { r#type: format!("paycore.{}.v1", word(&happened)), out_trade_no, ..shown };
+    with_details(shown, happened, (account, currency))
+}
+
+fn with_details(
+    shown: v1::Event,
+    happened: Happened,
+    (account, currency): (AccountId, Currency),
+) -> v1::Event {
+    let money = |minor| Some(money(currency, minor));
     match happened {
         Happened::ChargePaid { payer, amount } | Happened::OfferPaid { payer, amount } => {
             let (amount, payer_account) = (money(amount.minor()), account_name(payer));
@@ -110,6 +118,10 @@ pub fn event(
         Happened::RiskAllowed { about, .. } => {
             v1::Event { subject: judged(about, account), ..shown }
         }
+        Happened::RiskDeferred { about, amount, .. } => {
+            let amount = amount.and_then(|amount| money(amount.minor()));
+            v1::Event { subject: judged(about, account), amount, ..shown }
+        }
         Happened::CustomerChanged
         | Happened::PasswordChanged
         | Happened::PasswordLocked
@@ -131,6 +143,7 @@ fn judged(about: Judged, account: AccountId) -> String {
         Judged::Transfer(transfer) => transfer_name(transfer),
         Judged::Hold(hold) => hold_name(hold),
         Judged::Autopay(card) => card_name(account, card),
+        Judged::Request(key) => format!("requests/{:032x}", key.to_u128()),
     }
 }
 
@@ -152,6 +165,8 @@ fn word(happened: &Happened) -> String {
         Happened::OfferExpired { .. } => "offer.expired",
         Happened::RiskAllowed { is_default: false, .. } => "risk.allowed",
         Happened::RiskAllowed { is_default: true, .. } => "risk.allowed_by_default",
+        Happened::RiskDeferred { deferral: Deferral::Challenge, .. } => "risk.challenged",
+        Happened::RiskDeferred { deferral: Deferral::Review, .. } => "risk.held",
         Happened::EnvelopePaid { .. } => "envelope.paid",
         Happened::EnvelopeOpened { .. } => "envelope.opened",
         Happened::CardBound { .. } => "card.bound",

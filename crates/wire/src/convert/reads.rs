@@ -110,7 +110,9 @@ pub fn scoped_key<'a>(
             | Operation::Cut
             | Operation::Direct
             | Operation::Report
-            | Operation::Make,
+            | Operation::Make
+            | Operation::Challenge
+            | Operation::Review,
         ) => fields.account("subject", &asked.subject).map(AccountId::to_u128),
         None => None,
     };
