@@ -78,7 +78,7 @@ impl Spiller {
     }
 
     /// Waits until the spill before has left memory and the next one is frozen: for disks, and never for anything that needs the state
-    /// machine. Where no spill has room it does not wait; then the leader stops taking requests.
+    /// machine. Where the disk has no room for a spill, history gathers until a checkpoint takes it or the leader stops taking requests.
     async fn catch_up(&self) {
         let state = &self.shard.state;
         let Ok(turn) = Arc::clone(&self.turns).acquire_owned().await else { return };
