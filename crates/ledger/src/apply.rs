@@ -30,7 +30,7 @@ impl Ledger {
     ///
     /// # Panics
     /// When the log itself is wrong: an index that does not grow, or records fetched for another state. A replica that
-    /// sees that must stop, not answer.
+    /// sees that must stop, not answer. So must one on which a control account has something else than its open orders (I7).
     pub fn apply(&mut self, index: u64, batch: &Batch, fetched: &Fetched) -> Decided {
         assert!(index > self.index, "entry {index} after entry {}", self.index);
         assert_eq!(
@@ -64,6 +64,9 @@ impl Ledger {
         self.tell_due();
         self.answer_peers();
         self.answer_meta();
+        if let Err(violation) = self.audit_controls() {
+            panic!("entry {index}: {violation}");
+        }
         let finals = std::mem::take(&mut self.finals);
         let shares = std::mem::take(&mut self.shares);
         let errands = std::mem::take(&mut self.errands);

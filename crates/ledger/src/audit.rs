@@ -188,15 +188,29 @@ impl Ledger {
         if !self.orders.are_counted() || !self.sent.are_counted() {
             return Err(Violation::Awaited);
         }
-        let controls = self.totals.keys().filter(|(_, kind)| kind.control().is_some());
-        let mut sums: BTreeMap<(Currency, AccountKind), i128> =
-            controls.map(|control| (*control, 0)).collect();
+        let mut sums: BTreeMap<(Currency, AccountKind), i128> = BTreeMap::new();
         for order in self.orders.values() {
             let sum = sums.entry((order.currency, order.kind())).or_default();
             *sum = sum.saturating_add(order.balance.into());
         }
-        for ((currency, kind), orders) in sums {
-            let total = self.totals.get(&(currency, kind)).copied().unwrap_or_default();
+        self.compare_controls(&sums)?;
+        self.audit_controls()
+    }
+
+    /// Checks that each control account has what its open orders have (I7), by running sums. Takes no time to speak of: it is done after
+    /// every batch.
+    pub(crate) fn audit_controls(&self) -> Result<(), Violation> {
+        self.compare_controls(self.orders.balances())
+    }
+
+    fn compare_controls(
+        &self,
+        sums: &BTreeMap<(Currency, AccountKind), i128>,
+    ) -> Result<(), Violation> {
+        let controls = self.totals.keys().filter(|(_, kind)| kind.control().is_some());
+        for control @ &(currency, kind) in controls.chain(sums.keys()) {
+            let [total, orders] =
+                [&self.totals, sums].map(|sums| sums.get(control).copied().unwrap_or_default());
             if total != orders {
                 return Err(Violation::Orders { kind, currency, total, orders });
             }
@@ -221,5 +235,20 @@ impl Ledger {
         } else {
             Err(Violation::Digest)
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Batch, Books, Shards, Time};
+
+    #[test]
+    #[should_panic(expected = "entry 1: Repayment has 5 minor units of CNY, its orders have 0")]
+    fn money_in_transit_that_no_order_has_stops_the_next_entry() {
+        let mut ledger = Ledger::new(Books { shard: 0, shards: Shards::new(1).unwrap() });
+        ledger.totals.insert((Currency::CNY, AccountKind::Repayment), 5);
+        let fetched = ledger.begin_fetch();
+        ledger.apply(1, &Batch::new(Time(1), Vec::new()).unwrap(), &fetched);
     }
 }

@@ -1,6 +1,6 @@
 //! The orders that have not ended: what falls due of them, in log time, and whose accounts have to stay open for them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -8,6 +8,7 @@ use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 
 use crate::account::{Account, AccountKind};
+use crate::amount::Currency;
 use crate::buckets::Unsettled;
 use crate::codec;
 use crate::hash::{self, Fixed};
@@ -51,6 +52,18 @@ pub(crate) struct Orders {
     grouped: BTreeSet<(u128, OrderId)>,
     products: &'static dyn Products,
     digest: u128,
+    /// What they have together, in minor units: added up from the orders, and not from what was posted.
+    balances: Balances,
+}
+
+type Balances = BTreeMap<(Currency, AccountKind), i128>;
+
+/// Counts an order's money in, or out.
+fn count_balance(balances: &mut Balances, order: &Order, count: fn(i128, i128) -> i128) {
+    if order.balance > 0 {
+        let sum = balances.entry((order.currency, order.kind())).or_default();
+        *sum = count(*sum, order.balance.into());
+    }
 }
 
 impl Orders {
@@ -64,6 +77,7 @@ impl Orders {
             grouped: BTreeSet::new(),
             products: &NoProducts,
             digest: 0,
+            balances: Balances::new(),
         }
     }
 
@@ -123,6 +137,11 @@ impl Orders {
         self.open.values().map(|kept| &kept.order)
     }
 
+    /// What the orders of each currency and kind have together, in minor units.
+    pub(crate) const fn balances(&self) -> &Balances {
+        &self.balances
+    }
+
     pub(crate) fn unclaimed(&self, after: OrderId) -> impl Iterator<Item = &Order> {
         let ids = self.unclaimed.range((Bound::Excluded(after), Bound::Unbounded));
         ids.filter_map(|id| self.get(id))
@@ -143,7 +162,9 @@ impl Orders {
             grouped,
             products,
             digest,
+            balances,
         } = self;
+        count_balance(balances, &order, i128::saturating_add);
         if order.kind() == AccountKind::Unclaimed {
             unclaimed.insert(order.id);
         }
@@ -153,6 +174,7 @@ impl Orders {
             let awaited = before.and_then(|before| awaited(*products, &before.order));
             change(counts, awaited, awaits);
             if let Some(before) = before {
+                count_balance(balances, &before.order, i128::saturating_sub);
                 if let Some(watch) = products.watches(&before.order) {
                     watching.remove(&(watch, order.id));
                 }
@@ -172,6 +194,7 @@ impl Orders {
     /// Takes out an order that ends.
     pub(crate) fn remove(&mut self, id: &OrderId) {
         if let Some(Kept { order, part }) = self.open.remove(id) {
+            count_balance(&mut self.balances, &order, i128::saturating_sub);
             self.unclaimed.remove(id);
             if let Some(name) = self.products.group(&order) {
                 self.grouped.remove(&(name, *id));
