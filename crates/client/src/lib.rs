@@ -88,5 +88,5 @@ pub use tls::Tls;
 pub use unclaimed::Unclaimed;
 pub use views::{Account, Freeze, Hold, JournalKind, Position, Posting};
 pub use wire::convert::{
-    CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, RepaymentId, UnclaimedId,
+    CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, Portion, RepaymentId, UnclaimedId,
 };

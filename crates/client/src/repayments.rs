@@ -2,7 +2,10 @@
 
 use ledger::{AccountId, Currency, Time};
 use uuid::Uuid;
-use wire::convert::{CardId, RepaymentId, account_id, account_name, repayment_id, repayment_name};
+use wire::convert::{
+    CardId, Portion, RepaymentId, account_id, account_name, read_portion, repayment_id,
+    repayment_name, write_portion,
+};
 use wire::proto::v1;
 
 use crate::client::{Client, timed};
@@ -30,6 +33,7 @@ impl NewRepayment {
             card: card.into(),
             amount: Some(amount.into()),
             from_card: String::new(),
+            portion: write_portion(None).into(),
         };
         Self { message }
     }
@@ -38,6 +42,13 @@ impl NewRepayment {
     #[must_use]
     pub fn from_card(mut self, card: CardId) -> Self {
         self.message.from_card = card.to_string();
+        self
+    }
+
+    /// The same, with which it is kept how the payer came to the amount. Only for a card that he has bound.
+    #[must_use]
+    pub fn with_portion(mut self, portion: Portion) -> Self {
+        self.message.portion = write_portion(Some(portion)).into();
         self
     }
 
@@ -140,6 +151,8 @@ pub struct Repayment {
     pub currency: Currency,
     /// How much, in minor units.
     pub amount: i64,
+    /// How the payer came to that, if he has said.
+    pub portion: Option<Portion>,
     /// What it costs beside that, in minor units.
     pub fee: i64,
     /// Where it is in its life.
@@ -180,6 +193,7 @@ impl Repayment {
             payee: repayment.payee.clone(),
             currency,
             amount,
+            portion: read_portion(repayment.portion()),
             fee: money(repayment.fee.as_ref())?.0,
             state,
             paid_at: time(repayment.pay_time.as_ref()),

@@ -136,7 +136,7 @@ impl Part {
         let payer = payer.filter(|_| order.kind() == Some(AccountKind::Customer))?;
         let payees = Vec::new();
         match get_hot(action).ok()? {
-            customer::Action::Move(wanted) => {
+            customer::Action::Move(wanted) | customer::Action::Repay(wanted, _) => {
                 let (minor, currency) = (Some(wanted.amount.minor()), Some(wanted.currency));
                 Some(Self { by: "card", payer, payees, minor, currency })
             }

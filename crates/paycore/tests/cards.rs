@@ -346,11 +346,22 @@ fn repaid_by_its_bill(cluster: &Cluster, bank: &Bank, card: (AccountId, client::
         assert_eq!(sent["amount"]["amount"], asked, "{sent}");
         assert!(sent["bill"]["fetch_time"].is_string(), "{sent}");
         let wait = format!("repayment show {} --wait", sent["repayment"].as_str().unwrap());
-        assert_eq!(cluster.json(&wait)["state"], "done");
+        let shown = cluster.json(&wait);
+        assert_eq!((&shown["state"], &shown["portion"]), (&json!("done"), &json!(part)));
         let again = send(&flags);
         assert_eq!(again["replayed"], true, "{again}");
         assert_eq!((&again["repayment"], &again["amount"]), (&sent["repayment"], &sent["amount"]));
     }
+    let amount = json!({ "amount": 1, "currency": "CNY" });
+    let (payer, to) = (card.0.to_string(), card.1.to_string());
+    let body = json!({ "payer_account": payer, "card": to, "amount": amount, "portion": "free" });
+    let (status, sent) = post(&cluster.http, "/v1/repayments", "free", &body.to_string()).unwrap();
+    assert_eq!(status, 201, "{sent}");
+    let sent: Value = serde_json::from_str(&sent).unwrap();
+    let name = sent["resource"].as_str().unwrap();
+    cluster.json(&format!("repayment show {name} --wait"));
+    let (_, shown) = get(&cluster.http, &format!("/v1/{name}")).unwrap();
+    assert!(shown.contains(r#""portion":"free""#), "{shown}");
     let nothing = send("--full");
     assert!(
         nothing["bill"]["amount"]["amount"] == 0 && nothing["repayment"].is_null(),

@@ -74,7 +74,7 @@ fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Jud
     let action = codec::get_hot(action).ok()?;
     let about = if let Action::Pay(Payment { payee, from: None, .. }) = action {
         paid(payee, posted)
-    } else if let Action::Pay(_) | Action::Move(_) = action {
+    } else if let Action::Pay(_) | Action::Move(_) | Action::Repay(..) = action {
         Judged::Order(posted.made(AccountKind::Repayment, order.id.slot()))
     } else if let Action::Autopay(card, _) = action {
         Judged::Autopay(card)

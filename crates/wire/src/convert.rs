@@ -40,7 +40,7 @@ pub use audit::audit;
 pub use behalf::{Behalf, read_alias};
 pub use buckets::{FundedRefund, pending_balance};
 pub use charges::{ChargeTariff, charge, charge_id, new_charge};
-pub use products::customer::CardId;
+pub use products::customer::{CardId, Portion};
 
 pub use customers::{
     BoundCard, CardNumber, NewCard, bill, customer, customer_intent, named_card, new_card,
@@ -72,8 +72,8 @@ pub use reads::{
 };
 pub use refusal::{CredentialFault, FieldViolation, Forbidden, Refusal};
 pub use repayments::{
-    Banks, KnownBank, late_payment, new_repayment, repayment, repayment_id, repayment_kind,
-    unasked_payment,
+    Banks, KnownBank, late_payment, new_repayment, read_portion, repayment, repayment_id,
+    repayment_kind, unasked_payment, write_portion,
 };
 pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};

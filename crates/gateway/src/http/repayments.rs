@@ -36,9 +36,49 @@ pub(super) struct CreateRepayment {
     #[serde(default, deserialize_with = "quiet")]
     #[schema(pattern = "^card_[0-9a-fA-F]{16}$")]
     from_card: String,
+    /// How the payer came to the amount; the card's bill says what is asked for. Only for a card that he has bound.
+    #[serde(default)]
+    #[schema(nullable = false)]
+    portion: Option<Portion>,
 }
 
 impl Document for CreateRepayment {}
+
+/// How a payer came to the amount of a repayment. It is his word: a bill may have changed since he saw it.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Portion {
+    /// All that the card's bill asked for.
+    Full,
+    /// The least that it asked for.
+    Minimum,
+    /// A part of what it asked for.
+    Partial,
+    /// An amount of his own, whatever it asked for.
+    Free,
+}
+
+impl Portion {
+    const fn read(portion: v1::RepaymentPortion) -> Option<Self> {
+        match portion {
+            v1::RepaymentPortion::Unspecified => None,
+            v1::RepaymentPortion::Full => Some(Self::Full),
+            v1::RepaymentPortion::Minimum => Some(Self::Minimum),
+            v1::RepaymentPortion::Partial => Some(Self::Partial),
+            v1::RepaymentPortion::Free => Some(Self::Free),
+        }
+    }
+
+    const fn message(portion: Option<Self>) -> v1::RepaymentPortion {
+        match portion {
+            None => v1::RepaymentPortion::Unspecified,
+            Some(Self::Full) => v1::RepaymentPortion::Full,
+            Some(Self::Minimum) => v1::RepaymentPortion::Minimum,
+            Some(Self::Partial) => v1::RepaymentPortion::Partial,
+            Some(Self::Free) => v1::RepaymentPortion::Free,
+        }
+    }
+}
 
 /// Moves money from a card into its account.
 #[derive(Debug, Default, Deserialize, ToSchema)]
@@ -178,6 +218,10 @@ pub(super) struct Repayment {
     payee: String,
     /// How much.
     amount: Balance,
+    /// How the payer came to that; absent when he has not said.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    portion: Option<Portion>,
     /// What it costs beside that.
     fee: Balance,
     /// Where it is in its life.
@@ -206,6 +250,7 @@ pub(super) struct Repayment {
 impl From<v1::Repayment> for Repayment {
     fn from(repayment: v1::Repayment) -> Self {
         Self {
+            portion: Portion::read(repayment.portion()),
             name: repayment.name,
             kind: repayment.kind.into(),
             payer_account: repayment.payer_account,
@@ -240,13 +285,14 @@ impl From<v1::Repayment> for Repayment {
 pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateRepayment>) -> Answer {
     call.moves()?;
     call.charge()?;
-    let CreateRepayment { payer_account, card, amount, from_card } = body.0;
+    let CreateRepayment { payer_account, card, amount, from_card, portion } = body.0;
     let asked = v1::CreateRepaymentRequest {
         idempotency_key: key.0,
         payer_account,
         card,
         amount: amount.map(v1::Money::from),
         from_card,
+        portion: Portion::message(portion).into(),
     };
     Ok(done(call.doors.create_repayment(&call.grant, &asked, call.caller()).await?))
 }

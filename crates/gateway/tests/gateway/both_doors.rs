@@ -326,6 +326,7 @@ async fn repayments(run: &mut Run, lin: &str, wang: &str) {
             card: card.into(),
             amount: Some(yuan(units_minor)),
             from_card: String::new(),
+            portion: 0,
         })
     };
     let sent = run.ask(repay("card", lin, "banks/sim/cards/tok_1", 60)).await;

@@ -70,6 +70,7 @@ async fn a_filter_loses_no_line_to_a_replica_that_lags() {
         card: "sim/tok_lin".to_owned(),
         amount: Some(yuan(600)),
         from_card: String::new(),
+        portion: 0,
     };
     let name = cluster.repayments.create_repayment(repayment).await.unwrap().into_inner().resource;
 

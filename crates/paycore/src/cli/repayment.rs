@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use client::{
-    AccountId, Client, Freshness, Money, NewRepayment, Repayment, RepaymentId, RepaymentKind,
-    RepaymentStage, RepaymentState,
+    AccountId, Client, Freshness, Money, NewRepayment, Portion, Repayment, RepaymentId,
+    RepaymentKind, RepaymentStage, RepaymentState,
 };
 use ledger::{IdError, Time};
 use products::BusinessDate;
@@ -76,6 +76,9 @@ struct Send {
     /// The least that the card's bill asks for, instead of an amount
     #[arg(long, conflicts_with_all = ["amount", "currency"])]
     minimum: bool,
+    /// The amount is a part of what the card's bill asks for, and not one of the payer's own: that is kept with the repayment
+    #[arg(long, requires = "amount", conflicts_with_all = ["full", "minimum"])]
+    partial: bool,
     /// Another of the account's cards that pays, by its label or its name; the account does, when absent
     #[arg(long, value_name = "CARD")]
     from: Option<String>,
@@ -83,6 +86,19 @@ struct Send {
     key: KeyArg,
     #[command(flatten)]
     reach: Reach,
+}
+
+impl Send {
+    /// How the payer came to the amount. A card that is not bound has no bill.
+    fn portion(&self) -> Option<Portion> {
+        let said = [
+            (self.full, Portion::Full),
+            (self.minimum, Portion::Minimum),
+            (self.partial, Portion::Partial),
+            (!self.card.contains('/'), Portion::Free),
+        ];
+        said.into_iter().find_map(|(is_so, portion)| is_so.then_some(portion))
+    }
 }
 
 /// Show how far a repayment is
@@ -224,6 +240,10 @@ fn pay(
             super::card::find(&teller.connect().await?, payer, &args.card).await?.to_string()
         };
         let new = NewRepayment::new(payer, card, money);
+        let new = match args.portion() {
+            Some(portion) => new.with_portion(portion),
+            None => new,
+        };
         let new = match &args.from {
             Some(from) => {
                 new.from_card(super::card::find(&teller.connect().await?, payer, from).await?)
@@ -322,6 +342,8 @@ struct RepaymentView {
     #[serde(skip_serializing_if = "String::is_empty")]
     payee: String,
     amount: Amount,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    portion: Option<&'static str>,
     fee: Amount,
     state: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -354,6 +376,12 @@ impl RepaymentView {
             payer_account: repayment.payer.map(|payer| payer.to_string()),
             card: repayment.card.clone(),
             amount: Amount::new(repayment.amount, repayment.currency),
+            portion: repayment.portion.map(|portion| match portion {
+                Portion::Full => "full",
+                Portion::Minimum => "minimum",
+                Portion::Partial => "partial",
+                Portion::Free => "free",
+            }),
             state,
             pay_time: repayment.paid_at.map(time),
             value_date: repayment.value_date.clone(),
@@ -369,6 +397,7 @@ impl RepaymentView {
 impl Show for RepaymentView {
     fn text(&self, paint: Paint) -> String {
         let paid = self.pay_time.as_ref().map(|at| format!(", paid {at}")).unwrap_or_default();
+        let portion = self.portion.map(|portion| format!(" ({portion})")).unwrap_or_default();
         let counted = match self.value_date.as_str() {
             "" => String::new(),
             date => format!(", counted {date}"),
@@ -386,7 +415,7 @@ impl Show for RepaymentView {
                 "to         {}",
                 account(if self.payee.is_empty() { &self.card } else { &self.payee })
             ),
-            format!("amount     {}, fee {}", self.amount, self.fee),
+            format!("amount     {}{portion}, fee {}", self.amount, self.fee),
             format!(
                 "state      {}{paid}{counted}, bank asked {} times",
                 self.state, self.inquiries

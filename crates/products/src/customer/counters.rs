@@ -5,6 +5,7 @@ use bincode::{Decode, Encode};
 use ledger::{Limit, codec};
 
 use super::cycle::Attempt;
+use super::order::Portion;
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::refused::Refused;
@@ -62,8 +63,16 @@ pub(super) struct Counted {
     on: BusinessDate,
     minor: u64,
     counts: Vec<Count>,
-    /// The autopay that made the order, if one did.
-    pub(super) attempt: Appended<Option<Attempt>>,
+    pub(super) origin: Appended<Origin>,
+}
+
+/// How an order came about.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Origin {
+    /// The autopay that made it, if one did.
+    pub(super) attempt: Option<Attempt>,
+    /// How its customer came to its amount, if he has said.
+    pub(super) portion: Appended<Option<Portion>>,
 }
 
 impl Counters {
@@ -97,7 +106,7 @@ impl Counters {
             self.0.push(Counter { count: *count, on: today, used });
         }
         let counts = limits.iter().map(|(count, _)| *count).collect();
-        Ok(Counted { on: today, minor, counts, attempt: Appended(None) })
+        Ok(Counted { on: today, minor, counts, origin: Appended::default() })
     }
 
     /// An order has ended. If it has moved its money it goes on to count, in the periods in which it was made.

@@ -25,7 +25,7 @@ pub use autopay::{Autopay, Bill, End, MINUTES_A_DAY, Part, Schedule, TRIES_MAX, 
 pub use counters::{Count, Counters};
 pub use cycle::DECLINES_MAX;
 pub use identity::{CLASS_MAX, Identity};
-pub use order::{Action, Terms, Wanted};
+pub use order::{Action, Portion, Terms, Wanted};
 pub(crate) use order::{decide, payee};
 pub(crate) use owner::owner_of;
 pub use owner::{OWNER_ACCOUNTS_MAX, Owner};

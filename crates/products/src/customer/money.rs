@@ -2,8 +2,7 @@
 
 use ledger::{AccountKind, Draw, Limit, Making, Order, Present, Rejection};
 
-use super::counters::Count;
-use super::cycle::Attempt;
+use super::counters::{Count, Origin};
 use super::order::Wanted;
 use super::owner::Others;
 use super::{Body, Card, CardId};
@@ -32,7 +31,7 @@ pub(super) fn payers_card(body: &Body, card: CardId) -> Result<BankCard, Rejecti
 pub(super) fn moves(
     body: &mut Body,
     wanted: Wanted,
-    attempt: Option<Attempt>,
+    origin: Origin,
     (customer, present): (&Order, Present<'_>),
 ) -> Result<Making, Rejection> {
     let Wanted { kind, card, from, amount, .. } = wanted;
@@ -80,7 +79,7 @@ pub(super) fn moves(
     let limits = limits.into_iter().filter_map(|(counts, limit)| counts.then_some(limit));
     let limits: Vec<_> = limits.collect();
     let mut counted = body.count((today, requested), &limits, &others)?;
-    counted.attempt.0 = attempt;
+    counted.origin.0 = origin;
 
     let is_paid = from.is_none();
     let counted = (!limits.is_empty()).then(|| (customer.id, counted.encode()));

@@ -7,14 +7,14 @@ use ledger::{
 };
 
 use super::autopay::{Autopay, Bill, End, Part, Schedule};
-use super::counters::{Counted, Counters};
+use super::counters::{Counted, Counters, Origin};
 use super::identity::Identity;
 use super::password::{self, Proof};
 use super::payment::{self, Payment};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
 use crate::appended::Appended;
 use crate::event::Happened;
-use crate::repayment::{CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
+use crate::repayment::{self, CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
 
 /// What a customer is made with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -64,6 +64,29 @@ pub enum Action {
     Remind(CardId, u8),
     /// As [`Self::Identify`], and to count his limits together with those of this owner's other accounts.
     IdentifyAs(Identity, Owner),
+    /// As [`Self::Move`], and to keep with a repayment how he came to its amount.
+    Repay(Wanted, Portion),
+}
+
+/// How a customer came to the amount of a repayment 全额或部分还款. It is his word: a bill may have changed since he saw it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Portion {
+    /// All that the card's bill asked for.
+    Full,
+    /// The least that it asked for.
+    Minimum,
+    /// A part of what it asked for.
+    Partial,
+    /// An amount of his own, whatever it asked for.
+    Free,
+}
+
+impl Portion {
+    /// What a repayment's terms say of it.
+    #[must_use]
+    pub fn of(terms: &repayment::Terms) -> Option<Self> {
+        Counted::read(&terms.counted.as_ref()?.1)?.origin.0.portion.0
+    }
 }
 
 /// Money that he wants to move.
@@ -145,6 +168,7 @@ pub(crate) fn payee(action: &[u8]) -> Option<AccountId> {
         | Action::Limit(_)
         | Action::Autopay(..)
         | Action::Move(_)
+        | Action::Repay(..)
         | Action::Owes(..)
         | Action::Password { .. }
         | Action::Prove(_)
@@ -235,10 +259,9 @@ fn ask(
         }
         Action::Limit(day_max) => body.day_max = day_max,
         Action::Autopay(card, schedule) => reschedule(&mut body, card, schedule, now)?,
-        Action::Move(wanted) => {
-            body.use_password(now)?;
-            let makes = money::moves(&mut body, wanted, None, (order, present))?;
-            return Ok(Step { makes: Some(makes), ..body.step() });
+        Action::Move(wanted) => return moved(body, (wanted, None), (order, present)),
+        Action::Repay(wanted, portion) => {
+            return moved(body, (wanted, Some(portion)), (order, present));
         }
         Action::Password { old, new } => return Ok(password::change(body, (old, new), now)),
         Action::Prove(proof) => return password::prove(body, proof, now),
@@ -267,6 +290,17 @@ fn ask(
     Ok(Step { reports: changed.and_then(|changed| changed.to(body.account)), ..body.step() })
 }
 
+fn moved(
+    mut body: Body,
+    (wanted, portion): (Wanted, Option<Portion>),
+    (order, present): (&Order, Present<'_>),
+) -> Result<Step, Rejection> {
+    body.use_password(present.now)?;
+    let origin = Origin { attempt: None, portion: Appended(portion) };
+    let makes = money::moves(&mut body, wanted, origin, (order, present))?;
+    Ok(Step { makes: Some(makes), ..body.step() })
+}
+
 /// What a customer hears of an action that only sets something.
 const fn changed(action: &Action) -> Option<Happened> {
     match *action {
@@ -279,6 +313,7 @@ const fn changed(action: &Action) -> Option<Happened> {
             Some(Happened::CustomerChanged)
         }
         Action::Move(_)
+        | Action::Repay(..)
         | Action::Owes(..)
         | Action::Password { .. }
         | Action::Prove(_)
@@ -349,7 +384,7 @@ fn bind(body: &mut Body, card: Card) -> Result<(), Rejection> {
 fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
     let Some(counted) = Counted::read(note) else { return body.step() };
     body.counters.end(&counted, has_moved);
-    let declined = counted.attempt.0.filter(|_| !has_moved);
+    let declined = counted.origin.0.attempt.filter(|_| !has_moved);
     let reports = declined.and_then(|attempt| body.declined(attempt, now));
     Step { reports, ..body.step() }
 }
@@ -396,7 +431,8 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
                 let wanted = Wanted { kind, card, from, amount, currency };
                 // What is refused has taken nothing of any limit.
                 let mut after = body.clone();
-                let makes = money::moves(&mut after, wanted, Some(attempt), (order, present))?;
+                let origin = Origin { attempt: Some(attempt), ..Origin::default() };
+                let makes = money::moves(&mut after, wanted, origin, (order, present))?;
                 after.repaid(card);
                 body = after;
                 Ok(makes)

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ledger::{AccountId, Amount, Command, Currency, Directory, Key, Order, TenantId, Time};
 use products::bank::Word;
-use products::customer::{Action, CardId, Wanted};
+use products::customer::{Action, CardId, Portion, Wanted};
 use products::repayment::{self, Bank, BankCard, Body, CARD_BYTES_MAX, Kind, State, Terms};
 use products::tables::BankDays;
 
@@ -121,14 +121,25 @@ pub fn new_repayment<'a>(
     if from.is_none() && !asked.from_card.is_empty() {
         fields.wrong("from_card", "accounts/acc_…/cards/card_…, a card of the payer's");
     }
+    let portion =
+        v1::RepaymentPortion::try_from(asked.portion).map(read_portion).unwrap_or_else(|_| {
+            fields.wrong(
+                "portion",
+                "REPAYMENT_PORTION_FULL, _MINIMUM, _PARTIAL or _FREE, or nothing",
+            );
+            None
+        });
     if let Some(card) = bound_card(&asked.card) {
         let money = fields.money(asked.amount.as_ref());
         let (payer, money) = fields.done(payer.zip(money))?;
-        let pay = moves((key, tenant), payer, (Kind::Repayment, card, from), money);
+        let pay = moves((key, tenant), payer, (Kind::Repayment, card, from), (money, portion));
         return Ok(NewOrder { make: None, pay });
     }
     if from.is_some() {
         fields.wrong("from_card", "only for a card that its payer has bound");
+    }
+    if portion.is_some() {
+        fields.wrong("portion", "only for a card that its payer has bound");
     }
     let card = banks.card(&mut fields, &asked.card);
     let money = fields.money(asked.amount.as_ref());
@@ -152,10 +163,11 @@ fn moves(
     (key, tenant): (Key, TenantId),
     account: AccountId,
     (kind, card, from): (Kind, CardId, Option<CardId>),
-    (amount, currency): (Amount, Currency),
+    ((amount, currency), portion): ((Amount, Currency), Option<Portion>),
 ) -> Intent {
     let wanted = Wanted { kind, card, from, amount, currency };
-    let (order, action) = (customer_of(tenant, account), Action::Move(wanted).encode());
+    let action = portion.map_or(Action::Move(wanted), |portion| Action::Repay(wanted, portion));
+    let (order, action) = (customer_of(tenant, account), action.encode());
     let moves = intent(key, tenant, Command::Act { order, action });
     Intent { made: Some(Made::RepaymentIn(account.slot())), payer: Some(account), ..moves }
 }
@@ -173,7 +185,7 @@ fn own<'a>(
     let card = fields.card("card", card);
     let money = fields.money(amount);
     let ((account, card), money) = fields.done(card.zip(money))?;
-    Ok(moves((key, tenant), account, (kind, card, None), money))
+    Ok(moves((key, tenant), account, (kind, card, None), (money, None)))
 }
 
 impl ToIntent for v1::CreateTopUpRequest {
@@ -318,6 +330,31 @@ pub fn repayment(
         value_date: value_date.unwrap_or_default(),
         progress: progress.into_iter().map(reached).collect(),
         manual_time: payment.and_then(|payment| payment.manual_since(now)).map(timestamp),
+        portion: write_portion(Portion::of(&terms)).into(),
+    }
+}
+
+/// How a payer came to an amount; `None` when he has not said.
+#[must_use]
+pub const fn read_portion(portion: v1::RepaymentPortion) -> Option<Portion> {
+    match portion {
+        v1::RepaymentPortion::Unspecified => None,
+        v1::RepaymentPortion::Full => Some(Portion::Full),
+        v1::RepaymentPortion::Minimum => Some(Portion::Minimum),
+        v1::RepaymentPortion::Partial => Some(Portion::Partial),
+        v1::RepaymentPortion::Free => Some(Portion::Free),
+    }
+}
+
+/// The same as it travels.
+#[must_use]
+pub const fn write_portion(portion: Option<Portion>) -> v1::RepaymentPortion {
+    match portion {
+        None => v1::RepaymentPortion::Unspecified,
+        Some(Portion::Full) => v1::RepaymentPortion::Full,
+        Some(Portion::Minimum) => v1::RepaymentPortion::Minimum,
+        Some(Portion::Partial) => v1::RepaymentPortion::Partial,
+        Some(Portion::Free) => v1::RepaymentPortion::Free,
     }
 }
 

@@ -139,6 +139,7 @@ impl Customer {
             idempotency_key: key(transfer),
             payer_account: transfer.debit.to_string(),
             card,
+            portion: v1::RepaymentPortion::Unspecified.into(),
             amount: Some(money(transfer.amount)),
         };
         let paid = self.ask(&self.methods.repay, &repayment).await?;
