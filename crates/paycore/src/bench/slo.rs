@@ -24,6 +24,7 @@ enum Measure {
     P999,
     Max,
     CalmP99,
+    MidnightP99Percent,
     PauseMax,
     PostedPerS,
     AttemptsPerS,
@@ -39,8 +40,7 @@ enum Comparison {
     Above,
 }
 
-const MEASURES: &str =
-    "p50, p90, p99, p999, max, calm_p99, pause_max, posted_per_s, attempts_per_s, unknown, retries";
+const MEASURES: &str = "p50, p90, p99, p999, max, calm_p99, midnight_p99_percent, pause_max, posted_per_s, attempts_per_s, unknown, retries";
 
 impl Objective {
     /// Whether a run reached it; if not, what it reached instead. One that was steered reaches none: a pause makes any latency.
@@ -113,6 +113,7 @@ impl Measure {
             "p999" => Self::P999,
             "max" => Self::Max,
             "calm_p99" => Self::CalmP99,
+            "midnight_p99_percent" => Self::MidnightP99Percent,
             "pause_max" => Self::PauseMax,
             "posted_per_s" => Self::PostedPerS,
             "attempts_per_s" => Self::AttemptsPerS,
@@ -131,7 +132,11 @@ impl Measure {
             | Self::Max
             | Self::CalmP99
             | Self::PauseMax => true,
-            Self::PostedPerS | Self::AttemptsPerS | Self::Unknown | Self::Retries => false,
+            Self::MidnightP99Percent
+            | Self::PostedPerS
+            | Self::AttemptsPerS
+            | Self::Unknown
+            | Self::Retries => false,
         }
     }
 
@@ -143,6 +148,8 @@ impl Measure {
             Self::P999 => summary.latency_us.p999,
             Self::Max => summary.latency_us.max,
             Self::CalmP99 => summary.latency_us_calm.unwrap_or(summary.latency_us).p99,
+            // A run that has no midnight meets no bound on it.
+            Self::MidnightP99Percent => summary.midnight_p99_percent().unwrap_or(u64::MAX),
             Self::PauseMax => summary.pause_max_us,
             Self::PostedPerS => summary.posted_per_s,
             Self::AttemptsPerS => summary.attempts_per_s,
@@ -168,6 +175,7 @@ mod tests {
         assert!(missed("posted_per_s>=150000").is_some());
         assert_eq!(missed("p99>=99999us"), None);
         assert!(missed("pause_max<=5s").is_some() && missed("pause_max<=5001ms").is_none());
+        assert!(missed("midnight_p99_percent<=500").is_some(), "there was none");
         for wrong in
             ["p99", "p99=1s", "p98<1s", "p99<100", "posted_per_s>1s", "p99<=", "unknown<=-1"]
         {

@@ -253,6 +253,15 @@ impl Summary {
         self
     }
 
+    /// p99 at midnight, in hundredths of what it was before, rounded up; `None` of a run that lacks either.
+    pub(super) fn midnight_p99_percent(&self) -> Option<u64> {
+        let p99 = |name| {
+            let phase = self.phases.iter().find(|phase| phase.name == name && phase.ended > 0)?;
+            Some(phase.latency_us.p99.max(1))
+        };
+        Some(p99("midnight")?.saturating_mul(100).div_ceil(p99("before")?))
+    }
+
     /// The summary beside an earlier run's, if there is one.
     pub(super) fn beside(mut self, earlier: Option<&Baseline>) -> serde_json::Result<Self> {
         if let Some(earlier) = earlier {
