@@ -1,5 +1,5 @@
-//! Ten thousand tries to refund and to share the same payments, all at once and over a leader's death: of no payment more goes out than
-//! came in.
+//! Ten thousand tries to refund and to share the same payments, and as many to capture parts of the same holds, all at once and over a
+//! leader's death: of no payment more goes out than came in.
 
 #![allow(
     clippy::unwrap_used,
@@ -12,6 +12,7 @@
 mod support;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use client::{
     AccountId, Amount, ChargeId, ChargeRequest, ChargeState, Currency, Error, Freshness, Money,
@@ -28,6 +29,9 @@ const CHARGES: u64 = 20;
 const TRIES: u64 = 10_000;
 const PAID: u64 = 10_000;
 
+/// Tries that race for one payment: together they ask for more than twice of it.
+const RACERS: u64 = 50;
+
 /// How many wait for their answers at a time.
 const AT_ONCE: usize = 128;
 
@@ -43,17 +47,23 @@ fn money(minor: u64) -> Money {
     Money::minor(minor, Currency::CNY).unwrap()
 }
 
-/// One try: each charge is tried in turn, by refunds and by shares.
-fn attempt(number: u64, charges: &[ChargeId]) -> (usize, bool, u64, ChargeRequest) {
-    let place = usize::try_from(number % CHARGES).unwrap();
-    let (is_refund, minor) = (!(number / CHARGES).is_multiple_of(3), 50 + number % 977);
-    let amount = Amount::from_minor(minor).unwrap();
-    let request = if is_refund {
-        ChargeRequest::refund(charges[place], amount)
-    } else {
-        ChargeRequest::share(charges[place], &[(account(PARTNER), amount)])
-    };
-    (place, is_refund, minor, request)
+/// Of which payment a try asks for how much. Those of one follow each other, and so are under way together.
+fn racer(number: u64) -> (usize, Amount) {
+    (usize::try_from(number / RACERS).unwrap(), money(50 + number * 389 % 977).amount)
+}
+
+/// Makes all tries, and kills a leader in the middle of them.
+fn race<T>(cluster: &mut Cluster, bank: &Bank, ask: impl AsyncFn(u64) -> T) -> Vec<T> {
+    let (leader, mut told) = (cluster.leader_of(0), Vec::new());
+    let mut asking =
+        futures::stream::iter((0..TRIES).map(|number| ask(number))).buffer_unordered(AT_ONCE);
+    while let Some(answer) = bank.runtime.block_on(asking.next()) {
+        told.push(answer);
+        if told.len() == 3_333 {
+            cluster.kill_node(leader);
+        }
+    }
+    told
 }
 
 #[test]
@@ -63,26 +73,20 @@ fn ten_thousand_tries_take_no_more_than_was_paid() {
     let bank = Bank::open(&cluster.endpoint);
     let charges = prepare(&bank);
 
-    let ask = |number| {
-        let (place, is_refund, minor, request) = attempt(number, &charges);
-        let client = bank.client.clone();
-        async move {
-            loop {
-                match client.send_charge(&request).await {
-                    Ok(_) => return (place, is_refund, minor),
-                    Err(Error::Rejected { .. }) => return (place, is_refund, 0),
-                    Err(why) => assert!(why.is_retryable(), "{why:?}"),
-                }
+    let told = race(&mut cluster, &bank, async |number| {
+        let ((place, amount), is_refund) = (racer(number), !number.is_multiple_of(3));
+        let request = if is_refund {
+            ChargeRequest::refund(charges[place], amount)
+        } else {
+            ChargeRequest::share(charges[place], &[(account(PARTNER), amount)])
+        };
+        loop {
+            match bank.client.send_charge(&request).await {
+                Ok(_) => return (place, is_refund, amount.minor()),
+                Err(Error::Rejected { .. }) => return (place, is_refund, 0),
+                Err(why) => assert!(why.is_retryable(), "{why:?}"),
             }
         }
-    };
-    let told: Vec<(usize, bool, u64)> = std::thread::scope(|scope| {
-        let asked = scope.spawn(|| {
-            let asking = futures::stream::iter((0..TRIES).map(ask)).buffer_unordered(AT_ONCE);
-            bank.runtime.block_on(asking.collect())
-        });
-        cluster.kill_node(cluster.leader_of(0));
-        asked.join().unwrap()
     });
     judge(&bank, &charges, &told);
 
@@ -96,6 +100,48 @@ fn ten_thousand_tries_take_no_more_than_was_paid() {
 }
 
 #[test]
+fn ten_thousand_partial_captures_take_no_more_than_was_held() {
+    let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, "");
+    cluster.introduced();
+    let bank = Bank::open(&cluster.endpoint);
+    // The customer lives with the leader that dies, and the shop on another shard.
+    let (customer, shop, all) = (account(0), account(1), TRIES / RACERS * PAID);
+    let open = |who| Request::open_account(Currency::CNY).with_account(who);
+    for opened in bank.answers(&[&open(customer).with_opening(money(all).amount), &open(shop)]) {
+        opened.unwrap();
+    }
+    let place = |_| Request::place_hold(customer, shop, money(PAID), Duration::from_secs(3_600));
+    let placed: Vec<Request> = (0..TRIES / RACERS).map(place).collect();
+    let placed = bank.answers(&placed.iter().collect::<Vec<_>>()).into_iter();
+    let holds: Vec<_> = placed.map(|placed| placed.unwrap().hold.unwrap()).collect();
+
+    let told = race(&mut cluster, &bank, async |number| {
+        // Somebody wants every fourth hold released while it is captured.
+        let ((place, amount), is_void) = (racer(number), number % (4 * RACERS) == 9);
+        let capture = Request::post_hold(holds[place], Some(amount), false);
+        let (request, minor) =
+            if is_void { (Request::void_hold(holds[place]), 0) } else { (capture, amount.minor()) };
+        loop {
+            match bank.client.send(&request).await {
+                Ok(_) => return (place, minor),
+                Err(Error::Rejected { .. }) => return (place, 0),
+                Err(why) => assert!(why.is_retryable(), "{why:?}"),
+            }
+        }
+    });
+    for (place, id) in holds.iter().enumerate() {
+        let read = || bank.runtime.block_on(bank.client.hold(*id, Freshness::Linearizable));
+        let found = until("the hold can be read", || read().ok());
+        let captured: u64 = told.iter().filter(|one| one.0 == place).map(|one| one.1).sum();
+        assert!(found.posted == signed(captured) && captured <= PAID, "{captured} of {found:?}");
+        assert!(place % 4 == 0 || captured > PAID * 8 / 10, "nearly all of it went: {found:?}");
+    }
+    let captured: u64 = told.iter().map(|(_, minor)| minor).sum();
+    arrives(&bank, [(shop, signed(captured)), (customer, signed(all - captured))]);
+    eprintln!("{captured} captured of {all}");
+}
+
+#[test]
 fn refunds_that_a_large_merchant_funds_take_no_more_either() {
     let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, "");
     cluster.introduced();
@@ -105,7 +151,8 @@ fn refunds_that_a_large_merchant_funds_take_no_more_either() {
 
     // Each of them twice, under one key.
     let ask = async |number: u64| {
-        let (place, _, minor, _) = attempt(number / 2, &charges);
+        let (place, minor) =
+            (usize::try_from(number / 2 % CHARGES).unwrap(), 50 + number / 2 % 977);
         let request = ChargeRequest::refund(charges[place], money(minor).amount)
             .with_key((number / 2).to_string());
         loop {
@@ -166,9 +213,13 @@ fn settled_in_buckets(cluster: &Cluster, bank: &Bank, shop: AccountId) -> Vec<Ch
 fn prepare(bank: &Bank) -> Vec<ChargeId> {
     let open = |number| {
         let open = Request::open_account(Currency::CNY).with_account(account(number));
-        if number == CUSTOMER { open.with_opening(money(CHARGES * PAID).amount) } else { open }
+        if number == CUSTOMER {
+            open.with_opening(money(TRIES / RACERS * PAID).amount)
+        } else {
+            open
+        }
     };
-    let opens: Vec<Request> = (0..CHARGES).chain([CUSTOMER, PARTNER]).map(open).collect();
+    let opens: Vec<Request> = (0..TRIES / RACERS).chain([CUSTOMER, PARTNER]).map(open).collect();
     for opened in bank.answers(&opens.iter().collect::<Vec<_>>()) {
         opened.unwrap();
     }
@@ -181,7 +232,7 @@ fn prepare(bank: &Bank) -> Vec<ChargeId> {
             made
         })
     };
-    (0..CHARGES).map(charge).collect()
+    (0..TRIES / RACERS).map(charge).collect()
 }
 
 fn judge(bank: &Bank, charges: &[ChargeId], told: &[(usize, bool, u64)]) {
@@ -202,7 +253,7 @@ fn judge(bank: &Bank, charges: &[ChargeId], told: &[(usize, bool, u64)]) {
         shared += out;
     }
     arrives(bank, [(account(CUSTOMER), signed(refunded)), (account(PARTNER), signed(shared))]);
-    eprintln!("{refunded} refunded and {shared} shared of {}", CHARGES * PAID);
+    eprintln!("{refunded} refunded and {shared} shared of {}", TRIES / RACERS * PAID);
 }
 
 /// Accounts come to have so much and no more, and the books stand.

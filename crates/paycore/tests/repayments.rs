@@ -9,6 +9,8 @@
     reason = "a test that cannot go on has failed"
 )]
 
+#[path = "repayments/customers.rs"]
+mod customers;
 mod support;
 
 use std::collections::BTreeMap;

@@ -19,10 +19,13 @@ impl BankSim {
             "bank-sim --listen {address} --secret bank.secret --data bank.jsonl --files-at-once {manners}"
         );
         let log = cluster.home.path().join("bank.log");
-        let log = std::fs::File::options().create(true).append(true).open(log);
+        let log = std::fs::File::options().create(true).append(true).open(log).unwrap();
         let mut command = cluster.process();
-        command.args(words.split_whitespace()).stdin(Stdio::null()).stdout(log.unwrap());
-        let process = command.stderr(Stdio::null()).spawn().unwrap();
+        command
+            .args(words.split_whitespace())
+            .stdin(Stdio::null())
+            .stdout(log.try_clone().unwrap());
+        let process = command.stderr(log).spawn().unwrap();
         until("the bank opens", || TcpStream::connect(address).ok());
         Self { address: address.to_owned(), process }
     }
