@@ -309,7 +309,7 @@ pub(crate) fn write(
     is_spilled: impl FnOnce(),
 ) -> Result<Published, StoreError> {
     let log_index = LogIndex(meta.last_log_id.map_or(0, |last| last.index));
-    spill::write(checkpoints, image.take_history(), log_index)?;
+    spill::write(checkpoints, image.take_history(), log_index, None)?;
     is_spilled();
     let mut writer = checkpoints.begin()?;
     for (name, value) in image.take_pages() {

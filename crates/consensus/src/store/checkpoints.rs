@@ -22,17 +22,18 @@
 //! would draw the same numbers, and each remove what the other has written and not named yet.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeSet, VecDeque},
     mem,
     path::{Path, PathBuf},
     sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak},
 };
 
 use super::{
-    Checkpoint, Cold, Files, FilterOf, LogIndex, Pages, StateStore, StoreError, Volume,
+    Checkpoint, Cold, Files, FilterOf, Left, LogIndex, Pages, StateStore, StoreError, Volume,
     VolumeFacts, aside,
     current::{self, GENERATIONS_MAX, Manifest},
     pages::{self, Generation},
+    spill,
     sweep::{sweep, sweep_below},
 };
 
@@ -58,6 +59,8 @@ pub struct Checkpoints {
     turn_ended: Condvar,
     /// The generation that was opened last, while somebody reads it.
     open: Mutex<Option<(u64, Weak<Generation>)>>,
+    /// What an earlier life had spilled, in the order of the log.
+    pub(super) left: Mutex<VecDeque<Left>>,
 }
 
 #[derive(Debug)]
@@ -128,6 +131,7 @@ impl Checkpoints {
             Err(why @ StoreError::Corrupt { .. }) => return Err(corrupt(why)),
             manifest => manifest?,
         };
+        let left = Mutex::new(spill::left(&*parts.files, dir, &manifest)?);
         sweep(&parts, dir, &manifest)?;
         let (mut passed_over, mut bad) = (Vec::new(), Vec::new());
         let mut loaded = None;
@@ -152,7 +156,7 @@ impl Checkpoints {
             Some((checkpoint, image, volumes)) => (Some((checkpoint, image)), volumes),
             None => (None, Vec::new()),
         };
-        let checkpoints = Self::new(dir, parts, manifest);
+        let checkpoints = Self { left, ..Self::new(dir, parts, manifest) };
         if passed_over.is_empty() && !is_older_gone {
             checkpoints.cold.set(volumes, &checkpoints.state().manifest);
         } else {
@@ -215,7 +219,8 @@ impl Checkpoints {
             leftovers_below: None,
         };
         let (dir, cold, state) = (dir.to_path_buf(), Arc::default(), Mutex::new(state));
-        Self { dir, parts, cold, state, turn_ended: Condvar::new(), open: Mutex::default() }
+        let (open, left) = Default::default();
+        Self { dir, parts, cold, state, turn_ended: Condvar::new(), open, left }
     }
 
     /// Waits until whatever is being written or received has come to its end, and has nothing more begun; a merge is given

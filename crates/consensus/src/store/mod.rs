@@ -81,10 +81,11 @@ pub use sim_files::{Fault, Lost, SimFiles};
 pub use sled::SledStore;
 pub use snapshot::{CHUNK_LEN_MAX, Chunk, FileNumber, Offer, OfferedFile, Snapshot};
 pub(crate) use snapshot::{frame, frame_lens};
+pub use spill::Earlier;
 pub use state_store::{
     BATCH_LEN_MAX, GenerationReader, GenerationWriter, PAGE_LEN_MAX, Page, StateStore,
 };
 pub use volume::{
-    FilterItem, FilterOf, Interval, LogIndex, LogTimeMs, MadeMs, Range, RangeRev, Sought, Stretch,
-    Volume, VolumeFacts, VolumePlan, VolumeWriter, at_once,
+    FilterItem, FilterOf, Interval, Left, LogIndex, LogTimeMs, MadeMs, Range, RangeRev, Sought,
+    Stretch, Volume, VolumeFacts, VolumePlan, VolumeWriter, at_once,
 };

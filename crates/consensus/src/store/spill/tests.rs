@@ -1,7 +1,8 @@
 use crate::store::{
-    Checkpoints, Files, LogIndex, StoreError, at_once,
+    Checkpoints, Earlier, Files, LogIndex, StoreError, at_once,
     sample::{
-        self, STEP, all_of, dir, histories, history, interval, sim_parts, spill, step_of, write,
+        self, STEP, all_of, digest, dir, histories, history, interval, sim_parts, spill, step_of,
+        write,
     },
     sim_files::SimFiles,
 };
@@ -115,4 +116,62 @@ fn a_snapshot_overtakes_a_spill_that_is_under_way() {
     });
     assert!(matches!(spilled, Err(StoreError::Superseded)));
     assert_eq!((all_of(&receiver.cold()), volume_files(&disk)), (histories(5), 5));
+}
+
+/// Spills a step by a copy of what an earlier life had, if that has this digest.
+fn again(checkpoints: &Checkpoints, step: u64, digest: u128) -> bool {
+    let Earlier::Ends(left) = checkpoints.spilled_earlier(LogIndex(step * STEP)) else {
+        return false;
+    };
+    checkpoints.spill_again(interval(step), digest, &left).expect("a whole disk")
+}
+
+#[test]
+fn what_an_earlier_life_has_spilled_is_copied_if_it_is_the_same() {
+    let disk = SimFiles::default();
+    drop(shard(&disk, 1, 4));
+    let checkpoints = shard(&disk, 0, 0);
+    assert!(matches!(checkpoints.spilled_earlier(LogIndex(STEP + 1)), Earlier::GoesOn));
+    assert!(again(&checkpoints, 2, digest(&history(2))));
+    assert!(!again(&checkpoints, 3, digest(&history(3)) + 1), "it has other records");
+    spill(&checkpoints, 3).expect("a whole disk");
+    assert!(again(&checkpoints, 4, digest(&history(4))));
+    assert!(matches!(checkpoints.spilled_earlier(LogIndex(4 * STEP + 1)), Earlier::Nothing));
+    sample::write_image(&checkpoints, 4).expect("a whole disk");
+    drop(checkpoints);
+    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    assert_eq!((step_of(&checkpoints, &opened), volume_files(&disk)), (4, 4));
+}
+
+#[test]
+fn no_bad_byte_of_an_earlier_life_is_copied() {
+    let disk = SimFiles::default();
+    let checkpoints = shard(&disk, 1, 2);
+    let facts = *checkpoints.cold().volumes().last().expect("it was spilled").facts();
+    let path = dir().join(facts.file_name());
+    let mut whole = Vec::new();
+    let file = disk.open(&path).expect("a file");
+    crate::store::read_through(&*file, |bytes| whole.extend(bytes)).expect("readable");
+    drop(checkpoints);
+
+    for at in 0..whole.len() {
+        let mut flipped = whole.clone();
+        flipped[at] ^= 1;
+        for bytes in [&flipped[..], &whole[..at]] {
+            let disk = SimFiles::default();
+            drop(shard(&disk, 1, 1));
+            disk.create(&path).and_then(|mut file| file.write(bytes)).expect("a whole disk");
+            let checkpoints = shard(&disk, 0, 0);
+            // Its head is not copied, but written.
+            if !again(&checkpoints, 2, facts.digest) {
+                spill(&checkpoints, 2).expect("a whole disk");
+            }
+            let made = *checkpoints.cold().volumes().last().expect("it was spilled").facts();
+            assert_eq!(
+                (made.file_digest, volume_files(&disk)),
+                (facts.file_digest, 2),
+                "byte {at}"
+            );
+        }
+    }
 }

@@ -63,7 +63,7 @@ impl Interval {
     }
 
     /// The name of a volume's file. The log indexes are there for people.
-    pub(super) fn file_name(&self, number: u64) -> String {
+    pub(in crate::store) fn file_name(&self, number: u64) -> String {
         format!("{PREFIX}{:012}-{:012}-{number:06}", self.first.0, self.last.0)
     }
 }

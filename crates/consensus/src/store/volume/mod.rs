@@ -23,6 +23,7 @@
 
 mod filter;
 mod format;
+mod left;
 mod merge;
 mod range;
 mod reader;
@@ -37,6 +38,7 @@ pub(super) use format::PREFIX;
 pub use format::{
     FilterItem, FilterOf, Interval, LogIndex, LogTimeMs, MadeMs, Sought, VolumeFacts,
 };
+pub use left::Left;
 pub use merge::at_once;
 pub(super) use merge::{due, merge};
 pub use range::{Range, RangeRev};

@@ -142,15 +142,8 @@ impl Volume {
 
     /// Reads a block, and refuses one whose checksum differs.
     pub(super) fn block(&self, number: usize) -> Result<Vec<u8>, StoreError> {
-        let Some(at) = self.index.blocks.get(number) else {
-            return Ok(Vec::new());
-        };
-        let mut block = vec![0; at.len];
-        self.file.read_at(&mut block, at.offset)?;
-        if format::block_crc(&block, at.offset) != at.crc {
-            return Err(corrupt(&self.path, at.offset, "the checksum of a block differs"));
-        }
-        Ok(block)
+        let at = self.index.blocks.get(number);
+        at.map_or(Ok(Vec::new()), |at| read_block(&*self.file, &self.path, at))
     }
 
     /// Steps over a record of a block, see [`format::next_record`].
@@ -178,7 +171,20 @@ impl Footer {
     }
 }
 
-fn read_footer<T: DeserializeOwned>(
+pub(super) fn read_block(
+    file: &dyn FileReader,
+    path: &Path,
+    at: &format::BlockAt,
+) -> Result<Vec<u8>, StoreError> {
+    let mut block = vec![0; at.len];
+    file.read_at(&mut block, at.offset)?;
+    if format::block_crc(&block, at.offset) != at.crc {
+        return Err(corrupt(path, at.offset, "the checksum of a block differs"));
+    }
+    Ok(block)
+}
+
+pub(super) fn read_footer<T: DeserializeOwned>(
     file: &dyn FileReader,
     path: &Path,
     len: u64,
@@ -198,7 +204,7 @@ fn read_footer<T: DeserializeOwned>(
     encoding::unseal(magic, &footer, path)
 }
 
-fn read_section(
+pub(super) fn read_section(
     file: &dyn FileReader,
     path: &Path,
     section: Section,

@@ -55,7 +55,7 @@ pub struct VolumeWriter {
 }
 
 /// The file, gathered into larger writes, digested on the way.
-struct Out {
+pub(super) struct Out {
     file: Box<dyn FileWriter>,
     path: PathBuf,
     gathered: Vec<u8>,
@@ -67,13 +67,8 @@ struct Out {
 impl VolumeWriter {
     /// Begins a volume in `dir`, under a name that nothing has.
     pub fn create(files: &dyn Files, dir: &Path, plan: VolumePlan) -> Result<Self, StoreError> {
-        let path = dir.join(plan.file_name());
-        let file = files.create(&path)?;
-        let mut out =
-            Out { file, path, gathered: Vec::new(), unsynced: 0, hash: Xxh3::new(), len: 0 };
-        out.write(&format::HEAD)?;
         Ok(Self {
-            out,
+            out: Out::create(files, dir.join(plan.file_name()))?,
             plan,
             filter: FilterBuilder::new(plan.filter_items_max),
             index: IndexBuilder::default(),
@@ -129,23 +124,7 @@ impl VolumeWriter {
         let (newest, records, sum) = (self.newest, self.records, self.sum);
         let VolumePlan { number, interval, .. } = self.plan;
         let footer = Footer { interval, records, digest, sum, filter_items, newest, filter, index };
-        let footer = encoding::seal(FOOTER, &footer);
-        self.out.write(&footer)?;
-        let footer_len = u32::try_from(footer.len()).expect("a footer has a fixed size");
-        self.out.write(&footer_len.to_le_bytes())?;
-        self.out.write(&format::TAIL)?;
-        let (len, file_digest) = self.out.finish()?;
-        Ok(VolumeFacts {
-            number,
-            interval,
-            records,
-            digest,
-            sum,
-            filter_items,
-            newest,
-            len,
-            file_digest,
-        })
+        self.out.finish(number, &footer)
     }
 
     /// How many records were added.
@@ -171,7 +150,16 @@ impl VolumeWriter {
 }
 
 impl Out {
-    fn write(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
+    /// Begins a volume's file.
+    pub(super) fn create(files: &dyn Files, path: PathBuf) -> Result<Self, StoreError> {
+        let file = files.create(&path)?;
+        let mut out =
+            Self { file, path, gathered: Vec::new(), unsynced: 0, hash: Xxh3::new(), len: 0 };
+        out.write(&format::HEAD)?;
+        Ok(out)
+    }
+
+    pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
         self.hash.update(bytes);
         self.len = self.len.saturating_add(bytes.len() as u64);
         self.gathered.extend_from_slice(bytes);
@@ -188,16 +176,38 @@ impl Out {
         Ok(())
     }
 
-    fn section(&mut self, bytes: &[u8]) -> Result<Section, StoreError> {
+    pub(super) fn section(&mut self, bytes: &[u8]) -> Result<Section, StoreError> {
         let offset = self.len;
         self.write(bytes)?;
         Ok(Section { offset, len: bytes.len() as u64, sum: xxh3_64(bytes) })
     }
 
-    fn finish(mut self) -> Result<(u64, u128), StoreError> {
+    /// Ends the file, and makes its bytes last.
+    pub(super) fn finish(
+        mut self,
+        number: u64,
+        footer: &Footer,
+    ) -> Result<VolumeFacts, StoreError> {
+        let sealed = encoding::seal(FOOTER, footer);
+        self.write(&sealed)?;
+        let sealed_len = u32::try_from(sealed.len()).expect("a footer has a fixed size");
+        self.write(&sealed_len.to_le_bytes())?;
+        self.write(&format::TAIL)?;
         self.file.write(&self.gathered)?;
         self.file.sync()?;
         self.file.forget();
-        Ok((self.len, self.hash.digest128()))
+        let Footer { interval, records, digest, sum, filter_items, newest, .. } = *footer;
+        let (len, file_digest) = (self.len, self.hash.digest128());
+        Ok(VolumeFacts {
+            number,
+            interval,
+            records,
+            digest,
+            sum,
+            filter_items,
+            newest,
+            len,
+            file_digest,
+        })
     }
 }
