@@ -60,6 +60,7 @@ impl Checkpoints {
     /// Begins to receive a snapshot, or goes on with it. One at a time.
     pub fn install(&self, offer: Offer) -> Result<Install<'_>, StoreError> {
         let turn = self.turn("install")?;
+        self.let_go_of_earlier();
         let (files, dir) = (&*self.parts.files, self.dir.join(DIR_NAME));
         prepare(files, &dir, &offer)?;
         // No merge may end between the look at the volumes and the word that they are awaited.

@@ -87,6 +87,11 @@ impl Checkpoints {
         if left.is_empty() { Earlier::Nothing } else { Earlier::GoesOn }
     }
 
+    /// A snapshot has no use for what an earlier life had spilled, and may need its room.
+    pub(super) fn let_go_of_earlier(&self) {
+        self.left.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    }
+
     /// As [`Self::spill`] of the records that have this digest, by a copy of an earlier life's volume. `false`: that has others, or bad bytes,
     /// and nothing was done.
     ///

@@ -144,6 +144,15 @@ fn what_an_earlier_life_has_spilled_is_copied_if_it_is_the_same() {
 }
 
 #[test]
+fn a_snapshot_frees_what_an_earlier_life_has_spilled() {
+    let disk = SimFiles::default();
+    drop(shard(&disk, 1, 3));
+    let receiver = shard(&disk, 0, 0);
+    receive(&receiver, &shard(&SimFiles::default(), 5, 5));
+    assert!(matches!(receiver.spilled_earlier(LogIndex(0)), Earlier::Nothing));
+}
+
+#[test]
 fn no_bad_byte_of_an_earlier_life_is_copied() {
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 1, 2);
