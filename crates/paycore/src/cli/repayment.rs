@@ -76,9 +76,12 @@ struct Send {
     /// The least that the card's bill asks for, instead of an amount
     #[arg(long, conflicts_with_all = ["amount", "currency"])]
     minimum: bool,
-    /// The amount is a part of what the card's bill asks for, and not one of the payer's own: that is kept with the repayment
+    /// The amount is a part of what the card's bill asks for: that is kept with the repayment
     #[arg(long, requires = "amount", conflicts_with_all = ["full", "minimum"])]
     partial: bool,
+    /// The amount is the payer's own, whatever the bill asks for: that is kept with the repayment
+    #[arg(long, requires = "amount", conflicts_with_all = ["full", "minimum", "partial"])]
+    free: bool,
     /// Another of the account's cards that pays, by its label or its name; the account does, when absent
     #[arg(long, value_name = "CARD")]
     from: Option<String>,
@@ -89,13 +92,13 @@ struct Send {
 }
 
 impl Send {
-    /// How the payer came to the amount. A card that is not bound has no bill.
+    /// How the payer came to the amount, if he says so.
     fn portion(&self) -> Option<Portion> {
         let said = [
             (self.full, Portion::Full),
             (self.minimum, Portion::Minimum),
             (self.partial, Portion::Partial),
-            (!self.card.contains('/'), Portion::Free),
+            (self.free, Portion::Free),
         ];
         said.into_iter().find_map(|(is_so, portion)| is_so.then_some(portion))
     }
@@ -223,13 +226,13 @@ fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
     let (Some(amount), Some(currency)) = (&args.amount, &args.currency) else {
         return Err(Failure::usage("say how much: an amount and --currency, --full or --minimum"));
     };
-    pay(args, (payer, read_money(amount, currency)?), None, teller)
+    pay(args, (payer, read_money(amount, currency)?, args.portion()), None, teller)
 }
 
 /// Sends the repayment, and shows it with the bill that has said how much, if one has.
 fn pay(
     args: &Send,
-    (payer, money): (AccountId, Money),
+    (payer, money, portion): (AccountId, Money, Option<Portion>),
     bill: Option<&Billed>,
     teller: &Teller<'_>,
 ) -> Result<(), Failure> {
@@ -240,7 +243,7 @@ fn pay(
             super::card::find(&teller.connect().await?, payer, &args.card).await?.to_string()
         };
         let new = NewRepayment::new(payer, card, money);
-        let new = match args.portion() {
+        let new = match portion {
             Some(portion) => new.with_portion(portion),
             None => new,
         };

@@ -3,7 +3,7 @@
 //! A bill changes, not least by being repaid, and a key is good for one amount. So a key that was given is looked up first, and what was repaid
 //! under it is sent again: the ledger then repeats its answer, or says that the key was used for another card.
 
-use client::{AccountId, Freshness, Money, Operation, RepaymentId, Subject};
+use client::{AccountId, Freshness, Money, Operation, Portion, RepaymentId, Subject};
 use ledger::{AccountKind, Currency, Rejection};
 use serde::Serialize;
 
@@ -44,12 +44,12 @@ pub(super) fn repay(args: &Send, payer: AccountId, teller: &Teller<'_>) -> Resul
     if args.card.contains('/') {
         return Err(Failure::usage("only a card that is bound has a bill: `paycore card list`"));
     }
-    let again = |money: Money| {
+    let again = |(money, portion): (Money, Option<Portion>)| {
         teller.screen().say(format_args!("this key has repaid {money} before, and repays no more"));
-        pay(args, (payer, money), None, teller)
+        pay(args, (payer, money, portion), None, teller)
     };
-    if let Some(money) = repaid_before(args, payer, teller)? {
-        return again(money);
+    if let Some(before) = repaid_before(args, payer, teller)? {
+        return again(before);
     }
     let bill = block_on(async {
         let client = teller.connect().await?;
@@ -63,15 +63,16 @@ pub(super) fn repay(args: &Send, payer: AccountId, teller: &Teller<'_>) -> Resul
     if minor <= 0 {
         return teller.screen().show(&Repaid { done: None, bill: Some(&billed) });
     }
-    let Err(failure) = pay(args, (payer, money_of(minor, bill.currency)?), Some(&billed), teller)
+    let Err(failure) =
+        pay(args, (payer, money_of(minor, bill.currency)?, args.portion()), Some(&billed), teller)
     else {
         return Ok(());
     };
     // An earlier attempt may have been on its way when the key was looked up.
     if failure.code() == Some(Rejection::KeyReused.code())
-        && let Some(money) = repaid_before(args, payer, teller)?
+        && let Some(before) = repaid_before(args, payer, teller)?
     {
-        return again(money);
+        return again(before);
     }
     Err(failure)
 }
@@ -84,7 +85,7 @@ fn repaid_before(
     args: &Send,
     payer: AccountId,
     teller: &Teller<'_>,
-) -> Result<Option<Money>, Failure> {
+) -> Result<Option<(Money, Option<Portion>)>, Failure> {
     let Some(key) = args.key.idempotency_key.as_deref() else { return Ok(None) };
     let found = block_on(async {
         let client = teller.connect().await?;
@@ -95,7 +96,8 @@ fn repaid_before(
         };
         let id = RepaymentId::from(posted.made(AccountKind::Repayment, payer.slot()));
         match client.repayment(id, Freshness::Linearizable).await {
-            Ok(repayment) => money_of(repayment.amount, repayment.currency).map(Some),
+            Ok(repayment) => money_of(repayment.amount, repayment.currency)
+                .map(|money| Some((money, repayment.portion))),
             // The key was used for something that moved no money.
             Err(error) if error.code() == Some(Rejection::OrderNotFound.code()) => Ok(None),
             Err(error) => Err(error.into()),
