@@ -152,11 +152,14 @@ async fn the_ledger_waits_for_a_spill_that_is_late() {
     let cluster = cluster.started().await;
     let (replica, node) = (cluster.replica(1, 0), &cluster.nodes[&1].node.0);
     let others_turn = node.turns.spill.acquire().await.unwrap();
-    let mut opening = std::pin::pin!(replica.propose(Bytes::from(accounts().encode().unwrap())));
+    // Before anybody leads, a proposal would be refused, and not wait.
+    cluster.leader(0).await;
+    let accounts = accounts();
+    let mut opening = std::pin::pin!(cluster.propose(0, &accounts));
     let early = tokio::time::timeout(Duration::from_millis(300), &mut opening).await;
     assert!(early.is_err(), "it goes on although nothing leaves memory");
     drop(others_turn);
-    let opened = soon("it goes on", opening).await.unwrap();
+    let opened = opening.await;
 
     cluster.propose(0, &batch(NOON, vec![transfer(key(3, NOON), 1, 2, 1)])).await;
     let written = replica.host.shard.checkpoints.written_upto().unwrap();
