@@ -30,6 +30,9 @@ const PATIENT_WINDOW_S: u32 = 3_600;
 const BANK_ERRORS: [&str; 6] =
     ["--drop", "--slow", "--later", "--decline", "--contradict", "--call-back"];
 
+/// Where a run's processes listen.
+const PORTS: std::ops::Range<u16> = 10_000..32_000;
+
 /// How often it is asked.
 const READY_LOOK: Duration = Duration::from_millis(50);
 
@@ -260,7 +263,10 @@ impl Cluster {
         loop {
             let Some(not_yet) = self.not_ready().await else { return Ok(()) };
             if let Some((role, how)) = self.died().into_iter().next() {
-                bail!("{role} ended: {how}; see {}", self.log(role).display());
+                let log = self.log(role);
+                let said = std::fs::read_to_string(&log).unwrap_or_default();
+                let last = said.lines().last().unwrap_or("nothing");
+                bail!("{role} ended: {how}; see {}, which ends with {last}", log.display());
             }
             if began.elapsed() > READY_MAX {
                 bail!("the cluster is not ready after {} s: {not_yet}", READY_MAX.as_secs());
@@ -424,10 +430,13 @@ fn text(path: &Path) -> anyhow::Result<String> {
     path.to_str().map(str::to_owned).with_context(|| format!("{} is no UTF-8", path.display()))
 }
 
-/// Ports that nobody has. Somebody may take one before we do; then the process that was to have it says so.
+/// Ports that nobody has, below those that systems give to whoever connects: on a busy machine one of these is taken before its process
+/// listens, or while that is dead. Another server may still take one before we do; then the process that was to have it says so.
 fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
-    let sockets: Vec<TcpListener> =
-        (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<_, _>>()?;
+    let tries = std::iter::repeat_with(|| rand::random_range(PORTS)).take(PORTS.len());
+    let bound = tries.filter_map(|port| TcpListener::bind(("127.0.0.1", port)).ok());
+    let sockets: Vec<TcpListener> = bound.take(count).collect();
+    anyhow::ensure!(sockets.len() == count, "fewer than {count} ports are free");
     sockets.iter().map(|socket| Ok(socket.local_addr()?.port())).collect()
 }
 
