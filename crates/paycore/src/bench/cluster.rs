@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
+use rand::seq::SliceRandom;
 use serde::Serialize;
 use tokio::net::TcpStream;
 
@@ -31,7 +32,10 @@ const BANK_ERRORS: [&str; 6] =
     ["--drop", "--slow", "--later", "--decline", "--contradict", "--call-back"];
 
 /// Where a run's processes listen.
-const PORTS: std::ops::Range<u16> = 10_000..32_000;
+const PORTS: std::ops::Range<u16> = 2_048..7_040;
+
+/// A run has a block of them, enough for nine nodes. While any of its processes lives no other run takes the port of one that was killed.
+const PORTS_A_BLOCK: usize = 32;
 
 /// How often it is asked.
 const READY_LOOK: Duration = Duration::from_millis(50);
@@ -433,11 +437,11 @@ fn text(path: &Path) -> anyhow::Result<String> {
 /// Ports that nobody has, below those that systems give to whoever connects: on a busy machine one of these is taken before its process
 /// listens, or while that is dead. Another server may still take one before we do; then the process that was to have it says so.
 fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
-    let tries = std::iter::repeat_with(|| rand::random_range(PORTS)).take(PORTS.len());
-    let bound = tries.filter_map(|port| TcpListener::bind(("127.0.0.1", port)).ok());
-    let sockets: Vec<TcpListener> = bound.take(count).collect();
-    anyhow::ensure!(sockets.len() == count, "fewer than {count} ports are free");
-    sockets.iter().map(|socket| Ok(socket.local_addr()?.port())).collect()
+    let is_free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
+    let mut blocks: Vec<u16> = PORTS.step_by(PORTS_A_BLOCK).collect();
+    blocks.shuffle(&mut rand::rng());
+    let mut blocks = blocks.into_iter().map(|first| (first..).take(count).collect::<Vec<u16>>());
+    blocks.find(|ports| ports.iter().all(is_free)).context("no ports are free")
 }
 
 /// What a directory takes on disk. Files may come and go meanwhile; what cannot be read counts nothing.
