@@ -164,12 +164,32 @@ impl Client {
         if let Err(refused) = check_size(requests.len(), message.encoded_len()) {
             return vec![Err(refused); requests.len()];
         }
+        let attempt = |places: &[usize], left: Duration| {
+            let message = batch(places.iter().filter_map(|place| requests.get(*place)));
+            let mut inner = self.inner.clone();
+            async move {
+                let count = message.requests.len();
+                let answer = inner.submit_batch(timed(message, left)).await;
+                each_of(count, answer.map(|answer| answer.into_inner().outcomes))
+            }
+        };
+        self.insist_on_each(requests.len(), attempt).await
+    }
+
+    /// Attempts so many things that have keys, and again those at the places whose outcome is not known, until time is up.
+    pub(crate) async fn insist_on_each<F>(
+        &self,
+        count: usize,
+        attempt: impl Fn(&[usize], Duration) -> F,
+    ) -> Vec<Result<Posted, Error>>
+    where
+        F: Future<Output = Vec<Result<Posted, Error>>>,
+    {
         let mut attempts = Attempts::new(self.timeout);
-        let mut results: Vec<Option<Result<Posted, Error>>> = vec![None; requests.len()];
+        let mut results: Vec<Option<Result<Posted, Error>>> = vec![None; count];
         loop {
             let open: Vec<usize> = places_to_send(&results);
-            let batch: Vec<_> = open.iter().filter_map(|place| requests.get(*place)).collect();
-            let answers = self.attempt_batch(&batch, attempts.left()).await;
+            let answers = attempt(&open, attempts.left()).await;
             for (place, answer) in open.iter().zip(answers) {
                 if let Some(result) = results.get_mut(*place) {
                     *result = Some(after(result.as_ref(), answer));
@@ -266,25 +286,22 @@ impl Client {
             }
         }
     }
+}
 
-    /// One result for each request, whatever comes back.
-    async fn attempt_batch(
-        &self,
-        requests: &[&Request],
-        left: Duration,
-    ) -> Vec<Result<Posted, Error>> {
-        let message = batch(requests.iter().copied());
-        let mut inner = self.inner.clone();
-        match inner.submit_batch(timed(message, left)).await {
-            Ok(answer) if answer.get_ref().outcomes.len() == requests.len() => {
-                answer.get_ref().outcomes.iter().map(Posted::of_outcome).collect()
-            }
-            Ok(_) => {
-                let message = "the answer has another number of outcomes".to_owned();
-                vec![Err(Error::Unknown { message }); requests.len()]
-            }
-            Err(status) => vec![Err(Error::of_status(&status)); requests.len()],
+/// One result for each of so many requests, whatever has come back.
+pub(crate) fn each_of(
+    count: usize,
+    answer: Result<Vec<v1::Outcome>, Status>,
+) -> Vec<Result<Posted, Error>> {
+    match answer {
+        Ok(outcomes) if outcomes.len() == count => {
+            outcomes.iter().map(Posted::of_outcome).collect()
         }
+        Ok(_) => {
+            let message = "the answer has another number of outcomes".to_owned();
+            vec![Err(Error::Unknown { message }); count]
+        }
+        Err(status) => vec![Err(Error::of_status(&status)); count],
     }
 }
 

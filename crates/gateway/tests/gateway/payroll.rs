@@ -1,5 +1,6 @@
 //! A payroll's row is paid once, through whichever door it comes.
 
+use client::{AccountId, Amount, Client, Currency, Error, Money, Payroll};
 use serde_json::json;
 use tonic::transport::Endpoint;
 use wire::proto::v1;
@@ -54,4 +55,28 @@ async fn each_row_is_paid_once() {
         assert_eq!(said(&outcomes[1]), "KEY_REUSED");
         assert_eq!((cluster.balance(&shop), cluster.balance(&lin)), (40, 261));
     }
+}
+
+#[tokio::test]
+async fn the_sdk_gives_each_row_its_result() {
+    let mut cluster = Cluster::start().await;
+    let (shop, lin) = (cluster.wallet("shop", 300).await, cluster.wallet("lin", 1).await);
+    let client = Client::connect(format!("http://{}", cluster.address)).await.unwrap();
+    let id = |name: &str| name.trim_start_matches("accounts/").parse::<AccountId>().unwrap();
+    let send = async |total, rows: &[(&str, u64)]| {
+        let payroll = Payroll::new(id(&shop), "12", Money::minor(total, Currency::CNY).unwrap());
+        let payroll = rows.iter().fold(payroll, |payroll, (row, minor)| {
+            payroll.with_row(*row, id(&lin), Amount::from_minor(*minor).unwrap())
+        });
+        let told = client.send_payroll(&payroll).await.into_iter();
+        let word = |told: Result<client::Posted, Error>| match told {
+            Ok(posted) => if posted.replayed { "again" } else { "paid" }.to_owned(),
+            Err(why) => why.code().unwrap().to_owned(),
+        };
+        told.map(word).collect::<Vec<_>>()
+    };
+    assert_eq!(send(31, &[("a", 10), ("b", 20)]).await, ["INVALID_FIELD"; 2]);
+    assert_eq!(send(30, &[("a", 10), ("b", 20)]).await, ["paid"; 2]);
+    assert_eq!(send(71, &[("c", 40), ("b", 21), ("a", 10)]).await, ["paid", "KEY_REUSED", "again"]);
+    assert_eq!((cluster.balance(&shop), cluster.balance(&lin)), (230, 71));
 }
