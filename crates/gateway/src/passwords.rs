@@ -10,7 +10,7 @@ use products::customer::Proof;
 use runtime::{Instant, timeout_at};
 use tokio::sync::Semaphore;
 use tonic::Status;
-use wire::convert::{NewPassword, Password, Refusal, new_password, shown_password};
+use wire::convert::{NewPassword, Password, PasswordIntent, Refusal, new_password, shown_password};
 use wire::proto::v1;
 use wire::status::Said;
 use wire::{Failure, status};
@@ -102,7 +102,7 @@ impl Doors {
             old => old,
         };
         let new = made(new).await?;
-        self.carry_out(Ok(owner.changes(old, new, SystemTime::now())), caller).await
+        self.ask_once(owner.changes(old, new, SystemTime::now()), caller).await
     }
 
     /// Says whether a payment password is right.
@@ -117,7 +117,7 @@ impl Doors {
         let whose = (owner.tenant, owner.account);
         let proof = passwords.proof(whose, password, caller.deadline).await;
         let proof = proof.map_err(|failure| status::failure(failure, None))?;
-        let checked = self.carry_out(Ok(owner.proves(proof, SystemTime::now())), caller).await;
+        let checked = self.ask_once(owner.proves(proof, SystemTime::now()), caller).await;
         checked.map_err(|status| {
             let unknown = Rejection::OrderNotFound.code();
             let is_unknown =
@@ -125,6 +125,17 @@ impl Doors {
             // Of whom nothing is known, he has no password.
             if is_unknown { status::rejection(&Rejection::PasswordNotSet, false) } else { status }
         })
+    }
+
+    /// Sends a request under the key that its first attempt had, if there was one.
+    async fn ask_once(&self, asked: PasswordIntent, caller: Caller) -> Result<v1::Posted, Status> {
+        let PasswordIntent { now, before } = asked;
+        if let Some(before) = before
+            && self.reads.is_known(&before.request.scoped_key(), caller.deadline).await?
+        {
+            return self.carry_out(Ok(before), caller).await;
+        }
+        self.carry_out(Ok(now), caller).await
     }
 
     fn passwords(&self) -> Result<&Passwords, Status> {

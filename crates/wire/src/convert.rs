@@ -63,7 +63,9 @@ pub use names::{
 pub(crate) use names::{plain_account, put_transfer_name, timed_key};
 pub use offers::{new_offer, offer, offer_id};
 pub use page::PageToken;
-pub use passwords::{NewPassword, Password, PasswordOwner, new_password, shown_password};
+pub use passwords::{
+    NewPassword, Password, PasswordIntent, PasswordOwner, new_password, shown_password,
+};
 pub use payments::{CODE, NewPayment, collected_charge, given_up, new_payment};
 pub use payroll::{new_payroll, payroll_key, payroll_name};
 pub use read_all::{all_accounts, all_channels, all_holds, all_summary, wanted_currency};

@@ -1,7 +1,7 @@
 //! Payment passwords: what a caller wrote → what the ledger is asked.
 
 use std::fmt;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use ledger::{AccountId, Command, Key, TenantId};
 use products::customer::{Action, Proof};
@@ -45,8 +45,17 @@ pub struct PasswordOwner {
     key: Key,
 }
 
-/// For how long whoever repeats a request about a password hears the same, in seconds.
-const SAME_FOR_S: u64 = 300;
+/// For how long whoever repeats a request about a password hears the same at the least.
+const SAME_FOR: Duration = Duration::from_secs(300);
+
+/// A request about a password, whose key changes with time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PasswordIntent {
+    /// As it is asked now.
+    pub now: Intent,
+    /// As it was asked five minutes ago, if that is another key. Where that key is known, this is the one to send: it is a repetition.
+    pub before: Option<Intent>,
+}
 
 /// Another password that somebody wants.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,26 +71,45 @@ pub struct NewPassword {
 impl PasswordOwner {
     /// Asks whether a password is right.
     #[must_use]
-    pub fn proves(self, proof: Proof, now: SystemTime) -> Intent {
+    pub fn proves(self, proof: Proof, now: SystemTime) -> PasswordIntent {
         self.asks(&Action::Prove(proof), now)
     }
 
     /// Sets another password, or takes it away. Without the one so far, nobody asks for it.
     #[must_use]
-    pub fn changes(self, old: Option<Proof>, new: Option<Proof>, now: SystemTime) -> Intent {
+    pub fn changes(
+        self,
+        old: Option<Proof>,
+        new: Option<Proof>,
+        now: SystemTime,
+    ) -> PasswordIntent {
         self.asks(&Action::Password { old, new }, now)
+    }
+
+    fn asks(self, action: &Action, now: SystemTime) -> PasswordIntent {
+        let now = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+        let (period, before) = (self.period(now), self.period(now.saturating_sub(SAME_FOR)));
+        let before = (before != period).then(|| self.asks_in(action, before));
+        PasswordIntent { now: self.asks_in(action, period), before }
+    }
+
+    /// Which five minutes since 1970 a time is in. A key that says when it was made needs none in its own first five: so a repetition that
+    /// overtakes the first attempt has the same key, whatever the clock has passed meanwhile.
+    fn period(self, at: Duration) -> Option<u64> {
+        let made = self.key.time().map(|made| Duration::from_millis(made.0));
+        let is_new = made.is_some_and(|made| at.abs_diff(made) <= SAME_FOR);
+        at.as_secs().checked_div(SAME_FOR.as_secs()).filter(|_| !is_new)
     }
 
     /// The key is another one for each guess: else the ledger would say of a known key whether a guess is the same as the one before, and count
     /// none of them. And it is another one after a while: what was right then may not be any more.
-    fn asks(self, action: &Action, now: SystemTime) -> Intent {
+    fn asks_in(self, action: &Action, period: Option<u64>) -> Intent {
         let Self { tenant, account, key } = self;
         let (order, action) = (customer_of(tenant, account), action.encode());
-        let since = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         let hash = Sha256::new()
             .chain_update(b"paycore/password")
             .chain_update(key.to_u128().to_be_bytes())
-            .chain_update((since / SAME_FOR_S).to_be_bytes())
+            .chain_update(period.unwrap_or(u64::MAX).to_be_bytes())
             .chain_update(&action)
             .finalize();
         let key = Key::from_digest(half(hash.as_ref()));
@@ -143,4 +171,32 @@ pub fn shown_password<'a>(
     read((&asked.idempotency_key, &asked.account), behalf, |fields| {
         password(fields, "password", &asked.password)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A tenth of a second before the clock passes a multiple of five minutes, in milliseconds since 1970.
+    const FIRST_MS: u64 = 1_767_225_599_900;
+
+    fn asked(key: Key, later_ms: u64) -> PasswordIntent {
+        let owner = PasswordOwner { tenant: TenantId(1), account: AccountId::from_u128(1), key };
+        let since = Duration::from_millis(FIRST_MS.saturating_add(later_ms));
+        owner.proves(Proof([1; 32]), SystemTime::UNIX_EPOCH.checked_add(since).unwrap())
+    }
+
+    #[test]
+    fn a_repetition_finds_the_first_attempt_for_five_minutes_and_not_for_ever() {
+        let timed = Key::from_uuid_v7(u128::from(FIRST_MS) << 80 | 7 << 76 | 0b10 << 62).unwrap();
+        for key in [timed, Key::from_digest([7; 16])] {
+            let first = asked(key, 0).now;
+            let finds = |later_ms| {
+                let PasswordIntent { now, before } = asked(key, later_ms);
+                now == first || before.as_ref() == Some(&first)
+            };
+            assert_eq!([200, 299_000, 601_000].map(finds), [true, true, false], "{key:?}");
+        }
+        assert_eq!(asked(timed, 200), asked(timed, 0), "nothing need be looked up");
+    }
 }
