@@ -149,17 +149,23 @@ impl Doors {
         let NewOrder { make, pay } = order;
         // What is denied is made and closed, too: it may have been paid before, by another code, and then that has to be said.
         let pay = self.judged(pay, &caller).await?;
+        let mut is_reused = false;
         if let Some(make) = make {
             self.check_merchant((merchant_field, &make), caller.deadline).await?;
             let made = self.send(make, caller.deadline.into()).await;
-            let is_reused = is_rejected(&made) == Some(Rejection::KeyReused.code());
+            is_reused = is_rejected(&made) == Some(Rejection::KeyReused.code());
             // What merchants agree to may have changed since the first attempt. Whoever repeats a payment hears what became of it all the same.
             let key = pay.request.scoped_key();
             if !is_reused || !self.reads.is_known(&key, caller.deadline).await? {
                 made?;
             }
         }
-        Ok((self.send(pay, caller).await, close))
+        let paid = self.send(pay, caller).await;
+        // Then it is no repetition: the charge is another request's, and not this one's to close.
+        if is_reused && is_rejected(&paid) == Some(Rejection::KeyReused.code()) {
+            return Err(status::rejection(&Rejection::KeyReused, false));
+        }
+        Ok((paid, close))
     }
 
     /// Nobody is to pay a charge whose payment was refused. If it is paid, by another code under the same key for instance, that is what its

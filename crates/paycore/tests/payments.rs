@@ -141,6 +141,15 @@ fn by_shown_codes(run: &Run) {
     assert_eq!(run.done(&collect("till-1", "70.00"))["charge"], paid["charge"]);
     assert_eq!(run.charge(&paid)["payer_account"], lin.as_str());
     run.refused(&collect("till-2", "70.00"), &["CODE_EXPIRED"]);
+    // Who uses a key twice by mistake does not close the charge that it has made.
+    let other =
+        run.done(&format!("charge create {shop} 5.00 --currency CNY --idempotency-key till-3"));
+    let (_, _, said) = run.cluster.run(&collect("till-3", "70.00"));
+    assert_eq!(
+        (said.contains("KEY_REUSED"), &run.charge(&other)["state"]),
+        (true, &json!("unpaid")),
+        "{said}"
+    );
     assert_eq!(run.balance(lin), 40_000);
     let code = run.done(&format!("code payer {lin}"));
     let code = code["code"].as_str().unwrap();
