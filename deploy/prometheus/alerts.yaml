@@ -165,6 +165,12 @@ groups:
         annotations:
           summary: "node {{ $labels.instance }}: a bank has not said for three days what became of a repayment"
           action: "The node's log names each one every hour (`has not said for days`). Ask the bank, and `paycore repayment resolve` it."
+      - alert: PaycoreBankPaidInError
+        expr: max by (job, shard, currency) (paycore_ledger_total_minor{kind="late"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "shard {{ $labels.shard }}: banks have paid {{ $value }} minor units of {{ $labels.currency }} after a refund, or unasked"
+          action: "Nobody is debited for it by itself. `paycore repayment suspense` lists each payment; ask whoever has had it, and `paycore repayment clear --collect` it."
       - alert: PaycoreKeysReused
         expr: sum by (job) (rate(paycore_idempotency_conflicts_total[15m])) > 0.1
         for: 15m

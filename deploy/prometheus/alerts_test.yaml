@@ -119,3 +119,18 @@ tests:
         eval_time: 90m
         exp_samples:
           - {labels: 'ALERTS{alertname="PaycoreRepaymentManual",alertstate="firing",instance="n1",job="paycore",severity="warning"}', value: 1}
+
+  - name: what a bank has paid after a refund is one alert, until it is collected
+    interval: 1m
+    input_series:
+      - {series: 'paycore_ledger_total_minor{job="paycore",instance="n1",shard="0",currency="CNY",kind="late"}', values: '0x4 600x5 0x5'}
+      - {series: 'paycore_ledger_total_minor{job="paycore",instance="n2",shard="0",currency="CNY",kind="late"}', values: '0x4 600x5 0x5'}
+      - {series: 'paycore_ledger_total_minor{job="paycore",instance="n1",shard="0",currency="CNY",kind="wallet"}', values: '900x16'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 7m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="PaycoreBankPaidInError",alertstate="firing",currency="CNY",job="paycore",severity="warning",shard="0"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 14m
+        exp_samples: []

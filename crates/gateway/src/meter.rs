@@ -19,6 +19,7 @@ const FRAMES: &str = "paycore_gateway_frames_total";
 const FRAME: &str = "paycore_gateway_frame_duration_seconds";
 const RESENT: &str = "paycore_gateway_requests_resent_total";
 const JUDGED: &str = "paycore_gateway_payments_judged_total";
+const CALLED: &str = "paycore_gateway_bank_callbacks_total";
 
 /// Every series that a gateway counts, and what it says.
 pub const SERIES: &[(&str, &str)] = &[
@@ -39,6 +40,10 @@ pub const SERIES: &[(&str, &str)] = &[
     (
         JUDGED,
         "Payments that the risk engine has judged, by its verdict: allow, allow_by_default, challenge, deny or hold.",
+    ),
+    (
+        CALLED,
+        "What banks have said by themselves about payments, by whether it was heard first or again: that changes nothing.",
     ),
 ];
 
@@ -98,6 +103,7 @@ pub struct Meter {
     frame: Histogram,
     resent: Counter,
     judged: [Counter; 5],
+    called: [Counter; 2],
 }
 
 impl Default for Meter {
@@ -126,7 +132,14 @@ impl Meter {
             resent: counter!(RESENT),
             judged: ["allow", "allow_by_default", "challenge", "hold", "deny"]
                 .map(|verdict| counter!(JUDGED, "verdict" => verdict)),
+            called: ["first", "again"].map(|heard| counter!(CALLED, "heard" => heard)),
         })
+    }
+
+    /// A bank has said what became of a payment, perhaps not for the first time.
+    pub(crate) fn called_back(&self, is_again: bool) {
+        let [first, again] = &self.called;
+        if is_again { again } else { first }.increment(1);
     }
 
     /// A call was answered.

@@ -63,6 +63,11 @@ impl Router {
         Self { meter, sampling, ..self }
     }
 
+    /// What counts for it.
+    pub(crate) fn meter(&self) -> &Meter {
+        &self.meter
+    }
+
     /// Which calls are traced.
     pub(crate) const fn sampling(&self) -> Sampling {
         self.sampling

@@ -230,6 +230,15 @@ fn a_bank_calls_back() {
     });
     let (repaid, payments) = sim.card("tok_lin");
     assert_eq!(repaid, payments * 1_000, "it has told twice, and paid once");
+    until("what it has told twice is counted", || {
+        let (_, metrics) = cluster.ask("gateway", "/metrics")?;
+        let again = r#"paycore_gateway_bank_callbacks_total{heard="again"} "#;
+        metrics
+            .lines()
+            .find_map(|line| line.strip_prefix(again))
+            .filter(|count| *count != "0")
+            .map(drop)
+    });
 }
 
 /// What says that a card is repaid, and does not come from its bank, is refused and changes nothing.

@@ -45,7 +45,8 @@ pub(super) async fn notify(
         BankSaid::This(BankNews { order, action, key }) => {
             let request = Request { key, tenant, command: Command::Act { order, action } };
             let intent = Intent { request, made: None, payer: None };
-            doors.send(intent, deadline.into()).await?;
+            let heard = doors.send(intent, deadline.into()).await?;
+            doors.router.meter().called_back(heard.replayed);
             Ok(HttpResponse::NoContent().finish())
         }
     }
