@@ -82,7 +82,9 @@ pub use payroll::Payroll;
 pub use posted::Posted;
 pub use read_all::{ChannelMoney, Found, Piece, Summary};
 pub use reads::{Freshness, Subject};
-pub use repayments::{NewRepayment, Repayment, RepaymentKind, RepaymentStage, RepaymentState};
+pub use repayments::{
+    NewRepayment, Repayment, RepaymentKind, RepaymentPage, RepaymentStage, RepaymentState,
+};
 pub use request::Request;
 pub use session::{Pending, Session};
 pub use suspense::SuspenseCase;

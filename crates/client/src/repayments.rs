@@ -1,6 +1,6 @@
 //! Credit-card repayments, as their payers see them.
 
-use ledger::{AccountId, Currency, Time};
+use ledger::{AccountId, Currency, EventId, Time};
 use uuid::Uuid;
 use wire::convert::{
     CardId, Portion, RepaymentId, account_id, account_name, read_portion, repayment_id,
@@ -206,6 +206,15 @@ impl Repayment {
     }
 }
 
+/// A page of repayments. It may be empty although there are more.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RepaymentPage {
+    /// The oldest first.
+    pub repayments: Vec<Repayment>,
+    /// Where the next page begins; `None` when this is the last.
+    pub next: Option<EventId>,
+}
+
 fn reached(reached: &v1::RepaymentProgress) -> Option<(RepaymentStage, Time)> {
     let stage = match reached.stage() {
         v1::RepaymentStage::Unspecified => return None,
@@ -357,6 +366,35 @@ impl Client {
             async move { door.clear_suspense(timed(message, left)).await }
         })
         .await
+    }
+
+    /// Reads a page of an account's repayments, top-ups, withdrawals, payments by card and refunds to cards, or of those of one of its cards:
+    /// each as it is now, in the order in which they began.
+    ///
+    /// # Errors
+    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` or `CARD_NOT_FOUND`, and why there is no answer.
+    pub async fn repayments(
+        &self,
+        account: AccountId,
+        card: Option<CardId>,
+        after: Option<EventId>,
+    ) -> Result<RepaymentPage, Error> {
+        let request = v1::ListRepaymentsRequest {
+            parent: account_name(account),
+            card: card.map(|card| card.to_string()).unwrap_or_default(),
+            after: after.map(|after| after.to_string()).unwrap_or_default(),
+            page_size: 0,
+        };
+        let page = self
+            .read(request, |client, request| async move {
+                client.repayments_door().list_repayments(request).await
+            })
+            .await?;
+        let repayments = page.repayments.iter().map(Repayment::read).collect::<Option<_>>();
+        let next = page.has_more.then(|| page.next_after.parse()).transpose();
+        let read =
+            repayments.zip(next.ok()).map(|(repayments, next)| RepaymentPage { repayments, next });
+        read.ok_or(Error::Unreadable("repayment"))
     }
 
     /// Reads a repayment.

@@ -4,6 +4,7 @@
 //! waiting.
 
 mod repayment_kinds;
+mod repayments;
 mod statements;
 
 use std::sync::Arc;

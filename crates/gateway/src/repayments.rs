@@ -227,6 +227,15 @@ impl Repayments for Doors {
         self.settle_bank_day(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
+    async fn list_repayments(
+        &self,
+        call: Request<v1::ListRepaymentsRequest>,
+    ) -> Result<Response<v1::ListRepaymentsResponse>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let page = self.reads.repayments(grant.behalf(), call.get_ref(), &self.banks, deadline);
+        page.await.map(Response::new)
+    }
+
     async fn get_repayment(
         &self,
         call: Request<v1::GetRepaymentRequest>,

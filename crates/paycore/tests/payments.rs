@@ -92,6 +92,7 @@ fn people_pay_by_codes_and_by_cards() {
     by_printed_codes(&run);
     by_shown_codes(&run);
     by_cards(&run);
+    a_cards_history(&run);
     over_http(&run);
     unclaimed_money(&run);
     gifts_within_limits(&run);
@@ -199,6 +200,42 @@ fn by_cards(run: &Run) {
     });
     run.done(&format!("envelope claim {envelope} {shop}"));
     assert_eq!(run.balance(lin), 65_000);
+}
+
+/// Each is listed once, whether a card or the account has paid it, and on whichever page it goes on.
+fn a_cards_history(run: &Run) {
+    let lin = &run.lin;
+    run.done(&format!("transfer {} {lin} 0.01 --currency CNY", run.open("--opening 0.01")));
+    run.done(&format!("repayment send {lin} sim/tok_other 0.01 --currency CNY"));
+    let kinds = |listed: &Value| -> Vec<String> {
+        let all = listed.as_array().unwrap().iter();
+        all.map(|one| one["kind"].as_str().unwrap().to_owned()).collect()
+    };
+    let by_card = ["payment", "payment", "refund", "payment"];
+    let all = kinds(&run.done(&format!("repayment list {lin}"))["repayments"]);
+    assert_eq!(all, [&by_card[..], &["repayment"]].concat());
+    let its = run.done(&format!("repayment list {lin} --card salary"));
+    assert_eq!(kinds(&its["repayments"]), by_card);
+
+    let card = run.done(&format!("card list {lin}"))["cards"][0]["card"].take();
+    let first = format!("/v1/accounts/{lin}/repayments?limit=2&card={}", card.as_str().unwrap());
+    let (mut path, mut paged) = (first.clone(), Vec::new());
+    loop {
+        let (status, page) = get(&run.cluster.http, &path).unwrap();
+        assert_eq!(status, 200, "{page}");
+        let page: Value = serde_json::from_str(&page).unwrap();
+        paged.extend(kinds(&page["data"]));
+        if page["has_more"] == false {
+            break;
+        }
+        path = format!("{first}&cursor={}", page["next_cursor"].as_str().unwrap());
+    }
+    assert_eq!(paged, by_card);
+    for (card, code) in [("card_0000000000000000", "CARD_NOT_FOUND"), ("salary", "INVALID_FIELD")] {
+        let path = format!("/v1/accounts/{lin}/repayments?card={card}");
+        let (_, said) = get(&run.cluster.http, &path).unwrap();
+        assert!(said.contains(code), "{said}");
+    }
 }
 
 fn over_http(run: &Run) {

@@ -77,6 +77,7 @@ fn resources(config: &mut ServiceConfig) {
         .service(get("/v1/offers/{id:[^/:]+}", offers::show))
         .service(post("/v1/repayments", repayments::create))
         .service(get("/v1/repayments/{id:[^/:]+}", repayments::show))
+        .service(get("/v1/accounts/{id:[^/:]+}/repayments", repayments::list_repayments))
         .service(post("/v1/accounts/{id:[^/:]+}/cards", customers::bind))
         .service(get("/v1/accounts/{id:[^/:]+}/customer", customers::show))
         .service(post("/v1/accounts/{id:[^/:]+}/customer:set-level", customers::set_level))

@@ -42,7 +42,7 @@ use super::{
         holds::place, holds::show, holds::post, holds::void,
         envelopes::create, envelopes::claim, envelopes::show,
         offers::create, offers::accept, offers::give_back, offers::show,
-        repayments::create, repayments::top_up, repayments::withdraw, repayments::show,
+        repayments::create, repayments::top_up, repayments::withdraw, repayments::show, repayments::list_repayments,
         suspense::resolve_repayment, suspense::list_suspense, suspense::clear_suspense,
         reconciliation::write_down_payment, reconciliation::correct_repayment, reconciliation::settle_bank_day,
         customers::bind, customers::label, customers::unbind, customers::autopay, customers::stop_autopay, customers::remind,

@@ -1,5 +1,6 @@
-//! Credit-card repayments: made, read.
+//! Credit-card repayments: made, read, listed.
 
+use actix_web::http::header::LINK;
 use actix_web::{HttpRequest, HttpResponse};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -270,6 +271,19 @@ impl From<v1::Repayment> for Repayment {
     }
 }
 
+/// A page of repayments. It may be empty although there are more.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(super) struct RepaymentList {
+    /// The oldest first.
+    data: Vec<Repayment>,
+    /// What to ask for those after these with, now or whenever there are more; absent where the account has had no event.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    #[schema(required = false)]
+    next_cursor: String,
+    /// Whether there may be more now.
+    has_more: bool,
+}
+
 /// Repay a credit card
 ///
 /// The payer pays at once. The card's bank is then asked until it has said for certain what it did: either the card is repaid, or the
@@ -350,4 +364,46 @@ pub(super) async fn show(call: Call, id: Id, request: HttpRequest) -> Answer {
     let (doors, deadline) = (&call.doors, call.deadline);
     let found = doors.reads.repayment(call.grant.behalf(), &asked, &doors.banks, deadline).await?;
     Ok(HttpResponse::Ok().json(Repayment::from(found)))
+}
+
+/// List an account's repayments
+///
+/// Its top-ups, withdrawals, payments by card and refunds to cards too, or those of one of its cards: each as it is now, in the order in
+/// which they began.
+#[utoipa::path(
+    get, path = "/v1/accounts/{id}/repayments", tag = "Repayments",
+    params(
+        ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`"),
+        ("card" = Option<String>, Query, pattern = "^card_[0-9a-fA-F]{16}$", description = "Only those from or to this card of the account's"),
+        ("limit" = Option<i32>, Query, minimum = 0, description = "How many of the account's events are looked through: 1 to 1,000; 100 when absent or 0. More is read as 1,000"),
+        ("cursor" = Option<String>, Query, pattern = "^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$", description = "Only those that began after this event; from the first on when absent"),
+    ),
+    responses((
+        status = 200, description = "A page, the oldest repayment first", body = RepaymentList,
+        headers(("Link" = String, description = "The next page, as `rel=\"next\"`; absent where there is none yet")),
+    )),
+)]
+pub(super) async fn list_repayments(call: Call, id: Id, request: HttpRequest) -> Answer {
+    let mut parameters = Parameters::read(&request, &["card", "limit", "cursor"])?;
+    let asked = v1::ListRepaymentsRequest {
+        parent: id.0,
+        card: parameters.text("card"),
+        after: parameters.text("cursor"),
+        page_size: parameters.number("limit")?,
+    };
+    call.charge()?;
+    let (doors, deadline) = (&call.doors, call.deadline);
+    let page = doors.reads.repayments(call.grant.behalf(), &asked, &doors.banks, deadline).await?;
+    let v1::ListRepaymentsResponse { repayments, next_after: next_cursor, has_more } = page;
+    let mut response = HttpResponse::Ok();
+    if has_more {
+        // A card's name has been read, and so needs no escaping; nor does an event's.
+        let card =
+            if asked.card.is_empty() { String::new() } else { format!("&card={}", asked.card) };
+        let (path, size) = (request.path(), asked.page_size);
+        let next = format!("<{path}?limit={size}&cursor={next_cursor}{card}>; rel=\"next\"");
+        response.insert_header((LINK, next));
+    }
+    let data = repayments.into_iter().map(Repayment::from).collect();
+    Ok(response.json(RepaymentList { data, next_cursor, has_more }))
 }

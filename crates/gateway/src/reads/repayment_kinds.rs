@@ -17,7 +17,7 @@ use wire::proto::v1;
 use super::{Reads, refused};
 
 /// Repayments that are read at once: few, because those that have ended are read from a disk that others wait for.
-const LOOK_UPS: usize = 16;
+pub(super) const LOOK_UPS: usize = 16;
 
 impl Reads {
     /// A page of a statement, with what its repayments are; both doors end here.

@@ -1,6 +1,7 @@
 //! `paycore repayment`: credit cards, repaid from an account.
 
 mod bill;
+mod list;
 mod reconcile;
 mod suspense;
 
@@ -38,6 +39,7 @@ pub(crate) struct Args {
 enum Command {
     Send(Send),
     Show(ShowOne),
+    List(list::Args),
     Resolve(Resolve),
     Reconcile(reconcile::Args),
     Suspense(suspense::Args),
@@ -179,6 +181,7 @@ impl Args {
         match &self.command {
             Command::Send(args) => &args.reach,
             Command::Show(args) => &args.reach,
+            Command::List(args) => &args.reach,
             Command::Resolve(args) => &args.reach,
             Command::Reconcile(args) => &args.reach,
             Command::Suspense(args) => &args.reach,
@@ -203,6 +206,7 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             let repayment = client.repayment(args.repayment, Freshness::Linearizable).await?;
             teller.screen().show(&RepaymentView::new(&repayment, &teller))
         }),
+        Command::List(args) => list::run(args, &teller),
         Command::Reconcile(args) => reconcile::run(args, around),
         Command::Suspense(_) => suspense::run(around),
         Command::Clear(args) => {

@@ -1,0 +1,92 @@
+//! An account's repayments, or those of one of its cards. Its events say which there are, and in which order: also those from one card to
+//! another, which no statement shows.
+
+use futures::future::try_join_all;
+use ledger::OrderId;
+use products::customer::{Card, CardId};
+use products::repayment::{BankCard, Body};
+use runtime::Instant;
+use tonic::{Code, Status};
+use wire::convert::{self, Banks, Behalf, Refusal};
+use wire::proto::v1;
+
+use super::repayment_kinds::LOOK_UPS;
+use super::{Reads, refused};
+
+/// How the first event of a repayment ends: where a card pays it, and where the account does.
+const FUNDING: &str = ".funding.v1";
+const UNDER_WAY: &str = ".under_way.v1";
+
+impl Reads {
+    /// The repayments that began within a page of events; both doors end here.
+    pub(crate) async fn repayments(
+        &self,
+        behalf: Behalf<'_>,
+        asked: &v1::ListRepaymentsRequest,
+        banks: &Banks,
+        deadline: Instant,
+    ) -> Result<v1::ListRepaymentsResponse, Status> {
+        let card = self.wanted_card(behalf, asked, deadline).await?;
+        let (parent, after) = (asked.parent.clone(), asked.after.clone());
+        let events =
+            v1::ListEventsRequest { parent, after, page_size: asked.page_size, stale_ok: false };
+        let (page, limit) = self.events(behalf, &events, deadline).await?;
+        let begun: Vec<(OrderId, bool)> = page.events.iter().filter_map(may_begin).collect();
+
+        let mut repayments = Vec::new();
+        for some in begun.chunks(LOOK_UPS) {
+            let asking = some.iter().map(|(id, _)| async move {
+                match self.order(behalf, *id, (false, deadline)).await {
+                    Err(status) if status.code() == Code::NotFound => Ok(None),
+                    read => read.map(Some),
+                }
+            });
+            let found = try_join_all(asking.collect::<Vec<_>>()).await?;
+            for ((_, is_funding), found) in some.iter().zip(found) {
+                let Some((order, now, position)) = found else { continue };
+                let terms = Body::of(&order).terms;
+                let is_its =
+                    |card: &Card| terms.from.iter().chain(&terms.to).any(|one| is(one, card));
+                if *is_funding == terms.from.is_some() && card.as_ref().is_none_or(is_its) {
+                    let directory = self.known();
+                    repayments.push(convert::repayment(
+                        (&order, now),
+                        position,
+                        (banks, &directory),
+                    ));
+                }
+            }
+        }
+        Ok(v1::ListRepaymentsResponse {
+            repayments,
+            next_after: page.events.last().map_or(events.after, |event| event.id.clone()),
+            has_more: page.events.len() >= limit,
+        })
+    }
+
+    async fn wanted_card(
+        &self,
+        behalf: Behalf<'_>,
+        asked: &v1::ListRepaymentsRequest,
+        deadline: Instant,
+    ) -> Result<Option<Card>, Status> {
+        if asked.card.is_empty() {
+            return Ok(None);
+        }
+        let account = convert::named_account("parent", &asked.parent, behalf).map_err(refused)?;
+        let wrong = |_| refused(Refusal::field("card", "card_…, a card of the account's"));
+        let card: CardId = asked.card.parse().map_err(wrong)?;
+        self.card(behalf, (account, card), deadline).await.map(Some)
+    }
+}
+
+/// The repayment whose first event this may be, and whether it says that a card is asked for the money.
+fn may_begin(event: &v1::Event) -> Option<(OrderId, bool)> {
+    let is_funding = event.r#type.ends_with(FUNDING);
+    let id = convert::repayment_id("subject", &event.subject).ok()?;
+    (is_funding || event.r#type.ends_with(UNDER_WAY)).then_some((id.order(), is_funding))
+}
+
+fn is(named: &BankCard, card: &Card) -> bool {
+    (named.bank, &named.card) == (card.bank, &card.token)
+}
