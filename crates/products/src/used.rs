@@ -19,6 +19,12 @@ impl Used {
     /// Nobody has taken anything.
     pub const NONE: Self = Self { reserved: 0, committed: 0 };
 
+    /// What orders have taken that have not ended, in minor units.
+    #[must_use]
+    pub const fn reserved(&self) -> u64 {
+        self.reserved
+    }
+
     /// Open and done orders together.
     #[must_use]
     pub const fn sum(&self) -> u64 {

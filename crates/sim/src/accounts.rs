@@ -8,6 +8,9 @@ use ledger::{
 /// What each account is opened with, in fen.
 pub(crate) const OPENING: u64 = 100_000;
 
+/// The share of every account that cannot take it, in fen.
+pub(crate) const UNCLAIMED: u64 = 88;
+
 /// Accounts of each shard, and how many of them share a slot: only those can pay in one request.
 const PER_SHARD: u16 = 6;
 const PER_SLOT: u16 = 3;

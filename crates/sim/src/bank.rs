@@ -1,12 +1,13 @@
 //! The bank whose cards are repaid: every node's leaders ask the same one. It takes its time, forgets to answer, pays later than it was
 //! asked, and declines. Whatever it does, it does once for each name. Its files may say otherwise (`bank/files.rs`).
 
+pub(crate) mod bills;
 mod files;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use ledger::{AccountId, Order, OrderId};
+use ledger::{AccountId, Order, OrderId, Time};
 use products::bank::Word;
 use products::repayment::{self, Action, Body, Errand, errand};
 use runtime::simulated;
@@ -79,6 +80,12 @@ pub(crate) fn paying_token_of(account: AccountId) -> String {
     format!("{PAYING}{:032x}", account.to_u128())
 }
 
+/// The same of a card that pays for one that is repaid by itself.
+pub(crate) fn funding_token_of(account: AccountId) -> String {
+    format!("{FUNDING}{:032x}", account.to_u128())
+}
+
+const FUNDING: &str = "funds_";
 const BY_ITSELF: &str = "auto_";
 const PAYING: &str = "pays_";
 
@@ -89,7 +96,13 @@ impl Bank {
         Self(Arc::new(Mutex::new(State { chance, calendar, payments, announced, surprises, days })))
     }
 
-    /// Notes an order that no balance shows while it waits: a payment by a card, or what books a file.
+    /// When what falls due in the run does.
+    pub(crate) fn due(&self) -> Time {
+        Time(self.lock().calendar.due_ms)
+    }
+
+    /// Notes an order that no balance shows while it waits: a payment by a card, what books a file, or the record of somebody for
+    /// whom a card may pay by itself.
     pub(crate) fn announce(&self, payment: OrderId) {
         self.lock().announced.push(payment);
     }
@@ -123,6 +136,17 @@ impl Bank {
     /// The same of refunds to cards.
     pub(crate) fn refunded(&self) -> Vec<(AccountId, u64)> {
         self.paid_to(PAYING)
+    }
+
+    /// What it has taken from cards for those: for which order, whose card it was, and how much in minor units.
+    pub(crate) fn funded_by_itself(&self) -> Vec<(OrderId, AccountId, u64)> {
+        let state = self.lock();
+        let made = state.payments.iter().filter(|(_, payment)| payment.decision.is_some());
+        let own = made.filter_map(|((order, _), Payment { card, minor, .. })| {
+            let account = u128::from_str_radix(card.strip_prefix(FUNDING)?, 16).ok()?;
+            Some((*order, AccountId::from_u128(account), *minor))
+        });
+        own.collect()
     }
 
     fn paid_to(&self, prefix: &str) -> Vec<(AccountId, u64)> {

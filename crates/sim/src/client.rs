@@ -3,15 +3,22 @@
 mod cards;
 mod codes;
 mod directed;
+mod envelopes;
 mod files;
 mod freezes;
+mod identities;
+mod passwords;
+mod payroll;
 mod products;
+mod settings;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use ledger::{Account, AccountId, Amount, Command, HoldId, Key, Leg, Request, TenantId, codec};
+use ledger::{
+    Account, AccountId, Amount, Command, HoldId, Key, Leg, Outcome, Request, TenantId, codec,
+};
 use runtime::simulated;
 use wire::Reply;
 use wire::proto::cluster::read_reply::Answer;
@@ -92,6 +99,17 @@ impl Client {
                 Work::Suspense => self.pay_unasked().await,
                 Work::Settlement => self.settle_day().await,
                 Work::Freeze => self.freeze().await,
+                Work::Payroll => self.payroll().await,
+                Work::PaymentCode => self.collect_by_code().await,
+                Work::Password => self.password().await,
+                Work::Reminder => self.remind().await,
+                Work::Settings => self.change_settings().await,
+                Work::Expiry => self.brief_envelope().await,
+                Work::CardEnvelope => self.envelope_by_card().await,
+                Work::Unclaimed => self.unclaimed_share().await,
+                Work::Owner => self.pay_as_one_owner().await,
+                Work::Risk => self.wait_for_verdict().await,
+                Work::BillAutopay => self.autopay_by_bill().await,
             }
             let pause = self.session.chance.time(0, 250);
             simulated::sleep(pause).await;
@@ -131,6 +149,19 @@ impl Client {
 
     fn oracle(&self) -> &Oracle {
         &self.session.oracle
+    }
+
+    /// Something is broken unless this holds.
+    fn expect(&self, holds: bool, what: impl FnOnce() -> String) {
+        if !holds {
+            self.oracle().accuses(what());
+        }
+    }
+
+    /// A number that nothing else of the run has.
+    fn fresh_number(&mut self) -> u64 {
+        self.asked = self.asked.saturating_add(1);
+        self.session.number.saturating_mul(HOLDS_MAX).saturating_add(self.asked)
     }
 
     /// A request with a key of its own. The SDK's are UUIDs unless their caller says otherwise.
@@ -242,12 +273,12 @@ impl Client {
     }
 
     /// Asks for each over a stream of its own.
-    async fn all_at_once(&self, requests: Vec<Request>) {
+    async fn all_at_once(&self, requests: Vec<Request>) -> Vec<Outcome> {
         let asking = requests.into_iter().map(|request| {
             let mut session = self.session.clone();
             async move { session.ask(request).await }
         });
-        let _remembered = join_all(asking).await;
+        join_all(asking).await
     }
 
     /// The same request; or, one time in ten, one with another amount or payee under the same key.

@@ -81,14 +81,24 @@ pub(crate) struct Effects {
     pub(crate) by_card: BTreeMap<OrderId, AccountId>,
     /// What each envelope was made with.
     pub(crate) envelopes: BTreeMap<OrderId, envelope::Terms>,
+    /// When those expire that their senders gave little time and have paid, by the log time of the sender's shard.
+    pub(crate) brief: BTreeMap<OrderId, Time>,
+    /// What went back of them, in minor units.
+    pub(crate) expired: BTreeMap<OrderId, u64>,
+    /// What accounts could not take, and nobody has released, in minor units.
+    pub(crate) unclaimed: i128,
     /// How each offer ended: whether its receiver was told that he has it, and somebody that it went back.
     pub(crate) offers: BTreeMap<OrderId, (bool, bool)>,
     /// How often somebody's card was repaid by itself.
     pub(crate) by_itself: BTreeMap<AccountId, u64>,
+    /// What those whose card is repaid as its bill says have asked for, and what the bank has paid, in minor units.
+    pub(crate) by_bill: BTreeMap<AccountId, (u64, u64)>,
     /// What the bank's files have brought into suspense, and nobody has cleared.
     pub(crate) in_suspense: Vec<Surprise>,
     /// How often somebody was told that he has cleared such a payment, by the order that clears it.
     pub(crate) cleared: BTreeMap<OrderId, u64>,
+    /// How often each payment code has paid, by whose it is and until when it is good.
+    pub(crate) codes: BTreeMap<(AccountId, Option<Time>), u64>,
     /// Transfers by their names, with the legs that were posted.
     transfers: BTreeMap<TransferId, Vec<Leg>>,
 }
@@ -129,6 +139,7 @@ impl Effects {
         }
         effects.open_envelopes(promises, given);
         effects.settle_orders(promises, bank);
+        effects.expire_envelopes();
         Some(effects)
     }
 
@@ -140,7 +151,7 @@ impl Effects {
     }
 
     fn begin(&mut self, promise: &Promise) {
-        let legs = match &promise.request.command {
+        let legs = match promise.request.command.bare() {
             Command::Transfer { debit, credit, amount, .. } => {
                 vec![Leg { debit: *debit, credit: *credit, amount: *amount }]
             }
@@ -274,7 +285,8 @@ impl Effects {
                 && let Some(payer) = self.account_of(*customer)
             {
                 let action = codec::get_hot(action).expect("a client wrote it");
-                if let customer::Action::Move(wanted) = &action {
+                if let customer::Action::Move(wanted) | customer::Action::Repay(wanted, _) = &action
+                {
                     self.move_with_card((payer, *posted), wanted, bank);
                 }
                 if let customer::Action::Pay(payment) = &action
@@ -294,12 +306,7 @@ impl Effects {
         self.pay_funded_refunds(&done, &payers, &charges);
         self.end_offers(&done, &payers);
         self.book_files(&done, bank);
-        for (payer, amount) in bank.paid_by_itself() {
-            self.moves(payer, NOWHERE, amount);
-            self.count(payer, &[Count::Out, Count::Moved], amount);
-            let count = self.by_itself.entry(payer).or_default();
-            *count = count.saturating_add(1);
-        }
+        self.repay_by_themselves(&done, bank);
         for (order, (payer, amount)) in payers {
             if let Some((paid, _)) = self.charges.get_mut(&order) {
                 *paid = amount;
@@ -319,6 +326,10 @@ impl Effects {
         if payment.way == customer::Way::StaticCode {
             self.count(payer, &[Count::StaticCodes], minor);
             self.ended(Work::StaticCode, "done");
+        } else if payment.way == customer::Way::PaymentCode {
+            self.count(payer, &[Count::Codes], minor);
+            let uses = self.codes.entry((payer, payment.until)).or_default();
+            *uses = uses.saturating_add(1);
         }
     }
 
@@ -346,7 +357,11 @@ impl Effects {
             {
                 let minor = payment.amount.minor();
                 self.moves(NOWHERE, payer, minor);
-                if paid.contains(&charge.to_u128()) {
+                if charge.kind() == Some(AccountKind::Envelope) {
+                    self.moves(payer, payment.payee, minor);
+                    self.count(payer, &[Count::Out], minor);
+                    self.ended(Work::CardEnvelope, "paid");
+                } else if paid.contains(&charge.to_u128()) {
                     self.moves(payer, payment.payee, minor);
                     self.count(payer, &[Count::Out], minor);
                     self.by_card.insert(charge, payer);

@@ -11,6 +11,7 @@ use ledger::{
 };
 
 use crate::accounts::is_spare;
+use crate::work::Work;
 
 /// What is wrong is said so many times at the most: the first few are what one reads.
 const BROKEN_MAX: usize = 64;
@@ -32,13 +33,16 @@ impl Promise {
     }
 
     /// Whether its answer need not be written down: who comes too late for an envelope or an offer hears the same for ever, and so
-    /// does who releases what has left suspense.
+    /// does who releases what has left suspense, or is unclaimed no more.
     fn may_be_unwritten(&self) -> bool {
         let late = [Rejection::EnvelopeEmpty, Rejection::EnvelopeExpired, Rejection::OfferEnded];
         let is_repayment = |order: &OrderId| order.kind() == Some(AccountKind::Repayment);
         let is_released = self.outcome == Some(Err(Rejection::OrderNotPayable))
             && matches!(&self.request.command, Command::Act { order, .. } if is_repayment(order));
-        is_released || late.into_iter().any(|late| self.outcome == Some(Err(late)))
+        let is_unclaimed = |order: &OrderId| order.kind() == Some(AccountKind::Unclaimed);
+        let is_gone = self.outcome == Some(Err(Rejection::OrderNotFound))
+            && matches!(&self.request.command, Command::Act { order, .. } if is_unclaimed(order));
+        is_released || is_gone || late.into_iter().any(|late| self.outcome == Some(Err(late)))
     }
 
     /// Whether it was told that its key belongs to another request.
@@ -81,6 +85,7 @@ struct State {
     envelopes: Vec<OrderId>,
     shares: Shares,
     broken: Vec<String>,
+    ends: BTreeMap<String, u64>,
     replayed: u64,
     in_sessions: u64,
     full: u64,
@@ -201,6 +206,28 @@ impl Oracle {
         if state.broken.len() < BROKEN_MAX {
             state.broken.push(what);
         }
+    }
+
+    /// A piece of work has come to one of its ends, which no effect shows.
+    pub(crate) fn ended(&self, work: Work, how: &str) {
+        let mut state = self.lock();
+        let count = state.ends.entry(format!("{work}:{how}")).or_default();
+        *count = count.saturating_add(1);
+    }
+
+    /// How often each was, under names like `password:locked`.
+    pub(crate) fn ends(&self) -> BTreeMap<String, u64> {
+        self.lock().ends.clone()
+    }
+
+    /// The accounts that clients have opened for themselves.
+    pub(crate) fn spares(&self) -> Vec<AccountId> {
+        let state = self.lock();
+        let opened = state.promises.values().flatten().filter_map(|promise| {
+            let Command::Open { account, .. } = promise.request.command else { return None };
+            promise.outcome?.ok().map(|_| account)
+        });
+        opened.filter(|account| is_spare(*account)).collect()
     }
 
     /// What must never have happened, and did.

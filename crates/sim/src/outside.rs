@@ -21,6 +21,8 @@ impl Errands for Outside {
         async move {
             if order.kind() == AccountKind::Endpoint {
                 receiver.run(&order, events).await
+            } else if order.kind() == AccountKind::Customer {
+                bank.send_bills(&order).await
             } else {
                 bank.run(&order).await
             }

@@ -86,7 +86,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     }
 
     let statements = statements(&cluster, &accounts).await;
-    let events = events(&cluster, &accounts).await;
+    let events = events(&cluster, &[&accounts[..], &oracle.spares()].concat()).await;
     let effects = effects(&cluster, &oracle, &accounts);
     let view = View {
         cluster: &cluster,
@@ -111,7 +111,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         reads: u64::try_from(oracle.sights().len()).unwrap_or(u64::MAX),
         leader_changes: cluster.plan.reigns.changes(),
         bites: bites.counts(),
-        ends: effects.map(|effects| effects.ends).unwrap_or_default(),
+        ends: effects.into_iter().flat_map(|effects| effects.ends).chain(oracle.ends()).collect(),
         trace,
         events,
         elapsed: simulated::elapsed(),

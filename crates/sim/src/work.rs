@@ -58,11 +58,33 @@ pub enum Work {
     Settlement,
     /// Accounts are frozen while they pay, thawed, and closed.
     Freeze,
+    /// Named batches are paid, each sent by several at once and in other orders.
+    Payroll,
+    /// Several merchants collect by one payment code at once, some of them when it is too old.
+    PaymentCode,
+    /// Payments race for a password that was shown once, and guesses for its last tries.
+    Password,
+    /// Customers are reminded of their cards' bills.
+    Reminder,
+    /// Cards are labelled and unbound, levels and limits set.
+    Settings,
+    /// Envelopes expire while they are claimed.
+    Expiry,
+    /// Cards pay envelopes.
+    CardEnvelope,
+    /// Accounts that are frozen or closed get shares, which operators release.
+    Unclaimed,
+    /// Two accounts race for their owner's limit.
+    Owner,
+    /// Transfers wait for a verdict, and are allowed.
+    Risk,
+    /// Cards are repaid by themselves as their bills say, from another card where the account has too little.
+    BillAutopay,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 36] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -88,6 +110,17 @@ impl Work {
         Self::Suspense,
         Self::Settlement,
         Self::Freeze,
+        Self::Payroll,
+        Self::PaymentCode,
+        Self::Password,
+        Self::Reminder,
+        Self::Settings,
+        Self::Expiry,
+        Self::CardEnvelope,
+        Self::Unclaimed,
+        Self::Owner,
+        Self::Risk,
+        Self::BillAutopay,
     ];
 
     /// Its name, as it is written and read.
@@ -119,38 +152,23 @@ impl Work {
             Self::Suspense => "suspense",
             Self::Settlement => "settlement",
             Self::Freeze => "freeze",
+            Self::Payroll => "payroll",
+            Self::PaymentCode => "payment-code",
+            Self::Password => "password",
+            Self::Reminder => "reminder",
+            Self::Settings => "settings",
+            Self::Expiry => "expiry",
+            Self::CardEnvelope => "card-envelope",
+            Self::Unclaimed => "unclaimed",
+            Self::Owner => "owner",
+            Self::Risk => "risk",
+            Self::BillAutopay => "bill-autopay",
         }
     }
 
     /// Whether it came later than the first kinds, and draws apart from them: so what seeds drew before stays as it was.
-    pub(crate) const fn draws_apart(self) -> bool {
-        match self {
-            Self::Transfer
-            | Self::Hot
-            | Self::Storm
-            | Self::Hold
-            | Self::Read
-            | Self::Multi
-            | Self::Reverse
-            | Self::Envelope => false,
-            Self::Charge
-            | Self::Repayment
-            | Self::Payment
-            | Self::Offer
-            | Self::Denial
-            | Self::Autopay
-            | Self::Endpoint
-            | Self::TopUp
-            | Self::Withdrawal
-            | Self::CardRepayment
-            | Self::Directed
-            | Self::StaticCode
-            | Self::Fee
-            | Self::Late
-            | Self::Suspense
-            | Self::Settlement
-            | Self::Freeze => true,
-        }
+    pub(crate) fn draws_apart(self) -> bool {
+        self > Self::Envelope
     }
 
     /// Whether the first seeds go without it. Tests name those for what they find, which any other mix of work would change.

@@ -17,6 +17,8 @@ const FAILED_ONCE: &str = include_str!("failed-once.txt");
 /// The work that the first seeds do not draw, and the ends to which it has to come.
 const LATER_WORK: &str = "top-up:1,withdrawal:1,card-repayment:1,directed:1,static-code:1,fee:1";
 const OPERATORS_WORK: &str = "late:4,suspense:1,settlement:1,freeze:1,card-repayment:1";
+const CUSTOMERS_WORK: &str = "payroll:1,payment-code:2,password:1,reminder:1,settings:1";
+const OTHER_WAYS: &str = "expiry:2,card-envelope:1,unclaimed:3,owner:1,risk:1,bill-autopay:3";
 const LATER_DONE: &[&str] = &[
     "top-up:done",
     "withdrawal:done",
@@ -37,6 +39,24 @@ const LATER_DONE: &[&str] = &[
     "settlement:done",
     "freeze:frozen",
     "freeze:closed",
+    "payroll:again",
+    "payroll:changed",
+    "payment-code:paid",
+    "payment-code:used",
+    "payment-code:expired",
+    "password:paid",
+    "password:locked",
+    "password:spared",
+    "reminder:told",
+    "expiry:too-late",
+    "expiry:refunded",
+    "card-envelope:paid",
+    "unclaimed:released",
+    "unclaimed:owed",
+    "owner:over-limit",
+    "risk:allowed",
+    "bill-autopay:done",
+    "bill-autopay:by-card",
 ];
 
 /// Runs seeds on all processors: a run is one thread's.
@@ -78,6 +98,8 @@ fn later_work_is_done_and_holds() {
         (1, draw("", LATER_WORK)),
         (2, draw("year=2018", LATER_WORK)),
         (3, draw("", OPERATORS_WORK)),
+        (4, draw("", CUSTOMERS_WORK)),
+        (5, draw("", OTHER_WAYS)),
     ];
     let mut summary = Summary::default();
     for report in run_all(&runs) {

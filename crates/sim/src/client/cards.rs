@@ -1,13 +1,13 @@
 //! What customers do with their debit cards.
 
 use ledger::{AccountId, AccountKind, Command, Currency, TenantId};
-use products::customer::{self, CardId, Wanted};
+use products::customer::{Action, CardId, Part, Portion, Schedule, Wanted};
 use products::repayment::{BankCard, Kind};
 use wire::convert::customer_of;
 
 use super::Client;
 use crate::accounts::OPENING;
-use crate::bank;
+use crate::bank::{self, bills::AUTOPAID};
 
 /// How long a debit card's bank may take at the most, in milliseconds. It is over before the third inquiry, so that a second bank has
 /// its time too before a run has to be at rest.
@@ -49,11 +49,32 @@ impl Client {
         self.move_money(account, (Kind::Repayment, card, Some(from)), REPAID_MAX).await;
     }
 
-    async fn bind_debit_card(&mut self, account: AccountId) -> CardId {
+    /// Somebody has his card's bill repaid by itself, in the minute of [`Self::autopay`]. He has enough for the least that it asks for; all of it
+    /// his other card has to pay.
+    pub(super) async fn autopay_by_bill(&mut self) {
+        let Some(minute) = self.autopay_minute() else { return };
+        let slot = self.account().slot();
+        let Some((account, _)) = self.open_spare(slot, AUTOPAID.1).await else { return };
+        let (to, from) =
+            (self.quick_card(bank::token_of(account)), bank::funding_token_of(account));
+        let from = self.quick_card(from);
+        let card = self.bind(account, CardId(2), to).await;
+        let or_card = Some(self.bind(account, CardId(4), from).await);
+        let part = if self.session.chance.happens(500) { Part::Full } else { Part::Minimum };
+        let schedule = Schedule { day: 1, minute, part, or_card };
+        self.session.cluster.plan.outside.bank.announce(customer_of(TenantId(0), account));
+        self.ask_customer(account, Action::Autopay(card, Some(schedule))).await;
+    }
+
+    pub(super) async fn bind_debit_card(&mut self, account: AccountId) -> CardId {
+        let card = self.quick_card("tok_2".to_owned());
+        self.bind(account, CardId(4), card).await
+    }
+
+    fn quick_card(&mut self, card: String) -> BankCard {
         let window_ms = self.session.chance.between(1_000, WINDOW_MS_MAX);
         let window_ms = u32::try_from(window_ms).expect("it fits");
-        let card = BankCard { bank: bank::NUMBER, card: "tok_2".to_owned(), window_ms };
-        self.bind(account, CardId(4), card).await
+        BankCard { bank: bank::NUMBER, card, window_ms }
     }
 
     /// Asks for up to three amounts at once. What the bank makes of them shows later.
@@ -68,7 +89,13 @@ impl Client {
         for _ in 0..self.session.chance.between(1, 3) {
             let (amount, currency) = (self.amount(most), Currency::CNY);
             let wanted = Wanted { kind, card, from, amount, currency };
-            let action = customer::Action::Move(wanted).encode();
+            let says_portion = kind == Kind::Repayment && amount.minor().is_multiple_of(2);
+            let action = if says_portion {
+                Action::Repay(wanted, Portion::Free)
+            } else {
+                Action::Move(wanted)
+            };
+            let action = action.encode();
             requests.push(self.request(Command::Act { order, action }));
         }
         let outcomes = self.session.ask_all(requests).await;

@@ -2,7 +2,7 @@
 
 use futures::future::join;
 use ledger::{
-    AccountId, AccountKind, Amount, Authority, Command, Currency, FreezeScope, Leg, Request,
+    AccountId, AccountKind, Amount, Authority, Command, Currency, FreezeScope, Leg, Request, Slot,
 };
 
 use super::{Client, HOLDS_MAX};
@@ -21,13 +21,8 @@ impl Client {
             return;
         }
         let number = self.session.number.saturating_mul(HOLDS_MAX).saturating_add(self.asked);
-        let (account, other) = (accounts::spare(number, self.account().slot()), self.account());
-        let (currency, kind) = (Currency::CNY, AccountKind::Wallet);
-        self.ask(Command::Open { account, currency, kind, opening: None }).await;
-        let give = self.request(accounts::transfer(leg(other, account, GIVEN)));
-        if self.session.ask(give).await.is_err() {
-            return;
-        }
+        let slot = self.account().slot();
+        let Some((account, other)) = self.open_spare(slot, GIVEN).await else { return };
 
         let authority = self.session.chance.pick(&AUTHORITIES).expect("there are some");
         let scope =
@@ -46,6 +41,20 @@ impl Client {
         self.ask(Command::Close { account }).await;
         self.ask(accounts::transfer(leg(other, account, PAID))).await;
         self.ask(accounts::transfer(pays)).await;
+    }
+
+    /// Opens an account of the client's own, and has another give it so much, in minor units. Gives both, unless the other could not.
+    pub(super) async fn open_spare(
+        &mut self,
+        slot: Slot,
+        given: u64,
+    ) -> Option<(AccountId, AccountId)> {
+        let number = self.session.number.saturating_mul(HOLDS_MAX).saturating_add(self.asked);
+        let (account, other) = (accounts::spare(number, slot), self.account());
+        let (currency, kind) = (Currency::CNY, AccountKind::Wallet);
+        self.ask(Command::Open { account, currency, kind, opening: None }).await;
+        let give = self.request(accounts::transfer(leg(other, account, given)));
+        self.session.ask(give).await.ok().map(|_| (account, other))
     }
 }
 

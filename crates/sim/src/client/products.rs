@@ -249,23 +249,26 @@ impl Client {
 
     /// Has a card repaid by itself in the one minute that begins while harm is done.
     pub(super) async fn autopay(&mut self) {
-        let calendar = self.draw.calendar();
-        let is_late = calendar.honest_ms().saturating_add(SET_BEFORE_MS) > calendar.due_ms;
-        if self.session.is_sdk() || is_late {
-            return;
-        }
+        let Some(minute) = self.autopay_minute() else { return };
         let account = self.account();
         let to = self.bank_card(bank::token_of(account));
         let card = self.bind(account, CardId(2), to).await;
-        let today = BusinessDate::at(Time(calendar.due_ms));
-        let minute = calendar.due_ms.saturating_sub(today.start().0) / 60_000;
         let schedule = Schedule {
             day: 1,
-            minute: u16::try_from(minute).expect("a minute of a day"),
+            minute,
             part: Part::Fixed(self.amount(OPENING / 20)),
             or_card: None,
         };
         self.ask_customer(account, customer::Action::Autopay(card, Some(schedule))).await;
+    }
+
+    /// That minute of the day; `None` when it is too late for it, or this client cannot ask for it.
+    pub(super) fn autopay_minute(&self) -> Option<u16> {
+        let calendar = self.draw.calendar();
+        let is_late = calendar.honest_ms().saturating_add(SET_BEFORE_MS) > calendar.due_ms;
+        let today = BusinessDate::at(Time(calendar.due_ms));
+        let minute = calendar.due_ms.saturating_sub(today.start().0) / 60_000;
+        u16::try_from(minute).ok().filter(|_| !is_late && !self.session.is_sdk())
     }
 
     pub(super) fn bank_card(&mut self, card: String) -> BankCard {
@@ -295,7 +298,7 @@ impl Client {
         id
     }
 
-    async fn ask_customer(&mut self, account: AccountId, action: customer::Action) {
+    pub(super) async fn ask_customer(&mut self, account: AccountId, action: customer::Action) {
         let order = customer_of(TenantId(0), account);
         self.ask(Command::Act { order, action: action.encode() }).await;
     }

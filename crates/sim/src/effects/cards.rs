@@ -1,11 +1,13 @@
 //! Money between customers' accounts and their cards. The client has heard that an order was made; how it ended, the bank alone says.
 
-use ledger::{AccountId, AccountKind, Posted, Time};
-use products::customer::{Count, Wanted};
+use ledger::{AccountId, AccountKind, Command, Posted, Time, codec};
+use products::customer::{Action, Count, Part, Wanted};
 use products::repayment::Kind;
 
 use super::fees::card_fee;
 use super::{Effects, NOWHERE};
+use crate::accounts::is_spare;
+use crate::bank::bills::AUTOPAID;
 use crate::bank::{Bank, Flow};
 use crate::work::Work;
 
@@ -53,6 +55,41 @@ impl Effects {
             self.count(account, &[Count::ByCard], amount);
         }
         self.ended(work, if is_from_card && fee == 0 { "free" } else { "done" });
+    }
+
+    /// Nobody has heard of these orders: the bank knows by the cards' names whose they are.
+    pub(super) fn repay_by_themselves(&mut self, done: &[(Posted, &Command)], bank: &Bank) {
+        for (_, command) in done {
+            if let Command::Act { order, action } = command
+                && order.kind() == Some(AccountKind::Customer)
+                && let Ok(Action::Autopay(_, Some(schedule))) = codec::get_hot(action)
+                && let Some(account) = self.account_of(*order).filter(|one| is_spare(*one))
+            {
+                let asked = if schedule.part == Part::Full { AUTOPAID.0 } else { AUTOPAID.1 };
+                self.by_bill.insert(account, (asked, 0));
+            }
+        }
+        for (order, payer, taken) in bank.funded_by_itself() {
+            self.moves(NOWHERE, payer, taken);
+            if let Some(amount) = bank.made(order, Flow::ToCard) {
+                // His first repayment is within any quota.
+                let has_quota = bank.due() < QUOTA_ENDS;
+                let fee = if has_quota { 0 } else { card_fee(amount) };
+                self.moves(payer, order.payee(), fee);
+                self.earn(order, fee);
+                self.ended(Work::BillAutopay, "by-card");
+            }
+        }
+        for (payer, amount) in bank.paid_by_itself() {
+            self.moves(payer, NOWHERE, amount);
+            self.count(payer, &[Count::Out, Count::Moved], amount);
+            let count = self.by_itself.entry(payer).or_default();
+            *count = count.saturating_add(1);
+            if let Some((_, paid)) = self.by_bill.get_mut(&payer) {
+                *paid = amount;
+                self.ended(Work::BillAutopay, "done");
+            }
+        }
     }
 
     /// What a repayment from a card costs, behind those of its customer that stand before it in the log.

@@ -1,6 +1,6 @@
 //! I12: no exit from a final state. A hold is ended once, and touched by nobody after its time; no more is posted of it than
 //! was held; a transfer is undone once. An offer is taken or goes back. A card is repaid by itself once a month. A payment leaves
-//! suspense once.
+//! suspense once. A payment code pays once.
 
 use super::View;
 
@@ -20,6 +20,8 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     broken.extend(both.map(|(offer, _)| format!("I12: {offer} was taken, and went back")));
     let often = effects.cleared.iter().filter(|(_, count)| **count > 1);
     broken.extend(often.map(|(order, count)| format!("I12: {order} has cleared {count} times")));
+    let often = effects.codes.iter().filter(|(_, count)| **count > 1);
+    broken.extend(often.map(|(code, count)| format!("I12: code {code:?} has paid {count} times")));
     let often = effects.by_itself.iter().filter(|(_, count)| **count > 1);
     broken
         .extend(often.map(|(payer, count)| {

@@ -3,11 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{AccountId, OrderId};
+use ledger::{AccountId, Amount, OrderId};
 use products::Happened;
+use products::envelope::Terms;
 use products::repayment::State;
 
 use super::View;
+use crate::accounts::is_spare;
 use crate::bank::Flow;
 use crate::effects::Effects;
 use crate::oracle::Shares;
@@ -30,7 +32,7 @@ impl Reported {
 }
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {
-    let are_all_read = view.events.len() == view.accounts.len();
+    let are_all_read = view.accounts.iter().all(|account| view.events.contains_key(account));
     let Some(effects) = view.effects.filter(|_| are_all_read) else { return Vec::new() };
     let mut reported = Reported(BTreeMap::new());
     for (account, events) in view.events {
@@ -41,6 +43,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     }
     let mut broken = repayments(view, effects, &reported);
     broken.extend(shares(&view.oracle.shares(), &reported));
+    broken.extend(envelopes(effects, &view.oracle.shares(), &reported));
     broken.extend(others(effects, &reported));
     broken
 }
@@ -82,8 +85,31 @@ fn shares(given: &Shares, reported: &Reported) -> Vec<String> {
             let Happened::EnvelopeOpened { share } = happened else { return None };
             (to == receiver).then_some(share.minor())
         });
-        if !heard.eq([u64::from(*minor)]) {
+        // A spare account could not take it.
+        if !heard.eq((!is_spare(*receiver)).then_some(u64::from(*minor))) {
             broken.push(reported.blame(*order, &format!("gave {receiver} {minor}")));
+        }
+    }
+    broken
+}
+
+/// A sender hears once that his envelope is paid, and once that it is empty or what has come back.
+fn envelopes(effects: &Effects, given: &Shares, reported: &Reported) -> Vec<String> {
+    let mut broken = Vec::new();
+    for (order, Terms { sender, total, shares, .. }) in &effects.envelopes {
+        let is_paid = effects.balances.contains_key(&order.payee());
+        let is_empty = given.keys().filter(|(of, _)| of == order).count() == usize::from(*shares);
+        let rest = effects.expired.get(order).and_then(|rest| Amount::from_minor(*rest).ok());
+        let due = [
+            is_paid.then_some(Happened::EnvelopePaid { total: *total }),
+            is_empty.then_some(Happened::EnvelopeEmptied { total: *total }),
+            rest.map(|rest| Happened::EnvelopeExpired { rest }),
+        ];
+        let heard = reported.by(*order).iter().filter(|(to, happened)| {
+            to == sender && !matches!(happened, Happened::EnvelopeOpened { .. })
+        });
+        if !heard.map(|(_, happened)| happened).eq(due.iter().flatten()) {
+            broken.push(reported.blame(*order, &format!("was to report {due:?}")));
         }
     }
     broken

@@ -1,7 +1,10 @@
 //! I5: no envelope gives more shares or more money than it was made with. A directed one gives whoever is named his amount, and nobody
-//! else anything. (That a receiver always hears of the same share, the clients see to; that the rest is still there, I6.)
+//! else anything. None gives a share once its time is over, and a share that cannot be taken waits as unclaimed money.
+//! (That a receiver always hears of the same share, the clients see to; that the rest is still there, I6.)
 
-use ledger::Command;
+use std::collections::BTreeMap;
+
+use ledger::{AccountId, AccountKind, Command, OrderId, Shards, Time};
 use products::envelope::{self, Split};
 
 use super::View;
@@ -22,7 +25,34 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     }
     let claims = promises.iter().flatten();
     broken.extend(claims.filter_map(|promise| misdirected(promise, effects, &given)));
+    broken.extend(too_late(&promises, effects, view.cluster.plan.shards));
+    let (waits, expected) = (view.total(|kind| kind == AccountKind::Unclaimed), effects.unclaimed);
+    if waits != expected {
+        broken.push(format!("I5: {waits} waits as unclaimed money, not {expected}"));
+    }
     broken
+}
+
+/// Who has a share may hear so at any time: it is the first time that counts. Each shard has a log time of its own, so the payment's
+/// outcome says when an envelope expires only where the two are on one shard.
+fn too_late(promises: &[Vec<Promise>], effects: &Effects, shards: Shards) -> Vec<String> {
+    let mut opened: BTreeMap<(OrderId, AccountId), Time> = BTreeMap::new();
+    for Promise { request, outcome, .. } in promises.iter().flatten() {
+        if let (Command::Act { order, action }, Some(Ok(posted))) = (&request.command, outcome)
+            && effects.brief.contains_key(order)
+            && let Some(terms) = effects.envelopes.get(order)
+            && shards.shard(terms.sender.slot()) == shards.shard(order.slot())
+            && let Some(receiver) = envelope::receiver(action)
+        {
+            let first = opened.entry((*order, receiver)).or_insert(posted.at);
+            *first = posted.at.min(*first);
+        }
+    }
+    let late = opened.iter().filter(|((order, _), at)| effects.brief.get(order) <= Some(at));
+    late.map(|((order, to), at)| {
+        format!("I5: {order} had expired, and gave {to} a share at {at:?}")
+    })
+    .collect()
 }
 
 /// What is wrong with the answer to a claim of a directed envelope. Clients claim only those that are paid.

@@ -3,6 +3,7 @@
 
 use ledger::{AccountKind, Ledger, OrderId};
 use products::repayment::Body;
+use products::{BusinessDate, customer};
 
 use super::View;
 use crate::cluster::Cluster;
@@ -18,7 +19,12 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
         let made = bank.made(*order, *flow)?;
         (Some(made) != *minor).then(|| format!("I7: {order} moved {made} {flow:?}, not {minor:?}"))
     });
-    differs.chain(left(view.cluster)).collect()
+    let by_bill = view.effects.iter().flat_map(|effects| &effects.by_bill);
+    let other = by_bill.filter(|(_, (asked, paid))| *paid != 0 && paid != asked);
+    let other = other.map(|(account, (asked, paid))| {
+        format!("I7: the bill of {account:?} was to be repaid with {asked}, and was with {paid}")
+    });
+    differs.chain(other).chain(left(view.cluster)).collect()
 }
 
 fn left(cluster: &Cluster) -> Vec<String> {
@@ -44,9 +50,13 @@ fn left(cluster: &Cluster) -> Vec<String> {
     left
 }
 
-/// Whether a payment waits for its bank or its payee, or is about to send a refund on.
+/// Whether a payment waits for its bank or its payee, or is about to send a refund on; or a customer waits for one to end.
 fn goes_on(ledger: &Ledger, id: &OrderId) -> bool {
     ledger.order(id).is_some_and(|order| {
+        if order.kind() == AccountKind::Customer {
+            let today = BusinessDate::at(ledger.now());
+            return customer::Body::of(order).used_on(today).reserved() > 0;
+        }
         Body::of(order).course.is_some_and(|course| !course.state().is_final())
             || order.due.is_some_and(|due| due <= ledger.now().plus_ms(1))
     })

@@ -14,6 +14,7 @@ const LIMITS: &[(Count, u64)] = &[
     (Count::Moved, 1_000_000),
     (Count::ByCard, u64::MAX),
     (Count::StaticCodes, 50_000),
+    (Count::Codes, 100_000),
 ];
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {

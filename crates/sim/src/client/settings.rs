@@ -1,0 +1,45 @@
+//! What customers set, and hear of: reminders, labels, levels and limits. None of it moves money.
+
+use ledger::{Command, TenantId};
+use products::customer::{Action, CardId};
+use runtime::simulated;
+use wire::convert::customer_of;
+
+use super::Client;
+use crate::bank::bills::{self, NOTICE_DAYS};
+
+/// The card that comes and goes.
+const PASSING: CardId = CardId(5);
+
+impl Client {
+    /// Somebody wants to be reminded of a card's bill, and says so more than once: each time its bank is asked anew.
+    pub(super) async fn remind(&mut self) {
+        if self.session.is_sdk() {
+            return;
+        }
+        let account = self.account();
+        let (id, token) = self.session.chance.pick(&bills::CARDS).expect("there are some");
+        let card = self.bank_card(token.to_owned());
+        self.bind(account, id, card).await;
+        for _ in 0..self.session.chance.between(1, 3) {
+            self.ask_customer(account, Action::Remind(id, NOTICE_DAYS)).await;
+            simulated::sleep(self.session.chance.time(0, 500)).await;
+        }
+    }
+
+    /// A card is called something else while it is unbound. Level and limit are set to what they are, for other work counts on them.
+    pub(super) async fn change_settings(&mut self) {
+        if self.session.is_sdk() {
+            return;
+        }
+        let account = self.account();
+        let card = self.bank_card("tok_5".to_owned());
+        self.bind(account, PASSING, card).await;
+        let label = Action::Label { card: PASSING, label: "salary".to_owned() };
+        let actions = [label, Action::Unbind(PASSING), Action::Trust(1), Action::Limit(None)];
+        let order = customer_of(TenantId(0), account);
+        let act = |action: Action| self.request(Command::Act { order, action: action.encode() });
+        let requests = actions.map(act).to_vec();
+        self.all_at_once(requests).await;
+    }
+}

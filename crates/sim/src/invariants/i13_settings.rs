@@ -1,0 +1,163 @@
+//! I13 of what moves no money: an account hears once of each change of its cards, its customer, its password and itself, and of each verdict;
+//! of no change that was refused. Whoever wants to be reminded of a bill that is near hears of it once, however often his bank sends it; of no other bill.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ledger::{AccountId, AccountKind, Command, Deferred, Posted, Rejection, TenantId, codec};
+use products::customer::{self, Action, Bill, CardId};
+use products::{Happened, Judged};
+use wire::convert::customer_of;
+
+use super::View;
+use crate::bank::bills::{CARDS, NEAR};
+use crate::oracle::Promise;
+use crate::work::Work;
+
+pub(super) fn check(view: &View<'_>) -> Vec<String> {
+    if view.effects.is_none() {
+        return Vec::new();
+    }
+    let promises: Vec<Promise> = view.oracle.promises().into_iter().flatten().collect();
+    let mut broken = Vec::new();
+    for (account, events) in view.events {
+        let heard = events.iter().filter_map(|(_, event)| Happened::read(&event.what));
+        let heard: Vec<Happened> = heard.collect();
+        let asked = Asked::of(*account, &promises);
+        let (due, found) = (counted(&asked.changes), counted(&heard));
+        if due != found {
+            broken.push(format!("I13: {account:?} was to hear {due:?}, and has heard {found:?}"));
+        }
+        broken.extend(reminders(view, *account, asked.is_reminded, &heard));
+    }
+    broken
+}
+
+/// What was done to one account.
+#[derive(Default)]
+struct Asked {
+    changes: Vec<Happened>,
+    /// Whether it wants to hear of the bill that is near.
+    is_reminded: bool,
+}
+
+impl Asked {
+    fn of(account: AccountId, promises: &[Promise]) -> Self {
+        let record = customer_of(TenantId(0), account);
+        let (mut asked, mut locks) = (Self::default(), BTreeSet::new());
+        for Promise { request, outcome, .. } in promises {
+            let command = &request.command;
+            if ![account.to_u128(), record.to_u128()].contains(&command.subject()) {
+                continue;
+            }
+            if let Some(Err(Rejection::PasswordLocked { until })) = outcome {
+                locks.insert(*until);
+            } else if let Some(Ok(posted)) = outcome {
+                let action = action(command);
+                asked.is_reminded |= matches!(action, Some(Action::Remind(NEAR, _)));
+                asked
+                    .changes
+                    .extend(action.map_or_else(|| of_account(command, *posted), of_customer));
+            }
+        }
+        asked.changes.extend(locks.iter().map(|_| Happened::PasswordLocked));
+        asked
+    }
+}
+
+fn action(command: &Command) -> Option<Action> {
+    let Command::Act { order, action } = command else { return None };
+    let is_customers = order.kind() == Some(AccountKind::Customer);
+    is_customers.then(|| codec::get_hot(action).expect("a client wrote it"))
+}
+
+fn of_account(command: &Command, posted: Posted) -> Option<Happened> {
+    if let Command::Freeze { authority, .. } = *command {
+        Some(Happened::AccountFrozen { authority })
+    } else if let Command::Unfreeze { authority, .. } = *command {
+        Some(Happened::AccountUnfrozen { authority })
+    } else if let Command::Close { .. } = command {
+        Some(Happened::AccountClosed)
+    } else if let Command::Defer(deferred) = command {
+        let Deferred { deferral, key, amount, .. } = **deferred;
+        Some(Happened::RiskDeferred { about: Judged::Request(key), deferral, amount })
+    } else if let Command::Allow(allowed) = command {
+        let (about, is_default) = (Judged::Transfer(posted.transfer), allowed.is_default());
+        Some(Happened::RiskAllowed { about, is_default })
+    } else {
+        None
+    }
+}
+
+fn of_customer(action: Action) -> Option<Happened> {
+    match action {
+        Action::Bind(card) => Some(Happened::CardBound { card: card.id }),
+        Action::Unbind(card) => Some(Happened::CardUnbound { card }),
+        Action::Label { card, .. } | Action::Autopay(card, _) | Action::Remind(card, _) => {
+            Some(Happened::CardChanged { card })
+        }
+        Action::Trust(_) | Action::Limit(_) | Action::Identify(_) | Action::IdentifyAs(..) => {
+            Some(Happened::CustomerChanged)
+        }
+        Action::Password { .. } => Some(Happened::PasswordChanged),
+        Action::Move(_)
+        | Action::Repay(..)
+        | Action::Pay(_)
+        | Action::Prove(_)
+        | Action::Owes(..) => None,
+    }
+}
+
+/// How often each of the changes is among these that are judged here.
+fn counted(all: &[Happened]) -> BTreeMap<String, usize> {
+    let judged = all.iter().filter(|happened| {
+        matches!(
+            happened,
+            Happened::CardBound { .. }
+                | Happened::CardChanged { .. }
+                | Happened::CardUnbound { .. }
+                | Happened::CustomerChanged
+                | Happened::PasswordChanged
+                | Happened::PasswordLocked
+                | Happened::AccountFrozen { .. }
+                | Happened::AccountUnfrozen { .. }
+                | Happened::AccountClosed
+                | Happened::RiskAllowed { .. }
+                | Happened::RiskDeferred { .. }
+        )
+    });
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    for happened in judged {
+        let count = counts.entry(format!("{happened:?}")).or_default();
+        *count = count.saturating_add(1);
+    }
+    counts
+}
+
+/// A bank that has not sent the bill is asked again in some hours: till then the reminder may be missing, and the record knows that it waits.
+fn reminders(
+    view: &View<'_>,
+    account: AccountId,
+    is_reminded: bool,
+    heard: &[Happened],
+) -> Option<String> {
+    let [(card, token), ..] = CARDS;
+    let Bill { full, minimum, due } = view.cluster.plan.outside.bank.bill(token);
+    let owes = heard.iter().filter(|happened| matches!(happened, Happened::CardOwes { .. }));
+    let owes: Vec<Happened> = owes.copied().collect();
+    let fits = if owes.is_empty() {
+        !is_reminded || waits_for_bill(view, account, card)
+    } else {
+        view.oracle.ended(Work::Reminder, "told");
+        is_reminded && owes == [Happened::CardOwes { card, full, minimum, due }]
+    };
+    (!fits).then(|| format!("I13: {account:?} (reminded: {is_reminded}) has heard {owes:?}"))
+}
+
+fn waits_for_bill(view: &View<'_>, account: AccountId, card: CardId) -> bool {
+    let record = customer_of(TenantId(0), account);
+    let replicas = view.cluster.replicas(view.cluster.plan.shards.shard(account.slot()));
+    replicas.into_iter().all(|(_, replica)| {
+        let asked = replica.with_ledger(|ledger| ledger.order(&record).map(customer::bills));
+        asked.into_iter().flatten().any(|(asked, _)| asked.id == card)
+    })
+}
