@@ -2,8 +2,10 @@
 
 mod book;
 mod charges;
+mod customers;
 mod limits;
 mod offers;
+mod payroll;
 mod repayments;
 
 use std::cell::RefCell;
@@ -12,9 +14,9 @@ use std::time::Duration;
 
 use anyhow::Context;
 use client::{
-    Account, AccountKind, Amount, Client, Currency, Envelope, Error, Freshness, Hold, HoldState,
-    JournalKind, Money, NewEnvelope, Operation, Piece, Posted, Posting, Request, Side, Split,
-    Subject,
+    Account, AccountKind, Amount, Client, Currency, Envelope, EnvelopeState, Error, Freshness,
+    Hold, HoldState, JournalKind, Money, NewEnvelope, Operation, Piece, Posted, Posting, Request,
+    Side, Split, Subject,
 };
 use futures::TryStreamExt as _;
 
@@ -24,7 +26,9 @@ use crate::history::{
 };
 
 pub(crate) use book::Book;
+pub(crate) use customers::{bind_cards, set_password};
 pub(crate) use limits::set_limit;
+pub(crate) use payroll::pay_batch;
 
 /// How long a caller waits for a request, the SDK's own retries included: about as long as a change of leaders, so
 /// that some are left without an answer.
@@ -44,12 +48,14 @@ async fn send_envelope(
     client: &Client,
     book: &RefCell<Book>,
     (id, from, total, count): (&str, &str, i64, u32),
+    ttl_ms: Option<u64>,
 ) -> anyhow::Result<Result<Posted, Error>> {
     let new = {
         let mut book = book.borrow_mut();
         NewEnvelope::new(book.account(from)?, money(total)?, Split::Lucky(count))
             .with_key(book.key(id))
     };
+    let new = ttl_ms.map(Duration::from_millis).into_iter().fold(new, NewEnvelope::expiring_in);
     let told = client.clone().with_timeout(REQUEST_MAX).send_envelope(&new).await;
     if let Ok(Posted { envelope: Some(envelope), .. }) = &told {
         book.borrow_mut().envelopes.insert(id.to_owned(), *envelope);
@@ -87,8 +93,8 @@ async fn change(
     book: &RefCell<Book>,
     call: &Call,
 ) -> anyhow::Result<Option<Result<Posted, Error>>> {
-    if let Call::Envelope { id, from, total, count } = call {
-        return send_envelope(client, book, (id, from, *total, *count)).await.map(Some);
+    if let Call::Envelope { id, from, total, count, ttl_ms } = call {
+        return send_envelope(client, book, (id, from, *total, *count), *ttl_ms).await.map(Some);
     }
     if let Call::Repay { id, payer, card, amount } = call {
         return repayments::repay(client, book, (id, payer, card, *amount)).await.map(Some);
@@ -100,6 +106,9 @@ async fn change(
         return limits::spend(client, book, (id, from, to, *amount), *is_scanned).await.map(Some);
     }
     if let Some(told) = charges::change(client, book, call).await? {
+        return Ok(Some(told));
+    }
+    if let Some(told) = customers::change(client, book, call).await? {
         return Ok(Some(told));
     }
     let request = book.borrow_mut().request(call)?;
@@ -145,15 +154,7 @@ async fn read(
         Call::ReadOffer { offer } => offers::read(client, book, offer).await?,
         Call::ReadCustomer { account } => limits::read(client, book, account).await?,
         Call::ReadBank => anyhow::bail!("the cluster does not know what a bank lists"),
-        Call::Statement { account } => {
-            let id = book.borrow().account(account)?;
-            let told: Result<Vec<Posting>, Error> =
-                client.postings(id, PAGE, Freshness::Linearizable).try_collect().await;
-            told.map(|lines| {
-                let book = book.borrow();
-                Answer::Statement(lines.iter().rev().map(|line| line_seen(&book, line)).collect())
-            })
-        }
+        Call::Statement { account } => statement(client, book, account).await?,
         Call::ReadAll => {
             read_all(&client.clone().with_timeout(PICTURE_MAX), book).await.map(Answer::ReadAll)
         }
@@ -184,8 +185,25 @@ async fn read(
         | Call::Offer { .. }
         | Call::Accept { .. }
         | Call::ReturnOffer { .. }
+        | Call::Move { .. }
+        | Call::Collect { .. }
+        | Call::Guess { .. }
         | Call::Spend { .. } => anyhow::bail!("a change has a request"),
     })
+}
+
+async fn statement(
+    client: &Client,
+    book: &RefCell<Book>,
+    account: &str,
+) -> anyhow::Result<Result<Answer, Error>> {
+    let id = book.borrow().account(account)?;
+    let told: Result<Vec<Posting>, Error> =
+        client.postings(id, PAGE, Freshness::Linearizable).try_collect().await;
+    Ok(told.map(|lines| {
+        let book = book.borrow();
+        Answer::Statement(lines.iter().rev().map(|line| line_seen(&book, line)).collect())
+    }))
 }
 
 fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
@@ -217,6 +235,9 @@ fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
         Call::Accept { .. } => Answer::Accept(posted),
         Call::ReturnOffer { .. } => Answer::ReturnOffer(posted),
         Call::Spend { .. } => Answer::Spend(posted),
+        Call::Move { .. } => Answer::Move(posted),
+        Call::Collect { .. } => Answer::Collect(posted),
+        Call::Guess { .. } => Answer::Guess(posted),
         Call::Transfer { .. }
         | Call::Lookup { .. }
         | Call::Read { .. }
@@ -282,8 +303,11 @@ fn subject(book: &Book, call: Option<&Call>) -> anyhow::Result<(Subject, Operati
             anyhow::bail!("two requests make it")
         }
         Call::Charge { .. } => anyhow::bail!("what makes a charge cannot be looked up"),
-        Call::Spend { .. } => anyhow::bail!("its payer's statement says whether it was paid"),
-        Call::Lookup { .. }
+        Call::Spend { .. } | Call::Move { .. } | Call::Collect { .. } => {
+            anyhow::bail!("its payer's statement says whether it was paid")
+        }
+        Call::Guess { .. }
+        | Call::Lookup { .. }
         | Call::Read { .. }
         | Call::ReadStale { .. }
         | Call::ReadHold { .. }
@@ -383,6 +407,7 @@ fn envelope_seen(book: &Book, name: &str, envelope: &Envelope) -> EnvelopeSeen {
         total: envelope.amount,
         count: envelope.share_count,
         remaining: envelope.remaining,
+        is_expired: envelope.state == EnvelopeState::Expired,
         shares: shares.collect(),
     }
 }

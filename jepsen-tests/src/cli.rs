@@ -73,7 +73,7 @@ enum Command {
 #[derive(Debug, Args)]
 struct Run {
     /// What callers do: w1 bank, w2 retry storm, w3 envelopes, w4 holds, w5 reads, w6 statements, w8 hot account, w9 administration,
-    /// w10 charges, w11 repayments of cards, w12 offers, w13 limits
+    /// w10 charges, w11 repayments of cards, w12 offers, w13 limits, w14 debit cards, w15 payment codes, w16 passwords, w17 payrolls
     #[arg(long, value_delimiter = ',', default_value = "w1,w5")]
     workload: Vec<Workload>,
     /// What goes wrong: families n1 to n18, or single faults such as kill-leader
@@ -234,6 +234,8 @@ fn matrix(
         vec![Workload::Repayments, Workload::Bank],
         vec![Workload::Admin, Workload::Bank],
         vec![Workload::Limits, Workload::Bank],
+        vec![Workload::Cards, Workload::Codes, Workload::Bank],
+        vec![Workload::Passwords, Workload::Payroll, Workload::Bank],
         WORKLOADS.iter().map(|(_, workload)| *workload).collect(),
     ];
     let mut exits = Vec::new();
@@ -244,7 +246,7 @@ fn matrix(
                 wanted.workloads.clone_from(set);
                 wanted.families = vec![family.clone()];
                 if wanted.is_about_clocks() {
-                    wanted.workloads.retain(|workload| *workload != Workload::Repayments);
+                    wanted.workloads.retain(|workload| workload.needs_true_time().is_none());
                 }
                 wanted.seed = around.seed.saturating_add(round);
                 wanted.duration = duration;

@@ -17,15 +17,17 @@
 //! of again after an `info`. A `fail` is either the ledger's no, `rejected` and final, or nothing was done. The same id
 //! sent again is the same idempotency key.
 
+mod call;
 mod event;
 mod seen;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
 
 use anyhow::Context;
 
-pub(crate) use event::{Answer, Call, Event, FaultWindow, JournalLine, Limits, Meta, Refusal};
+pub(crate) use call::{Call, Route};
+pub(crate) use event::{Answer, Event, FaultWindow, JournalLine, Limits, Meta, Refusal};
 pub(crate) use seen::{
     AccountSeen, BankLine, ChargeSeen, ChargeStage, CustomerSeen, Done, EnvelopeSeen, HoldSeen,
     HoldStage, LineKind, OfferSeen, OfferStage, Picture, RepaymentSeen, RepaymentStage, Share,
@@ -37,6 +39,13 @@ pub(crate) const LARGE_MERCHANT: &str = "m0";
 
 /// The code with which a limit says no.
 pub(crate) const LIMIT_EXCEEDED: &str = "limit_exceeded";
+
+/// The codes of a payment code that is used or too old, and of a password that was guessed too often.
+pub(crate) const CODE_EXPIRED: &str = "code_expired";
+pub(crate) const PASSWORD_LOCKED: &str = "password_locked";
+
+/// What the keys of payrolls' rows begin with. They are their own short names.
+pub(crate) const PAYROLL: &str = "payroll ";
 
 /// How a call ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,6 +100,9 @@ impl Op {
                 | Answer::Accept(done)
                 | Answer::ReturnOffer(done)
                 | Answer::Spend(done)
+                | Answer::Move(done)
+                | Answer::Collect(done)
+                | Answer::Guess(done)
                 | Answer::Lookup(done),
             ) => Some(done),
             End::Ok(
@@ -131,7 +143,7 @@ pub(crate) enum Product {
     Repayment,
     /// Money that its receiver accepts or returns.
     Offer,
-    /// A payment within its payer's limits.
+    /// What a customer's record does: a payment within his limits or by his code, or money from and to his cards.
     Payment,
 }
 
@@ -169,6 +181,9 @@ impl Call {
             | Self::Offer { .. }
             | Self::Accept { .. }
             | Self::ReturnOffer { .. }
+            | Self::Move { .. }
+            | Self::Collect { .. }
+            | Self::Guess { .. }
             | Self::Spend { is_scanned: true, .. }
             | Self::Lookup { .. }
             | Self::Read { .. }
@@ -279,7 +294,9 @@ impl History {
             if let Call::Offer { from, to, .. } = &op.call {
                 customers.extend([from, to].map(|account| (account.as_str(), Product::Offer)));
             }
-            if let Call::Spend { from, to, .. } = &op.call {
+            if let Call::Spend { from, to, .. } | Call::Collect { payer: from, merchant: to, .. } =
+                &op.call
+            {
                 customers.extend([from, to].map(|account| (account.as_str(), Product::Payment)));
             }
             let (account, product) = if let Call::Envelope { from: account, .. }
@@ -293,6 +310,8 @@ impl History {
                 (account, Product::Charge)
             } else if let Call::Repay { payer: account, .. } = &op.call {
                 (account, Product::Repayment)
+            } else if let Call::Move { account, .. } = &op.call {
+                (account, Product::Payment)
             } else {
                 continue;
             };
@@ -327,6 +346,13 @@ impl History {
         }
         last
     }
+}
+
+/// The lines of a statement by which money has left, and not come back.
+pub(crate) fn gone_for_good(lines: &[StatementLine]) -> Vec<&StatementLine> {
+    let back = lines.iter().filter(|line| line.kind == LineKind::Return);
+    let back: BTreeSet<&str> = back.map(|line| line.transfer.as_str()).collect();
+    lines.iter().filter(|line| line.amount < 0 && !back.contains(line.transfer.as_str())).collect()
 }
 
 /// Reads `history.jsonl`.

@@ -1,6 +1,7 @@
 //! One run: a cluster, callers, a nemesis; then quiet, in which everything must finish; then the end is read.
 
 mod end;
+mod races;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -24,7 +25,9 @@ use crate::hosts::shell::{text, works};
 use crate::nemesis::members::spare;
 use crate::nemesis::{Family, Fault, Needs, Nemesis};
 use crate::recorder::Recorder;
-use crate::workload::{Generator, WORKLOADS, Workload, limits, wallets};
+use crate::workload::{
+    Generator, OPENING, WORKLOADS, Workload, card_holders, guarded, limits, wallets,
+};
 
 /// How long everything may take to finish when all is quiet.
 const HEALED_MAX: Duration = Duration::from_secs(60);
@@ -35,7 +38,7 @@ const LOOK_BACK_MAX: Duration = Duration::from_secs(900);
 /// How long a caller rests whose call could not even be sent.
 const REST: Duration = Duration::from_millis(50);
 
-/// Payments within limits wait for the next beat, so many nanoseconds apart: callers at their own pace would seldom meet.
+/// Payments within limits and by codes wait for the next beat, so many nanoseconds apart: callers at their own pace would seldom meet.
 const BEAT_NS: u64 = 200_000_000;
 
 /// What is run.
@@ -95,11 +98,9 @@ impl Wanted {
         // What reads the clock's error names the variable.
         let binary = self.binary();
         let is_planted = works(&["grep", "-q", "PAYCORE_CLOCK_FILE", &text(binary)]);
-        let has_bank = self.workloads.contains(&Workload::Repayments);
+        let needs_true_time = self.workloads.iter().find_map(|workload| workload.needs_true_time());
         let obstacle = |fault: &Fault| match fault.needs() {
-            Needs::Planted if has_bank => {
-                Some("while log time is ahead of all clocks, no bank is asked again".to_owned())
-            }
+            Needs::Planted if needs_true_time.is_some() => needs_true_time.map(str::to_owned),
             Needs::Nothing => None,
             Needs::Net => self.net.is_none().then(|| "there are no network namespaces".to_owned()),
             Needs::Disks => no_disks.clone(),
@@ -135,8 +136,12 @@ impl Wanted {
             gateways: GATEWAYS,
             net: self.net.clone(),
             has_disks: false,
-            bank: self.workloads.contains(&Workload::Repayments).then_some(self.seed),
+            bank: self.has_bank().then_some(self.seed),
         }
+    }
+
+    fn has_bank(&self) -> bool {
+        self.workloads.iter().any(|workload| workload.has_bank())
     }
 
     fn meta(&self, faults: &[Fault], refused: Vec<String>) -> Meta {
@@ -146,8 +151,10 @@ impl Wanted {
         };
         let calls = self.rate.saturating_mul(self.duration.as_secs());
         let payers = limits::payers(&self.workloads, calls);
+        let guarded = guarded(&self.workloads, self.duration.as_secs());
+        let theirs = guarded.iter().map(|name| (name.clone(), OPENING));
         Meta {
-            accounts: wallets().into_iter().chain(limits::wallets(&payers)).collect(),
+            accounts: wallets().into_iter().chain(limits::wallets(&payers)).chain(theirs).collect(),
             overdraft: false,
             seed: self.seed,
             workloads: self.workloads.iter().map(named).collect(),
@@ -160,6 +167,7 @@ impl Wanted {
             .concat(),
             duration_ms: u64::try_from(self.duration.as_millis()).unwrap_or(u64::MAX),
             limits: payers,
+            guarded,
         }
     }
 }
@@ -178,6 +186,8 @@ const fn cannot_be_looked_up(call: &Call) -> bool {
             | Call::Repay { .. }
             | Call::Offer { .. }
             | Call::Spend { .. }
+            | Call::Move { .. }
+            | Call::Collect { .. }
     )
 }
 
@@ -216,12 +226,7 @@ pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
     let book = RefCell::new(Book::default());
     let first = clients.first().context("a cluster has a gateway")?;
     let meta = wanted.meta(&faults, refused);
-    let accounts = meta.accounts.iter();
-    try_join_all(accounts.map(|(name, opening)| caller::open(first, &book, name, *opening)))
-        .await?;
-    let payers = meta.limits.iter();
-    try_join_all(payers.map(|(name, his)| caller::set_limit(first, &book, name, his.own_day)))
-        .await?;
+    prepare(first, &book, (&meta, &wanted.workloads)).await?;
     let generator = Generator::new(&wanted.workloads, wanted.seed).with_payers(&meta.limits);
     let recorder = Recorder::create(&wanted.out.join("history.jsonl"))?;
     recorder.put(Event::Meta(meta.clone()))?;
@@ -246,6 +251,26 @@ pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
     shared.recorder.events()
 }
 
+/// Opens all accounts, and gives customers what they are to have.
+async fn prepare(
+    first: &Client,
+    book: &RefCell<Book>,
+    (meta, workloads): (&Meta, &[Workload]),
+) -> anyhow::Result<()> {
+    let accounts = meta.accounts.iter();
+    try_join_all(accounts.map(|(name, opening)| caller::open(first, book, name, *opening))).await?;
+    let payers = meta.limits.iter();
+    try_join_all(payers.map(|(name, his)| caller::set_limit(first, book, name, his.own_day)))
+        .await?;
+    let holders: Vec<String> =
+        card_holders().filter(|_| workloads.contains(&Workload::Cards)).collect();
+    try_join_all(holders.iter().map(|name| caller::bind_cards(first, book, name))).await?;
+    for name in &meta.guarded {
+        caller::set_password(first, book, name).await?;
+    }
+    Ok(())
+}
+
 impl Shared {
     async fn go(
         self: Rc<Self>,
@@ -263,6 +288,12 @@ impl Shared {
         if wanted.workloads.contains(&Workload::Bank) {
             callers.push(tokio::task::spawn_local(self.clone().photographer()));
         }
+        if wanted.workloads.contains(&Workload::Passwords) {
+            callers.push(tokio::task::spawn_local(self.clone().guesser()));
+        }
+        if wanted.workloads.contains(&Workload::Payroll) {
+            callers.push(tokio::task::spawn_local(self.clone().paymaster()));
+        }
         let began = Instant::now();
         let mut nemesis = Nemesis::new(cluster, &self.recorder, wanted.seed);
         let until = u64::try_from(wanted.duration.as_nanos())?.saturating_add(self.recorder.now());
@@ -278,7 +309,7 @@ impl Shared {
             return Ok(());
         };
         finished?;
-        let has_bank = wanted.workloads.contains(&Workload::Repayments);
+        let has_bank = wanted.has_bank();
         if has_bank {
             self.until_repaid().await?;
         }
@@ -314,7 +345,7 @@ impl Shared {
             if let Some(id) = call.id() {
                 self.sent.borrow_mut().entry(id.to_owned()).or_insert_with(|| call.clone());
             }
-            if matches!(call, Call::Spend { .. }) {
+            if matches!(call, Call::Spend { .. } | Call::Collect { .. }) {
                 let now = self.recorder.now();
                 let wait = now.next_multiple_of(BEAT_NS).saturating_sub(now);
                 tokio::time::sleep(Duration::from_nanos(wait)).await;

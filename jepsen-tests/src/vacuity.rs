@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::history::{End, History, LIMIT_EXCEEDED};
+use crate::history::{
+    CODE_EXPIRED, Call, End, History, LIMIT_EXCEEDED, Op, PASSWORD_LOCKED, PAYROLL,
+};
 use crate::workload::{Workload, kinds};
 
 /// Of a hundred writes, so many must have been acknowledged.
@@ -19,6 +21,32 @@ const PICTURES_MIN: u64 = 3;
 
 /// Half a minute, in milliseconds.
 const FULL_MS: u64 = 30_000;
+
+/// Whether a call has met what its workload races for.
+type HasMet = fn(&Op) -> bool;
+
+/// What must have happened at least once in a workload, and what is said if it has not.
+const RACES: &[(Workload, HasMet, &str)] = &[
+    (Workload::Limits, |op| op.rejection() == Some(LIMIT_EXCEEDED), "nobody reached a limit"),
+    (Workload::Codes, |op| op.rejection() == Some(CODE_EXPIRED), "no code was read twice"),
+    (Workload::Passwords, |op| op.rejection() == Some(PASSWORD_LOCKED), "no password was locked"),
+    (
+        Workload::Passwords,
+        |op| op.rejection() == Some("password_needed"),
+        "no password was used up",
+    ),
+    (Workload::Passwords, is_paid_by_password, "no password has paid"),
+    (Workload::Payroll, is_row_again, "no row of a payroll was paid before"),
+];
+
+fn is_paid_by_password(op: &Op) -> bool {
+    matches!(&op.call, Call::Spend { from, .. } if from.starts_with('g')) && op.done().is_some()
+}
+
+fn is_row_again(op: &Op) -> bool {
+    op.call.id().is_some_and(|id| id.starts_with(PAYROLL))
+        && op.done().is_some_and(|done| done.replayed)
+}
 
 /// Calls of one kind, by how they ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,10 +103,12 @@ pub(crate) fn reasons(history: &History) -> Vec<String> {
             reasons.push(format!("{ok} of {kind} were acknowledged; a run needs {least}"));
         }
     }
-    let mut before_quiet = history.ops.iter().filter(|op| op.began < quiet);
-    let is_reached = before_quiet.any(|op| op.rejection() == Some(LIMIT_EXCEEDED));
-    if workloads.contains(&Workload::Limits) && !is_reached {
-        reasons.push("nobody reached a limit".to_owned());
+    for (workload, has_met, why) in RACES {
+        if workloads.contains(workload)
+            && !history.ops.iter().any(|op| op.began < quiet && has_met(op))
+        {
+            reasons.push((*why).to_owned());
+        }
     }
     reasons.extend(never_bit(history));
     if history.faults.is_empty() && !history.meta.faults.is_empty() {
@@ -104,7 +134,7 @@ fn never_bit(history: &History) -> impl Iterator<Item = String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{Call, FaultWindow, Meta, Op, Refusal};
+    use crate::history::{FaultWindow, Meta, Refusal};
 
     #[test]
     fn a_run_in_which_little_happened_says_nothing() {

@@ -1,18 +1,21 @@
 //! What callers ask for: a mix of calls, drawn from the seed.
 //!
 //! Wallets have their parts: `a…` move money among themselves, `hot` is what everybody pays, `h…` set money aside, `f…` are frozen
-//! now and then, `e…` send each other envelopes, `p…` pay what `m…` charge, `l…` pay `s…` within their limits, and
-//! `r…` repay cards. So what a checker needs to know of an account is in its name.
+//! now and then, `e…` send each other envelopes, `p…` pay what `m…` charge, `l…` pay `s…` within their limits,
+//! `r…` repay cards, `c…` have cards of their own, `q…` show codes to `t…`, and `g…` have passwords.
+//! So what a checker needs to know of an account is in its name.
 //!
 //! Money goes round: what everybody pays is paid back, and who sets money aside is paid as well as he pays. Otherwise a long
 //! run ends with refusals alone.
 
 mod charges;
+mod codes;
 pub(crate) mod limits;
 mod offers;
+pub(crate) mod payroll;
 mod repayments;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::str::FromStr;
 
 use rand::rngs::StdRng;
@@ -20,8 +23,10 @@ use rand::{RngExt, SeedableRng};
 
 use crate::history::{Call, End, Limits};
 use charges::{Charges, Kind as OfCharge, MERCHANTS, PAYERS};
+use codes::{Codes, SHOWING, SHOWING_OPENING, TILLS};
 use limits::{Kind as OfLimit, Payers};
 use offers::{Kind as OfOffer, OFFERING, Offers};
+pub(crate) use repayments::card_holders;
 use repayments::{Kind as OfRepayment, REPAYERS, REPAYERS_OPENING, Repayments};
 
 /// Wallets that move money.
@@ -51,6 +56,11 @@ const RACED_FOR: usize = 3;
 /// Envelopes of which nobody has heard yet that they are empty. With more, they are claimed and no new ones sent.
 const ENVELOPES_OPEN: usize = 64;
 
+/// For how long an envelope can be claimed that is not given a day, at the least and at the most, in milliseconds.
+pub(crate) const BRIEF_MS: (u64, u64) = (50, 2_000);
+/// Customers of a run who have a password, at the most: every whole picture has them all.
+const GUARDED_MAX: u64 = 512;
+
 /// A mix of calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Workload {
@@ -78,6 +88,14 @@ pub(crate) enum Workload {
     Offers,
     /// W13: payments that race for what is left of a few customers' limits.
     Limits,
+    /// W14: top-ups, withdrawals and repayments from card to card, at the same bank.
+    Cards,
+    /// W15: payment codes, by each of which several merchants collect at once.
+    Codes,
+    /// W16: payments that race for a password that was shown once, and guesses for its tries.
+    Passwords,
+    /// W17: payrolls, each sent through both gateways at once.
+    Payroll,
 }
 
 /// All of them, with the names they have on the command line.
@@ -94,6 +112,10 @@ pub(crate) const WORKLOADS: &[(&str, Workload)] = &[
     ("w11", Workload::Repayments),
     ("w12", Workload::Offers),
     ("w13", Workload::Limits),
+    ("w14", Workload::Cards),
+    ("w15", Workload::Codes),
+    ("w16", Workload::Passwords),
+    ("w17", Workload::Payroll),
 ];
 
 impl FromStr for Workload {
@@ -129,9 +151,26 @@ enum Kind {
     Repayment(OfRepayment),
     Offer(OfOffer),
     Limit(OfLimit),
+    Collect,
 }
 
 impl Workload {
+    /// Whether it has to do with a bank.
+    pub(crate) const fn has_bank(self) -> bool {
+        matches!(self, Self::Repayments | Self::Cards)
+    }
+
+    /// Why it says nothing where clocks are wrong, if that is so.
+    pub(crate) const fn needs_true_time(self) -> Option<&'static str> {
+        if self.has_bank() {
+            Some("while log time is ahead of all clocks, no bank is asked again")
+        } else if matches!(self, Self::Codes) {
+            Some("while log time is ahead of all clocks, every payment code is too old")
+        } else {
+            None
+        }
+    }
+
     const fn mix(self) -> &'static [(Kind, u32)] {
         match self {
             Self::Bank => &[(Kind::Transfer, 10)],
@@ -165,6 +204,12 @@ impl Workload {
                 (Kind::Offer(OfOffer::Read), 6),
             ],
             Self::Limits => &[(Kind::Limit(OfLimit::Spend), 16), (Kind::Limit(OfLimit::Read), 4)],
+            Self::Cards => {
+                &[(Kind::Repayment(OfRepayment::Move), 8), (Kind::Repayment(OfRepayment::Read), 6)]
+            }
+            Self::Codes => &[(Kind::Collect, 16)],
+            // Their races are staged beside the mix.
+            Self::Passwords | Self::Payroll => &[(Kind::Transfer, 4)],
         }
     }
 }
@@ -188,6 +233,7 @@ pub(crate) struct Generator {
     repayments: Repayments,
     offers: Offers,
     payers: Payers,
+    codes: Codes,
     drawn: u64,
 }
 
@@ -196,8 +242,21 @@ impl Generator {
     pub(crate) fn new(workloads: &[Workload], seed: u64) -> Self {
         let mix = workloads.iter().flat_map(|workload| workload.mix().iter().copied()).collect();
         let rng = StdRng::seed_from_u64(seed);
-        let (storm, placed, envelopes, charges, repayments, offers, payers) = Default::default();
-        Self { rng, mix, storm, placed, envelopes, charges, repayments, offers, payers, drawn: 0 }
+        let (storm, placed, envelopes, charges, repayments, offers, payers, codes) =
+            Default::default();
+        Self {
+            rng,
+            mix,
+            storm,
+            placed,
+            envelopes,
+            charges,
+            repayments,
+            offers,
+            payers,
+            codes,
+            drawn: 0,
+        }
     }
 
     /// The same, where these customers pay within their limits.
@@ -258,6 +317,10 @@ impl Generator {
             Kind::Limit(kind) => {
                 let id = self.id("l");
                 self.payers.next(kind, id, &mut self.rng)
+            }
+            Kind::Collect => {
+                let id = self.id("q");
+                self.codes.next(id, &mut self.rng)
             }
         }
     }
@@ -387,7 +450,9 @@ impl Generator {
         let count = if is_for_all { u32::try_from(SHARING).unwrap_or(count) } else { count };
         let each = self.rng.random_range(1..=SHARE_MAX);
         let total = each.saturating_mul(i64::from(count));
-        Call::Envelope { id: self.id("env"), from: self.one_of("e", SHARING), total, count }
+        let is_brief = self.rng.random_ratio(1, 4);
+        let ttl_ms = is_brief.then(|| self.rng.random_range(BRIEF_MS.0..=BRIEF_MS.1));
+        Call::Envelope { id: self.id("env"), from: self.one_of("e", SHARING), total, count, ttl_ms }
     }
 
     /// For anybody, whether or not he has a share already.
@@ -434,10 +499,23 @@ impl Generator {
 /// The wallets that every run has, with what they begin with.
 pub(crate) fn wallets() -> BTreeMap<String, i64> {
     let parts = [("a", BANK), ("h", HOLDING), ("f", FREEZING), ("e", SHARING)];
-    let parts = parts.into_iter().chain([("m", MERCHANTS), ("p", PAYERS), ("o", OFFERING)]);
+    let parts =
+        parts.into_iter().chain([("m", MERCHANTS), ("p", PAYERS), ("o", OFFERING), ("t", TILLS)]);
     let many = parts.flat_map(|(part, many)| (0..many).map(move |n| format!("{part}{n}")));
-    let repayers = (0..REPAYERS).map(|n| (format!("r{n}"), REPAYERS_OPENING));
-    many.chain(["hot".to_owned()]).map(|name| (name, OPENING)).chain(repayers).collect()
+    let repayers = (0..REPAYERS).map(|n| format!("r{n}")).chain(card_holders());
+    let repayers = repayers.map(|name| (name, REPAYERS_OPENING));
+    let showing = (0..SHOWING).map(|n| (format!("q{n}"), SHOWING_OPENING));
+    many.chain(["hot".to_owned()])
+        .map(|name| (name, OPENING))
+        .chain(repayers)
+        .chain(showing)
+        .collect()
+}
+
+/// The customers `g…` of a run of so many seconds: a password is locked once, so one for each. Nobody, when none is guessed.
+pub(crate) fn guarded(workloads: &[Workload], seconds: u64) -> BTreeSet<String> {
+    let count = if workloads.contains(&Workload::Passwords) { seconds.min(GUARDED_MAX) } else { 0 };
+    (0..count).map(|n| format!("g{n:03}")).collect()
 }
 
 /// The kinds of calls that these workloads make, by the names that histories have for them.
@@ -460,6 +538,8 @@ pub(crate) fn kinds(workloads: &[Workload]) -> Vec<&'static str> {
             Kind::ReadHold => "read-hold",
             Kind::Statement => "statement",
             Kind::Repayment(OfRepayment::Repay) => "repay",
+            Kind::Repayment(OfRepayment::Move) => "move",
+            Kind::Collect => "collect",
             Kind::Repayment(OfRepayment::Read) => "read-repayment",
             Kind::Offer(OfOffer::Offer) => "offer",
             Kind::Offer(OfOffer::Accept) => "accept",

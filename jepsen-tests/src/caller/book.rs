@@ -1,15 +1,16 @@
 //! What short names stand for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Context;
 use client::{
-    AccountId, Authority, ChargeId, EnvelopeId, FreezeScope, HoldId, OfferId, RepaymentId, Request,
+    AccountId, Authority, CardId, ChargeId, EnvelopeId, FreezeScope, HoldId, OfferId, RepaymentId,
+    Request,
 };
 
 use super::money;
-use crate::history::Call;
+use crate::history::{Call, PAYROLL};
 
 /// What short names stand for, and the requests made so far.
 #[derive(Default)]
@@ -22,6 +23,11 @@ pub(crate) struct Book {
     pub(super) charges: BTreeMap<String, ChargeId>,
     pub(super) repayments: BTreeMap<String, RepaymentId>,
     pub(super) offers: BTreeMap<String, OfferId>,
+    /// Each customer's debit card, and his credit card.
+    pub(super) cards: BTreeMap<String, (CardId, CardId)>,
+    /// What each payment code says, and all that any has said.
+    pub(super) codes: BTreeMap<String, String>,
+    pub(super) code_texts: BTreeSet<String>,
     pub(super) keys: BTreeMap<String, String>,
     /// Which shard has an account.
     pub(super) shards: BTreeMap<String, u16>,
@@ -42,7 +48,7 @@ impl Book {
 
     /// How many shards have accounts.
     pub(crate) fn shards(&self) -> usize {
-        self.shards.values().collect::<std::collections::BTreeSet<_>>().len()
+        self.shards.values().collect::<BTreeSet<_>>().len()
     }
 
     /// The call that reads what another has made; nothing, when that makes nothing, or nobody was told that it has.
@@ -81,6 +87,9 @@ impl Book {
 
     /// The same key for the same short name, for ever.
     pub(super) fn key(&mut self, id: &str) -> String {
+        if id.starts_with(PAYROLL) {
+            return id.to_owned();
+        }
         let fresh = || uuid::Uuid::now_v7().to_string();
         self.keys.entry(id.to_owned()).or_insert_with(fresh).clone()
     }
@@ -124,6 +133,9 @@ impl Book {
             | Call::Repay { .. }
             | Call::Offer { .. }
             | Call::Spend { .. }
+            | Call::Move { .. }
+            | Call::Collect { .. }
+            | Call::Guess { .. }
             | Call::Lookup { .. }
             | Call::Read { .. }
             | Call::ReadStale { .. }

@@ -48,6 +48,9 @@ impl Book {
             | Call::Offer { .. }
             | Call::Accept { .. }
             | Call::ReturnOffer { .. }
+            | Call::Move { .. }
+            | Call::Collect { .. }
+            | Call::Guess { .. }
             | Call::Spend { .. }
             | Call::Lookup { .. }
             | Call::Read { .. }

@@ -56,8 +56,12 @@ pub(super) async fn read(
     }))
 }
 
-/// What a limit that has refused something still allows.
+/// What a limit that has refused something still allows; or how often a password may still be guessed.
 pub(super) fn left(error: &Error) -> Option<i64> {
-    let Some(Rejection::LimitExceeded { left, .. }) = error.rejection() else { return None };
+    let Some(Rejection::LimitExceeded { left, .. } | Rejection::PasswordWrong { left }) =
+        error.rejection()
+    else {
+        return None;
+    };
     i64::try_from(left).ok()
 }

@@ -20,7 +20,8 @@ impl Book {
     pub(crate) fn bank_lines(&self, paid: &[Paid]) -> Vec<BankLine> {
         let names = self.repayments.iter().map(|(name, id)| (id.to_string(), name.clone()));
         let names: std::collections::BTreeMap<String, String> = names.collect();
-        let line = |Paid { reference, card, amount }: &Paid| BankLine {
+        let line = |Paid { reference, card, amount, is_debit }: &Paid| BankLine {
+            is_debit: *is_debit,
             repayment: names.get(reference).unwrap_or(reference).clone(),
             card: card.clone(),
             amount: *amount,

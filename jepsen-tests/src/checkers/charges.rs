@@ -141,6 +141,9 @@ fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'
         | Call::Offer { .. }
         | Call::Accept { .. }
         | Call::ReturnOffer { .. }
+        | Call::Move { .. }
+        | Call::Collect { .. }
+        | Call::Guess { .. }
         | Call::Spend { .. }
         | Call::Lookup { .. }
         | Call::Read { .. }

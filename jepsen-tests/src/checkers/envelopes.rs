@@ -1,7 +1,8 @@
 //! Red envelopes: nobody has two shares of one, and whoever claims his again hears the same; shares and what is left make what was
-//! sent; nobody hears that an envelope is empty while there is something in it; and statements show all of it.
+//! sent; nobody hears that an envelope is empty while there is something in it; one expires only if its sender gave it little time, and
+//! then gives nothing more; and statements show all of it, the rest that went back included.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::Verdict;
 use crate::history::{Answer, Call, End, EnvelopeSeen, History, LineKind, Op, Product};
@@ -11,12 +12,16 @@ use crate::history::{Answer, Call, End, EnvelopeSeen, History, LineKind, Op, Pro
 struct Story<'a> {
     /// Who sent it, how much, and in how many shares.
     sent: Option<(&'a str, i64, u32)>,
-    /// Who claimed a share.
-    asked: BTreeSet<&'a str>,
     /// What each was told to have got, and when he had heard.
     told: BTreeMap<&'a str, (i64, u64)>,
     /// When somebody first had heard that it is empty.
     empty: Option<u64>,
+    /// Whether its sender gave it so little time that it is over when the run is.
+    is_brief: bool,
+    /// When somebody first had heard that it has expired.
+    late: Option<u64>,
+    /// When each first claimed a share.
+    claimed: BTreeMap<&'a str, u64>,
     /// Readings.
     seen: Vec<(&'a Op, &'a EnvelopeSeen)>,
 }
@@ -27,12 +32,14 @@ pub(super) fn check(history: &History) -> Verdict {
     let mut stories: BTreeMap<&str, Story<'_>> = BTreeMap::new();
     for op in &history.ops {
         match (&op.call, &op.end) {
-            (Call::Envelope { id, from, total, count }, _) => {
-                stories.entry(id).or_default().sent = Some((from, *total, *count));
+            (Call::Envelope { id, from, total, count, ttl_ms }, _) => {
+                let story = stories.entry(id).or_default();
+                story.sent = Some((from, *total, *count));
+                story.is_brief = ttl_ms.is_some();
             }
             (Call::Grab { env, user, .. }, end) => {
                 let story = stories.entry(env).or_default();
-                story.asked.insert(user);
+                story.claimed.entry(user).or_insert(op.began);
                 if let End::Ok(Answer::Grab(share)) = end {
                     let told = story.told.entry(user).or_insert((share.amount, op.ended));
                     told.1 = told.1.min(op.ended);
@@ -41,6 +48,8 @@ pub(super) fn check(history: &History) -> Verdict {
                     });
                 } else if op.rejection() == Some("envelope_empty") {
                     story.empty = Some(story.empty.map_or(op.ended, |first| first.min(op.ended)));
+                } else if op.rejection() == Some("envelope_expired") {
+                    story.late = Some(story.late.map_or(op.ended, |first| first.min(op.ended)));
                 }
             }
             (_, End::Ok(Answer::ReadEnvelope(seen))) => {
@@ -49,8 +58,12 @@ pub(super) fn check(history: &History) -> Verdict {
             (_, End::Ok(_) | End::Fail(..) | End::Info) => {}
         }
     }
+    // While log time is ahead of all clocks it stands still, and nothing expires.
+    let has_true_time = !history.meta.faults.iter().any(|fault| fault.starts_with("clock"));
+    let over = history.phase("final").filter(|_| has_true_time);
     for (envelope, story) in &stories {
         one(envelope, story, &mut verdict);
+        expiry(envelope, story, over.unwrap_or(u64::MAX), &mut verdict);
     }
     if history.phase("final").is_some() {
         statements(history, &stories, &mut verdict);
@@ -77,7 +90,7 @@ fn one(envelope: &str, story: &Story<'_>, verdict: &mut Verdict) {
         verdict.expect(as_sent && sum == total && shares.len() == seen.shares.len(), || {
             format!("line {index}: {seen:?} does not add up to {total} in {count} shares")
         });
-        for user in shares.keys().filter(|user| !story.asked.contains(*user)) {
+        for user in shares.keys().filter(|user| !story.claimed.contains_key(*user)) {
             verdict.found(format!("line {index}: {user} has a share that he never claimed"));
         }
         for (user, (amount, ended)) in &story.told {
@@ -102,6 +115,24 @@ fn one(envelope: &str, story: &Story<'_>, verdict: &mut Verdict) {
     }
 }
 
+/// From `over` on the time of every brief envelope is over.
+fn expiry(envelope: &str, story: &Story<'_>, over: u64, verdict: &mut Verdict) {
+    let expired = story.seen.iter().filter(|(_, seen)| seen.is_expired);
+    if let Some(known) = expired.map(|(op, _)| op.ended).chain(story.late).min() {
+        verdict.expect(story.is_brief, || format!("{envelope} had a day, and has expired"));
+        for user in story.told.keys() {
+            verdict.expect(story.claimed.get(user).is_some_and(|began| *began < known), || {
+                format!("{envelope} had expired, and gave {user} a share")
+            });
+        }
+    }
+    for (op, seen) in story.seen.iter().filter(|(op, _)| story.is_brief && op.began > over) {
+        verdict.expect(seen.is_expired || seen.remaining == 0, || {
+            format!("line {}: its time is over, and it is {seen:?}", op.index)
+        });
+    }
+}
+
 /// At the end, everybody's statement has what envelopes took from him and gave him, each once.
 fn statements(history: &History, stories: &BTreeMap<&str, Story<'_>>, verdict: &mut Verdict) {
     let mut due: BTreeMap<(&str, i64), i64> = BTreeMap::new();
@@ -112,6 +143,7 @@ fn statements(history: &History, stories: &BTreeMap<&str, Story<'_>>, verdict: &
     for story in stories.values() {
         let Some((_, last)) = story.seen.iter().max_by_key(|(op, _)| op.ended) else { continue };
         count(last.from.as_str(), last.total.saturating_neg(), 1);
+        count(last.from.as_str(), last.remaining, i64::from(last.is_expired));
         for (user, amount) in &last.shares {
             count(user.as_str(), *amount, 1);
         }

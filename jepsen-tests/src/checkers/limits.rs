@@ -10,7 +10,8 @@ use std::ops::RangeInclusive;
 
 use super::Verdict;
 use crate::history::{
-    Answer, Call, CustomerSeen, End, History, LIMIT_EXCEEDED, Limits, LineKind, Op, StatementLine,
+    Answer, Call, CustomerSeen, End, History, LIMIT_EXCEEDED, Limits, Op, StatementLine,
+    gone_for_good,
 };
 
 /// How far the business day is ahead of UTC, and how long it is.
@@ -138,11 +139,7 @@ fn read(payments: &[Payment<'_>], (op, seen): (&Op, &CustomerSeen), verdict: &mu
 
 /// Finds each payment's day in the statement, out of which nothing else has gone for good.
 fn date(payer: &str, payments: &mut [Payment<'_>], lines: &[StatementLine], verdict: &mut Verdict) {
-    let back = lines.iter().filter(|line| line.kind == LineKind::Return);
-    let back: BTreeSet<&str> = back.map(|line| line.transfer.as_str()).collect();
-    let gone =
-        lines.iter().filter(|line| line.amount < 0 && !back.contains(line.transfer.as_str()));
-    let mut gone: Vec<&StatementLine> = gone.collect();
+    let mut gone = gone_for_good(lines);
     for payment in payments {
         let Fate::Posted(transfer) = payment.fate else { continue };
         let (id, amount) = (payment.id, payment.amount.saturating_neg());

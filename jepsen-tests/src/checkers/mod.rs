@@ -4,7 +4,9 @@
 //! not found is the end of it.
 
 mod alive;
+mod cards;
 mod charges;
+mod codes;
 mod conservation;
 mod envelopes;
 mod holds;
@@ -12,6 +14,7 @@ mod limits;
 mod linear;
 mod offers;
 mod once;
+mod passwords;
 mod planted;
 mod repayments;
 mod snapshots;
@@ -86,6 +89,9 @@ const ALL: &[Checker] = &[
     repayments::check,
     offers::check,
     limits::check,
+    cards::check,
+    codes::check,
+    passwords::check,
     statements::check,
     snapshots::check,
     alive::check,

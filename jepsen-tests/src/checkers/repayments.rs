@@ -51,6 +51,12 @@ pub(super) fn check(history: &History) -> Verdict {
             }
         }
     }
+    // What customers move by their debit cards has a checker of its own.
+    for op in &history.ops {
+        if let Call::Move { id, .. } = &op.call {
+            stories.remove(id.as_str());
+        }
+    }
     for (repayment, story) in &stories {
         one(repayment, story, &mut verdict);
         if has_list {
@@ -75,7 +81,19 @@ fn one(repayment: &str, story: &Story<'_>, verdict: &mut Verdict) {
         verdict.expect(!was_told || seen.stage != RepaymentStage::Unpaid, || {
             format!("line {index}: {repayment} was paid for, and is not")
         });
-        for (later, other) in story.seen.iter().filter(|(later, _)| op.ended < later.began) {
+    }
+    stages_fit(repayment, &story.seen, verdict);
+}
+
+/// No reading shows an earlier stage than one before it, or another end.
+pub(super) fn stages_fit(
+    repayment: &str,
+    readings: &[(&Op, &RepaymentSeen)],
+    verdict: &mut Verdict,
+) {
+    for (op, seen) in readings {
+        let index = op.index;
+        for (later, other) in readings.iter().filter(|(later, _)| op.ended < later.began) {
             let fits = match seen.stage {
                 RepaymentStage::Unpaid => true,
                 RepaymentStage::UnderWay => other.stage != RepaymentStage::Unpaid,
@@ -101,8 +119,10 @@ fn at_the_end(repayment: &str, story: &Story<'_>, verdict: &mut Verdict) {
         format!("{repayment} was paid for, and is {stage:?} at the end")
     });
     let is_due = stage == Some(RepaymentStage::Done);
-    let as_asked =
-        story.listed.iter().all(|line| (line.card.as_str(), line.amount) == (card, amount));
+    let as_asked = story
+        .listed
+        .iter()
+        .all(|line| (line.card.as_str(), line.amount, line.is_debit) == (card, amount, false));
     verdict.expect(story.listed.len() == usize::from(is_due) && as_asked, || {
         format!(
             "{repayment}: {amount} to {card} is {stage:?}, and the bank lists {:?}",

@@ -34,6 +34,9 @@ pub(crate) struct EnvelopeSeen {
     pub(crate) count: u32,
     /// What nobody has claimed.
     pub(crate) remaining: i64,
+    /// Whether that has gone back.
+    #[serde(default)]
+    pub(crate) is_expired: bool,
     /// Who has how much, in the order of the claims.
     pub(crate) shares: Vec<(String, i64)>,
 }
@@ -250,8 +253,11 @@ pub(crate) struct CustomerSeen {
 pub(crate) struct BankLine {
     /// For which repayment.
     pub(crate) repayment: String,
-    /// Into which card.
+    /// Into which card, or out of which.
     pub(crate) card: String,
+    /// Whether the card has paid.
+    #[serde(default)]
+    pub(crate) is_debit: bool,
     /// Minor units.
     pub(crate) amount: i64,
 }

@@ -17,6 +17,9 @@ const NUMBER: u16 = 1;
 const SECRET: &str = "bank.secret";
 const DATA: &str = "bank.jsonl";
 
+/// What stands before a repayment's id where a card is asked for its money.
+const FUNDING: &str = "from_";
+
 /// How long after it was asked it may still pay, in seconds: so short that a run sees the end.
 const WINDOW_S: u32 = 20;
 
@@ -27,12 +30,14 @@ const MANNERS: &[(&str, u8)] = &[("--drop", 8), ("--slow", 5), ("--later", 20), 
 /// A payment that the bank has made, by its own list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Paid {
-    /// What it was asked for under: the repayment's own id.
+    /// The id of the repayment that it was asked for.
     pub(crate) reference: String,
     /// What the bank calls the card.
     pub(crate) card: String,
     /// Minor units.
     pub(crate) amount: i64,
+    /// Whether the card has paid.
+    pub(crate) is_debit: bool,
 }
 
 /// A line of its list, as far as it matters here.
@@ -41,6 +46,8 @@ struct Line {
     reference: String,
     card: String,
     amount_minor: i64,
+    #[serde(default)]
+    is_debit: bool,
     /// When it pays; never, when absent.
     pays_at_ms: Option<u64>,
 }
@@ -84,8 +91,9 @@ fn listed(list: &str, now_ms: u64) -> anyhow::Result<Vec<Paid>> {
     for line in list.lines() {
         let line: Line = serde_json::from_str(line).context("a line of the bank's list")?;
         if line.pays_at_ms.is_some_and(|at| at <= now_ms) {
-            let Line { reference, card, amount_minor: amount, pays_at_ms: _ } = line;
-            paid.push(Paid { reference, card, amount });
+            let Line { reference, card, amount_minor: amount, is_debit, pays_at_ms: _ } = line;
+            let reference = reference.trim_start_matches(FUNDING).to_owned();
+            paid.push(Paid { reference, card, amount, is_debit });
         }
     }
     Ok(paid)
@@ -104,7 +112,10 @@ mod tests {
         };
         let list = [line("rep_1", "7"), line("rep_2", "null"), line("rep_3", "9")].join("\n");
         let (reference, card) = ("rep_1".to_owned(), "tok_1".to_owned());
-        assert_eq!(listed(&list, 8).unwrap(), [Paid { reference, card, amount: 5 }]);
+        assert_eq!(
+            listed(&list, 8).unwrap(),
+            [Paid { reference, card, amount: 5, is_debit: false }]
+        );
         assert!(listed("nonsense", 8).is_err());
     }
 }

@@ -251,6 +251,8 @@ impl Cluster {
             None => "\n[tls]\nplaintext = true\n",
         };
         text.push_str(tls);
+        std::fs::write(self.plan.dir.join("passwords.secret"), "5e".repeat(32))?;
+        text.push_str("\n[passwords]\nsecret = \"passwords.secret\"\n");
         if let Some(address) = addresses.get(&Role::Bank) {
             text.push_str(&bank::introduced(&self.plan.dir, address)?);
         }

@@ -8,15 +8,18 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::{REST, Shared};
-use crate::history::{Answer, Call, End, Refusal, RepaymentStage};
+use crate::history::{Answer, Call, End, RepaymentStage};
 use crate::hosts::bank;
-use crate::workload::limits;
+use crate::workload::{BRIEF_MS, limits};
 
 /// How long a bank may take to say what it did: as long as it is asked again and again within minutes.
 const BANKS_MAX: Duration = Duration::from_secs(300);
 
 /// How often it is looked whether it has.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
+
+/// How long after its time an envelope may take to expire, elections included.
+const EXPIRED_MAX: Duration = Duration::from_secs(5);
 
 /// How many things are read at the same time when all is quiet.
 const READERS: usize = 8;
@@ -31,6 +34,10 @@ impl Shared {
             caller.await??;
         }
         self.look_at_counters().await?;
+        let is_brief = |call: &Call| matches!(call, Call::Envelope { ttl_ms: Some(_), .. });
+        if self.sent.borrow().values().any(is_brief) {
+            tokio::time::sleep(Duration::from_millis(BRIEF_MS.1).saturating_add(EXPIRED_MAX)).await;
+        }
         self.until_arrived().await
     }
 
@@ -53,23 +60,12 @@ impl Shared {
         let readers = (0..READERS).map(|first| async move {
             for payer in self.meta.limits.keys().skip(first).step_by(READERS) {
                 for call in limits::last_calls(payer) {
-                    self.until_decided(&call).await?;
+                    self.insist(0, &call).await?;
                 }
             }
             anyhow::Ok(())
         });
         try_join_all(readers).await.map(drop)
-    }
-
-    /// Asks until there is an answer, or the ledger's no.
-    async fn until_decided(&self, call: &Call) -> anyhow::Result<()> {
-        loop {
-            let end = self.call(self.fresh_process(), 0, call).await?;
-            if matches!(end, End::Ok(_) | End::Fail(Refusal { rejected: true, .. }, _)) {
-                return Ok(());
-            }
-            tokio::time::sleep(REST).await;
-        }
     }
 
     /// Waits until no money is on its way any more: a share reaches its claimer after he was told.

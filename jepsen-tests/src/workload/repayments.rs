@@ -1,16 +1,18 @@
-//! What callers ask of repayments: cards are repaid, and it is read what has become of that.
+//! What callers ask of repayments: cards are repaid, money is moved by debit cards, and it is read what has become of that.
 
 use std::collections::VecDeque;
 
 use rand::RngExt;
 use rand::rngs::StdRng;
 
-use crate::history::{Call, End};
+use crate::history::{Call, End, Route};
 
 /// Accounts that repay cards: `r…`.
 pub(super) const REPAYERS: u64 = 4;
 /// What each begins with. What goes to a bank never comes back, so it is enough for the longest run.
 pub(super) const REPAYERS_OPENING: i64 = 1_000_000_000;
+/// Accounts that have bound a debit card and a credit card: `c…`.
+const HOLDERS: u64 = 8;
 /// Cards that are repaid.
 const CARDS: u64 = 7;
 /// What is repaid, at the most.
@@ -22,6 +24,7 @@ const READ: usize = 16;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Repay,
+    Move,
     Read,
 }
 
@@ -37,6 +40,9 @@ impl Repayments {
         if let Some(repayment) = latest {
             return Call::ReadRepayment { repayment };
         }
+        if kind == Kind::Move {
+            return by_card(id, rng);
+        }
         let payer = format!("r{}", rng.random_range(0..REPAYERS));
         let card = format!("tok_{}", rng.random_range(0..CARDS));
         Call::Repay { id, payer, card, amount: rng.random_range(1..=REPAYMENT_MAX) }
@@ -44,11 +50,26 @@ impl Repayments {
 
     /// A call has ended.
     pub(super) fn learn(&mut self, call: &Call, end: &End) {
-        if let (Call::Repay { id, .. }, End::Ok(_)) = (call, end) {
+        if let (Call::Repay { id, .. } | Call::Move { id, .. }, End::Ok(_)) = (call, end) {
             self.0.push_back(id.clone());
             if self.0.len() > READ {
                 self.0.pop_front();
             }
         }
     }
+}
+
+/// Those who have cards of their own.
+pub(crate) fn card_holders() -> impl Iterator<Item = String> {
+    (0..HOLDERS).map(|n| format!("c{n}"))
+}
+
+fn by_card(id: String, rng: &mut StdRng) -> Call {
+    let route = match rng.random_range(0..3) {
+        0 => Route::TopUp,
+        1 => Route::Withdrawal,
+        _ => Route::CardToCard,
+    };
+    let account = format!("c{}", rng.random_range(0..HOLDERS));
+    Call::Move { id, account, route, amount: rng.random_range(1..=REPAYMENT_MAX) }
 }

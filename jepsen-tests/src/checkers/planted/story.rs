@@ -1,6 +1,8 @@
 //! A history made by hand: two accounts, `a` and `b`, with 100 each, and books that follow what is told of them.
 
 mod charges;
+mod customers;
+mod envelopes;
 mod limits;
 mod offers;
 mod repayments;
@@ -9,7 +11,7 @@ use std::collections::BTreeMap;
 
 use crate::history::{
     AccountSeen, Answer, BankLine, Call, ChargeSeen, Done, EnvelopeSeen, Event, History, HoldSeen,
-    HoldStage, LineKind, Meta, OfferSeen, Picture, Refusal, RepaymentSeen, Share, StatementLine,
+    HoldStage, LineKind, Meta, OfferSeen, Picture, Refusal, RepaymentSeen, StatementLine,
 };
 
 /// What each account begins with.
@@ -32,6 +34,8 @@ pub(super) struct Story {
     repayments: BTreeMap<String, RepaymentSeen>,
     offers: BTreeMap<String, OfferSeen>,
     bank: Vec<BankLine>,
+    /// What accounts have gained by debit cards.
+    from_cards: i64,
     /// What counts against the limits of `a`, if he has any.
     counted: Option<i64>,
     other: Option<AccountSeen>,
@@ -69,6 +73,7 @@ impl Story {
             repayments: BTreeMap::new(),
             offers: BTreeMap::new(),
             bank: Vec::new(),
+            from_cards: 0,
             counted: None,
             other: None,
             late: 0,
@@ -254,7 +259,8 @@ impl Story {
     /// Everything as it is.
     pub(super) fn everything(&self) -> Picture {
         let holds = self.holds.values().map(|(hold, _)| hold.clone());
-        let envelopes: i64 = self.envelopes.values().map(|envelope| envelope.remaining).sum();
+        let open = self.envelopes.values().filter(|envelope| !envelope.is_expired);
+        let envelopes: i64 = open.map(|envelope| envelope.remaining).sum();
         Picture {
             accounts: ["a", "b"].map(|account| self.seen(account)).into(),
             holds: holds.filter(|hold| hold.stage == HoldStage::Active).collect(),
@@ -338,6 +344,9 @@ impl Story {
             | Answer::Accept(_)
             | Answer::ReturnOffer(_)
             | Answer::Spend(_)
+            | Answer::Move(_)
+            | Answer::Collect(_)
+            | Answer::Guess(_)
             | Answer::Lookup(_)
             | Answer::Read(_)
             | Answer::ReadStale(_)
@@ -397,54 +406,11 @@ impl Story {
         self.ok(process, Answer::ReadHold(seen));
     }
 
-    /// An envelope is sent.
-    pub(super) fn envelope(&mut self, id: &str, from: &str, total: i64, count: u32) {
-        let (envelope, from) = (id.to_owned(), from.to_owned());
-        let process =
-            self.begin(Call::Envelope { id: envelope.clone(), from: from.clone(), total, count });
-        let transfer = self.name();
-        self.line((&from, "envelopes"), &transfer, total.saturating_neg(), LineKind::Order);
-        self.ok(process, Answer::Envelope(Done { transfer, replayed: false }));
-        let (remaining, shares) = (total, Vec::new());
-        let seen = EnvelopeSeen { envelope, from, total, count, remaining, shares };
-        self.envelopes.insert(id.to_owned(), seen);
-    }
-
-    /// Somebody gets a share, and is told so.
-    pub(super) fn grab(&mut self, id: &str, env: &str, user: &str, amount: i64) {
-        if let Some(envelope) = self.envelopes.get_mut(env) {
-            envelope.remaining = envelope.remaining.saturating_sub(amount);
-            envelope.shares.push((user.to_owned(), amount));
-        }
-        let transfer = self.name();
-        self.line((user, "envelopes"), &transfer, amount, LineKind::Order);
-        self.told_of_share((id, env, user), amount);
-    }
-
-    /// Somebody is told of a share, whatever the envelope says.
-    pub(super) fn told_of_share(&mut self, (id, env, user): (&str, &str, &str), amount: i64) {
-        let process = self.begin(grab(id, env, user));
-        let done = Done { transfer: self.name(), replayed: false };
-        self.ok(process, Answer::Grab(Share { done, amount }));
-    }
-
     /// A statement does not have its last line.
     pub(super) fn forget_last_line(&mut self, account: &str) {
         if let Some(lines) = self.books.get_mut(account) {
             lines.pop();
         }
-    }
-
-    /// Somebody hears that an envelope is empty.
-    pub(super) fn empty(&mut self, id: &str, env: &str, user: &str) {
-        let process = self.begin(grab(id, env, user));
-        self.fail(process, true, "envelope_empty");
-    }
-
-    pub(super) fn read_envelope(&mut self, env: &str) {
-        let Some(seen) = self.envelopes.get(env).cloned() else { return };
-        let process = self.begin(Call::ReadEnvelope { env: env.to_owned() });
-        self.ok(process, Answer::ReadEnvelope(seen));
     }
 
     fn line(
@@ -500,10 +466,6 @@ impl Story {
         let (f, error) = (String::new(), code.to_owned());
         self.events.push(Event::Fail { process, time, index, f, value, error });
     }
-}
-
-fn grab(id: &str, env: &str, user: &str) -> Call {
-    Call::Grab { id: id.to_owned(), env: env.to_owned(), user: user.to_owned() }
 }
 
 fn transfer(id: &str, from: &str, to: &str, amount: i64) -> Call {

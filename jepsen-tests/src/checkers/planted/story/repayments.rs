@@ -9,8 +9,11 @@ const CARD: &str = "tok_1";
 impl Story {
     /// What waits for a bank, or is the bank's.
     pub(super) fn kept_for_banks(&self) -> i64 {
-        let kept = self.repayments.values().filter(|seen| seen.stage != RepaymentStage::Refunded);
-        kept.map(|seen| seen.amount).fold(0, i64::saturating_add)
+        let kept = self
+            .repayments
+            .values()
+            .filter(|seen| seen.card == CARD && seen.stage != RepaymentStage::Refunded);
+        kept.map(|seen| seen.amount).fold(self.from_cards.saturating_neg(), i64::saturating_add)
     }
 
     /// Somebody repays his card; the bank has not said anything.
@@ -37,7 +40,7 @@ impl Story {
     pub(in super::super) fn bank_lists(&mut self, id: &str) {
         let Some(seen) = self.repayments.get(id) else { return };
         let RepaymentSeen { repayment, card, amount, .. } = seen.clone();
-        self.bank.push(BankLine { repayment, card, amount });
+        self.bank.push(BankLine { repayment, card, amount, is_debit: false });
     }
 
     /// The payer has his money back.

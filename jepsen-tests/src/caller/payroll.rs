@@ -1,0 +1,26 @@
+//! Payrolls: one request, of which each row ends by itself.
+
+use std::cell::RefCell;
+
+use client::{Client, Payroll};
+
+use super::{Book, Ended, REQUEST_MAX, changed, money};
+use crate::workload::payroll::Batch;
+
+/// Sends a batch, and says how each of its transfers ended.
+///
+/// # Errors
+/// When it names what is not there: a mistake of ours.
+pub(crate) async fn pay_batch(
+    client: &Client,
+    book: &RefCell<Book>,
+    batch: &Batch,
+) -> anyhow::Result<Vec<Ended>> {
+    let total = money(batch.rows.iter().map(|(_, _, amount)| amount).sum())?;
+    let mut payroll = Payroll::new(book.borrow().account(&batch.payer)?, &batch.name, total);
+    for (id, to, amount) in &batch.rows {
+        payroll = payroll.with_row(id, book.borrow().account(to)?, money(*amount)?.amount);
+    }
+    let told = client.clone().with_timeout(REQUEST_MAX).send_payroll(&payroll).await;
+    Ok(batch.transfers().iter().zip(told).map(|(call, told)| changed(call, told)).collect())
+}

@@ -1,0 +1,109 @@
+//! What is told of the cards, the payment codes and the password of `a`.
+
+use super::Story;
+use crate::history::{
+    Answer, BankLine, Call, Done, Event, LineKind, Refusal, RepaymentSeen, RepaymentStage, Route,
+};
+
+/// A payment by a code: its key, and the code.
+type Collect<'a> = (&'a str, &'a str);
+
+/// What every code is to pay.
+const COLLECTED: i64 = 5;
+
+impl Story {
+    /// `a` asks for 30 to be moved; the bank has not said anything.
+    pub(in super::super) fn move_by_card(&mut self, id: &str, route: Route) {
+        let (repayment, payer, amount) = (id.to_owned(), "a".to_owned(), 30);
+        let process =
+            self.begin(Call::Move { id: repayment.clone(), account: payer.clone(), route, amount });
+        let done = Done { transfer: self.name(), replayed: false };
+        self.ok(process, Answer::Move(done));
+        let fee = if route == Route::TopUp { 0 } else { 10 };
+        let (card, stage) = (String::new(), RepaymentStage::UnderWay);
+        let seen = RepaymentSeen { repayment, payer, card, amount, fee, stage };
+        self.repayments.insert(id.to_owned(), seen);
+    }
+
+    /// The bank has paid so much into a card; or taken it from one, when it is negative.
+    pub(in super::super) fn bank_moves(&mut self, id: &str, amount: i64) {
+        let (repayment, card, is_debit) = (id.to_owned(), "tok_2".to_owned(), amount < 0);
+        self.bank.push(BankLine { repayment, card, amount: amount.saturating_abs(), is_debit });
+    }
+
+    /// `a` has so much more, and banks so much less.
+    pub(in super::super) fn gains(&mut self, amount: i64) {
+        let transfer = self.name();
+        self.line(("a", "repayments"), &transfer, amount, LineKind::Order);
+        self.from_cards = self.from_cards.saturating_add(amount);
+    }
+
+    /// `b` collects by a code, as it should be.
+    pub(in super::super) fn collect(&mut self, collect: Collect<'_>) {
+        let process = self.begin_collect(collect);
+        let transfer = self.collected();
+        self.ok(process, Answer::Collect(Done { transfer, replayed: false }));
+    }
+
+    /// The books show a payment by a code. Gives its name.
+    pub(in super::super) fn collected(&mut self) -> String {
+        let name = self.name();
+        self.line(("a", "charges"), &name, COLLECTED.saturating_neg(), LineKind::Order);
+        self.line(("b", "charges"), &name, COLLECTED, LineKind::Order);
+        name
+    }
+
+    pub(in super::super) fn not_collected(&mut self, collect: Collect<'_>) {
+        let process = self.begin_collect(collect);
+        self.fail(process, true, "code_expired");
+    }
+
+    fn begin_collect(&mut self, (id, code): Collect<'_>) -> u64 {
+        let [id, code, payer, merchant] = [id, code, "a", "b"].map(str::to_owned);
+        self.begin(Call::Collect { id, code, payer, merchant, amount: COLLECTED })
+    }
+
+    /// A password is shown, and taken.
+    pub(in super::super) fn shown(&mut self, is_right: bool) {
+        let process = self.begin_guess(is_right);
+        let done = Done { transfer: self.name(), replayed: false };
+        self.ok(process, Answer::Guess(done));
+    }
+
+    /// Wrong guesses, one after the other, each of which hears that so many tries are left: locked, when none is.
+    pub(in super::super) fn guessed(&mut self, lefts: &[i64]) {
+        for left in lefts {
+            let process = self.begin_guess(false);
+            let (time, index) = (self.tick(), self.index());
+            let error = if *left == 0 { "password_locked" } else { "password_wrong" }.to_owned();
+            let (f, left) = ("guess".to_owned(), Some(*left).filter(|left| *left > 0));
+            let value = Refusal { rejected: true, replayed: false, left };
+            self.events.push(Event::Fail { process, time, index, f, value, error });
+        }
+    }
+
+    pub(in super::super) fn all_locked(&mut self, processes: &[u64]) {
+        for process in processes {
+            self.fail(*process, true, "password_locked");
+        }
+    }
+
+    /// `a` pays `b`, or hears this code.
+    pub(in super::super) fn pay_guarded(&mut self, id: &str, refused: Option<&str>) {
+        let [id, from, to] = [id, "a", "b"].map(str::to_owned);
+        let process = self.begin(Call::Spend { id, from, to, amount: 1, is_scanned: false });
+        if let Some(code) = refused {
+            return self.fail(process, true, code);
+        }
+        let transfer = self.move_money("a", "b", 1);
+        self.end_spend(process, &transfer);
+    }
+
+    /// From the first look on, `a` has a password.
+    pub(in super::super) fn begin_guess(&mut self, is_right: bool) -> u64 {
+        if let Some(Event::Meta(meta)) = self.events.first_mut() {
+            meta.guarded.insert("a".to_owned());
+        }
+        self.begin(Call::Guess { account: "a".to_owned(), is_right })
+    }
+}

@@ -1,0 +1,90 @@
+//! Races that are staged: several calls that belong together begin at once, at both gateways, and the next race when all have ended.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use anyhow::Context;
+use futures::future::try_join_all;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::{REST, Shared};
+use crate::caller;
+use crate::history::{Call, End, Refusal};
+use crate::workload::payroll::Batch;
+
+/// How long after one batch began the next does, and after one customer's turn the next's: a look at a password takes a processor some
+/// hundredths of a second.
+const BATCH_EVERY: Duration = Duration::from_millis(100);
+const TURN_EVERY: Duration = Duration::from_secs(1);
+
+/// Payments that race for a password that was shown once, and guesses for its five tries.
+const PAYMENTS: usize = 3;
+const GUESSES: usize = 8;
+
+impl Shared {
+    /// Pays one batch after the other, each through both gateways at once.
+    pub(super) async fn paymaster(self: Rc<Self>) -> anyhow::Result<()> {
+        while !self.over.get() {
+            let (began, copies) = (Instant::now(), self.generator.borrow_mut().payroll());
+            let copies = copies.iter().enumerate();
+            try_join_all(copies.map(|(gateway, batch)| self.pay_batch(gateway, batch))).await?;
+            sleep_until(began.checked_add(BATCH_EVERY).unwrap_or(began)).await;
+        }
+        Ok(())
+    }
+
+    /// Each row is a call of a process of its own. One that nobody answered is sent again as the transfer that it is, under the same key.
+    async fn pay_batch(&self, gateway: usize, batch: &Batch) -> anyhow::Result<()> {
+        let client = self.clients.get(gateway).context("a cluster has two gateways")?;
+        let rows: Vec<(u64, Call)> =
+            batch.transfers().into_iter().map(|call| (self.fresh_process(), call)).collect();
+        rows.iter().try_for_each(|(process, call)| self.recorder.begin(*process, call))?;
+        let ends = caller::pay_batch(client, &self.book, batch).await?;
+        let mut unanswered = Vec::new();
+        for ((process, call), (end, words)) in rows.iter().zip(ends) {
+            self.recorder.end(*process, call, &end, words)?;
+            unanswered.extend((end == End::Info).then_some(call));
+        }
+        try_join_all(unanswered.into_iter().map(|call| self.insist(gateway, call))).await.map(drop)
+    }
+
+    /// One customer after the other shows his password and pays; then it is guessed until it is locked, and he tries again.
+    pub(super) async fn guesser(self: Rc<Self>) -> anyhow::Result<()> {
+        for account in self.meta.guarded.iter().take_while(|_| !self.over.get()) {
+            let began = Instant::now();
+            let pay = |nth: usize| Call::Spend {
+                id: format!("{account}-{nth}"),
+                from: account.clone(),
+                to: "t0".to_owned(),
+                amount: 1,
+                is_scanned: false,
+            };
+            self.guess(0, account, true).await?;
+            let payments: Vec<Call> = (0..PAYMENTS).map(pay).collect();
+            let payments = payments.iter().enumerate();
+            try_join_all(payments.map(|(gateway, call)| self.insist(gateway, call))).await?;
+            try_join_all((0..GUESSES).map(|gateway| self.guess(gateway, account, false))).await?;
+            self.guess(1, account, true).await?;
+            self.insist(0, &pay(PAYMENTS)).await?;
+            sleep_until(began.checked_add(TURN_EVERY).unwrap_or(began)).await;
+        }
+        Ok(())
+    }
+
+    async fn guess(&self, gateway: usize, account: &str, is_right: bool) -> anyhow::Result<()> {
+        let call = Call::Guess { account: account.to_owned(), is_right };
+        self.call(self.fresh_process(), gateway, &call).await.map(drop)
+    }
+
+    /// Asks one gateway after the other until there is an answer, or the ledger's no.
+    pub(super) async fn insist(&self, mut gateway: usize, call: &Call) -> anyhow::Result<()> {
+        loop {
+            let end = self.call(self.fresh_process(), gateway, call).await?;
+            if matches!(end, End::Ok(_) | End::Fail(Refusal { rejected: true, .. }, _)) {
+                return Ok(());
+            }
+            gateway = gateway.saturating_add(1);
+            sleep(REST).await;
+        }
+    }
+}
