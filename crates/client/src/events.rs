@@ -1,7 +1,7 @@
 //! Events, and the endpoints that they are sent to.
 
 use futures::{Stream, TryStreamExt};
-use ledger::{AccountId, Currency, EventId, Time};
+use ledger::{AccountId, Currency, EventFilter, EventId, Time};
 use tonic::Status;
 use uuid::Uuid;
 use wire::convert::{account_id, account_name};
@@ -13,19 +13,20 @@ use crate::posted::{Posted, time};
 use crate::reads::Freshness;
 use crate::views::{Position, money};
 
-/// Something that has become of an account's charge, repayment, envelope or offer.
+/// Something that has happened to an account, or to an order of its.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Event {
     /// Its name: who says which one he has seen last hears what came after it.
     pub id: EventId,
     /// What, such as `paycore.charge.paid.v1`.
     pub kind: String,
-    /// What it is about: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`, `envelopes/env_…` or `offers/off_…`.
+    /// What it is about: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`, `envelopes/env_…`, `offers/off_…`, a transfer,
+    /// a hold or the account.
     pub subject: String,
     /// When, in log time.
     pub at: Time,
-    /// How much was paid, refunded, settled, is repaid or owed; was in an envelope that is empty, or is back from one that has expired. In
-    /// minor units.
+    /// How much was posted, held, released, paid, refunded, settled, is repaid or owed; was in an envelope that is empty, or is back from one
+    /// that has expired. In minor units.
     pub amount: Option<(i64, Currency)>,
     /// Who has paid a charge or an offer.
     pub payer: Option<AccountId>,
@@ -41,6 +42,10 @@ pub struct Event {
     pub due_date: Option<String>,
     /// The merchant's own order number, of a charge that has one.
     pub out_trade_no: Option<String>,
+    /// Of a posting: who is on the other side, as `accounts/acc_…` or an order's name.
+    pub counter: Option<String>,
+    /// Of a posting: the account's balance after it, in minor units.
+    pub balance: Option<(i64, Currency)>,
 }
 
 impl Event {
@@ -58,6 +63,8 @@ impl Event {
             minimum: money(event.minimum.as_ref()),
             due_date: Some(event.due_date.clone()).filter(|date| !date.is_empty()),
             out_trade_no: Some(event.out_trade_no.clone()).filter(|number| !number.is_empty()),
+            counter: Some(event.counter_account.clone()).filter(|name| !name.is_empty()),
+            balance: money(event.balance.as_ref()),
         })
     }
 }
@@ -81,8 +88,18 @@ impl EndpointRequest {
     /// Its events are sent there: at first those from now on, and where it was stopped, all since.
     #[must_use]
     pub fn set(account: AccountId, url: impl Into<String>) -> Self {
-        let (account, url) = (account_name(account), url.into());
-        Self::fresh(Wanted::Set(v1::SetEndpointRequest { account, url, ..Default::default() }))
+        Self::set_for(account, url, EventFilter::All)
+    }
+
+    /// The same for some of them. Where an account has many postings, what else it is to hear waits behind those.
+    #[must_use]
+    pub fn set_for(account: AccountId, url: impl Into<String>, filter: EventFilter) -> Self {
+        Self::fresh(Wanted::Set(v1::SetEndpointRequest {
+            account: account_name(account),
+            url: url.into(),
+            without_postings: filter == EventFilter::WithoutPostings,
+            ..Default::default()
+        }))
     }
 
     /// They are sent no longer.
@@ -179,6 +196,8 @@ pub struct Endpoint {
     pub url: String,
     /// Whether they are sent.
     pub state: EndpointState,
+    /// Which are.
+    pub filter: EventFilter,
     /// What is to be sent again.
     pub retries: Vec<Retry>,
     /// What was sent last, the newest at the end.
@@ -223,6 +242,7 @@ impl Endpoint {
             account: account_id("account", &endpoint.account).ok()?,
             url: endpoint.url.clone(),
             state,
+            filter: EventFilter::new(endpoint.without_postings),
             retries: endpoint.retries.iter().map(retry).collect::<Option<_>>()?,
             deliveries: endpoint.deliveries.iter().map(delivery).collect::<Option<_>>()?,
             position: Position::read(endpoint.position.as_ref())?,
@@ -262,9 +282,24 @@ impl Client {
         after: Option<EventId>,
         limit: u32,
     ) -> Result<Vec<Event>, Error> {
+        self.events_of(account, after, (EventFilter::All, limit)).await
+    }
+
+    /// The same for some of them.
+    ///
+    /// # Errors
+    /// As [`Self::events`].
+    pub async fn events_of(
+        &self,
+        account: AccountId,
+        after: Option<EventId>,
+        (filter, limit): (EventFilter, u32),
+    ) -> Result<Vec<Event>, Error> {
+        let without_postings = filter == EventFilter::WithoutPostings;
         let page_size = i32::try_from(limit).unwrap_or(i32::MAX);
         let (parent, after) = (account_name(account), named(after));
-        let request = v1::ListEventsRequest { parent, after, page_size, stale_ok: false };
+        let request =
+            v1::ListEventsRequest { parent, after, page_size, stale_ok: false, without_postings };
         let page = self
             .read(request, |client, request| async move {
                 client.events_door().list_events(request).await
@@ -285,7 +320,7 @@ impl Client {
         after: Option<EventId>,
     ) -> Result<impl Stream<Item = Result<Event, Error>> + Send + use<>, Error> {
         let (parent, after) = (account_name(account), named(after));
-        let request = v1::WatchEventsRequest { parent, after };
+        let request = v1::WatchEventsRequest { parent, after, without_postings: false };
         let told = self.events_door().watch_events(request).await;
         let told = told.map_err(|status| Error::of_status(&status))?.into_inner();
         let read = |event: v1::Event| Event::read(&event).ok_or(Error::Unreadable("event"));

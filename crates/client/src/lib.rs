@@ -71,8 +71,9 @@ pub use events::{
     Delivery, Endpoint, EndpointRequest, EndpointSecret, EndpointState, Event, Retry,
 };
 pub use ledger::{
-    AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Currency, EventId, FreezeScope,
-    HoldId, HoldState, IdError, Leg, Operation, Rejection, Side, TenantId, Time, TransferId,
+    AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Currency, EventFilter, EventId,
+    FreezeScope, HoldId, HoldState, IdError, Leg, Operation, Rejection, Side, TenantId, Time,
+    TransferId,
 };
 pub use money::Money;
 pub use offers::{NewOffer, Offer, OfferState};

@@ -32,6 +32,7 @@ mod codec;
 mod config;
 mod desk;
 mod digest;
+mod events;
 pub mod failpoint;
 mod leadership;
 pub mod log;

@@ -6,8 +6,8 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use ledger::{
-    AccountId, ColdName, ColdValue, Decided, Event, EventId, EventKey, EventPlace, Ledger, Posting,
-    PostingKey, ScopedKey, Time, event_range, posting_range,
+    AccountId, ColdName, ColdValue, Decided, Ledger, Posting, PostingKey, ScopedKey, Time,
+    posting_range,
 };
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
@@ -25,10 +25,7 @@ use crate::machine;
 use crate::raft::{BatchBytes, leader_of};
 use crate::reads::{ReadError, Reads};
 use crate::stop::StopReason;
-use crate::store::{Cold, LogIndex, StoreError, Volume};
-
-/// Events that are read at once, where it is looked for those that are later than a time.
-const EVENTS_AT_ONCE: usize = 1_000;
+use crate::store::{Cold, StoreError};
 
 /// The longest batch that is proposed: 2,048 of the longest requests, twice over.
 pub const BATCH_BYTES_MAX: usize = 16 << 20;
@@ -334,81 +331,6 @@ impl Replica {
         let found = found.map_err(|error| self.failed(error))?;
         let found = found.map(|index| (index, 0)).or(recent.map(|(place, _)| place));
         Ok(key(found.unwrap_or((next, 0))))
-    }
-
-    /// Up to `limit` of an account's events after a place, the oldest first: from the volumes, and then from memory.
-    ///
-    /// # Errors
-    /// When a volume cannot be read; the node then stops.
-    pub async fn events(
-        &self,
-        account: AccountId,
-        after: EventPlace,
-        limit: usize,
-    ) -> Result<Vec<(EventPlace, Event)>, ReadError> {
-        // Memory first: what leaves it meanwhile is in both.
-        let recent = self.with_ledger(|ledger| ledger.events(account, after, limit));
-        let (lower, past_all) = event_range(account, after);
-        let name = |(place, _): &(EventPlace, Event)| {
-            ColdName::Event(EventKey { account, place: *place }).key()
-        };
-        let upper = recent.first().map_or(past_all, name);
-        let shard = &self.host.shard;
-        let cold = shard.checkpoints.cold();
-        let sought = (of_account(account), limit);
-        let scanned = shard
-            .offload
-            .run(move || cold.scan((&lower, &upper), LogIndex(after.index), sought))
-            .await;
-        let read = |(key, value): (Vec<u8>, Vec<u8>)| {
-            let name = ColdName::parse(&key)?;
-            let (ColdName::Event(key), ColdValue::Event(event)) =
-                (name, ColdValue::read(&name, &value)?)
-            else {
-                return Ok(None);
-            };
-            Ok(Some((key.place, event)))
-        };
-        let scanned = scanned.map_err(|error| self.failed(error))?.into_iter();
-        let old = scanned.map(read).collect::<Result<Vec<_>, ledger::Corrupt>>();
-        let old = old.map_err(|error| self.corrupt(error))?.into_iter().flatten();
-        Ok(old.chain(recent).take(limit).collect())
-    }
-
-    /// The same after one event that somebody has seen. Where this log has another one there, because it was restored or is another shard's,
-    /// those are meant that are later.
-    ///
-    /// # Errors
-    /// When a volume cannot be read; the node then stops.
-    pub async fn events_since(
-        &self,
-        account: AccountId,
-        seen: EventId,
-        limit: usize,
-    ) -> Result<Vec<(EventPlace, Event)>, ReadError> {
-        let known = self.events(account, seen.place.before(), 1).await?;
-        let is_it = |(place, event): &(EventPlace, Event)| {
-            *place == seen.place && event.at == seen.at && seen.shard == self.shard()
-        };
-        if known.first().is_some_and(is_it) {
-            return self.events(account, seen.place, limit).await;
-        }
-        // What lies in volumes that end before is older.
-        let volumes = self.host.shard.checkpoints.cold().volumes();
-        let ends_before = |volume: &&Arc<Volume>| volume.facts().interval.last_ms.0 <= seen.at.0;
-        let older = volumes.iter().take_while(ends_before).last();
-        let index = older.map_or(0, |volume| volume.facts().interval.last.0);
-        let (mut after, mut later) = (EventPlace { index, number: u32::MAX }, Vec::new());
-        loop {
-            let page = self.events(account, after, EVENTS_AT_ONCE).await?;
-            let Some((last, _)) = page.last() else { return Ok(later) };
-            after = *last;
-            later.extend(page.into_iter().filter(|(_, event)| event.at > seen.at));
-            if later.len() >= limit {
-                later.truncate(limit);
-                return Ok(later);
-            }
-        }
     }
 
     /// All of the shard's state as a state cut found it, while this replica keeps it: for a minute of log time, until a

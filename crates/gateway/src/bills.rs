@@ -221,6 +221,7 @@ impl Trade {
             after,
             page_size: i32::try_from(PAGE_SIZE_MAX).unwrap_or(i32::MAX),
             stale_ok: false,
+            without_postings: true,
         };
         let (page, limit) = self.reads.events(self.grant.behalf(), &asked, self.deadline).await?;
         let (since, until) = self.days;
@@ -229,7 +230,10 @@ impl Trade {
             page.events.len() < limit || page.events.last().is_none_or(|event| at(event) >= until);
         self.next = page.events.last().map(|event| event.id.clone()).filter(|_| !is_last);
         let of_day = page.events.iter().filter(|event| (since..until).contains(&at(event)));
-        let charges = of_day.filter(|event| event.r#type.starts_with("paycore.charge."));
+        // That a charge is made is no trade yet.
+        let is_trade = |word: &str| word != "created.v1";
+        let charges = of_day
+            .filter(|event| event.r#type.strip_prefix("paycore.charge.").is_some_and(is_trade));
         Ok(Some(charges.map(event_row).collect()))
     }
 }

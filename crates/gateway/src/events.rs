@@ -132,11 +132,17 @@ impl Doors {
     ) -> Result<Told, Status> {
         let place = self.watchers.admit(grant.tenant);
         let place = place.ok_or_else(|| status::failure(Failure::Overloaded, None))?;
-        let v1::WatchEventsRequest { parent, after } = asked;
+        let v1::WatchEventsRequest { parent, after, without_postings } = asked;
         // An alias may come to stand for another account: who watches goes on with this one.
         let account = convert::named_account("parent", &parent, grant.behalf()).map_err(refused)?;
         let parent = convert::account_name(account);
-        let mut asked = v1::ListEventsRequest { parent, after, page_size: 0, stale_ok: false };
+        let mut asked = v1::ListEventsRequest {
+            parent,
+            after,
+            page_size: 0,
+            stale_ok: false,
+            without_postings,
+        };
         // The first look shows whether there is such an account.
         let (page, _) = self.reads.events(grant.behalf(), &asked, deadline).await?;
         asked.stale_ok = true;

@@ -305,6 +305,7 @@ impl Reads {
             after_shard: after.shard.into(),
             // Whoever has been told an event by this log need not prove it.
             after_ms: if asked.stale_ok { 0 } else { after.at.0 },
+            without_postings: asked.without_postings,
             limit,
         });
         let ask =

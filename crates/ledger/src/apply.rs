@@ -9,8 +9,9 @@ use crate::channels::Message;
 use crate::cold::{ColdName, KeptOutcome};
 use crate::commands::Dispatch;
 use crate::cuts::Extent;
+use crate::event::Numbering;
 use crate::fetched::Fetched;
-use crate::hold::HoldState;
+use crate::hold::{HoldChange, HoldState};
 use crate::id::{AccountId, HoldId, Time};
 use crate::index::Place;
 use crate::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
@@ -38,6 +39,7 @@ impl Ledger {
             "records left memory between fetch and apply"
         );
         self.index = index;
+        self.numbering = Numbering::default();
         // A stamp is a proposal: a new leader may stamp below an entry it has not applied yet (A7).
         self.now = self.now.max(batch.at());
         #[cfg(planted)]
@@ -361,5 +363,6 @@ impl Ledger {
 
         self.write_account(account.after_release(hold.remaining, true), None);
         self.end_hold(&hold, hold.ended(HoldState::Expired, self.now));
+        self.report_hold(&hold, HoldChange::Expired, hold.remaining);
     }
 }

@@ -20,7 +20,7 @@ use bincode::{Decode, Encode};
 use crate::amount::Amount;
 use crate::batch::Leg;
 use crate::codec;
-use crate::event::{Event, EventKey, EventPlace};
+use crate::event::{Event, EventFilter, EventKey, EventPlace};
 use crate::hash;
 use crate::hold::Hold;
 use crate::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
@@ -209,15 +209,20 @@ pub fn posting_range(account: AccountId) -> (Vec<u8>, Vec<u8>) {
     (ColdName::Posting(first).key(), upper)
 }
 
-/// The first name of an account's events after a place, and the first name after all of them.
+/// Where an account's events lie that are after one place and before another: its reports, and its postings if they are wanted. Each range is
+/// its first name and the first name after it; none is empty.
 #[must_use]
-pub fn event_range(account: AccountId, after: EventPlace) -> (Vec<u8>, Vec<u8>) {
-    let last = EventPlace { index: u64::MAX, number: u32::MAX };
-    let [mut lower, mut upper] =
-        [after, last].map(|place| ColdName::Event(EventKey { account, place }).key());
-    lower.push(0);
-    upper.push(0);
-    (lower, upper)
+pub fn event_ranges(
+    account: AccountId,
+    (after, before): (EventPlace, EventPlace),
+    filter: EventFilter,
+) -> Vec<(Vec<u8>, Vec<u8>)> {
+    let ends = [after.next(), before];
+    let reports = ends.map(|place| ColdName::Event(EventKey { account, place }));
+    let postings = ends.map(|place| ColdName::Posting(place.first_posting(account)));
+    let wanted = std::iter::once(reports).chain((filter == EventFilter::All).then_some(postings));
+    let ranges = wanted.map(|[lower, upper]| (lower.key(), upper.key()));
+    ranges.filter(|(lower, upper)| lower < upper).collect()
 }
 
 /// A record on its way into a volume.

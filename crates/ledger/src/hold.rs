@@ -26,6 +26,21 @@ pub enum HoldState {
     Expired,
 }
 
+/// What has happened to a hold. Encoded: words are only ever added at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum HoldChange {
+    /// It was placed.
+    Placed,
+    /// Some or all of it was posted.
+    Posted,
+    /// What was left was released by request: by a void, or behind a post.
+    Released,
+    /// What was left was released by time.
+    Expired,
+    /// It was given another deadline.
+    Extended,
+}
+
 /// A hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub struct Hold {

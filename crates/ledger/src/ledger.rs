@@ -10,7 +10,7 @@ use crate::cold::{ColdName, ColdValue, KeptOutcome};
 use crate::cut_image::CutImage;
 use crate::cuts::{Cut, Cuts};
 use crate::directory::Directory;
-use crate::event::{Event, EventPlace};
+use crate::event::Numbering;
 use crate::fetched::Fetched;
 use crate::hash;
 use crate::hold::{Hold, HoldState};
@@ -93,8 +93,9 @@ pub struct Ledger {
     pub(crate) shares: Vec<(u16, u32)>,
     /// Whose errands it brought.
     pub(crate) errands: Vec<OrderId>,
-    /// To whom its orders have reported something: one for each event.
+    /// Who has new events in it.
     pub(crate) reported: Vec<(TenantId, AccountId)>,
+    pub(crate) numbering: Numbering,
 }
 
 impl Ledger {
@@ -127,6 +128,7 @@ impl Ledger {
             shares: Vec::new(),
             errands: Vec::new(),
             reported: Vec::new(),
+            numbering: Numbering::default(),
         }
     }
 
@@ -280,35 +282,24 @@ impl Ledger {
         before: Option<PostingKey>,
         limit: usize,
     ) -> Vec<Posting> {
-        let newest =
-            || self.accounts.get(account).map_or(LinePlace::NOWHERE, |stored| stored.last_line);
-        let mut place =
-            before.and_then(|before| self.recent.line_before(&before)).unwrap_or_else(newest);
-        let mut postings = Vec::new();
-        while postings.len() < limit {
-            let Some((number, is_credit)) = place.row() else { break };
-            let Some((row, links)) = self.recent.row(number) else { break };
-            let posting =
-                if is_credit { row.credit_posting(links) } else { row.debit_posting(links) };
-            place = row.line_before(is_credit);
-            if before.is_none_or(|before| posting.key < before) {
-                postings.push(posting);
-            }
-        }
-        postings
+        let place = before.and_then(|before| self.recent.line_before(&before));
+        let lines = self.lines_from(place.unwrap_or_else(|| self.last_line(account)));
+        let older = lines.filter(|posting| before.is_none_or(|before| posting.key < before));
+        older.take(limit).collect()
     }
 
-    /// Up to `limit` of an account's events after a place, the oldest first, as far as memory has them. Those that lie in volumes are older
-    /// than all of these.
-    #[must_use]
-    pub fn events(
-        &self,
-        account: AccountId,
-        after: EventPlace,
-        limit: usize,
-    ) -> Vec<(EventPlace, Event)> {
-        let events = self.recent.events(account, after).take(limit);
-        events.map(|(place, event)| (place, event.clone())).collect()
+    pub(crate) fn last_line(&self, account: &AccountId) -> LinePlace {
+        self.accounts.get(account).map_or(LinePlace::NOWHERE, |stored| stored.last_line)
+    }
+
+    /// A line, and those of its account before it that memory has.
+    pub(crate) fn lines_from(&self, mut place: LinePlace) -> impl Iterator<Item = Posting> {
+        std::iter::from_fn(move || {
+            let (number, is_credit) = place.row()?;
+            let (row, links) = self.recent.row(number)?;
+            place = row.line_before(is_credit);
+            Some(if is_credit { row.credit_posting(links) } else { row.debit_posting(links) })
+        })
     }
 
     /// The place in the log of the first journal in memory at or after a log time: log index and position; and whether memory has any from
@@ -382,7 +373,10 @@ impl Ledger {
             let links = Links { reverses: journal.reverses, remote: posted.remote };
             self.recent.keep_row(row, links);
             self.count_totals(posted);
+            self.note_posting(&posted.debit);
+            self.note_posting(&posted.credit);
         }
+        self.numbering.pass(position);
         self.keep_legs(position, journal);
     }
 

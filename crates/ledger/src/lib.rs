@@ -42,6 +42,7 @@ mod cut_image;
 mod cuts;
 pub mod directory;
 mod event;
+mod events;
 mod fetched;
 mod hash;
 mod history;
@@ -77,7 +78,7 @@ pub use blockers::{Blocker, Blockers};
 pub use buckets::{Buckets, Unsettled};
 pub use channels::{Message, Numbered, Payment, PeerSet, Refusal, UNSETTLED_MAX};
 pub use cold::{
-    ColdName, ColdRecord, ColdValue, Corrupt, Incoming, KeptOutcome, cold_digest, event_range,
+    ColdName, ColdRecord, ColdValue, Corrupt, Incoming, KeptOutcome, cold_digest, event_ranges,
     made_at, posting_filter, posting_range,
 };
 #[cfg(next_level)]
@@ -85,10 +86,10 @@ pub use commands::{HOLD_MS_AT_ONCE_MAX, LEVEL_EXTEND};
 pub use cut_image::{CUT_IMAGE_MS_MAX, CutImage, Recount};
 pub use cuts::{CUT_MS_MAX, CUTS_MAX, Cut, Discrepancy, compare};
 pub use directory::{Directory, LEVEL_MAX, LevelUnknown};
-pub use event::{Event, EventId, EventKey, EventPlace, Notice, REPORT_BYTES_MAX};
+pub use event::{Event, EventFilter, EventId, EventKey, EventPlace, Notice, REPORT_BYTES_MAX};
 pub use fetched::Fetched;
 pub use history::History;
-pub use hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldState};
+pub use hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
 pub use id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
 pub use image::{Image, ImagePage, Restore};
 pub use journal::{JournalKind, Posting, PostingKey};

@@ -41,8 +41,9 @@ use crate::account::AccountKind;
 use crate::amount::{Amount, Currency};
 use crate::batch::{Command, LEGS_MAX};
 use crate::directory::Directory;
-use crate::id::{AccountId, OrderId, TenantId, Time};
-use crate::journal::JournalKind;
+use crate::hold::{Hold, HoldChange};
+use crate::id::{AccountId, OrderId, TenantId, Time, TransferId};
+use crate::journal::{JournalKind, Posting};
 use crate::orders::Orders;
 use crate::outcome::Posted;
 use crate::rejection::Rejection;
@@ -351,6 +352,22 @@ pub trait Products: Debug + Send + Sync {
 
     /// What somebody hears in the entry in which he cannot take an order's payment.
     fn not_received(&self, _order: OrderId, _payout: Payout) -> Option<Report> {
+        None
+    }
+
+    /// What a hold's payer hears when something has happened to so much of it.
+    fn held(&self, _hold: &Hold, _change: HoldChange, _amount: Amount) -> Option<Report> {
+        None
+    }
+
+    /// What a posting of a transfer says as an event. It is asked when the event is read, and kept nowhere.
+    fn posted(&self, _posting: &Posting, _transfer: TransferId) -> Vec<u8> {
+        Vec::new()
+    }
+
+    /// Whose postings an open order waits for, as it does for reports ([`crate::Decided::reported`]). It follows from the order alone, and
+    /// no two orders follow the same account.
+    fn follows(&self, _order: &Order) -> Option<AccountId> {
         None
     }
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
-use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
+use hashbrown::{HashMap, HashSet};
 
 use crate::account::{Account, AccountKind};
 use crate::amount::Currency;
@@ -50,6 +50,8 @@ pub(crate) struct Orders {
     watching: BTreeSet<(RefundWatch, OrderId)>,
     /// Those that belong to a group, by its name.
     grouped: BTreeSet<(u128, OrderId)>,
+    /// The accounts whose postings they follow.
+    followed: HashSet<AccountId, Fixed>,
     products: &'static dyn Products,
     digest: u128,
     /// What they have together, in minor units: added up from the orders, and not from what was posted.
@@ -75,6 +77,7 @@ impl Orders {
             unclaimed: BTreeSet::new(),
             watching: BTreeSet::new(),
             grouped: BTreeSet::new(),
+            followed: HashSet::default(),
             products: &NoProducts,
             digest: 0,
             balances: Balances::new(),
@@ -87,6 +90,16 @@ impl Orders {
         self.awaited = self.count();
         self.watching = self.watches();
         self.grouped = self.groups();
+        self.followed = self.follows();
+    }
+
+    fn follows(&self) -> HashSet<AccountId, Fixed> {
+        self.values().filter_map(|order| self.products.follows(order)).collect()
+    }
+
+    #[inline]
+    pub(crate) fn is_followed(&self, account: &AccountId) -> bool {
+        !self.followed.is_empty() && self.followed.contains(account)
     }
 
     fn groups(&self) -> BTreeSet<(u128, OrderId)> {
@@ -160,6 +173,7 @@ impl Orders {
             unclaimed,
             watching,
             grouped,
+            followed,
             products,
             digest,
             balances,
@@ -178,12 +192,16 @@ impl Orders {
                 if let Some(watch) = products.watches(&before.order) {
                     watching.remove(&(watch, order.id));
                 }
+                if let Some(account) = products.follows(&before.order) {
+                    followed.remove(&account);
+                }
                 *digest = digest.wrapping_sub(before.part.into());
                 if let Some(due) = before.order.due.filter(|due| Some(*due) != order.due) {
                     by_deadline.remove(&(due, order.id));
                 }
             }
             watching.extend(products.watches(&order).map(|watch| (watch, order.id)));
+            followed.extend(products.follows(&order));
             by_deadline.extend(order.due.map(|due| (due, order.id)));
             let part = hash::word(&order);
             *digest = digest.wrapping_add(part.into());
@@ -201,6 +219,9 @@ impl Orders {
             }
             if let Some(watch) = self.products.watches(&order) {
                 self.watching.remove(&(watch, *id));
+            }
+            if let Some(account) = self.products.follows(&order) {
+                self.followed.remove(&account);
             }
             self.digest = self.digest.wrapping_sub(part.into());
             change(&mut self.awaited, awaited(self.products, &order), None);
@@ -231,11 +252,12 @@ impl Orders {
         is_there && deadlines == self.by_deadline.len()
     }
 
-    /// Whether each account that they wait for, each group and each refund that they watch is counted, and no other.
+    /// Whether each account that they wait for or follow, each group and each refund that they watch is counted, and no other.
     pub(crate) fn are_counted(&self) -> bool {
         self.awaited == self.count()
             && self.watching == self.watches()
             && self.grouped == self.groups()
+            && self.followed == self.follows()
     }
 
     /// Their part in the digest.

@@ -52,7 +52,7 @@ pub struct Decided {
     pub settled: u16,
     /// Orders whose errands the leader is to run.
     pub errands: Vec<OrderId>,
-    /// To whom orders have reported something, each with his tenant: one for each event.
+    /// Who has new events, each with his tenant: once for each report, and for each posting of an account that an order follows.
     pub reported: Vec<(TenantId, AccountId)>,
 }
 

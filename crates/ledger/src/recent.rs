@@ -377,6 +377,13 @@ impl Recent {
         Some((row, chunk.links(row)))
     }
 
+    /// The rows from a log index and position on, as far as memory has them.
+    pub(crate) fn rows_from(&self, place: (u64, u16)) -> impl Iterator<Item = (&Row, Links)> {
+        let first = self.first_at(|row| (row.index, row.position) >= place);
+        let numbers = first.map_or(self.next_row(), |(number, _)| number)..self.next_row();
+        numbers.map_while(|number| self.row(number))
+    }
+
     /// The newest line of an account before a place in its statement, as far as memory has it. Where the place is one of its lines, that
     /// says which came before; else one near by does. `None` where neither is: then the account has few lines there, and they are
     /// followed from the newest on.

@@ -16,8 +16,8 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use client::{
-    AccountId, ChargeRequest, Currency, EndpointRequest, EndpointState, Event, EventId, Freshness,
-    Money, NewEnvelope, Request, Split,
+    AccountId, ChargeRequest, Currency, EndpointRequest, EndpointState, Event, EventFilter,
+    EventId, Freshness, Money, NewEnvelope, Request, Split,
 };
 use futures::StreamExt;
 use serde_json::{Value, json};
@@ -27,6 +27,8 @@ use support::receiver::{Message, Receiver};
 use support::{Cluster, get, until};
 
 const CHARGES: u64 = 60;
+/// The merchant's opening balance; and for each charge that it was made, paid and refunded, and a tip.
+const EVENTS: u64 = 1 + 4 * CHARGES;
 const ENVELOPES: usize = 40;
 
 /// Every fifth event is refused at first, and to every seventh nothing is said.
@@ -75,12 +77,18 @@ impl Shop {
         self.bank.runtime.block_on(self.bank.client.send_charge(request)).unwrap()
     }
 
-    /// Somebody pays the merchant, and has a part of it back.
+    /// Somebody pays the merchant, has a part of it back, and tips him.
     fn sell(&self) {
         let charge = ChargeRequest::create(self.merchant, yuan(500), false);
         let charge = self.send(&charge).charge.unwrap();
         self.send(&ChargeRequest::pay(charge, self.customer, yuan(500)));
         self.send(&ChargeRequest::refund(charge, yuan(200).amount));
+        self.tip();
+    }
+
+    fn tip(&self) {
+        let tip = Request::transfer(self.customer, self.merchant, yuan(7));
+        self.bank.runtime.block_on(self.bank.client.send(&tip)).unwrap();
     }
 
     fn change(&self, request: &EndpointRequest) {
@@ -113,13 +121,14 @@ fn each_event_arrives_and_is_told_once() {
         shop.sell();
     }
     let events = shop.events();
-    assert_eq!(events.len() as u64, 2 * CHARGES, "paid, refunded");
+    assert_eq!(events.len() as u64, EVENTS);
     let arrived = until("every event is taken", || {
         let messages = receiver.messages();
         let taken: BTreeSet<&str> =
             messages.iter().filter(|one| one.status == 200).map(Message::id).collect();
         let is_taken = |event: &Event| taken.contains(event.id.to_string().as_str());
-        events.iter().all(is_taken).then(|| messages.clone())
+        // He was opened before he had an endpoint.
+        events[1..].iter().all(is_taken).then(|| messages.clone())
     });
     let told: Vec<EventId> = watching.join().unwrap();
     assert_eq!(
@@ -152,6 +161,24 @@ fn each_event_arrives_and_is_told_once() {
         &arrived[0],
         (&secret.signing[0], &secret.sealing[0]),
     );
+    a_posting_alone_is_sent_unless_they_are_left_out(&shop);
+}
+
+fn a_posting_alone_is_sent_unless_they_are_left_out(shop: &Shop) {
+    let receiver = Receiver::start(|_, _| 200);
+    let arrived = |word: &str| {
+        receiver.messages().iter().filter(|message| message.body.contains(word)).count()
+    };
+    shop.change(&EndpointRequest::set(shop.merchant, &receiver.url));
+    shop.tip();
+    until("the tip is told", || (arrived("account.credited") == 1).then_some(()));
+    let filter = EventFilter::WithoutPostings;
+    shop.change(&EndpointRequest::set_for(shop.merchant, &receiver.url, filter));
+    let before = arrived("account.credited");
+    shop.tip();
+    shop.sell();
+    until("the refund is told", || (arrived("charge.refunded") > 0).then_some(()));
+    assert_eq!(arrived("account.credited"), before);
 }
 
 fn kill_leaders(cluster: &mut Cluster) {
@@ -182,27 +209,31 @@ fn a_sender_hears_of_each_envelope_once_wherever_it_lives() {
     let shards = ledger::Shards::new(2).unwrap();
     let homes = sent.iter().map(|envelope| shards.shard(envelope.order().slot()));
     assert_eq!(homes.collect::<BTreeSet<_>>().len(), 2, "they live on both shards");
+    let reports = (EventFilter::WithoutPostings, 1_000);
     let told = until("he has heard of all", || {
-        let events = bank.client.events(customer, None, 1_000);
-        bank.runtime.block_on(events).ok().filter(|events| events.len() >= 2 * ENVELOPES)
+        let events = bank.client.events_of(customer, None, reports);
+        bank.runtime.block_on(events).ok().filter(|events| events.len() >= 3 * ENVELOPES)
     });
     let opened = until("each share has arrived", || {
-        let events = bank.client.events(merchant, None, 1_000);
+        let events = bank.client.events_of(merchant, None, reports);
         bank.runtime.block_on(events).ok().filter(|events| events.len() == ENVELOPES)
     });
     assert!(opened.iter().all(|event| event.kind == "paycore.envelope.opened.v1"), "{opened:?}");
-    let (paid, told): (Vec<_>, Vec<_>) =
+    let (made, told): (Vec<_>, Vec<_>) =
+        told.iter().partition(|event| event.kind == "paycore.envelope.created.v1");
+    let (paid, told): (Vec<&Event>, Vec<_>) =
         told.iter().partition(|event| event.kind == "paycore.envelope.paid.v1");
-    assert_eq!(paid.len(), ENVELOPES);
+    assert_eq!((made.len(), paid.len()), (ENVELOPES, ENVELOPES));
     assert!(told.iter().all(|event| event.kind == "paycore.envelope.emptied.v1"), "{told:?}");
     let subjects: Vec<_> = told.iter().map(|event| event.subject.clone()).collect();
     assert_eq!(subjects.len(), ENVELOPES, "each once");
     let named = sent.iter().map(|envelope| format!("envelopes/{envelope}"));
     assert_eq!(subjects.iter().cloned().collect::<BTreeSet<_>>(), named.collect());
 
-    let (code, shown, _) = cluster.run(&format!("event list {customer} --limit 1"));
+    let (code, shown, _) =
+        cluster.run(&format!("event list {customer} --limit 1 --without-postings"));
     assert_eq!(code, 0);
-    let line = format!(" envelope.paid {} · ¥1.00 · evt_", paid[0].subject);
+    let line = format!(" envelope.created {} · ¥1.00 · evt_", made[0].subject);
     assert!(shown.contains(&line), "{shown}");
     let (code, _, said) = cluster.run(&format!("account close {merchant}"));
     assert_eq!(code, 3);
@@ -217,13 +248,13 @@ fn watch(cluster: &Cluster, account: AccountId) -> std::thread::JoinHandle<Vec<E
         let bank = Bank::open(&endpoint);
         let mut told: Vec<EventId> = Vec::new();
         bank.runtime.block_on(async {
-            while (told.len() as u64) < 2 * CHARGES {
+            while (told.len() as u64) < EVENTS {
                 let watched = bank.client.watch_events(account, told.last().copied()).await;
                 let Ok(events) = watched else { continue };
                 let mut events = std::pin::pin!(events);
                 while let Some(Ok(event)) = events.next().await {
                     told.push(event.id);
-                    if told.len() as u64 == 2 * CHARGES {
+                    if told.len() as u64 == EVENTS {
                         return;
                     }
                     // Now and then the watcher goes, and comes back.

@@ -100,6 +100,16 @@ fn each_repayment_comes_to_one_end() {
         }
     }
     judge(&bank, &sim, &repaid, &has);
+
+    // Where the bank has called before it answered, the answer was late.
+    let late = ["n1", "n2", "n3"].into_iter().filter_map(|node| {
+        let (_, metrics) = cluster.ask(node, "/metrics")?;
+        let count =
+            metrics.lines().find_map(|it| it.strip_prefix("paycore_late_bank_answers_total "));
+        count?.parse::<u64>().ok()
+    });
+    let late: u64 = late.sum();
+    assert!((1..REPAYMENTS * 3 / 4).contains(&late), "{late} answers were late");
 }
 
 /// Sends every repayment until its outcome is known. Gives their ids, in order.

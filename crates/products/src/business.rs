@@ -1,10 +1,12 @@
 //! Which product an order belongs to.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Command, Currency, Occasion, Order, OrderId, Payout, Posted,
-    Present, Products, RefundWatch, Rejection, Report, Step, Time, unclaimed,
+    AccountId, AccountKind, Amount, Command, Currency, Hold, HoldChange, Occasion, Order, OrderId,
+    Payout, Posted, Posting, Present, Products, RefundWatch, Rejection, Report, Step, Time,
+    TransferId, codec, unclaimed,
 };
 
+use crate::appended::Appended;
 use crate::event::Happened;
 use crate::{customer, endpoint, envelope, merchant, offer, repayment, risk};
 
@@ -80,6 +82,8 @@ impl Products for Business {
             Happened::AccountFrozen { authority }.to(account)
         } else if let Command::Unfreeze { account, authority } = *command {
             Happened::AccountUnfrozen { authority }.to(account)
+        } else if let Command::Open { account, .. } = *command {
+            Happened::AccountOpened.to(account)
         } else if let Command::Close { account } = *command {
             Happened::AccountClosed.to(account)
         } else {
@@ -100,6 +104,20 @@ impl Products for Business {
         // It is offered again each day, and he hears of it once.
         let is_again = order.kind() == Some(AccountKind::Unclaimed);
         if is_again { None } else { Happened::UnclaimedKept { amount }.to(receiver) }
+    }
+
+    fn held(&self, hold: &Hold, change: HoldChange, amount: Amount) -> Option<Report> {
+        Happened::Hold { hold: hold.id, change, amount }.to(hold.debit)
+    }
+
+    fn posted(&self, posting: &Posting, transfer: TransferId) -> Vec<u8> {
+        let Posting { key, counter, amount, balance, kind, .. } = *posting;
+        let is_credit = key.is_credit();
+        Happened::Posted { transfer, kind, is_credit, counter, amount, balance }.encode()
+    }
+
+    fn follows(&self, order: &Order) -> Option<AccountId> {
+        endpoint::follows(order)
     }
 
     fn group(&self, order: &Order) -> Option<u128> {
@@ -149,6 +167,21 @@ impl Products for Business {
             | AccountKind::BankIn(_)
             | AccountKind::Reserve(_) => None,
         }
+    }
+}
+
+/// Who hears of an order that is made on these terms, where he may live on another shard. Whoever proposes requests asks, as of
+/// [`receivers`].
+#[must_use]
+pub fn told_of(order: OrderId, terms: &[u8]) -> Option<AccountId> {
+    let kind = order.kind()?;
+    if kind == AccountKind::Envelope {
+        let (terms, _): (envelope::Terms, Appended<u64>) = codec::get_hot(terms).ok()?;
+        Some(terms.sender)
+    } else if kind == AccountKind::Offer {
+        codec::get_hot(terms).ok().map(|terms: offer::Terms| terms.sender)
+    } else {
+        merchant::merchant_of(order, terms)
     }
 }
 

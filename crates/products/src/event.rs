@@ -1,8 +1,11 @@
-//! What products report to accounts: each change of a charge to its merchant, and of a repayment to its payer; what his cards owe; what
-//! has come of an envelope to its sender, and of an offer to both sides; and what has changed about a customer or his account.
+//! What accounts hear: each change of a charge its merchant, and of a repayment its payer; what his cards owe; what has come of an envelope
+//! its sender, and of an offer both sides; what has changed about a customer, his account or its holds; and each of its postings.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, Authority, Deferral, Report, codec};
+use ledger::{
+    AccountId, Amount, Authority, Deferral, HoldChange, HoldId, JournalKind, Report, TransferId,
+    codec,
+};
 
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
@@ -196,14 +199,67 @@ pub enum Happened {
         /// How much it is, where the request says so.
         amount: Option<Amount>,
     },
+    /// An account was opened without a balance. One with a balance begins with its posting.
+    AccountOpened,
+    /// Something has happened to a hold on an account.
+    Hold {
+        /// Which.
+        hold: HoldId,
+        /// What.
+        change: HoldChange,
+        /// To how much of it.
+        amount: Amount,
+    },
+    /// A line of an account's statement.
+    Posted {
+        /// The transfer that wrote it.
+        transfer: TransferId,
+        /// Why.
+        kind: JournalKind,
+        /// Whether it is a credit.
+        is_credit: bool,
+        /// The account on the other side.
+        counter: AccountId,
+        /// How much, in minor units.
+        amount: u64,
+        /// The balance after it, in minor units.
+        balance: i128,
+    },
+    /// A charge was made, and waits to be paid.
+    ChargeCreated {
+        /// How much it asks for.
+        amount: Amount,
+    },
+    /// An envelope was made, and waits to be paid.
+    EnvelopeCreated {
+        /// What is to be in it.
+        total: Amount,
+    },
+    /// An offer was made, and waits to be paid.
+    OfferCreated {
+        /// How much it offers.
+        amount: Amount,
+    },
+    /// A repayment was made, and waits to be paid. One that is paid as it is made begins with that.
+    RepaymentCreated {
+        /// What it is.
+        kind: Kind,
+        /// How much it is about.
+        amount: Amount,
+    },
 }
 
 impl Happened {
-    /// Reported to an account.
-    pub(crate) fn to(self, account: AccountId) -> Option<Report> {
+    /// As an event carries it.
+    pub(crate) fn encode(self) -> Vec<u8> {
         let mut what = Vec::with_capacity(32);
         codec::put_hot(&self, &mut what);
-        Some(Report { to: account, copy_to: None, what })
+        what
+    }
+
+    /// Reported to an account.
+    pub(crate) fn to(self, account: AccountId) -> Option<Report> {
+        Some(Report { to: account, copy_to: None, what: self.encode() })
     }
 
     /// Reported to an account, and to another one.

@@ -25,7 +25,7 @@ pub mod tables;
 mod used;
 
 pub use appended::Appended;
-pub use business::{Business, receivers};
+pub use business::{Business, receivers, told_of};
 pub use calendar::{BusinessDate, Month};
 pub use event::Happened;
 pub use rate::{Fee, PPM, Rate, RateError};

@@ -145,7 +145,9 @@ fn make(terms: &[u8], now: Time) -> Result<Step, Rejection> {
     if terms.receiver == terms.sender {
         return Err(Rejection::SameAccount);
     }
-    Ok(Body { terms, state: State::Unpaid, expires_at: now.plus_ms(PAY_MS) }.step())
+    let reports = Happened::OfferCreated { amount: terms.amount }.to(terms.sender);
+    let body = Body { terms, state: State::Unpaid, expires_at: now.plus_ms(PAY_MS) };
+    Ok(Step { reports, ..body.step() })
 }
 
 /// Its sender pays exactly what it offers, once.

@@ -189,7 +189,7 @@ fn a_verdict_reaches_the_merchant_from_his_bucket() {
     let mut run = Run::new(3);
     run.ask(request(0, run.command(Wish::Share(1))).allowed(false).command).unwrap();
     let heard = run.cluster.shards[1].events(shop(), ledger::EventPlace::default());
-    assert_eq!(heard.len(), 3, "paid, shared, allowed");
+    assert_eq!(heard.len(), 4, "made, paid, shared, allowed");
 }
 
 fn wish() -> impl Strategy<Value = Wish> {

@@ -8,14 +8,16 @@
     reason = "a test that panics has said what it had to say"
 )]
 
+#[path = "endpoints/accounts.rs"]
+mod accounts;
 #[path = "../../ledger/tests/world/mod.rs"]
 mod world;
 
 use std::collections::BTreeSet;
 
 use ledger::{
-    AccountId, AccountKind, Amount, Books, Command, Currency, Decided, EventId, EventPlace,
-    OrderId, Outcome, Rejection, Shards,
+    AccountId, AccountKind, Amount, Books, Command, Currency, Decided, Event, EventFilter, EventId,
+    EventPlace, OrderId, Outcome, Rejection, Shards,
 };
 use products::endpoint::{
     AGAIN_S, Action, Attempt, Body, LATE_MAX, LOG_MAX, State, Terms, Wanted, begins_after, wanted,
@@ -50,7 +52,7 @@ struct Run {
 }
 
 impl Run {
-    /// A shop whose events are sent somewhere from the third on.
+    /// A shop whose events are sent somewhere from the third charge on.
     fn new() -> Self {
         let books = Books { shard: 0, shards: Shards::new(1).unwrap() };
         let world = World::with_products(books, &Business);
@@ -87,7 +89,7 @@ impl Run {
         self.ask(Command::Act { order: endpoint(), action: action.encode() })
     }
 
-    /// Somebody pays so many charges.
+    /// So many charges are made and paid: two events each.
     fn charge(&mut self, count: usize) {
         for _ in 0..count {
             let (order, currency) = (
@@ -111,6 +113,10 @@ impl Run {
         let _ = self.ask(Command::Act { order: self.charges[which], action });
     }
 
+    fn all(&self, account: AccountId) -> Vec<(EventPlace, Event)> {
+        self.world.events_of(account, EventPlace::default(), (EventFilter::All, usize::MAX))
+    }
+
     fn body(&self) -> Body {
         Body::of(self.world.ledger.order(&endpoint()).unwrap())
     }
@@ -118,15 +124,16 @@ impl Run {
     /// What a leader sends in one round, of which its receiver answers each with the next of these.
     fn attempts(&self, answers: &[u16]) -> Vec<Attempt> {
         let order = self.world.ledger.order(&endpoint()).unwrap();
-        let Some(Wanted { account, late, after, new_max }) = wanted(order, self.world.at) else {
+        let Some(Wanted { account, late, after, filter, new_max }) = wanted(order, self.world.at)
+        else {
             return Vec::new();
         };
-        let all = self.world.events(account, EventPlace::default());
+        let all = self.all(account);
         let is_late = |place: &EventPlace| late.contains(place);
         let again = all.iter().filter(|(place, _)| is_late(place));
-        let new = all.iter().filter(|(place, _)| *place > after).take(new_max);
+        let new = self.world.events_of(account, after, (filter, new_max));
         let answers = answers.iter().copied().cycle();
-        let sent = again.chain(new).zip(answers);
+        let sent = again.chain(&new).zip(answers);
         sent.map(|((place, event), status)| {
             let event = EventId { shard: 0, place: *place, at: event.at };
             Attempt { event, status, pause_s: 0 }
@@ -164,16 +171,16 @@ impl Run {
 fn events_are_sent_from_then_on_and_once_more_when_asked() {
     let mut run = Run::new();
     assert!(!run.round(&[200]), "what was before is not sent");
-    run.charge(40);
+    run.charge(20);
     run.world.checkpoint();
-    run.charge(2);
+    run.charge(1);
     assert!(run.round(&[200]) && run.round(&[200]) && !run.round(&[200]));
     assert_eq!((run.taken.len(), run.body().late.len()), (42, 0));
     run.taken.clear();
     run.act(&Action::Replay(EventPlace::default())).unwrap();
     while run.round(&[200]) {}
-    assert_eq!(run.taken.len(), 44, "all there ever were");
-    let first = run.world.events(SHOP, EventPlace::default()).remove(0).1;
+    assert_eq!(run.taken.len(), 47, "all there ever were");
+    let first = run.world.events(SHOP, EventPlace::default()).remove(1).1;
     let paid = Happened::ChargePaid { payer: CUSTOMER, amount: minor(100) };
     assert_eq!((Happened::read(&first.what), first.order), (Some(paid), run.charges[0]));
 }
@@ -181,9 +188,9 @@ fn events_are_sent_from_then_on_and_once_more_when_asked() {
 #[test]
 fn what_is_not_taken_is_sent_for_a_day_and_holds_nobody_up() {
     let mut run = Run::new();
-    run.charge(3);
-    assert!(run.round(&[200, 500, 200]));
-    assert_eq!(run.taken.len(), 2);
+    run.charge(2);
+    assert!(run.round(&[200, 500, 200, 200]));
+    assert_eq!(run.taken.len(), 3);
     for again_s in AGAIN_S {
         assert_eq!(run.body().late.len(), 1);
         assert!(!run.round(&[500]), "it is left alone for {again_s} s");
@@ -200,7 +207,7 @@ fn what_is_not_taken_is_sent_for_a_day_and_holds_nobody_up() {
 #[test]
 fn a_receiver_that_is_gone_misses_nothing() {
     let mut run = Run::new();
-    run.charge(150);
+    run.charge(75);
     while run.round(&[0]) {}
     assert_eq!(run.body().late.len(), LATE_MAX, "no more are begun than can be sent again");
     run.pass(60_000);
@@ -216,7 +223,7 @@ fn a_receiver_that_is_gone_misses_nothing() {
     assert!(!run.round(&[200]) && run.pass(DAY_MS).errands.is_empty());
     run.act(&Action::Set("https://new.example/".to_owned())).unwrap();
     while run.round(&[200]) {}
-    assert_eq!(run.taken.len(), 152);
+    assert_eq!(run.taken.len(), 154);
     assert_eq!(run.act(&Action::Set(String::new())), Err(Rejection::InvalidCommand));
     run.act(&Action::Stop).unwrap();
     run.charge(1);
@@ -236,13 +243,14 @@ fn what_an_old_round_says_is_about_nothing_any_more() {
     run.act(&Action::Replay(EventPlace::default())).unwrap();
     run.act(&sent).unwrap();
     while run.round(&[200]) {}
-    assert_eq!(run.taken.len(), 4);
+    assert_eq!(run.taken.len(), 9);
 }
 
 #[derive(Clone, Debug)]
 enum Step {
     Charge(usize),
     Refund(usize),
+    Transfer,
     Round(Vec<u16>),
     Pass(u64),
     Stop,
@@ -258,6 +266,7 @@ fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
         4 => (1..12_usize).prop_map(Step::Charge),
         2 => any::<usize>().prop_map(Step::Refund),
+        3 => Just(Step::Transfer),
         6 => vec(answer(), 1..8).prop_map(Step::Round),
         3 => prop_oneof![Just(1), Just(15_000), Just(600_000), Just(20_000_000)].prop_map(Step::Pass),
         1 => Just(Step::Stop),
@@ -281,6 +290,7 @@ proptest! {
             match step {
                 Step::Charge(count) => run.charge(count),
                 Step::Refund(which) => run.refund(which),
+                Step::Transfer => drop(run.ask(accounts::transfer(CUSTOMER, SHOP, 1))),
                 Step::Round(answers) => drop(run.round(&answers)),
                 Step::Pass(ms) => drop(run.pass(ms)),
                 Step::Stop => drop(run.act(&Action::Stop)),
@@ -304,7 +314,7 @@ proptest! {
             run.pass(30_000_000);
         }
         let is_done = |place| run.taken.contains(place) || run.given_up.contains(place);
-        let events = run.world.events(SHOP, EventPlace::default());
+        let events = run.all(SHOP);
         let missed: Vec<_> =
             events.iter().filter(|(place, _)| *place > begins && !is_done(place)).collect();
         prop_assert!(missed.is_empty(), "{missed:?}");

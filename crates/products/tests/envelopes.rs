@@ -406,8 +406,9 @@ impl Run {
             told.retain(|told| {
                 !matches!(told, Happened::EnvelopeOpened { .. } | Happened::UnclaimedKept { .. })
             });
-            let closed = [Happened::EnvelopeClosed { amount: minor(*total) }];
-            let life = [Happened::EnvelopePaid { total: minor(*total) }, end];
+            let made = Happened::EnvelopeCreated { total: minor(*total) };
+            let closed = [made, Happened::EnvelopeClosed { amount: minor(*total) }];
+            let life = [made, Happened::EnvelopePaid { total: minor(*total) }, end];
             assert_eq!(
                 told,
                 if is_paid { &life[..] } else { &closed },

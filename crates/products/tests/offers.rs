@@ -201,8 +201,13 @@ impl Run {
         });
         let opened = end.map(|_| Happened::OfferPaid { payer: person(from), amount });
         // An offer to oneself is never made.
-        let last = end.or((from != to).then_some(Happened::OfferClosed { amount }));
-        assert_eq!(self.told(from, id), last.as_slice(), "{id}: its sender");
+        let life =
+            [Happened::OfferCreated { amount }, end.unwrap_or(Happened::OfferClosed { amount })];
+        assert_eq!(
+            self.told(from, id),
+            if from == to { &[][..] } else { &life },
+            "{id}: its sender"
+        );
         let heard: Vec<_> = opened.into_iter().chain(end).collect();
         assert_eq!(self.told(to, id), heard, "{id}: its receiver");
     }

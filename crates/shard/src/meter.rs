@@ -31,6 +31,7 @@ const HITS: &str = "paycore_idempotency_hits_total";
 const CONFLICTS: &str = "paycore_idempotency_conflicts_total";
 const BATCH: &str = "paycore_batch_requests";
 const MANUAL: &str = "paycore_manual_inquiries_total";
+const IGNORED: &str = "paycore_late_bank_answers_total";
 
 /// Every series that a node's shards have, and what it says.
 pub const SERIES: &[(&str, &str)] = &[
@@ -46,6 +47,7 @@ pub const SERIES: &[(&str, &str)] = &[
     (CONFLICTS, "Requests refused because their key had been used for something else."),
     (BATCH, "Requests in one entry of the log."),
     (MANUAL, "Inquiries after repayments that need a person: one an hour for each."),
+    (IGNORED, "Answers of banks about payments whose fate was final by then: they change nothing."),
 ];
 
 /// The buckets of its histograms.
@@ -126,6 +128,7 @@ pub struct Meter {
     conflicts: Counter,
     batch: Histogram,
     manual: Counter,
+    ignored: Counter,
     depth: Depth,
 }
 
@@ -149,6 +152,7 @@ impl Meter {
         let (hits, conflicts, batch, manual) = metrics::with_local_recorder(&recorder, || {
             (counter!(HITS), counter!(CONFLICTS), histogram!(BATCH), counter!(MANUAL))
         });
+        let ignored = metrics::with_local_recorder(&recorder, || counter!(IGNORED));
         Self {
             recorder,
             operations: HashMap::new(),
@@ -157,6 +161,7 @@ impl Meter {
             conflicts,
             batch,
             manual,
+            ignored,
             depth: Depth::default(),
         }
     }
@@ -196,6 +201,11 @@ impl Meter {
     /// A bank is asked about a repayment that needs a person.
     pub(crate) fn inquired_after_manual(&self) {
         self.manual.increment(1);
+    }
+
+    /// A bank has answered about a payment whose fate was final by then.
+    pub(crate) fn answered_late(&self) {
+        self.ignored.increment(1);
     }
 
     /// A batch with these kinds of requests in it has passed all its stages.

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use consensus::Replica;
 use ledger::{AccountId, Command, HoldId, Ledger, Rejection, Request, Shards, Time, UNSETTLED_MAX};
-use products::merchant::merchant_of;
 
 /// What the desk asks of the ledger.
 pub trait Books {
@@ -134,9 +133,9 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         Command::Act { order, action } => {
             products::receivers(*order, action, |receiver| pays_shard(shard(&receiver)));
         }
-        // A charge in a bucket will report to its merchant.
+        // A charge in a bucket reports to its merchant, an envelope and an offer to their senders.
         Command::Make { order, terms, .. } => {
-            merchant_of(*order, terms).iter().for_each(|merchant| pays_shard(shard(merchant)));
+            products::told_of(*order, terms).iter().for_each(|told| pays_shard(shard(told)));
         }
         // Who paid from another shard gets his money back there.
         Command::Reverse { transfer, .. } => pays_shard(transfer.shard),

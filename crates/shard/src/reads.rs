@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use consensus::{ReadError, Replica};
 use ledger::{
-    Account, AccountId, Answer, ColdName, ColdValue, CutImage, EventId, EventPlace, Hold, HoldId,
-    Ledger, Order, OrderId, ScopedKey, TenantId, Time, codec,
+    Account, AccountId, Answer, ColdName, ColdValue, CutImage, EventFilter, EventId, EventPlace,
+    Hold, HoldId, Ledger, Order, OrderId, ScopedKey, TenantId, Time, codec,
 };
 use wire::convert::{EventPage, Page, batch_page_size, get_cursor};
 use wire::proto::cluster::read_reply::Answer as ReplyAnswer;
@@ -217,12 +217,13 @@ async fn events(
     let limit = question.limit.clamp(1, wire::limits::PAGE_SIZE_MAX);
     let limit = usize::try_from(limit).map_err(|_| Failure::InvalidRecord)?;
     let place = EventPlace { index: question.after_index, number: question.after_number };
+    let which = (EventFilter::new(question.without_postings), limit);
     let events = if question.after_ms == 0 {
-        replica.events(id, place, limit).await
+        replica.events(id, place, which).await
     } else {
         let shard = u16::try_from(question.after_shard).map_err(|_| Failure::InvalidRecord)?;
         let seen = EventId { shard, place, at: Time(question.after_ms) };
-        replica.events_since(id, seen, limit).await
+        replica.events_since(id, seen, which).await
     };
     let events = events.map_err(failure)?;
     let page = EventPage { events, shard: replica.shard(), currency: account.currency };

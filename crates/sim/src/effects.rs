@@ -52,7 +52,8 @@ impl HoldEffect {
         self.ends > 0 || self.remaining() == Some(0)
     }
 
-    fn moved(&self) -> u64 {
+    /// What was posted of it.
+    pub(crate) fn moved(&self) -> u64 {
         if self.is_posted_whole { self.amount } else { self.posted }
     }
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use ledger::{AccountId, Event, EventPlace, Posting};
+use ledger::{AccountId, Event, EventFilter, EventPlace, Posting};
 use runtime::simulated;
 use tracing::subscriber::NoSubscriber;
 
@@ -238,7 +238,7 @@ async fn statements(
     statements
 }
 
-/// What was reported to each account, as its shard tells it, oldest first.
+/// The events of each account, as its shard tells it, oldest first.
 async fn events(
     cluster: &Cluster,
     accounts: &[AccountId],
@@ -249,7 +249,10 @@ async fn events(
         let Some((host, replica)) = cluster.leader(shard) else { continue };
         let account = *account;
         let reading = host.life.live(async move {
-            replica.events(account, EventPlace::default(), EVENTS_MAX).await.ok()
+            replica
+                .events(account, EventPlace::default(), (EventFilter::All, EVENTS_MAX))
+                .await
+                .ok()
         });
         let read = simulated::timeout(LIVENESS, reading).await.flatten();
         events.extend(read.map(|read| (account, read)));

@@ -4,6 +4,7 @@ use crate::support::{Cluster, NOON, account, answers, batch, key, open, soon, tr
 use bytes::Bytes;
 use consensus::{ProposeError, Refused};
 use futures::future::join_all;
+use ledger::{EventFilter, EventId, EventPlace, Time};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_batch_is_applied_on_all_replicas() {
@@ -132,4 +133,38 @@ async fn all_may_stop_and_start_again() {
             cluster.agree(shard);
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn events_go_on_after_one_that_was_seen_or_after_its_time_from_volumes_and_memory() {
+    let cluster = Cluster::new(1, 1).await;
+    let replica = cluster.replica(1, 0);
+    // An account that is opened without money has a report, and then a posting in each millisecond.
+    cluster
+        .propose(0, &batch(NOON, vec![open(key(1, NOON), 1, 100), open(key(2, NOON), 2, 0)]))
+        .await;
+    for ms in 1..=9 {
+        cluster.propose(0, &batch(NOON + ms, vec![transfer(key(2 + ms, NOON), 1, 2, 1)])).await;
+        if ms % 3 == 0 && ms < 9 {
+            replica.checkpoint().await.unwrap();
+        }
+    }
+    let all =
+        replica.events(account(2), EventPlace::default(), (EventFilter::All, 99)).await.unwrap();
+    assert!(all.iter().map(|(_, event)| event.at.0).eq(NOON..=NOON + 9), "{all:?}");
+    let reports = (EventFilter::WithoutPostings, 99);
+    assert_eq!(replica.events(account(2), EventPlace::default(), reports).await.unwrap(), all[..1]);
+    let since =
+        async |seen| replica.events_since(account(2), seen, (EventFilter::All, 4)).await.unwrap();
+    for (number, (place, event)) in all.iter().enumerate() {
+        let next: Vec<_> = all.iter().skip(number + 1).take(4).cloned().collect();
+        let seen = EventId { shard: 0, place: *place, at: event.at };
+        assert_eq!(since(seen).await, next);
+        assert_eq!(
+            since(EventId { place: EventPlace::default(), ..seen }).await,
+            next,
+            "of another log"
+        );
+    }
+    assert_eq!(since(EventId { at: Time(NOON - 1), ..EventId::default() }).await, all[..4]);
 }

@@ -14,7 +14,7 @@ use super::extract::{Body, Call, Document, Id, Parameters};
 use super::key::IdempotencyKey;
 use super::outcome::{Answer, done};
 use super::requests::Wanted;
-use super::views::{Balance, Position, Posted, shown, time};
+use super::views::{Balance, JournalKind, Position, Posted, shown, time};
 use crate::events::{self, Told};
 
 /// The media type of a stream of events.
@@ -39,6 +39,9 @@ pub(super) struct SetEndpoint {
         pattern = "^https://[0-9a-z.-]+(:[0-9]{1,5})?(/[!-~]*)?$"
     )]
     url: String,
+    /// Whether the account's postings are left out: where it has many, what else it is to hear waits behind them.
+    #[serde(default)]
+    without_postings: bool,
 }
 
 impl Document for SetEndpoint {}
@@ -105,7 +108,7 @@ shown! {
     }
 }
 
-/// Something that has become of a charge, a repayment, an envelope or an offer, as a CloudEvent.
+/// Something that has happened to an account, or to an order of its, as a CloudEvent.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct CloudEvent {
     /// The version of CloudEvents: `1.0`.
@@ -116,7 +119,8 @@ pub struct CloudEvent {
     source: String,
     /// Such as `paycore.charge.paid.v1`.
     r#type: String,
-    /// What it is about: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`, `envelopes/env_…` or `offers/off_…`.
+    /// What it is about: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`, `envelopes/env_…`, `offers/off_…`, a transfer,
+    /// a hold or the account.
     subject: String,
     /// When, in log time.
     #[schema(format = DateTime)]
@@ -128,7 +132,7 @@ pub struct CloudEvent {
 /// What there is to say of an event.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct EventData {
-    /// How much was paid, refunded, settled, is repaid or is owed; was in an envelope that is empty, or is back from one that has expired.
+    /// How much was posted, held, released, paid, refunded, settled, is repaid or is owed; was in an envelope that is empty, or is back from one that has expired.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     amount: Option<Balance>,
@@ -160,6 +164,18 @@ pub struct EventData {
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     out_trade_no: String,
+    /// Of a posting: the account on the other side, or the order.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    #[schema(required = false)]
+    counter_account: String,
+    /// Of a posting: the account's balance after it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    balance: Option<Balance>,
+    /// Of a posting: why money moved.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    kind: Option<JournalKind>,
 }
 
 impl From<v1::Event> for CloudEvent {
@@ -181,6 +197,9 @@ impl From<v1::Event> for CloudEvent {
                 minimum: money(event.minimum),
                 due_date: event.due_date,
                 out_trade_no: event.out_trade_no,
+                counter_account: event.counter_account,
+                balance: money(event.balance),
+                kind: (event.kind != 0).then(|| event.kind.into()),
             },
         }
     }
@@ -238,6 +257,8 @@ pub(super) struct Endpoint {
     url: String,
     /// Whether they are sent.
     state: EndpointState,
+    /// Whether the account's postings are left out.
+    without_postings: bool,
     /// What is to be sent again: 128 events at the most. With so many, new ones wait.
     retries: Vec<Retry>,
     /// What was sent last, the newest at the end: 32 deliveries at the most.
@@ -270,6 +291,7 @@ impl From<v1::Endpoint> for Endpoint {
             account: endpoint.account,
             url: endpoint.url,
             state: endpoint.state.into(),
+            without_postings: endpoint.without_postings,
             retries: endpoint.retries.into_iter().map(retry).collect(),
             deliveries: endpoint.deliveries.into_iter().map(delivery).collect(),
             position: endpoint.position.into(),
@@ -279,7 +301,7 @@ impl From<v1::Endpoint> for Endpoint {
 
 /// List events, or watch them
 ///
-/// What has become of the account's charges, repayments, envelopes and offers, in order. Whoever accepts `text/event-stream` is told them
+/// Each change of the account and of its orders, and each of its postings, in order. Whoever accepts `text/event-stream` is told them
 /// as they happen, and names in `Last-Event-ID` the last one that he has seen.
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/events", tag = "Events",
@@ -288,6 +310,7 @@ impl From<v1::Endpoint> for Endpoint {
         ("limit" = Option<i32>, Query, minimum = 0, description = "How many at the most: 1 to 1,000; 100 when absent or 0. More is read as 1,000"),
         ("cursor" = Option<String>, Query, pattern = "^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$", description = "Only events after this one; from the first on when absent"),
         ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
+        ("without_postings" = Option<bool>, Query, description = "Whether the account's postings are left out"),
         ("Last-Event-ID" = Option<String>, Header, pattern = "^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$", description = "For a stream: what `cursor` is for a page"),
     ),
     responses((
@@ -297,18 +320,21 @@ impl From<v1::Endpoint> for Endpoint {
     )),
 )]
 pub(super) async fn list(call: Call, id: Id, request: HttpRequest) -> Answer {
-    let mut parameters = Parameters::read(&request, &["limit", "cursor", "stale_ok"])?;
+    let mut parameters =
+        Parameters::read(&request, &["limit", "cursor", "stale_ok", "without_postings"])?;
+    let without_postings = parameters.flag("without_postings")?;
     let asked = v1::ListEventsRequest {
         parent: id.0,
         after: parameters.text("cursor"),
         page_size: parameters.number("limit")?,
         stale_ok: parameters.flag("stale_ok")?,
+        without_postings,
     };
     call.charge()?;
     let said = |name: &str| request.headers().get(name).and_then(|said| said.to_str().ok());
     if said(ACCEPT.as_str()).is_some_and(|accepted| accepted.contains(EVENT_STREAM)) {
         let after = said(LAST_EVENT_ID).map_or(asked.after, str::to_owned);
-        let asked = v1::WatchEventsRequest { parent: asked.parent, after };
+        let asked = v1::WatchEventsRequest { parent: asked.parent, after, without_postings };
         let told = call.doors.watch(call.grant, asked, call.deadline).await?;
         return Ok(streamed(told));
     }
@@ -320,7 +346,8 @@ pub(super) async fn list(call: Call, id: Id, request: HttpRequest) -> Answer {
     if has_more {
         // An event's name is letters, digits and hyphens.
         let (path, size) = (request.path(), asked.page_size);
-        let next = format!("<{path}?limit={size}&cursor={next_cursor}>; rel=\"next\"");
+        let filter = if without_postings { "&without_postings=true" } else { "" };
+        let next = format!("<{path}?limit={size}&cursor={next_cursor}{filter}>; rel=\"next\"");
         response.insert_header((LINK, next));
     }
     Ok(response.json(EventList {
@@ -375,8 +402,8 @@ pub(super) async fn set(
 ) -> Answer {
     call.moves()?;
     call.charge()?;
-    let (idempotency_key, account, url) = (key.0, id.0, body.0.url);
-    let asked = v1::SetEndpointRequest { idempotency_key, account, url };
+    let (idempotency_key, account, SetEndpoint { url, without_postings }) = (key.0, id.0, body.0);
+    let asked = v1::SetEndpointRequest { idempotency_key, account, url, without_postings };
     Ok(done(call.doors.set_endpoint(&call.grant, &asked, call.caller()).await?))
 }
 

@@ -28,8 +28,13 @@ impl Reads {
     ) -> Result<v1::ListRepaymentsResponse, Status> {
         let card = self.wanted_card(behalf, asked, deadline).await?;
         let (parent, after) = (asked.parent.clone(), asked.after.clone());
-        let events =
-            v1::ListEventsRequest { parent, after, page_size: asked.page_size, stale_ok: false };
+        let events = v1::ListEventsRequest {
+            parent,
+            after,
+            page_size: asked.page_size,
+            stale_ok: false,
+            without_postings: true,
+        };
         let (page, limit) = self.events(behalf, &events, deadline).await?;
         let begun: Vec<(OrderId, bool)> = page.events.iter().filter_map(may_begin).collect();
 

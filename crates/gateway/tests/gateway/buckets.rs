@@ -45,7 +45,7 @@ async fn buckets_are_one_merchants() {
     assert_eq!(pending["pending"]["amount"], 160_000);
     let used = pending["buckets"].as_array().unwrap().iter().filter(|one| one["charges"] != 0);
     assert_eq!(used.count(), 4, "{pending}");
-    assert_eq!(client.events(shop, None, 100).await.unwrap().len(), 16);
+    assert_eq!(client.events(shop, None, 100).await.unwrap().len(), 33, "opened; made, paid");
 
     let nobody = lin.with_buckets(shop.buckets());
     for number in 0..16 {

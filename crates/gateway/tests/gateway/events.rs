@@ -1,7 +1,8 @@
-//! What becomes of envelopes and offers, as those hear it whom it concerns: at both doors.
+//! What becomes of accounts, envelopes and offers, as those hear it whom it concerns: at both doors.
 
 use client::{
-    AccountId, Client, Currency, Event, Money, NewEnvelope, NewOffer, NewRepayment, Request, Split,
+    AccountId, Client, Currency, Event, EventFilter, Money, NewEnvelope, NewOffer, NewRepayment,
+    Request, Split,
 };
 use serde_json::json;
 
@@ -23,11 +24,15 @@ impl Story {
         self.client.send(&open).await.unwrap().account.unwrap()
     }
 
-    /// What an account has heard, without `paycore.` and `.v1`; both doors say the same.
+    /// What was reported to an account, without `paycore.` and `.v1`; both doors say the same.
     async fn heard(&self, account: AccountId) -> Vec<(String, String, i64)> {
-        let events = self.client.events(account, None, 100).await.unwrap();
+        let reports = (EventFilter::WithoutPostings, 100);
+        let events = self.client.events_of(account, None, reports).await.unwrap();
         let mut http = Http::connect(&self.cluster.http).await;
-        let page = http.get(&format!("/v1/accounts/{account}/events"), &[]).await.json();
+        let page = http
+            .get(&format!("/v1/accounts/{account}/events?without_postings=true"), &[])
+            .await
+            .json();
         let shown = |event: &Event| {
             let (amount, _) = event.amount.unwrap();
             let mut data = json!({ "amount": { "amount": amount, "currency": "CNY" } });
@@ -64,7 +69,7 @@ async fn both_sides_hear_how_an_offer_ended_and_a_sender_that_his_envelope_is_em
     let envelope = NewEnvelope::new(lin, yuan(300), Split::Even(2));
     let envelope = client.send_envelope(&envelope).await.unwrap().envelope.unwrap();
     client.send(&Request::claim_envelope(envelope, wang)).await.unwrap();
-    assert_eq!(story.heard(lin).await.len(), 3, "a share is left");
+    assert_eq!(story.heard(lin).await.len(), 6, "a share is left");
     client.send(&Request::claim_envelope(envelope, lin)).await.unwrap();
 
     let [first, second] = [0, 1].map(|n: usize| format!("offers/{}", offers[n]));
@@ -74,8 +79,14 @@ async fn both_sides_hear_how_an_offer_ended_and_a_sender_that_his_envelope_is_em
     let of_envelope = |word, minor| said(word, &format!("envelopes/{envelope}"), minor);
     let opened = || of_envelope("envelope.opened", 150);
     assert_eq!(story.heard(wang).await, [&paid[..], &ends, &[opened()]].concat());
-    let life = [of_envelope("envelope.paid", 300), opened(), of_envelope("envelope.emptied", 300)];
-    assert_eq!(story.heard(lin).await, [&ends[..], &life].concat());
+    let made = [said("offer.created", &first, 700), said("offer.created", &second, 800)];
+    let life = [
+        of_envelope("envelope.created", 300),
+        of_envelope("envelope.paid", 300),
+        opened(),
+        of_envelope("envelope.emptied", 300),
+    ];
+    assert_eq!(story.heard(lin).await, [&made[..], &ends, &life].concat());
 }
 
 #[tokio::test]
@@ -93,6 +104,44 @@ async fn whoever_could_not_pay_hears_that_his_orders_are_over() {
     story.cluster.shared.pass(3_600_000);
     let mut heard: Vec<_> = story.heard(lin).await.into_iter().map(|(word, ..)| word).collect();
     heard.sort();
-    assert_eq!(heard, ["envelope.closed", "offer.closed", "repayment.not_funded"]);
+    let each = "envelope.closed envelope.created offer.closed offer.created repayment.created \
+        repayment.not_funded";
+    assert_eq!(heard.join(" "), each);
     assert_eq!(story.heard(wang).await, []);
+}
+
+#[tokio::test]
+async fn openings_transfers_and_holds_are_events() {
+    let cluster = Cluster::start().await;
+    let client = Client::connect(format!("http://{}", cluster.address)).await.unwrap();
+    let story = Story { cluster, client };
+    let (lin, client) = (story.open(1_000).await, &story.client);
+    let wang = client.send(&Request::open_account(Currency::CNY)).await.unwrap().account.unwrap();
+    let paid = client.send(&Request::transfer(lin, wang, yuan(300))).await.unwrap().transfer;
+    let hold = Request::place_hold(wang, lin, yuan(50), std::time::Duration::from_secs(1));
+    let hold = client.send(&hold).await.unwrap().hold.unwrap();
+    story.cluster.shared.pass(1_000);
+
+    let mut http = Http::connect(&story.cluster.http).await;
+    let mut heard = async |account: AccountId| {
+        let page = http.get(&format!("/v1/accounts/{account}/events"), &[]).await.json();
+        let events = page["data"].as_array().unwrap().iter();
+        events.map(|it| json!([it["type"], it["subject"], it["data"]])).collect::<Vec<_>>()
+    };
+    let money = |amount: u64| json!({ "amount": amount, "currency": "CNY" });
+    let posting = |word: &str, counter: AccountId, balance| {
+        let counter = format!("accounts/{counter}");
+        let data = json!({
+            "amount": money(300), "counter_account": counter, "balance": money(balance), "kind": "transfer",
+        });
+        json!([format!("paycore.account.{word}.v1"), format!("transfers/{paid}"), data])
+    };
+    let held = |word: &str| json!([format!("paycore.hold.{word}.v1"), format!("holds/{hold}"), { "amount": money(50) }]);
+    let opened = json!(["paycore.account.opened.v1", format!("accounts/{wang}"), {}]);
+    let all = [opened, posting("credited", lin, 300), held("placed"), held("expired")];
+    assert_eq!(heard(wang).await, all);
+    let of_lin = heard(lin).await;
+    assert_eq!(of_lin[0][0], "paycore.account.opened.v1");
+    assert_eq!(of_lin[0][2]["balance"], money(1_000));
+    assert_eq!(of_lin[1..], [posting("debited", wang, 700)]);
 }

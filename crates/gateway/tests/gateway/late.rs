@@ -222,7 +222,8 @@ async fn a_difference_is_booked_and_cleared_once() {
         assert_eq!(run.correct(is_funding, listed).await.unwrap_err(), "ORDER_EXISTS");
     }
     assert_eq!(kinds.map(|kind| run.total(kind)), [400, 500, 500, 0, 390]);
-    let events = run.client.events(run.account, None, 100).await.unwrap();
+    let reports = (client::EventFilter::WithoutPostings, 100);
+    let events = run.client.events_of(run.account, None, reports).await.unwrap();
     let kinds: Vec<_> = events.iter().map(|event| event.kind.as_str()).collect();
     assert!(kinds.ends_with(&["paycore.suspense.released.v1", "paycore.suspense.collected.v1"]));
 }

@@ -4,7 +4,7 @@
 //! by the level in the state, and not by who reads it.
 
 use crate::fetched::Fetched;
-use crate::hold::Hold;
+use crate::hold::{Hold, HoldChange};
 use crate::id::{HoldId, TenantId};
 use crate::ledger::Ledger;
 use crate::rejection::Rejection;
@@ -33,6 +33,7 @@ impl Ledger {
 
         self.holds.take_from_orders(&hold);
         self.write_hold(Hold { expires_at: self.now.plus_ms(timeout_ms), ..hold });
+        self.report_hold(&hold, HoldChange::Extended, hold.remaining);
         Ok(())
     }
 }

@@ -5,7 +5,7 @@ use crate::amount::Amount;
 use crate::batch::{Command, HOLD_MS_MAX};
 use crate::commands::dispatch::{Away, Dispatch};
 use crate::fetched::Fetched;
-use crate::hold::{Hold, HoldState};
+use crate::hold::{Hold, HoldChange, HoldState};
 use crate::id::{HoldId, TenantId};
 use crate::journal::{Journal, JournalKind, PostedLeg};
 use crate::ledger::Ledger;
@@ -46,7 +46,7 @@ impl Ledger {
         let payer = payer.after_hold(*amount)?;
 
         self.write_account(payer, None);
-        self.write_hold(Hold {
+        let placed = Hold {
             id: *hold,
             debit: *debit,
             credit: *credit,
@@ -58,7 +58,9 @@ impl Ledger {
             currency: *currency,
             state: HoldState::Active,
             ended_at: None,
-        });
+        };
+        self.write_hold(placed);
+        self.report_hold(&placed, HoldChange::Placed, amount.minor());
         Ok(())
     }
 
@@ -80,8 +82,9 @@ impl Ledger {
         }
         let after = hold.after_post(amount.minor(), *release_rest, self.now);
         let mut debit = self.payee(&hold.debit)?.after_post(amount)?;
+        let rest = remaining.saturating_sub(amount.minor());
         if after.state != HoldState::Active {
-            debit = debit.after_release(remaining.saturating_sub(amount.minor()), true);
+            debit = debit.after_release(rest, true);
         }
         let is_here = self.is_here(&hold.credit);
         let leg = if is_here {
@@ -93,10 +96,12 @@ impl Ledger {
 
         let kind = JournalKind::Post;
         self.write(position, &Journal::new(kind, &[leg]));
+        self.report_hold(&hold, HoldChange::Posted, amount.minor());
         if after.state == HoldState::Active {
             self.write_hold(after);
         } else {
             self.end_hold(&hold, after);
+            self.report_hold(&hold, HoldChange::Released, rest);
         }
         if is_here {
             return Ok(None);
@@ -117,6 +122,7 @@ impl Ledger {
 
         self.write_account(account.after_release(hold.remaining, true), None);
         self.end_hold(&hold, hold.ended(HoldState::Voided, self.now));
+        self.report_hold(&hold, HoldChange::Released, hold.remaining);
         Ok(())
     }
 

@@ -407,8 +407,7 @@ impl Ledger {
         if !self.owned(to, *tenant).is_ok_and(|account| account.currency == *currency) {
             return;
         }
-        let number = u32::try_from(self.reported.len()).expect("an entry has fewer steps");
-        let place = EventPlace { index: self.index, number };
+        let place = EventPlace { index: self.index, number: self.numbering.take() };
         let event = Event { order: *order, at: self.now, what: Arc::clone(what) };
         self.recent.keep_event(EventKey { account: *to, place }, event);
         self.reported.push((*tenant, *to));

@@ -1,7 +1,9 @@
 //! Events that no step of an order reports. The ledger knows when they happen, and the products have the words.
 
+use crate::amount::Amount;
 use crate::batch::{Command, Request};
 use crate::event::Notice;
+use crate::hold::{Hold, HoldChange};
 use crate::id::{AccountId, OrderId, TenantId};
 use crate::ledger::Ledger;
 use crate::order::{Payout, Report};
@@ -15,6 +17,7 @@ impl Command {
             self,
             Self::Allow(_)
                 | Self::Defer(_)
+                | Self::Open { opening: None, .. }
                 | Self::Freeze { .. }
                 | Self::Unfreeze { .. }
                 | Self::Close { .. }
@@ -65,6 +68,16 @@ impl Ledger {
             && let Some(report) = self.products.not_received(order, payout)
         {
             self.report_here(order, report);
+        }
+    }
+
+    /// Something has happened to so much of a hold, in minor units. Nothing has happened to none.
+    pub(crate) fn report_hold(&mut self, hold: &Hold, change: HoldChange, minor: u64) {
+        if let Ok(amount) = Amount::from_minor(minor)
+            && let Some(Report { to, what, .. }) = self.products.held(hold, change, amount)
+        {
+            let (order, what) = (OrderId::from_u128(to.to_u128()), what.into());
+            self.hear(&Notice { order, tenant: hold.tenant, currency: hold.currency, to, what });
         }
     }
 

@@ -11,9 +11,9 @@
 use std::collections::BTreeMap;
 
 use ledger::{
-    AccountId, Answer, Batch, Books, ColdName, ColdValue, Command, Decided, Event, EventKey,
+    AccountId, Answer, Batch, Books, ColdName, ColdValue, Command, Decided, Event, EventFilter,
     EventPlace, Image, Key, Ledger, Posting, Products, Request, Restore, Said, Shards, Slot,
-    TenantId, Time, cold_digest, event_range, made_at, posting_range,
+    TenantId, Time, cold_digest, event_ranges, made_at, posting_range,
 };
 
 /// The books of the first of two shards.
@@ -219,21 +219,33 @@ impl World {
         postings
     }
 
-    /// An account's events after a place, the oldest first, from volumes and memory.
+    /// What was reported to an account after a place, the oldest first, from volumes and memory.
     pub(crate) fn events(&self, account: AccountId, after: EventPlace) -> Vec<(EventPlace, Event)> {
-        let recent = self.ledger.events(account, after, usize::MAX);
-        let (from, mut to) = event_range(account, after);
-        if let Some((place, _)) = recent.first() {
-            to = ColdName::Event(EventKey { account, place: *place }).key();
-        }
+        self.events_of(account, after, (EventFilter::WithoutPostings, usize::MAX))
+    }
+
+    /// A page of an account's events.
+    pub(crate) fn events_of(
+        &self,
+        account: AccountId,
+        after: EventPlace,
+        (filter, limit): (EventFilter, usize),
+    ) -> Vec<(EventPlace, Event)> {
+        let recent = self.ledger.events(account, after, (filter, limit));
+        let end = EventPlace { index: u64::MAX, number: 0 };
+        let before = recent.first().map_or(end, |(place, _)| *place);
         let read = |(key, filed): (&Vec<u8>, &Filed)| {
             let name = ColdName::parse(key).unwrap();
             match (name, ColdValue::read(&name, &filed.value).unwrap()) {
                 (ColdName::Event(key), ColdValue::Event(event)) => (key.place, event),
-                other => unreachable!("{other:?} among events"),
+                _ => self.ledger.event_of(&Posting::from_cold(key, &filed.value).unwrap()),
             }
         };
-        self.cold.range(from..to).map(read).chain(recent).collect()
+        let ranges = event_ranges(account, (after, before), filter).into_iter();
+        let mut old: Vec<_> =
+            ranges.flat_map(|(from, to)| self.cold.range(from..to)).map(read).collect();
+        old.sort_by_key(|(place, _)| *place);
+        old.into_iter().chain(recent).take(limit).collect()
     }
 
     /// A record in the volumes.

@@ -84,6 +84,8 @@ mod tests {
             minimum: None,
             due_date: None,
             out_trade_no: None,
+            counter: None,
+            balance: None,
         }
     }
 

@@ -26,8 +26,8 @@ const OF_ONE_MAX: usize = 2 * EVENTS_MAX;
 /// Whose changes are judged.
 const ORDERS: [&str; 4] = ["charge", "envelope", "offer", "repayment"];
 
-/// How an order ends that nobody has paid. A request that failed may leave one behind, and hears nothing of it.
-const UNPAID: [&str; 2] = ["closed", "not_funded"];
+/// How an order begins, and how one ends that nobody has paid. A request that failed may leave one behind, and hears nothing of it.
+const UNPAID: [&str; 3] = ["created", "closed", "not_funded"];
 
 /// Stands for any order, where the run has not heard its name.
 const UNNAMED: &str = "";

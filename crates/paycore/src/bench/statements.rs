@@ -477,7 +477,13 @@ impl Reader {
         after: String,
     ) -> anyhow::Result<Vec<v1::Event>> {
         let (parent, page_size) = (id.to_string(), i32::try_from(PAGE_SIZE_MAX)?);
-        let question = v1::ListEventsRequest { parent, after, page_size, stale_ok: false };
+        let question = v1::ListEventsRequest {
+            parent,
+            after,
+            page_size,
+            stale_ok: false,
+            without_postings: false,
+        };
         let answer: Option<v1::ListEventsResponse> = self.ask(&self.events, &question).await?;
         Ok(answer.context("there is no such account")?.events)
     }

@@ -1,9 +1,11 @@
-//! `paycore event`: what has become of an account's charges, repayments, envelopes and offers, and where that is sent.
+//! `paycore event`: what has happened to an account and to its orders, and where that is sent.
 
 use std::time::Duration;
 
 use clap::{Subcommand, value_parser};
-use client::{Client, Endpoint, EndpointRequest, EndpointState, Event, EventId, IdError};
+use client::{
+    Client, Endpoint, EndpointRequest, EndpointState, Event, EventFilter, EventId, IdError,
+};
 use futures::{StreamExt, TryStreamExt};
 use ledger::Currency;
 use serde::Serialize;
@@ -20,7 +22,7 @@ use crate::output::{Paint, Show, time};
 /// How long until a stream that broke is begun anew.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// See what becomes of an account's charges, repayments, envelopes and offers, and have it sent somewhere
+/// See what happens to an account and to its orders, and have it sent somewhere
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -60,6 +62,9 @@ struct List {
     /// Only those after this one
     #[arg(long, value_name = "EVENT", value_parser = read_event)]
     after: Option<EventId>,
+    /// Leave out the account's postings
+    #[arg(long)]
+    without_postings: bool,
     #[command(flatten)]
     reach: Reach,
 }
@@ -94,6 +99,9 @@ struct Send {
     /// Where to
     #[arg(value_name = "URL")]
     url: String,
+    /// Leave out the account's postings: where it has many, what else it is to hear waits behind them
+    #[arg(long)]
+    without_postings: bool,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -154,29 +162,12 @@ impl Args {
 pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let teller = Teller::new(around)?;
     match &args.command {
-        Command::List(args) => {
-            let account = teller.account(&args.account)?;
-            super::block_on(async {
-                let events =
-                    teller.connect().await?.events(account, args.after, args.limit).await?;
-                let data = events.iter().map(|event| EventView::new(event, &teller)).collect();
-                teller.screen().show(&EventsView { data })?;
-                let is_full = usize::try_from(args.limit).is_ok_and(|limit| events.len() == limit);
-                if let Some(last) = events.last().filter(|_| is_full) {
-                    let List { account, limit, .. } = args;
-                    let more = format_args!(
-                        "more: paycore event list {account} --limit {limit} --after {}",
-                        last.id
-                    );
-                    teller.screen().say(more);
-                }
-                Ok(())
-            })
-        }
+        Command::List(args) => list(args, &teller),
         Command::Watch(args) => watch(args, &teller),
         Command::Send(args) => {
             let account = teller.account(&args.account)?;
-            let set = EndpointRequest::set(account, &args.url);
+            let filter = EventFilter::new(args.without_postings);
+            let set = EndpointRequest::set_for(account, &args.url, filter);
             send("sent", &set, (&args.account, &args.key), &teller)
         }
         Command::Stop(args) => {
@@ -211,6 +202,24 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             })
         }
     }
+}
+
+fn list(args: &List, teller: &Teller<'_>) -> Result<(), Failure> {
+    let List { account: named, limit, after, without_postings, .. } = args;
+    let (account, filter) = (teller.account(named)?, EventFilter::new(*without_postings));
+    super::block_on(async {
+        let events = teller.connect().await?.events_of(account, *after, (filter, *limit)).await?;
+        let data = events.iter().map(|event| EventView::new(event, teller)).collect();
+        teller.screen().show(&EventsView { data })?;
+        let is_full = usize::try_from(*limit).is_ok_and(|limit| events.len() == limit);
+        if let Some(Event { id, .. }) = events.last().filter(|_| is_full) {
+            let flag = if *without_postings { " --without-postings" } else { "" };
+            let more =
+                format_args!("more: paycore event list {named} --limit {limit} --after {id}{flag}");
+            teller.screen().say(more);
+        }
+        Ok(())
+    })
 }
 
 fn send(
@@ -307,6 +316,10 @@ struct EventView {
     due_date: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     out_trade_no: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    counter_account: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    balance: Option<Amount>,
     #[serde(skip)]
     payer: Option<String>,
 }
@@ -329,6 +342,8 @@ impl EventView {
             minimum: sum(event.minimum),
             due_date: event.due_date.clone(),
             out_trade_no: event.out_trade_no.clone(),
+            counter_account: event.counter.clone(),
+            balance: sum(event.balance),
             payer: event.payer.map(|payer| teller.name(payer)),
         }
     }
@@ -344,7 +359,8 @@ impl Show for EventView {
         let owed = owed.map(|(least, due)| format!(", {least} at the least, until {due}"));
         let Self { time, subject, id, .. } = self;
         let owed = owed.unwrap_or_default();
-        format!("{time} {} {subject}{amount}{owed}{payer} · {id}", paint.bold(word))
+        let balance = self.balance.as_ref().map(|it| format!(", balance {it}")).unwrap_or_default();
+        format!("{time} {} {subject}{amount}{balance}{owed}{payer} · {id}", paint.bold(word))
     }
 }
 
@@ -384,6 +400,7 @@ struct EndpointView {
     account: String,
     url: String,
     state: &'static str,
+    without_postings: bool,
     retries: Vec<Sending>,
     deliveries: Vec<Sending>,
 }
@@ -413,6 +430,7 @@ impl EndpointView {
             account: endpoint.account.to_string(),
             url: endpoint.url.clone(),
             state,
+            without_postings: endpoint.filter == EventFilter::WithoutPostings,
             retries: retries.collect(),
             deliveries: deliveries.collect(),
         }
@@ -421,9 +439,10 @@ impl EndpointView {
 
 impl Show for EndpointView {
     fn text(&self, paint: Paint) -> String {
+        let filter = if self.without_postings { ", without postings" } else { "" };
         let mut lines = vec![
             format!("endpoint   {}", paint.bold(&self.url)),
-            format!("state      {}", self.state),
+            format!("state      {}{filter}", self.state),
         ];
         for Sending { event, time, tries, status, is_given_up } in &self.deliveries {
             let said = match status {

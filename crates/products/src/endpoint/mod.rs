@@ -10,7 +10,9 @@
 mod order;
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, AccountKind, EventId, EventPlace, Order, Time, codec};
+use ledger::{AccountId, AccountKind, EventFilter, EventId, EventPlace, Order, Time, codec};
+
+use crate::appended::Appended;
 
 pub(crate) use order::decide;
 pub use order::{Action, Attempt, Terms, begins_after};
@@ -90,6 +92,8 @@ pub struct Body {
     pub late: Vec<Late>,
     /// What was sent last, the newest at the end.
     pub log: Vec<Delivery>,
+    /// Whether the account's postings are left out.
+    without_postings: Appended<bool>,
 }
 
 impl Body {
@@ -100,6 +104,12 @@ impl Body {
     #[must_use]
     pub fn of(order: &Order) -> Self {
         codec::get_hot(&order.body).expect("an endpoint's body was written here")
+    }
+
+    /// Which of the account's events it gets.
+    #[must_use]
+    pub const fn filter(&self) -> EventFilter {
+        EventFilter::new(self.without_postings.0)
     }
 }
 
@@ -112,6 +122,8 @@ pub struct Wanted {
     pub late: Vec<EventPlace>,
     /// The new ones are those after this.
     pub after: EventPlace,
+    /// Which of them.
+    pub filter: EventFilter,
     /// How many of them at the most.
     pub new_max: usize,
 }
@@ -122,9 +134,17 @@ pub fn wanted(order: &Order, now: Time) -> Option<Wanted> {
     if order.kind() != AccountKind::Endpoint {
         return None;
     }
-    let Body { account, state, after, late, .. } = Body::of(order);
+    let body = Body::of(order);
+    let filter = body.filter();
+    let Body { account, state, after, late, .. } = body;
     let new_max = LATE_MAX.saturating_sub(late.len()).min(AT_ONCE);
     let late =
         late.into_iter().filter(|late| late.next <= now).map(|late| late.event.place).collect();
-    (state == State::On).then_some(Wanted { account, late, after, new_max })
+    (state == State::On).then_some(Wanted { account, late, after, filter, new_max })
+}
+
+/// Whose postings are to be sent, if the order is an endpoint that wants them.
+pub(crate) fn follows(order: &Order) -> Option<AccountId> {
+    let body = (order.kind() == AccountKind::Endpoint).then(|| Body::of(order))?;
+    (body.state == State::On && body.filter() == EventFilter::All).then_some(body.account)
 }

@@ -2,11 +2,12 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, EventId, EventPlace, Occasion, Order, OrderId, Rejection, Step, Time,
-    codec,
+    AccountId, AccountKind, EventFilter, EventId, EventPlace, Occasion, Order, OrderId, Rejection,
+    Step, Time, codec,
 };
 
 use super::{AGAIN_S, AT_ONCE, Body, Delivery, LATE_MAX, LOG_MAX, Late, State, URL_BYTES_MAX};
+use crate::appended::Appended;
 
 /// How long a secret goes on to sign after the next one is in force: a day in log time.
 const OLD_SECRET_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -61,6 +62,8 @@ pub enum Action {
         /// What was sent in it, the new events in their order and without a gap.
         attempts: Vec<Attempt>,
     },
+    /// As [`Self::Set`], and to leave the account's postings out.
+    SetWithoutPostings(String),
 }
 
 /// An event that was sent.
@@ -78,7 +81,13 @@ impl Terms {
     /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        encode(self)
+        self.encode_for(EventFilter::All)
+    }
+
+    /// The same of an endpoint that gets these events from the beginning.
+    #[must_use]
+    pub fn encode_for(&self, filter: EventFilter) -> Vec<u8> {
+        encode(&(self, Appended(filter == EventFilter::WithoutPostings)))
     }
 }
 
@@ -135,7 +144,8 @@ fn check(url: &str) -> Result<(), Rejection> {
 }
 
 fn make(terms: &[u8], begins: &[u8; 32], now: Time) -> Result<Step, Rejection> {
-    let Terms { account, url } = codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
+    let (Terms { account, url }, without_postings) =
+        codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
     let index = begins.first_chunk().map_or(0, |index| u64::from_be_bytes(*index));
     let after = EventPlace { index, number: u32::MAX };
     check(&url)?;
@@ -144,15 +154,17 @@ fn make(terms: &[u8], begins: &[u8; 32], now: Time) -> Result<Step, Rejection> {
     }
     let (state, secret, old_until, round) = (State::On, 0, Time(0), 0);
     let (late, log) = (Vec::new(), Vec::new());
-    let body = Body { account, url, state, secret, old_until, after, round, late, log };
+    let body =
+        Body { account, url, state, secret, old_until, after, round, late, log, without_postings };
     Ok(Step { owner: Some(account), errand: true, ..body.step(now) })
 }
 
 fn ask(mut body: Body, action: Action, (order, now): (&Order, Time)) -> Result<Step, Rejection> {
+    let without_postings = Appended(matches!(action, Action::SetWithoutPostings(_)));
     match action {
-        Action::Set(url) => {
+        Action::Set(url) | Action::SetWithoutPostings(url) => {
             check(&url)?;
-            (body.url, body.state) = (url, State::On);
+            (body.url, body.state, body.without_postings) = (url, State::On, without_postings);
             // What the old receiver says now is no longer about this one.
             body.round = body.round.wrapping_add(1);
         }

@@ -151,7 +151,8 @@ fn make(terms: &[u8], chance: &[u8; 32], now: Time) -> Result<Step, Rejection> {
     };
     let mut envelope = Envelope::new(terms.total, terms.shares.into(), division, now)?;
     envelope.expires_at = now.plus_ms(PAY_MS);
-    Ok(Body { sender: terms.sender, is_paid: false, envelope, ttl_ms }.step())
+    let reports = Happened::EnvelopeCreated { total: terms.total }.to(terms.sender);
+    Ok(Step { reports, ..Body { sender: terms.sender, is_paid: false, envelope, ttl_ms }.step() })
 }
 
 /// Its sender pays exactly what is to be in it, once.

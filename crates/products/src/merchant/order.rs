@@ -295,7 +295,8 @@ fn make(id: OrderId, terms: &[u8], present: Present<'_>) -> Result<Step, Rejecti
     let until = now.plus_ms(PAY_MS);
     let rare = Appended((out_trade_no.0, Appended::default()));
     let body = Body { terms, until, paid: None, fee_taken: 0, partners: Vec::new(), rare };
-    Ok(Step { owner: body.merchant_beside(id), ..body.step(until) })
+    let reports = body.report(Happened::ChargeCreated { amount: terms.amount });
+    Ok(Step { owner: body.merchant_beside(id), reports, ..body.step(until) })
 }
 
 /// Anybody else pays exactly what it asks for, once.

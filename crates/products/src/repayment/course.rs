@@ -78,7 +78,7 @@ pub enum Move {
 }
 
 /// Which of a repayment's two banks has said something. Each payment has a name of its own there, which says whose it is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub enum Bank {
     /// The one that the money comes from.
     Payers,

@@ -14,7 +14,7 @@ pub use cost::{
 pub use course::{Bank, Course, Move, State};
 pub use order::{
     Action, BankCard, Body, CARD_BYTES_MAX, Ended, Errand, Kind, LATE_MS, PAY_MS, Terms,
-    WINDOW_MS_MAX, errand, late,
+    WINDOW_MS_MAX, errand, is_ignored, late,
 };
 pub(crate) use order::{awaits, decide};
 pub(crate) use refunds::watches;

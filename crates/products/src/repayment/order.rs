@@ -242,6 +242,16 @@ pub fn errand(order: &Order) -> Option<Errand> {
     Some(Errand { side, bank, reference, card, amount, currency, payment })
 }
 
+/// Whether an action is a bank's word about a payment whose fate is final, and stays as it is. Such a word is counted, and changes nothing.
+#[must_use]
+pub fn is_ignored(order: &Order, action: &[u8], now: Time) -> bool {
+    let Ok(Action::Hear(side, word)) = codec::get_hot(action) else { return false };
+    let payment = Body::of(order).course.and_then(|course| course.payment(side));
+    let stays =
+        |it: BankPayment| it.fate() != Fate::Open && it.after(word, now).fate() == it.fate();
+    order.ended_at.is_some() || payment.is_some_and(stays)
+}
+
 /// The terms of the order that books a payment which a bank reports after its repayment has ended. `None` unless that payment had
 /// failed: in every other case the repayment books it, or has booked it.
 #[must_use]
@@ -367,9 +377,11 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     let (until, is_paid) = (now.plus_ms(PAY_MS), course.is_some());
     // What a bank pays may end in the account.
     let owner = is_paid.then_some(*account);
+    let created = Happened::RepaymentCreated { kind: *kind, amount: *amount };
+    let reports = created.to(*account).filter(|_| !is_paid);
     let body = Body { terms, course, until, progress: Vec::new(), refunds: Appended::default() };
     let step = body.step(if is_paid { now } else { until });
-    Ok(Step { owner, ..step })
+    Ok(Step { owner, reports, ..step })
 }
 
 /// It is due now, so the ledger writes it down at once.

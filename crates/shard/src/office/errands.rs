@@ -8,7 +8,7 @@
 //! brings them; until the ledger has heard of those before, they wait, so that none is sent twice without need. An order has one errand at a
 //! time: what comes up meanwhile is done behind it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Debug;
 use std::time::Instant;
 
@@ -16,7 +16,8 @@ use consensus::Replica;
 use futures::future::BoxFuture;
 use ledger::batch::put_record;
 use ledger::{
-    AccountId, AccountKind, Command, Event, EventId, Key, Order, OrderId, Request, TenantId,
+    AccountId, AccountKind, Command, Event, EventFilter, EventId, Key, Order, OrderId, Request,
+    TenantId,
 };
 use products::endpoint::{Wanted, wanted};
 use products::repayment;
@@ -63,6 +64,8 @@ pub(super) struct Queues {
 #[derive(Debug, Default)]
 struct Queue {
     waiting: VecDeque<OrderId>,
+    /// The same: an order waits once, however much comes up for it meanwhile.
+    queued: BTreeSet<OrderId>,
     /// Whose errands are run, and whether something has come up since.
     running: BTreeMap<OrderId, bool>,
     /// Endpoints of whose last errand the ledger has not heard yet, and since when it is told, by the replica's clock.
@@ -74,6 +77,7 @@ impl Queues {
     pub(super) fn clear(&mut self) {
         for queue in [&mut self.banks, &mut self.endpoints] {
             queue.waiting.clear();
+            queue.queued.clear();
             queue.telling.clear();
         }
     }
@@ -93,9 +97,18 @@ impl Queues {
 }
 
 impl Queue {
+    /// Lets an order wait for its turn; `false` when there is no room.
+    fn push(&mut self, order: OrderId) -> bool {
+        if self.waiting.len() < WAITING_MAX && self.queued.insert(order) {
+            self.waiting.push_back(order);
+        }
+        self.queued.contains(&order)
+    }
+
     fn next(&mut self) -> Option<OrderId> {
         while self.running.len() < RUNNING_MAX {
             let order = self.waiting.pop_front()?;
+            self.queued.remove(&order);
             match self.running.get_mut(&order) {
                 Some(again) => *again = true,
                 None => {
@@ -146,10 +159,7 @@ impl Office {
 
     fn enqueue(&mut self, orders: &[OrderId]) {
         for order in orders {
-            let queue = self.errands.of(*order);
-            if queue.waiting.len() < WAITING_MAX {
-                queue.waiting.push_back(*order);
-            } else {
+            if !self.errands.of(*order).push(*order) {
                 tracing::warn!(%order, "more errands than can wait: it is said again");
             }
         }
@@ -197,12 +207,26 @@ impl Office {
         if is_told {
             queue.telling.insert(order, now_ms);
         } else if again {
-            queue.waiting.push_back(order);
+            queue.push(order);
+        }
+        if self.is_late(order, &heard) {
+            self.meter.answered_late();
         }
         if !heard.is_empty() && !self.draining {
             self.ask(reign, (order, tenant), heard);
         }
         self.run_errands();
+    }
+
+    /// Whether a bank's answer comes when its repayment knows already. The ledger is told all the same: it alone decides.
+    fn is_late(&self, id: OrderId, heard: &[Heard]) -> bool {
+        let now = self.log_now();
+        let are_ignored =
+            |order: &Order| heard.iter().all(|it| repayment::is_ignored(order, &it.action, now));
+        // What memory no longer has, has ended.
+        id.kind() == Some(AccountKind::Repayment)
+            && !heard.is_empty()
+            && self.replica.with_ledger(|ledger| ledger.order(&id).is_none_or(are_ignored))
     }
 
     fn ask(&mut self, reign: u64, (order, tenant): (OrderId, TenantId), heard: Vec<Heard>) {
@@ -233,17 +257,39 @@ impl Office {
 
 /// What an endpoint is to be sent now: first what is sent again, and then the new events in their order.
 async fn events(replica: &Replica, wanted: Wanted) -> Vec<(EventId, Event)> {
-    let Wanted { account, late, after, new_max } = wanted;
+    let Wanted { account, late, after, filter, new_max } = wanted;
     let shard = replica.shard();
     let mut found = Vec::with_capacity(late.len().saturating_add(new_max));
-    let questions = late.into_iter().map(|place| (place.before(), 1)).chain([(after, new_max)]);
-    for (after, limit) in questions {
+    let again = late.into_iter().map(|place| (place.before(), (EventFilter::All, 1)));
+    for (after, which) in again.chain([(after, (filter, new_max))]) {
         // A replica that cannot read stops; the next leader goes on.
-        let Ok(events) = replica.events(account, after, limit).await else { return Vec::new() };
+        let Ok(events) = replica.events(account, after, which).await else { return Vec::new() };
         found.extend(events.into_iter().map(|(place, event)| {
             let id = EventId { shard, place, at: event.at };
             (id, event)
         }));
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_busy_account_takes_one_place_while_all_errands_are_slow() {
+        let order = |number: usize| OrderId::from_u128(number as u128);
+        let mut queue = Queue::default();
+        for slow in 0..RUNNING_MAX {
+            assert!(queue.push(order(slow)) && queue.next().is_some());
+        }
+        let (busy, other) = (order(RUNNING_MAX), order(RUNNING_MAX + 1));
+        for _ in 0..WAITING_MAX {
+            queue.push(busy);
+        }
+        assert!(queue.push(other) && queue.next().is_none());
+        queue.running.clear();
+        assert_eq!([queue.next(), queue.next(), queue.next()], [Some(busy), Some(other), None]);
+        assert!(queue.push(busy) && queue.waiting.len() == 1, "it may wait anew");
+    }
 }

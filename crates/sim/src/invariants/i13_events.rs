@@ -93,7 +93,7 @@ fn shares(given: &Shares, reported: &Reported) -> Vec<String> {
     broken
 }
 
-/// A sender hears once that his envelope is paid, and once that it is empty or what has come back.
+/// A sender hears once that his envelope is made, once that it is paid, and once that it is empty or what has come back.
 fn envelopes(effects: &Effects, given: &Shares, reported: &Reported) -> Vec<String> {
     let mut broken = Vec::new();
     for (order, Terms { sender, total, shares, .. }) in &effects.envelopes {
@@ -101,6 +101,7 @@ fn envelopes(effects: &Effects, given: &Shares, reported: &Reported) -> Vec<Stri
         let is_empty = given.keys().filter(|(of, _)| of == order).count() == usize::from(*shares);
         let rest = effects.expired.get(order).and_then(|rest| Amount::from_minor(*rest).ok());
         let due = [
+            Some(Happened::EnvelopeCreated { total: *total }),
             is_paid.then_some(Happened::EnvelopePaid { total: *total }),
             is_empty.then_some(Happened::EnvelopeEmptied { total: *total }),
             rest.map(|rest| Happened::EnvelopeExpired { rest }),
@@ -120,23 +121,26 @@ fn others(effects: &Effects, reported: &Reported) -> Vec<String> {
     let mut broken = Vec::new();
     for (&offer, &(is_taken, is_back)) in &effects.offers {
         let found = [
+            reported.count(offer, |happened| matches!(happened, Happened::OfferCreated { .. })),
             reported.count(offer, |happened| matches!(happened, Happened::OfferPaid { .. })),
             reported.count(offer, |happened| matches!(happened, Happened::OfferAccepted { .. })),
             reported.count(offer, |happened| matches!(happened, Happened::OfferReturned { .. })),
         ];
         // Both sides hear how it has ended.
-        if found != [1, if is_taken { 2 } else { 0 }, if is_back { 2 } else { 0 }] {
+        if found != [1, 1, if is_taken { 2 } else { 0 }, if is_back { 2 } else { 0 }] {
             broken.push(reported.blame(offer, "was paid and has ended"));
         }
     }
     for (&charge, &(_, refunded)) in &effects.charges {
+        let made =
+            reported.count(charge, |happened| matches!(happened, Happened::ChargeCreated { .. }));
         let paid =
             reported.count(charge, |happened| matches!(happened, Happened::ChargePaid { .. }));
         let refunds = reported.by(charge).iter().filter_map(|(_, happened)| {
             let Happened::ChargeRefunded { amount, .. } = happened else { return None };
             Some(amount.minor())
         });
-        if paid != 1 || refunds.sum::<u64>() != refunded {
+        if (made, paid) != (1, 1) || refunds.sum::<u64>() != refunded {
             broken.push(reported.blame(charge, &format!("was paid and has refunded {refunded}")));
         }
     }

@@ -8,6 +8,7 @@ mod books;
 mod callbacks;
 mod i11_coverage;
 mod i12_ends;
+mod i13_accounts;
 mod i13_events;
 mod i13_settings;
 mod i14_frozen;
@@ -45,7 +46,7 @@ pub(crate) struct View<'a> {
     pub(crate) effects: Option<&'a Effects>,
     /// Each account's postings, oldest first; without those whose shard could not say.
     pub(crate) statements: &'a BTreeMap<AccountId, Vec<Posting>>,
-    /// What was reported to each account, spare ones included, in the same way.
+    /// The events of each account, spare ones included, in the same way.
     pub(crate) events: &'a BTreeMap<AccountId, Vec<(EventPlace, Event)>>,
 }
 
@@ -81,6 +82,7 @@ pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
         i9_refunds::check,
         i11_coverage::check,
         i12_ends::check,
+        i13_accounts::check,
         i13_events::check,
         i13_settings::check,
         i14_frozen::check,

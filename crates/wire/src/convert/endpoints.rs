@@ -1,6 +1,6 @@
 //! Endpoints: what a caller wrote → what the ledger is asked, and what it keeps → what a reader sees.
 
-use ledger::{AccountId, Command, Currency, EventId, Key, Order, TenantId};
+use ledger::{AccountId, Command, Currency, EventFilter, EventId, Key, Order, TenantId};
 use products::endpoint::{Action, Body, Delivery, Late, State, Terms, URL_BYTES_MAX, begins_after};
 
 use super::answers::timestamp;
@@ -19,6 +19,7 @@ pub struct NewEndpoint {
     tenant: TenantId,
     account: AccountId,
     url: String,
+    without_postings: bool,
 }
 
 /// Reads a request to have events sent somewhere. `check` says why they may not be sent there.
@@ -43,7 +44,8 @@ pub fn new_endpoint<'a>(
         fields.wrong("url", why);
     }
     let account = fields.done(account)?;
-    Ok(NewEndpoint { key, tenant, account, url: asked.url.clone() })
+    let (url, without_postings) = (asked.url.clone(), asked.without_postings);
+    Ok(NewEndpoint { key, tenant, account, url, without_postings })
 }
 
 impl NewEndpoint {
@@ -51,11 +53,13 @@ impl NewEndpoint {
     /// them to the address.
     #[must_use]
     pub fn after(self, currency: Currency, index: u64) -> [Intent; 2] {
-        let Self { key, tenant, account, url } = self;
+        let Self { key, tenant, account, url, without_postings } = self;
         let (order, chance) = (endpoint_of(tenant, account), begins_after(index));
-        let terms = Terms { account, url: url.clone() }.encode();
+        let terms =
+            Terms { account, url: url.clone() }.encode_for(EventFilter::new(without_postings));
         let make = Command::Make { order, currency, terms, chance };
-        let set = Command::Act { order, action: Action::Set(url).encode() };
+        let set = if without_postings { Action::SetWithoutPostings(url) } else { Action::Set(url) };
+        let set = Command::Act { order, action: set.encode() };
         [make, set].map(|command| intent(key, tenant, command))
     }
 }
@@ -110,7 +114,9 @@ pub fn event_id(field: &'static str, text: &str) -> Result<EventId, Refusal> {
 /// An endpoint as its reader sees it.
 #[must_use]
 pub fn endpoint(order: &Order, position: v1::Position) -> v1::Endpoint {
-    let Body { account, url, state, late, log, .. } = Body::of(order);
+    let body = Body::of(order);
+    let without_postings = body.filter() == EventFilter::WithoutPostings;
+    let Body { account, url, state, late, log, .. } = body;
     let state = match state {
         State::On => v1::EndpointState::On,
         State::Off => v1::EndpointState::Off,
@@ -136,5 +142,6 @@ pub fn endpoint(order: &Order, position: v1::Position) -> v1::Endpoint {
         retries: late.into_iter().map(retry).collect(),
         deliveries: log.into_iter().map(delivery).collect(),
         position: Some(position),
+        without_postings,
     }
 }

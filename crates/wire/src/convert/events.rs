@@ -1,12 +1,15 @@
 //! Events: how a node writes a page of them, how a gateway reads it, and what their reader sees.
 
-use ledger::{AccountId, Currency, Deferral, Event, EventId, EventPlace, codec};
+use ledger::{
+    AccountId, Currency, Deferral, Event, EventId, EventPlace, HoldChange, JournalKind, codec,
+};
 use products::repayment::{Kind, State};
 use products::{Happened, Judged};
 
 use super::answers::timestamp;
 use super::envelopes::money;
 use super::names::{account_name, card_name, counter_name, hold_name, transfer_name};
+use super::reads::journal_kind;
 use crate::proto::{cluster, v1};
 
 /// A page of an account's events.
@@ -69,6 +72,7 @@ pub fn event(
     with_details(shown, happened, (account, currency))
 }
 
+#[expect(clippy::too_many_lines, reason = "a table: one arm for each shape of event")]
 fn with_details(
     shown: v1::Event,
     happened: Happened,
@@ -95,6 +99,10 @@ fn with_details(
             v1::Event { amount: money(net), fee: money(fee), ..shown }
         }
         Happened::Repayment { amount, .. }
+        | Happened::RepaymentCreated { amount, .. }
+        | Happened::ChargeCreated { amount }
+        | Happened::OfferCreated { amount }
+        | Happened::EnvelopeCreated { total: amount }
         | Happened::EnvelopePaid { total: amount }
         | Happened::EnvelopeOpened { share: amount }
         | Happened::EnvelopeEmptied { total: amount }
@@ -108,6 +116,17 @@ fn with_details(
         | Happened::OfferAccepted { amount }
         | Happened::OfferReturned { amount }
         | Happened::OfferExpired { amount } => v1::Event { amount: money(amount.minor()), ..shown },
+        Happened::Hold { hold, amount, .. } => {
+            v1::Event { subject: hold_name(hold), amount: money(amount.minor()), ..shown }
+        }
+        Happened::Posted { transfer, kind, counter, amount, balance, .. } => v1::Event {
+            subject: transfer_name(transfer),
+            amount: money(amount),
+            counter_account: counter_name(counter),
+            balance: super::reads::money(currency, balance).ok(),
+            kind: journal_kind(kind, counter).into(),
+            ..shown
+        },
         Happened::CardOwes { card, full, minimum, due } => v1::Event {
             subject: card_name(account, card),
             amount: money(full),
@@ -127,6 +146,7 @@ fn with_details(
         | Happened::PasswordLocked
         | Happened::AccountFrozen { .. }
         | Happened::AccountUnfrozen { .. }
+        | Happened::AccountOpened
         | Happened::AccountClosed => v1::Event { subject: account_name(account), ..shown },
         Happened::AutopayMissed { card }
         | Happened::CardBound { card }
@@ -184,28 +204,47 @@ fn word(happened: &Happened) -> String {
         Happened::UnclaimedPaid { .. } => "unclaimed.paid",
         Happened::SuspenseReleased { .. } => "suspense.released",
         Happened::SuspenseCollected { .. } => "suspense.collected",
+        Happened::AccountOpened
+        | Happened::Posted { kind: JournalKind::Opening, is_credit: true, .. } => "account.opened",
+        Happened::Posted { is_credit: false, .. } => "account.debited",
+        Happened::Posted { is_credit: true, .. } => "account.credited",
+        Happened::Hold { change: HoldChange::Placed, .. } => "hold.placed",
+        Happened::Hold { change: HoldChange::Posted, .. } => "hold.posted",
+        Happened::Hold { change: HoldChange::Released, .. } => "hold.released",
+        Happened::Hold { change: HoldChange::Expired, .. } => "hold.expired",
+        Happened::Hold { change: HoldChange::Extended, .. } => "hold.extended",
+        Happened::ChargeCreated { .. } => "charge.created",
+        Happened::EnvelopeCreated { .. } => "envelope.created",
+        Happened::OfferCreated { .. } => "offer.created",
+        Happened::RepaymentCreated { kind, .. } => return format!("{}.created", kind_word(*kind)),
         Happened::Repayment { kind, state, .. } => {
-            let kind = match kind {
-                Kind::Repayment => "repayment",
-                Kind::Withdrawal => "withdrawal",
-                Kind::TopUp => "top_up",
-                Kind::Payment => "payment",
-                Kind::Unasked => "unasked",
-                Kind::Refund => "card_refund",
-                Kind::Clearing => "clearing",
-                Kind::Unlisted => "unlisted",
-                Kind::Settlement => "settlement",
-            };
-            let state = match state {
-                State::Funding => "funding",
-                State::NotFunded => "not_funded",
-                State::UnderWay => "under_way",
-                State::Done => "done",
-                State::Refunded => "refunded",
-                State::Paying => "paying",
-            };
-            return format!("{kind}.{state}");
+            return format!("{}.{}", kind_word(*kind), state_word(*state));
         }
     };
     word.to_owned()
+}
+
+const fn kind_word(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Repayment => "repayment",
+        Kind::Withdrawal => "withdrawal",
+        Kind::TopUp => "top_up",
+        Kind::Payment => "payment",
+        Kind::Unasked => "unasked",
+        Kind::Refund => "card_refund",
+        Kind::Clearing => "clearing",
+        Kind::Unlisted => "unlisted",
+        Kind::Settlement => "settlement",
+    }
+}
+
+const fn state_word(state: State) -> &'static str {
+    match state {
+        State::Funding => "funding",
+        State::NotFunded => "not_funded",
+        State::UnderWay => "under_way",
+        State::Done => "done",
+        State::Refunded => "refunded",
+        State::Paying => "paying",
+    }
 }

@@ -232,8 +232,8 @@ const PRODUCTS: [(AccountKind, v1::JournalKind); 4] = [
 ];
 
 /// Why money moved, as readers have it: an order's posting says what the order is.
-pub(super) fn journal_kind(posting: &Posting) -> v1::JournalKind {
-    match posting.kind {
+pub(super) fn journal_kind(kind: JournalKind, counter: AccountId) -> v1::JournalKind {
+    match kind {
         JournalKind::Opening => v1::JournalKind::Opening,
         JournalKind::Transfer => v1::JournalKind::Transfer,
         JournalKind::Post => v1::JournalKind::Post,
@@ -241,7 +241,7 @@ pub(super) fn journal_kind(posting: &Posting) -> v1::JournalKind {
         JournalKind::Return => v1::JournalKind::Return,
         JournalKind::Refund => v1::JournalKind::Refund,
         JournalKind::Order => {
-            let order = OrderId::of_payee(posting.counter).and_then(|order| order.kind());
+            let order = OrderId::of_payee(counter).and_then(|order| order.kind());
             let product = PRODUCTS.iter().find(|(kind, _)| Some(*kind) == order);
             product.map_or(v1::JournalKind::Unclaimed, |(_, shown)| *shown)
         }
@@ -263,13 +263,13 @@ pub fn posting(posting: &Posting, shard: u16, currency: Currency) -> Result<v1::
         balance: Some(money(currency, posting.balance)?),
         counter_account: counter_name(posting.counter),
         post_time: Some(timestamp(posting.at)),
-        kind: journal_kind(posting).into(),
+        kind: journal_kind(posting.kind, posting.counter).into(),
         reverses: posting.reverses.map(transfer_name).unwrap_or_default(),
         repayment_kind: v1::RepaymentKind::Unspecified.into(),
     })
 }
 
-fn money(currency: Currency, minor: i128) -> Result<v1::Money, Refusal> {
+pub(super) fn money(currency: Currency, minor: i128) -> Result<v1::Money, Refusal> {
     let units_minor = i64::try_from(minor).map_err(|_| Refusal::BalanceUnrepresentable)?;
     Ok(v1::Money { currency_code: currency.code().to_owned(), units_minor })
 }

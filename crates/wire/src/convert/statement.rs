@@ -56,7 +56,8 @@ impl WantedPostings {
         let is_too_old = |posting: &Posting| self.since.is_some_and(|since| posting.at < since);
         let is_over = page.postings.last().is_some_and(is_too_old);
         let is_wanted = |posting: &Posting| {
-            !is_too_old(posting) && self.kind.is_none_or(|kind| kind == journal_kind(posting))
+            !is_too_old(posting)
+                && self.kind.is_none_or(|kind| kind == journal_kind(posting.kind, posting.counter))
         };
         page.postings.retain(is_wanted);
         is_over

@@ -204,7 +204,8 @@ impl Doors {
                 let id = AccountId::from_u128(sixteen(&asked.account)?);
                 let currency = ledger.account(&id)?.currency;
                 let after = EventPlace { index: asked.after_index, number: asked.after_number };
-                let events = ledger.events(id, after, asked.limit as usize);
+                let filter = ledger::EventFilter::new(asked.without_postings);
+                let events = ledger.events(id, after, (filter, asked.limit as usize));
                 Some(Told::Events(EventsPage::from(&EventPage { events, shard: 0, currency })))
             }
             Question::Bucket(asked) => {

@@ -1,0 +1,73 @@
+//! I13 of accounts themselves: the first event says that one was opened, each line of its statement is an event, and what it hears of a hold adds
+//! up to what the hold has been. All in the order of the log, whatever lies in volumes by then.
+
+use ledger::{AccountId, Event, EventPlace, HoldChange, HoldId, JournalKind};
+use products::Happened;
+
+use super::View;
+use crate::effects::HoldEffect;
+
+pub(super) fn check(view: &View<'_>) -> Vec<String> {
+    let mut broken = Vec::new();
+    for (account, statement) in view.statements {
+        let Some(events) = view.events.get(account) else { continue };
+        let heard = heard(events);
+        if !events.is_sorted_by(|(one, _), (next, _)| one < next) {
+            broken.push(format!("I13: the events of {account:?} are out of order"));
+        }
+        if !matches!(
+            heard.first(),
+            Some(Happened::AccountOpened | Happened::Posted { kind: JournalKind::Opening, .. })
+        ) {
+            broken.push(format!("I13: the first event of {account:?} is {:?}", heard.first()));
+        }
+        let posted = heard.iter().filter_map(|happened| {
+            let Happened::Posted { amount, balance, counter, .. } = *happened else { return None };
+            Some((amount, balance, counter))
+        });
+        // Events are read after statements, and something may have fallen due between.
+        let lines = statement.iter().map(|line| (line.amount, line.balance, line.counter));
+        if !posted.take(statement.len()).eq(lines) {
+            broken.push(format!("I13: the events of {account:?} are not its statement"));
+        }
+        broken.extend(holds(view, *account, &heard));
+    }
+    broken
+}
+
+fn heard(events: &[(EventPlace, Event)]) -> Vec<Happened> {
+    events.iter().filter_map(|(_, event)| Happened::read(&event.what)).collect()
+}
+
+fn holds(view: &View<'_>, account: AccountId, heard: &[Happened]) -> Vec<String> {
+    let all = view.effects.iter().flat_map(|effects| &effects.holds);
+    let wrong = all.filter(|(_, told)| told.debit == account).filter_map(|(id, told)| {
+        let changes = changes(*id, heard);
+        (!is_course(told, &changes))
+            .then(|| format!("I13: {id} was {told:?}, and said {changes:?}"))
+    });
+    wrong.collect()
+}
+
+fn changes(id: HoldId, heard: &[Happened]) -> Vec<(HoldChange, u64)> {
+    let of_it = heard.iter().filter_map(|happened| {
+        let Happened::Hold { hold, change, amount } = *happened else { return None };
+        (hold == id).then_some((change, amount.minor()))
+    });
+    of_it.collect()
+}
+
+/// Placed, posted in parts, and then perhaps ended with just what was left.
+fn is_course(told: &HoldEffect, changes: &[(HoldChange, u64)]) -> bool {
+    let Some((placed, later)) = changes.split_first() else { return false };
+    let posts = later.iter().take_while(|(change, _)| *change == HoldChange::Posted);
+    let posted: u64 = posts.clone().map(|(_, minor)| minor).sum();
+    let left = told.amount.saturating_sub(posted);
+    let is_end = match later.get(posts.count()..).unwrap_or_default() {
+        [] => left == 0 || !told.has_ended(),
+        [(HoldChange::Released, rest)] => *rest == left && told.has_ended(),
+        [(HoldChange::Expired, rest)] => *rest == left && !told.has_ended(),
+        _ => false,
+    };
+    *placed == (HoldChange::Placed, told.amount) && posted == told.moved() && is_end
+}
