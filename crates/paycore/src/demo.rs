@@ -379,7 +379,7 @@ fn show(
         screen.line(&format!("  {program} {line}{door}"))?;
     }
     screen.line("\nUnder load, each on a cluster of its own, with a verdict and a report:\n")?;
-    for workload in ["spring-festival", "envelope-rush", "checkout", "repayment"] {
+    for workload in ["spring-festival", "envelope-rush", "checkout", "repayment", "wallet"] {
         screen.line(&format!("  {program} bench {workload} --duration 30s"))?;
     }
     screen.line("\nCtrl-C ends it.")

@@ -158,6 +158,33 @@ fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
 }
 
 #[test]
+fn all_that_is_done_with_a_wallet_is_judged_with_its_fees_and_limits() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("wallet");
+    let dir = out.to_str().unwrap();
+    let load = ["bench", "wallet", "--shards", "2", "--count", "500", "--accounts", "30"];
+    let faults = ["--connections", "8", "--chaos", "leader-kill@500ms"];
+    let output = run(home.path(), &[&load[..], &faults, &["--out", dir, "-o", "json"]].concat());
+    assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let kinds = "top_up withdrawal repayment repayment_by_card card_payment online static_code \
+        dynamic_code payment_code sharing payroll declined refused";
+    for kind in kinds.split(' ') {
+        assert!(summary["ended"][kind].as_u64() > Some(0), "{kind}: {summary}");
+    }
+    assert!(summary["conservation"][0]["fees"].as_i64() > Some(0), "{summary}");
+    assert_eq!(facts(&summary, "what counts against a customer's limits"), 30);
+    assert!(facts(&summary, "an account's events lead from its opening") > 1_000);
+
+    assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(0));
+    // The service has a fee more than anybody has paid.
+    let history = std::fs::read_to_string(out.join("history.jsonl")).unwrap();
+    let (before, after) = history.rsplit_once("\"fees\":").unwrap();
+    std::fs::write(out.join("history.jsonl"), format!("{before}\"fees\":1{after}")).unwrap();
+    assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(1));
+}
+
+#[test]
 fn a_ledger_that_gives_somebody_two_shares_is_found_out() {
     let Some(program) = std::env::var_os("PAYCORE_PLANTED") else {
         eprintln!("skipped: PAYCORE_PLANTED names no planted build");

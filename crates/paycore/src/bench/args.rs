@@ -49,11 +49,11 @@ pub(crate) struct Args {
     /// How many accounts take part.
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(2..=100_000_000))]
     pub(super) accounts: u32,
-    /// Requests in one frame at the most. 8192 if nothing is said; 1 for transfer-single, checkout, offer and repayment, 64 for
+    /// Requests in one frame at the most. 8192 if nothing is said; 1 for transfer-single, checkout, offer, repayment and wallet, 64 for
     /// envelope-rush and spring-festival.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=8_192))]
     pub(super) batch: Option<u16>,
-    /// How many connections. 4 if nothing is said; 256 for transfer-single, 64 for checkout, offer and repayment, 50 for envelope-rush and
+    /// How many connections. 4 if nothing is said; 256 for transfer-single, 64 for checkout, offer, repayment and wallet, 50 for envelope-rush and
     /// spring-festival.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=4_096))]
     pub(super) connections: Option<u16>,
@@ -83,21 +83,21 @@ pub(crate) struct Args {
     /// envelope-rush, spring-festival: how often somebody looks at an envelope for each share that is paid out.
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u16).range(0..=1_000))]
     pub(super) views: u16,
-    /// repayment: how many of a hundred requests the bank drops, how many it answers late, and how many payments it makes late, declines,
+    /// repayment, wallet: how many of a hundred requests the bank drops, how many it answers late, and how many payments it makes late, declines,
     /// and declines but makes all the same.
     #[arg(long, default_value = "5%", value_parser = percent)]
     pub(super) bank_errors: u8,
     /// midnight: how many things fall due at once, 20 seconds after the beginning.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(2..=1_000_000))]
     pub(super) due: u32,
-    /// How requests are carried. Single calls for transfer-single, checkout, offer and repayment, else a session.
+    /// How requests are carried. Single calls for transfer-single, checkout, offer, repayment and wallet, else a session.
     #[arg(long, value_enum)]
     pub(super) door: Option<Door>,
     /// What idempotency keys look like: UUIDv7 in the order of time, or free-form without any order.
     #[arg(long, value_enum, default_value_t = KeyOrder::Ordered)]
     pub(super) keys: KeyOrder,
     /// Faults at times after the beginning, such as `leader-kill@10s,gateway-kill@20s`. Kinds: leader-kill, node-kill,
-    /// gateway-kill, all-kill, and for repayment bank-kill. What is killed is started again after 2 s.
+    /// gateway-kill, all-kill, and for repayment and wallet bank-kill. What is killed is started again after 2 s.
     #[arg(long, value_name = "FAULT@TIME", value_delimiter = ',', conflicts_with = "cluster")]
     pub(super) chaos: Vec<Blow>,
     /// What the run's requests are made from. A new one if nothing is said; it is printed.
@@ -152,6 +152,9 @@ pub(crate) enum Workload {
     Offer,
     /// Credit cards are repaid at a bank of the run's own, which errs.
     Repayment,
+    /// Customers with bound cards top up, withdraw, repay, pay by card, online and by all three codes; merchants refund and share, employers pay
+    /// wages. With fees and limits, at a bank of the run's own, which errs.
+    Wallet,
     /// Transfers between any two accounts, while as many things fall due at once as --due says: cards that are repaid by themselves, and
     /// holds that nobody has posted.
     Midnight,
@@ -174,6 +177,7 @@ impl Workload {
             | Self::Checkout
             | Self::Offer
             | Self::Repayment
+            | Self::Wallet
             | Self::Midnight => true,
         }
     }

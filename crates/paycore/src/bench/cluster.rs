@@ -31,6 +31,9 @@ const PATIENT_WINDOW_S: u32 = 3_600;
 const BANK_ERRORS: [&str; 6] =
     ["--drop", "--slow", "--later", "--decline", "--contradict", "--call-back"];
 
+/// What its gateway seals payment codes with.
+const CODE_SECRET: &str = "passwords.secret";
+
 /// Where a run's processes listen.
 const PORTS: std::ops::Range<u16> = 2_048..7_040;
 
@@ -72,6 +75,8 @@ pub(super) struct Layout {
     pub(super) store: Store,
     /// How many of a hundred things its bank does wrong in each way, if it has one.
     pub(super) bank_errors: Option<u8>,
+    /// Whether merchants are charged a fee, and customers can show payment codes.
+    pub(super) is_retail: bool,
 }
 
 /// The processes of a cluster. Dropped, it kills them.
@@ -100,6 +105,8 @@ struct Topology<'a> {
     charges: Charges,
     #[serde(skip_serializing_if = "Option::is_none")]
     banks: Option<[Bank<'a>; 1]>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    passwords: Option<Passwords>,
 }
 
 #[derive(Serialize)]
@@ -119,7 +126,12 @@ struct Tls {
     plaintext: bool,
 }
 
-/// A merchant has all that his customer pays: so a checkout moves money as a transfer does.
+#[derive(Serialize)]
+struct Passwords {
+    secret: &'static str,
+}
+
+/// Without a fee a merchant has all that his customer pays: so a checkout moves money as a transfer does.
 #[derive(Serialize)]
 struct Charges {
     fee_ppm: u32,
@@ -145,7 +157,7 @@ impl Cluster {
     pub(super) fn lay_out(
         program: &Path,
         dir: &Path,
-        Layout { nodes, shards, store, bank_errors }: Layout,
+        Layout { nodes, shards, store, bank_errors, is_retail }: Layout,
     ) -> anyhow::Result<Self> {
         std::fs::create_dir_all(dir.join("logs"))?;
         // Two for each node, three for the gateway, one for the bank.
@@ -186,6 +198,10 @@ impl Cluster {
         if banks.is_some() {
             std::fs::write(dir.join(BANK_SECRET), format!("{:032x}", rand::random::<u128>()))?;
         }
+        if is_retail {
+            let [high, low]: [u128; 2] = rand::random();
+            std::fs::write(dir.join(CODE_SECRET), format!("{high:032x}{low:032x}"))?;
+        }
         let topology = Topology {
             name: "bench",
             shards,
@@ -193,8 +209,11 @@ impl Cluster {
             gateways: vec![gateway],
             store: StoreKind { kind: store },
             tls: Tls { plaintext: true },
-            charges: Charges { fee_ppm: 0 },
+            charges: Charges {
+                fee_ppm: if is_retail { flow::wallet::MERCHANT_FEE_PPM } else { 0 },
+            },
             banks,
+            passwords: is_retail.then_some(Passwords { secret: CODE_SECRET }),
         };
         std::fs::write(cluster.topology(), toml::to_string(&topology)?)?;
         cluster.add_processes(program)?;
@@ -462,7 +481,13 @@ mod tests {
     #[test]
     fn what_is_laid_out_is_a_topology() {
         let dir = tempfile::tempdir().unwrap();
-        let layout = Layout { nodes: 3, shards: 16, store: Store::Memory, bank_errors: Some(5) };
+        let layout = Layout {
+            nodes: 3,
+            shards: 16,
+            store: Store::Memory,
+            bank_errors: Some(5),
+            is_retail: false,
+        };
         let cluster = Cluster::lay_out(Path::new("paycore"), dir.path(), layout).unwrap();
         let read = crate::config::Topology::load(&cluster.topology()).unwrap();
         assert_eq!((&read.peers(), read.shards().count()), (cluster.addresses(), 16));

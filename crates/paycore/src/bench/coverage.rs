@@ -1,6 +1,6 @@
 //! What customers are owed is there for them (I11): from opening balances, in the reserve, and at banks that have not settled.
 //!
-//! A run charges no fee, so only a bank that pays what it has declined leaves a gap, of exactly that much. Settling a bank's day moves money
+//! A bank that pays what it has declined leaves a gap, of exactly that much, and fees are there beside what is owed. Settling a bank's day moves money
 //! between its accounts and the reserve, and so changes nothing here.
 
 use wire::proto::v1;
@@ -17,7 +17,7 @@ pub(super) fn gap(audit: &v1::AuditResponse) -> i64 {
     })
 }
 
-/// Compares the gap with what is explained: by the one that was there before the run, or by its bank's errors.
+/// Compares the gap with what is explained: by the one that was there before the run, or by its bank's errors and its fees.
 pub(super) fn check(audit: &v1::AuditResponse, explained: i64) -> Check {
     let mut check =
         Check::of("what customers are owed is covered, but for what banks have paid in error");

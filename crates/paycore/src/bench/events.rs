@@ -2,6 +2,8 @@
 //!
 //! What has become of a run's orders says which events there must be. Those of its first accounts are read, page by page: of as many
 //! accounts as have about [`EVENTS_MAX`] together. A report to another shard arrives a moment after the change, and is waited for.
+//!
+//! Of every run, whatever it has done, some accounts' events must lead from their opening to what they have.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -24,10 +26,17 @@ const EVENTS_MAX: usize = 20_000;
 const OF_ONE_MAX: usize = 2 * EVENTS_MAX;
 
 /// Whose changes are judged.
-const ORDERS: [&str; 4] = ["charge", "envelope", "offer", "repayment"];
+const ORDERS: [&str; 7] =
+    ["charge", "envelope", "offer", "repayment", "top_up", "withdrawal", "payment"];
 
-/// How an order begins, and how one ends that nobody has paid. A request that failed may leave one behind, and hears nothing of it.
-const UNPAID: [&str; 3] = ["created", "closed", "not_funded"];
+/// How an order ends that nobody has paid. A request that failed may leave one behind, and hears nothing of it.
+const UNPAID: [&str; 2] = ["closed", "not_funded"];
+
+/// How any order begins, such a one too.
+const CREATED: &str = ".created";
+
+/// Accounts whose postings are followed at the most.
+const FOLLOWED_MAX: usize = 100;
 
 /// Stands for any order, where the run has not heard its name.
 const UNNAMED: &str = "";
@@ -98,6 +107,55 @@ pub(super) async fn check_repaid(reader: &Reader, customers: &[AccountId], verdi
     judge(reader, accounts.collect(), verdict).await;
 }
 
+/// Follows the postings of the first accounts of a run of so many requests, by their events.
+pub(super) async fn check_some(
+    reader: &Reader,
+    (intents, requests): (Intents, u64),
+    verdict: &mut Verdict,
+) {
+    if verdict.is_violated() || verdict.undecided > 0 {
+        return;
+    }
+    let events = usize::try_from(requests).unwrap_or(usize::MAX).saturating_mul(2);
+    let first = (0..Expected::among(intents, events).first).take(FOLLOWED_MAX);
+    let mut followed = Check::of("an account's events lead from its opening to its balance");
+    let mut readable = Check::of("the postings of every account that was followed could be read");
+    let reading = first.map(|number| intents.account(number)).map(|account| async move {
+        let listed = read(reader, account, &Due::new(), Instant::now()).await?;
+        anyhow::Ok((account, listed, reader.balance(account).await?))
+    });
+    let mut reading = stream::iter(reading).buffer_unordered(CONCURRENT);
+    while let Some(read) = reading.next().await {
+        readable.looked_at(1);
+        match read {
+            Ok((account, Listed { events, is_whole }, has)) => {
+                followed.looked_at(u64::try_from(events.len()).unwrap_or(u64::MAX));
+                let led_to = balance_after(&events);
+                if led_to.is_none() || is_whole && led_to != has {
+                    followed
+                        .broken(|| format!("{account} has {has:?}, and they lead to {led_to:?}"));
+                }
+            }
+            Err(why) => readable.broken(|| format!("{why:#}")),
+        }
+    }
+    verdict.add(followed, |verdict| &mut verdict.wrong);
+    verdict.add(readable, |verdict| &mut verdict.undecided);
+}
+
+/// What an account has after these events; `None` unless they begin with its opening, and each posting goes on from the one before.
+fn balance_after(events: &[v1::Event]) -> Option<i64> {
+    events.first().filter(|first| first.r#type == "paycore.account.opened.v1")?;
+    events.iter().try_fold(0_i64, |has, event| {
+        let Some((amount, after)) = event.amount.as_ref().zip(event.balance.as_ref()) else {
+            return Some(has);
+        };
+        let is_debit = event.r#type == "paycore.account.debited.v1";
+        let step = if is_debit { i64::checked_sub } else { i64::checked_add };
+        step(has, amount.units_minor).filter(|has| *has == after.units_minor)
+    })
+}
+
 fn repaid() -> Due {
     Due::from(["repayment.under_way", "repayment.done"].map(|word| (change(UNNAMED, word), true)))
 }
@@ -159,6 +217,9 @@ fn counted(due: &Due, events: &[v1::Event]) -> BTreeMap<Change, u32> {
         let Some(word) = judged(&event.r#type) else { continue };
         let is_unnamed = due.contains_key(&change(UNNAMED, word));
         let order = if is_unnamed { UNNAMED } else { event.subject.as_str() };
+        if word.ends_with(CREATED) && !due.contains_key(&change(order, word)) {
+            continue;
+        }
         let count = counts.entry(change(order, word)).or_default();
         *count = count.saturating_add(1);
     }
@@ -255,6 +316,25 @@ mod tests {
         assert_eq!(beside((2, "a", "charge.settled")), (0, 1), "one id for two");
         assert_eq!(violations(due, &[PAID], true), (1, 0), "lost");
         assert_eq!(violations(due, &[PAID], false), (0, 0), "not read");
+    }
+
+    #[test]
+    fn no_posting_is_left_out_or_told_twice() {
+        let money = |units_minor| Some(v1::Money { units_minor, ..v1::Money::default() });
+        let after = |said: &[(&str, i64, i64)]| {
+            let events = said.iter().map(|(word, amount, balance)| v1::Event {
+                r#type: format!("paycore.account.{word}.v1"),
+                amount: money(*amount),
+                balance: money(*balance),
+                ..v1::Event::default()
+            });
+            balance_after(&events.collect::<Vec<_>>())
+        };
+        let (opened, debited, credited) = (("opened", 9, 9), ("debited", 2, 7), ("credited", 1, 8));
+        assert_eq!(after(&[opened, debited, credited]), Some(8));
+        assert_eq!(after(&[opened, credited]), None);
+        assert_eq!(after(&[opened, debited, debited]), None);
+        assert_eq!(after(&[("credited", 9, 9)]), None);
     }
 
     #[test]

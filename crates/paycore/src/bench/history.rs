@@ -17,6 +17,9 @@ use crate::verify::{Call, Ending, Event, JournalLine, Sent, TransferNumber, Want
 /// Calls that are kept at the most: a history of a million is 200 MB, and nobody reads a longer one.
 pub(super) const CALLS_MAX: u64 = 1_000_000;
 
+/// Transfers of one request at the most.
+const PARTS_MAX: u64 = 4;
+
 /// One call, from its first attempt to its outcome.
 #[derive(Clone, Copy, Debug)]
 struct Span {
@@ -116,6 +119,44 @@ pub(super) fn write(
     put(&mut out, &Event::Meta { accounts, overdraft: false, envelopes })?;
     for (n, is_end) in in_time(calls) {
         put(&mut out, &event(n, is_end, calls, told)?)?;
+    }
+    put(&mut out, books)?;
+    out.flush().with_context(|| format!("writing {}", path.display()))
+}
+
+/// One of the transfers of a request that makes several.
+pub(super) struct Part {
+    pub(super) line: JournalLine,
+    /// That it was made, or why not; nothing when nobody has said.
+    pub(super) told: Option<Result<(), String>>,
+}
+
+/// The same of requests that each make up to [`PARTS_MAX`] transfers, as if by processes of their own. What has no parts was surely not done.
+pub(super) fn write_parts(
+    path: &Path,
+    (calls, parts): (&Calls, &BTreeMap<u64, Vec<Part>>),
+    accounts: BTreeMap<String, i64>,
+    books: &Event,
+) -> anyhow::Result<()> {
+    let file = File::create(path).with_context(|| format!("creating {}", path.display()))?;
+    let mut out = BufWriter::new(file);
+    put(&mut out, &Event::Meta { accounts, overdraft: false, envelopes: BTreeMap::new() })?;
+    for (n, is_end) in in_time(calls) {
+        let span = calls.spans.get(n).context("every call has a span")?;
+        let processes = u64::from(span.process).saturating_mul(PARTS_MAX)..;
+        let time = if is_end { span.ended } else { span.began };
+        for (process, part) in processes.zip(parts.get(&u64::try_from(n)?).into_iter().flatten()) {
+            let call = Call { process, f: "transfer".to_owned(), time, ..Call::default() };
+            let event = match &part.told {
+                _ if !is_end => {
+                    Event::Invoke(Call { value: serde_json::to_value(&part.line)?, ..call })
+                }
+                Some(Ok(())) => Event::Ok(call),
+                Some(Err(why)) => Event::Fail(Call { error: Some(why.clone()), ..call }),
+                None => Event::Info(Call { error: Some("outcome_unknown".to_owned()), ..call }),
+            };
+            put(&mut out, &event)?;
+        }
     }
     put(&mut out, books)?;
     out.flush().with_context(|| format!("writing {}", path.display()))

@@ -58,6 +58,8 @@ pub(crate) struct Intents {
     pub(crate) rush: Option<Rush>,
     /// What customers do, if a request takes more than a transfer.
     pub(crate) flow: Option<Flow>,
+    /// Whether they do all sorts of things with their wallets instead.
+    pub(crate) is_wallet: bool,
     /// When the run began, in milliseconds since 1970: part of every account's id, so that no two runs share one.
     pub(crate) began_ms: u64,
 }
@@ -73,6 +75,7 @@ impl Default for Intents {
             cross: None,
             rush: None,
             flow: None,
+            is_wallet: false,
             began_ms: 0,
         }
     }

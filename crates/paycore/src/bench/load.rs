@@ -250,7 +250,8 @@ impl Load {
             }
         };
         // What is judged by its history ends with that.
-        let over = over || self.intents.flow.is_some() && !self.calls.takes(next);
+        let needs_history = self.intents.flow.is_some() || self.intents.is_wallet;
+        let over = over || needs_history && !self.calls.takes(next);
         let liveness = u64::try_from(LIVENESS.as_nanos()).unwrap_or(u64::MAX);
         // Where nobody answers for so long, nobody will: a run of so many requests has to end, too.
         let is_dead = !self.steering.is_paused() && now.saturating_sub(self.last_final) > liveness;

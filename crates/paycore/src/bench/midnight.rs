@@ -13,11 +13,10 @@ use client::{
 };
 use futures::stream::{self, StreamExt, TryStreamExt};
 use products::BusinessDate;
-use wire::convert::CardNumber;
 
 use super::counters;
 use super::events;
-use super::flow::BANK;
+use super::flow::{BANK, card_number};
 use super::statements::Reader;
 use crate::verify::{Check, Verdict};
 
@@ -63,14 +62,14 @@ impl Midnight {
     pub(super) async fn set(gateway: &str, due: u32) -> anyhow::Result<Self> {
         let client = Client::connect(format!("http://{gateway}")).await?.with_timeout(CALL_MAX);
         let customers = open(&client, due / 2).await.context("opening the customers' accounts")?;
-        let bind = |(n, account): (usize, &AccountId)| {
-            let (client, new) = (client.clone(), NewCard::new(*account, BANK.0, number(n)));
+        let bind = |(n, account): (u64, &AccountId)| {
+            let (client, new) = (client.clone(), NewCard::new(*account, BANK.0, card_number(n)));
             async move {
                 let card = client.bind_card(&new).await?.card;
                 card.context("a card that was bound has a name")
             }
         };
-        let binding = stream::iter(customers.iter().enumerate()).map(bind);
+        let binding = stream::iter((0..).zip(&customers)).map(bind);
         let cards = binding.buffer_unordered(CALLS).try_collect::<Vec<_>>().await;
         let cards = cards.context("binding their cards")?;
 
@@ -193,13 +192,6 @@ fn schedule(at_ms: u64) -> anyhow::Result<Schedule> {
     Ok(Schedule { day, hour: minutes / 60, minute: minutes % 60, part, or_card: None })
 }
 
-/// A number for the card of customer `n`, with its check digit.
-fn number(n: usize) -> String {
-    let number = |last: u8| format!("622202{n:09}{last}");
-    let last = (0..10).find(|last| CardNumber::read(&number(*last)).is_some());
-    number(last.unwrap_or(0))
-}
-
 fn now_ms() -> anyhow::Result<u64> {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock is before 1970")?;
     let now = u64::try_from(since.as_millis())?;
@@ -210,13 +202,6 @@ fn now_ms() -> anyhow::Result<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn every_customer_has_a_card() {
-        for n in [0, 1, 7, 49_999] {
-            assert!(CardNumber::read(&number(n)).is_some(), "{}", number(n));
-        }
-    }
 
     #[test]
     fn a_minute_is_scheduled_as_it_is_called_in_china() {

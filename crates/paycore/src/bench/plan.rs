@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::args::{Args, Door, KeyOrder, Store, Workload};
 use super::chaos::{Blow, Fault};
-use super::flow::Flow;
+use super::flow::{Flow, wallet};
 use super::gate::Gate;
 use super::history::CALLS_MAX;
 use super::rhythm::Rhythm;
@@ -109,7 +109,8 @@ impl Plan {
     /// When flags do not go together, or certificates cannot be read.
     pub(super) fn of(args: &Args, settings: &Client) -> Result<Self, exit::Failure> {
         let flow = flow(args)?;
-        let single = args.workload == Workload::TransferSingle || flow.is_some();
+        let is_flow = flow.is_some() || args.workload == Workload::Wallet;
+        let single = args.workload == Workload::TransferSingle || is_flow;
         let door = args.door.unwrap_or(if single { Door::Unary } else { Door::Session });
         let one_each = single || door != Door::Session;
         if one_each && args.batch.is_some_and(|batch| batch != 1) {
@@ -125,7 +126,7 @@ impl Plan {
         let is_rush = is_rush(args);
         let (batch, connections) = match (is_rush, one_each) {
             (true, _) => (64, 50),
-            (false, true) => (1, connections_single(flow, single)),
+            (false, true) => (1, connections_single(is_flow, single)),
             (false, false) => (8_192, 4),
         };
         let batch = args.batch.unwrap_or(batch);
@@ -148,9 +149,7 @@ impl Plan {
         if matches!(until, Until::Time(length) if late(length)) {
             return Err(exit::Failure::usage("a fault after the end of the run would not happen"));
         }
-        if flow != Some(Flow::Repayment) && chaos.iter().any(|blow| blow.fault == Fault::BankKill) {
-            return Err(exit::Failure::usage("only a run of repayments has a bank to kill"));
-        }
+        check_bank(args)?;
         check_cross(args)?;
         let rush = rush(args, door)?;
         Ok(Self {
@@ -201,6 +200,11 @@ impl Plan {
         self.workload == Workload::SpringFestival
     }
 
+    /// Whether customers do all sorts of things with their wallets.
+    pub(super) fn is_wallet(&self) -> bool {
+        self.workload == Workload::Wallet
+    }
+
     /// Whether requests begin on time, whatever became of earlier ones.
     pub(super) const fn is_open_loop(&self) -> bool {
         self.rate.is_some()
@@ -222,20 +226,25 @@ fn length_and_rate(args: &Args) -> Result<(Duration, Option<u64>), exit::Failure
 }
 
 /// Single calls come from many customers.
-const fn connections_single(flow: Option<Flow>, single: bool) -> u16 {
-    match (flow, single) {
-        (Some(_), _) => 64,
-        (None, true) => 256,
-        (None, false) => 4,
+const fn connections_single(is_flow: bool, single: bool) -> u16 {
+    match (is_flow, single) {
+        (true, _) => 64,
+        (false, true) => 256,
+        (false, false) => 4,
     }
 }
 
 /// What customers do is judged with the help of what the run's own cluster and bank have written down.
 fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
     let flow = match args.workload {
-        Workload::Checkout => Flow::Checkout,
-        Workload::Offer => Flow::Offer,
-        Workload::Repayment => Flow::Repayment,
+        Workload::Checkout => Some(Flow::Checkout),
+        Workload::Offer => Some(Flow::Offer),
+        Workload::Repayment => Some(Flow::Repayment),
+        Workload::Wallet if args.accounts < wallet::ACCOUNTS_MIN => {
+            let why = format!("wallet needs {} --accounts at the least", wallet::ACCOUNTS_MIN);
+            return Err(exit::Failure::usage(why));
+        }
+        Workload::Wallet => None,
         Workload::TransferUniform
         | Workload::TransferHot
         | Workload::TransferSingle
@@ -245,14 +254,15 @@ fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
     };
     if args.cluster.is_some() || args.door.is_some_and(|door| door != Door::Unary) {
         return Err(exit::Failure::usage(
-            "checkout, offer and repayment are for a cluster that the run starts, and know no other door than unary",
+            "checkout, offer, repayment and wallet are for a cluster that the run starts, and know no other door than unary",
         ));
     }
     if args.count.is_some_and(|count| count > CALLS_MAX) {
-        let why = format!("checkout, offer and repayment make {CALLS_MAX} requests at the most");
+        let why =
+            format!("checkout, offer, repayment and wallet make {CALLS_MAX} requests at the most");
         return Err(exit::Failure::usage(why));
     }
-    Ok(Some(flow))
+    Ok(flow)
 }
 
 const fn is_rush(args: &Args) -> bool {
@@ -294,6 +304,14 @@ fn is_traced(args: &Args, door: Door) -> Result<bool, exit::Failure> {
     Ok(args.trace)
 }
 
+fn check_bank(args: &Args) -> Result<(), exit::Failure> {
+    let has_bank = matches!(args.workload, Workload::Repayment | Workload::Wallet);
+    if !has_bank && args.chaos.iter().any(|blow| blow.fault == Fault::BankKill) {
+        return Err(exit::Failure::usage("only repayment and wallet have a bank to kill"));
+    }
+    Ok(())
+}
+
 /// There must be accounts to pay: in every shard two, or in two shards one each.
 fn check_cross(args: &Args) -> Result<(), exit::Failure> {
     let Some(cross) = args.cross else { return Ok(()) };
@@ -309,7 +327,7 @@ fn check_cross(args: &Args) -> Result<(), exit::Failure> {
 fn target(args: &Args, settings: &Client) -> Result<Target, exit::Failure> {
     if args.cluster.is_none() {
         let bank_errors = match args.workload {
-            Workload::Repayment => Some(args.bank_errors),
+            Workload::Repayment | Workload::Wallet => Some(args.bank_errors),
             Workload::Midnight => Some(0),
             Workload::TransferUniform
             | Workload::TransferHot

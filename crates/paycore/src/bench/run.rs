@@ -21,7 +21,9 @@ use super::cluster::{Cluster, Layout};
 use super::config;
 use super::coverage;
 use super::environment::Environment;
+use super::events;
 use super::files::Files;
+use super::flow::wallet::{self, Holder, Wallets};
 use super::flow::{self, Customer, Flow};
 use super::gate::Gate;
 use super::grpc::MethodHead;
@@ -94,7 +96,7 @@ impl Stage<'_> {
         };
         let scene = self.scene(&gate).await?;
         let performance = self.perform(cluster.as_ref(), &gate, midnight.as_ref()).await?;
-        let Performance { load, seen, struck, cost } = performance;
+        let Performance { load, seen, struck, cost, wallets } = performance;
         let mut summary = Summary::of(self.plan, load.count(), &load.tally, &cost, &seen);
         summary.steered = load.steering.steered().to_vec();
         if load.intents.rush.is_some() {
@@ -104,14 +106,13 @@ impl Stage<'_> {
 
         self.screen.say(format_args!("reading the ledger's record …"));
         let mut gap = scene.gap;
-        let mut verdict = match (load.intents.flow, &cluster) {
-            (Some(flow), Some(cluster)) => {
-                let judged = self.judge_flow(&load, &scene, (flow, cluster)).await?;
+        let mut verdict = match self.judge_flow(&load, &scene, (cluster.as_ref(), wallets)).await? {
+            Some(judged) => {
                 summary = summary.of_flow(judged.ended);
                 gap = judged.gap;
                 judged.verdict
             }
-            (Some(_) | None, _) => {
+            None => {
                 let done = match &midnight {
                     Some(midnight) => vec![midnight.ended().await?, midnight.counted().await?],
                     None => Vec::new(),
@@ -123,6 +124,9 @@ impl Stage<'_> {
                 verdict
             }
         };
+        if cluster.is_some() {
+            events::check_some(&scene.reader, (load.intents, load.count()), &mut verdict).await;
+        }
         if let Some(midnight) = &midnight {
             midnight.reported(&scene.reader, &mut verdict).await;
         }
@@ -154,9 +158,13 @@ impl Stage<'_> {
         let shards = self.plan.shards;
         let layout = match &self.plan.target {
             Target::Cluster { gate, .. } => return Ok((None, gate.clone())),
-            Target::Spawn { nodes, store, bank_errors } => {
-                Layout { nodes: *nodes, shards, store: *store, bank_errors: *bank_errors }
-            }
+            Target::Spawn { nodes, store, bank_errors } => Layout {
+                nodes: *nodes,
+                shards,
+                store: *store,
+                bank_errors: *bank_errors,
+                is_retail: self.plan.is_wallet(),
+            },
         };
         self.screen.say(format_args!("starting {} nodes and a gateway …", layout.nodes));
         let cluster = Cluster::lay_out(self.program, self.files.dir(), layout)?;
@@ -201,6 +209,7 @@ impl Stage<'_> {
             cross: self.plan.cross,
             rush: self.plan.rush,
             flow: self.plan.flow,
+            is_wallet: self.plan.is_wallet(),
             began_ms: unix_ms()?,
         })
     }
@@ -213,9 +222,7 @@ impl Stage<'_> {
         midnight: Option<&Midnight>,
     ) -> anyhow::Result<Performance> {
         let intents = self.intents()?;
-        self.screen.say(format_args!("opening {} accounts …", intents.accounts));
-        accounts::open(&Lane::to(gate), intents).await.context("opening the accounts")?;
-
+        let wallets = self.open_accounts(gate, cluster, intents).await?;
         let sender =
             intents.rush.map(|rush| Sender::to(gate, (intents, rush), self.plan.count_max()));
         let sender = sender.transpose()?;
@@ -239,7 +246,7 @@ impl Stage<'_> {
         let load = Rc::new(RefCell::new(Load::new((intents, envelopes), keys, pace, calls, clock)));
         let (over, asked) = (Notify::new(), Notify::new());
 
-        let mut workers = self.workers(&load, gate, cluster)?;
+        let mut workers = self.workers(&load, gate, (cluster, wallets.as_ref()))?;
         if let Some((sender, rush)) = sender.zip(intents.rush) {
             workers.extend(self.others_in_rush(&load, gate, sender, rush)?);
         }
@@ -280,7 +287,22 @@ impl Stage<'_> {
         let mut seen = seen.into_inner();
         seen.history_indexed = lines.and_then(|(before, now)| status::lines_since(&before, &now));
         let load = Rc::try_unwrap(load).ok().context("a worker outlived the run")?.into_inner();
-        Ok(Performance { load, seen, struck, cost })
+        Ok(Performance { load, seen, struck, cost, wallets })
+    }
+
+    /// Opens the accounts, and binds cards to them where customers are to use some.
+    async fn open_accounts(
+        &self,
+        gate: &Gate,
+        cluster: Option<&Cluster>,
+        intents: Intents,
+    ) -> anyhow::Result<Option<Rc<Wallets>>> {
+        self.screen.say(format_args!("opening {} accounts …", intents.accounts));
+        accounts::open(&Lane::to(gate), intents).await.context("opening the accounts")?;
+        let Some(cluster) = cluster.filter(|_| intents.is_wallet) else { return Ok(None) };
+        self.screen.say(format_args!("binding two cards to each …"));
+        let wallets = Wallets::fill(cluster.gateway(), intents).await;
+        Ok(Some(Rc::new(wallets.context("binding their cards")?)))
     }
 
     /// Statements' lines so far, where nodes are not restarted and forget how many.
@@ -294,21 +316,16 @@ impl Stage<'_> {
         &self,
         load: &SharedLoad,
         gate: &Gate,
-        cluster: Option<&Cluster>,
+        (cluster, wallets): (Option<&Cluster>, Option<&Rc<Wallets>>),
     ) -> anyhow::Result<Vec<Worker>> {
         let mut workers: Vec<Worker> = Vec::new();
         let method = Rc::new(MethodHead::new(gate, unary::PATH)?);
+        let intents = load.borrow().intents;
         if let Some(flow) = self.plan.flow {
-            for _ in 0..self.plan.connections {
-                let customer = Customer::at(&Lane::to(gate), (flow, load.borrow().intents))?;
-                let customers = std::iter::repeat_n(customer, self.plan.inflight);
-                workers.extend(
-                    customers.map(|customer| -> Worker {
-                        Box::pin(unary::run(Rc::clone(load), customer))
-                    }),
-                );
-            }
-            return Ok(workers);
+            return self.callers(load, || Customer::at(&Lane::to(gate), (flow, intents)));
+        }
+        if let Some(wallets) = wallets {
+            return self.callers(load, || Holder::at(&Lane::to(gate), (wallets, intents)));
         }
         for _ in 0..self.plan.connections {
             match self.plan.door {
@@ -338,6 +355,21 @@ impl Stage<'_> {
         Ok(workers)
     }
 
+    /// As many as are in flight on each connection that `connect` makes.
+    fn callers<C: unary::Caller + Clone + 'static>(
+        &self,
+        load: &SharedLoad,
+        connect: impl Fn() -> anyhow::Result<C>,
+    ) -> anyhow::Result<Vec<Worker>> {
+        let mut workers: Vec<Worker> = Vec::new();
+        for _ in 0..self.plan.connections {
+            for caller in std::iter::repeat_n(connect()?, self.plan.inflight) {
+                workers.push(Box::pin(unary::run(Rc::clone(load), caller)));
+            }
+        }
+        Ok(workers)
+    }
+
     /// Who sends the envelopes of a rush, and who looks at them.
     fn others_in_rush(
         &self,
@@ -355,28 +387,36 @@ impl Stage<'_> {
         Ok(others)
     }
 
-    /// Compares what customers were told with what became of it, and keeps both.
+    /// Compares what customers were told with what became of it, and keeps both; nothing, of a run of transfers or envelopes.
     async fn judge_flow(
         &self,
         load: &Load,
         scene: &Scene<'_>,
-        (flow, cluster): (Flow, &Cluster),
-    ) -> anyhow::Result<flow::Judged> {
+        (cluster, wallets): (Option<&Cluster>, Option<Rc<Wallets>>),
+    ) -> anyhow::Result<Option<flow::Judged>> {
+        let Intents { flow, is_wallet, .. } = load.intents;
+        let Some(cluster) = cluster.filter(|_| flow.is_some() || is_wallet) else {
+            return Ok(None);
+        };
         let record =
             RunRecord::new(load.intents, load.keys.clone(), load.codes.clone(), load.count());
         self.files.write_json("run.json", &record)?;
-        let customer = Customer::at(&Lane::to(scene.gate), (flow, load.intents))?;
-        if flow == Flow::Repayment {
+        if flow == Some(Flow::Repayment) || is_wallet {
             // Nothing is broken any more while everything comes to its end.
             cluster.calm_bank()?;
         }
-        let cluster = (cluster.topology(), cluster.gateway());
-        let cluster = (cluster.0.as_path(), cluster.1);
+        let (topology, lane) = (cluster.topology(), Lane::to(scene.gate));
+        let cluster = (topology.as_path(), cluster.gateway());
         let (reader, files) = (&scene.reader, self.files);
-        let judge = flow::Judge { load, reader, customer, files, cluster };
-        let mut judged = flow::judge(judge, flow).await?;
+        let mut judged = if let Some(flow) = flow {
+            let maker = Customer::at(&lane, (flow, load.intents))?;
+            Box::pin(flow::judge(flow::Judge { load, reader, maker, files, cluster }, flow)).await?
+        } else {
+            let maker = Holder::at(&lane, (&wallets.context("cards were bound")?, load.intents))?;
+            Box::pin(wallet::judge(flow::Judge { load, reader, maker, files, cluster })).await?
+        };
         judged.verdict.add(self.all_ended(load), |verdict| &mut verdict.undecided);
-        Ok(judged)
+        Ok(Some(judged))
     }
 
     /// Compares what callers were told with what the ledger says, and keeps both. Tells the summary what became of envelopes.
@@ -495,6 +535,7 @@ struct Performance {
     seen: Seen,
     struck: Vec<chaos::Struck>,
     cost: Cost,
+    wallets: Option<Rc<Wallets>>,
 }
 
 /// A run's cluster as it was found.

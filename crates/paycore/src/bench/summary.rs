@@ -96,7 +96,7 @@ pub(super) struct Summary {
     pub(super) expiry: Option<Expiry>,
     /// Where the money of the whole cluster was at the end, by currency.
     pub(super) conservation: Vec<Conserved>,
-    /// How many checkouts or repayments ended in which way, once banks had said what they did.
+    /// How many checkouts, repayments or deeds ended in which way, once banks had said what they did.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     ended: BTreeMap<&'static str, u64>,
     rss_bytes_max: BTreeMap<String, u64>,

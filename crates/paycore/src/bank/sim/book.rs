@@ -1,16 +1,18 @@
 //! What a simulated bank has promised: each payment once, whatever happens to it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
 
 use ledger::Time;
 use products::BusinessDate;
+use products::repayment::Bank;
 use serde::{Deserialize, Serialize};
+use wire::convert::RepaymentId;
 
 use super::manners::Decision;
-use crate::bank::protocol::{Owed, Payment, Status};
+use crate::bank::protocol::{Owed, Payment, Status, read_reference};
 use crate::exit::Failure;
 
 /// What was spent with a card, in minor units: this, and a part that follows from its name.
@@ -214,21 +216,30 @@ impl Book {
     }
 }
 
-/// The names of the payments that a bank with this file has said to be declined, whatever it did then.
+/// A payment that a bank has made, or will.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Paid {
+    /// How much, in minor units.
+    pub(crate) minor: i64,
+    /// Whether it had said that it would not.
+    pub(crate) was_declined: bool,
+}
+
+/// What a bank with this file pays for repayments, and which of their banks it is for each.
 ///
 /// # Errors
 /// When the file cannot be read, or something else is in it.
-pub(crate) fn declined(path: &Path) -> Result<BTreeSet<String>, Failure> {
+pub(crate) fn paid(path: &Path) -> Result<BTreeMap<(RepaymentId, Bank), Paid>, Failure> {
     let text = std::fs::read_to_string(path).map_err(|why| Failure::io(path.display(), &why))?;
-    let mut declined = BTreeSet::new();
+    let mut paid = BTreeMap::new();
     for line in text.lines() {
-        let kept: Kept = serde_json::from_str(line)
+        let Kept { payment, is_declined, pays_at_ms } = serde_json::from_str(line)
             .map_err(|why| Failure::config(format!("{}: {why}", path.display())))?;
-        if kept.is_declined {
-            declined.insert(kept.payment.reference);
-        }
+        let minor = i64::try_from(payment.amount_minor).unwrap_or(i64::MAX);
+        let name = pays_at_ms.and_then(|_| read_reference(&payment.reference));
+        paid.extend(name.map(|name| (name, Paid { minor, was_declined: is_declined })));
     }
-    Ok(declined)
+    Ok(paid)
 }
 
 fn status(kept: &Kept, now_ms: u64) -> Status {
@@ -320,6 +331,24 @@ mod tests {
         book.pay(&payment("rep_3"), NOW, || Decision::Decline).unwrap();
         drop(book);
         assert_eq!(Book::open(Some(&path)).unwrap().len(), 2);
-        assert!(declined(&path).unwrap().iter().eq(["rep_3"]));
+    }
+
+    #[test]
+    fn its_file_says_what_it_pays_and_what_of_that_it_had_declined() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("bank");
+        let mut book = Book::open(Some(&path)).unwrap();
+        let order = |number: u128| {
+            ledger::OrderId::new(ledger::AccountKind::Repayment, number << 64, ledger::Slot::of(0))
+        };
+        let decisions = [Decision::Pay(0), Decision::Decline, Decision::Contradict(9)];
+        for (number, decision) in (1..).zip(decisions) {
+            let reference = crate::bank::protocol::reference(order(number), Bank::Payers);
+            book.pay(&payment(&reference), NOW, || decision).unwrap();
+        }
+        let made = [(1, false), (3, true)].map(|(number, was_declined)| {
+            ((order(number).into(), Bank::Payers), Paid { minor: 500, was_declined })
+        });
+        assert_eq!(paid(&path).unwrap(), made.into());
     }
 }

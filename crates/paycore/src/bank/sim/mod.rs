@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 
 use self::book::Book;
-pub(crate) use self::book::declined;
+pub(crate) use self::book::{Paid, paid};
 use self::manners::Manners;
 pub(crate) use self::serve::serve;
 use super::signature::Secret;

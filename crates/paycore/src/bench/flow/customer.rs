@@ -5,6 +5,7 @@ use std::rc::Rc;
 use prost::Message;
 use wire::proto::v1;
 
+use super::again::{Made, Maker};
 use super::{Flow, REFUNDED, card_name};
 use crate::bench::answers::Heard;
 use crate::bench::grpc::{MethodHead, encoded};
@@ -37,13 +38,6 @@ struct Methods {
     repay: MethodHead,
 }
 
-/// What became of a request, and what it made.
-pub(super) struct Made {
-    pub(super) heard: Heard,
-    /// `charges/chg_…`, `offers/off_…` or `repayments/rep_…`; empty when nobody has said.
-    pub(super) name: String,
-}
-
 impl Customer {
     /// One at this connection.
     pub(in crate::bench) fn at(
@@ -61,16 +55,6 @@ impl Customer {
             repay: lane.method("/paycore.v1.Repayments/CreateRepayment")?,
         };
         Ok(Self { lane: Rc::clone(lane), methods: Rc::new(methods), flow, intents })
-    }
-
-    /// Makes a request, whole. Made again under the same key, it goes on where it ended.
-    pub(super) async fn make(&self, transfer: &Transfer) -> Made {
-        let made = match self.flow {
-            Flow::Checkout => self.check_out(transfer).await,
-            Flow::Offer => self.offer(transfer).await,
-            Flow::Repayment => self.repay(transfer).await,
-        };
-        made.unwrap_or_else(|heard| Made { heard, name: String::new() })
     }
 
     async fn check_out(&self, transfer: &Transfer) -> Result<Made, Heard> {
@@ -154,18 +138,29 @@ impl Customer {
     }
 }
 
+impl Maker for Customer {
+    async fn make(&self, transfer: &Transfer) -> Made {
+        let made = match self.flow {
+            Flow::Checkout => self.check_out(transfer).await,
+            Flow::Offer => self.offer(transfer).await,
+            Flow::Repayment => self.repay(transfer).await,
+        };
+        made.unwrap_or_else(|heard| Made { heard, name: String::new() })
+    }
+}
+
 impl Caller for Customer {
     async fn call(&mut self, transfer: &Transfer) -> Heard {
         self.make(transfer).await.heard
     }
 }
 
-fn heard(posted: &v1::Posted) -> Heard {
+pub(super) fn heard(posted: &v1::Posted) -> Heard {
     Heard::posted(&posted.transfer, posted.replayed, 0)
 }
 
 /// What is heard after something was done: the whole may have been.
-fn doubtful(heard: Heard) -> Heard {
+pub(super) fn doubtful(heard: Heard) -> Heard {
     match heard {
         Heard::Failed { code, .. } | Heard::Rejected { code, .. } => {
             Heard::Failed { code, unknown: true, retryable: true }
@@ -174,11 +169,11 @@ fn doubtful(heard: Heard) -> Heard {
     }
 }
 
-fn key(transfer: &Transfer) -> String {
+pub(super) fn key(transfer: &Transfer) -> String {
     String::from_utf8_lossy(&transfer.key).into_owned()
 }
 
-fn money(minor: u64) -> v1::Money {
+pub(super) fn money(minor: u64) -> v1::Money {
     let units_minor = i64::try_from(minor).expect("a run's amounts are small");
     v1::Money { currency_code: CURRENCY.to_owned(), units_minor }
 }

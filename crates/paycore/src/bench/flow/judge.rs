@@ -1,9 +1,7 @@
 //! What became of every checkout, offer or repayment, by the ledger's own record and by the bank's, as a history of transfers.
 //!
-//! Every request is made once more, under its key: whoever made it before hears the same, and the answer names what it made. That is
-//! read until it has ended. Then accounts and cards must have what follows from it.
+//! What each request has made is read until it has ended. Then accounts and cards must have what follows from it.
 
-use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -13,10 +11,12 @@ use futures::StreamExt;
 use futures::stream;
 use ledger::Time;
 use products::BusinessDate;
+use products::repayment::Bank;
 use wire::convert::RepaymentId;
 use wire::proto::v1;
 
-use super::customer::{Customer, Made};
+use super::again::{self, Again};
+use super::customer::Customer;
 use super::refunds::{self, Checkout};
 use super::{Flow, REFUNDED};
 use crate::bank::{Reconciled, Reconciler};
@@ -27,28 +27,27 @@ use crate::bench::events::Expected;
 use crate::bench::files::Files;
 use crate::bench::history::{self, Books, Told};
 use crate::bench::intents::OPENING;
-use crate::bench::lane::RECONNECT_AFTER;
-use crate::bench::load::{LIVENESS, Load};
+use crate::bench::load::Load;
 use crate::bench::statements::{CONCURRENT, Reader, balances};
 use crate::config::Topology;
 use crate::exit::Failure;
 use crate::verify::{Check, Ending, Event, TransferNumber, Verdict, Wanted};
 
 /// How long banks may take to say for certain what they did: as long as they are asked again and again within minutes.
-const BANKS_TAKE: Duration = Duration::from_secs(600);
+pub(super) const BANKS_TAKE: Duration = Duration::from_secs(600);
 
 /// How often what has not ended is looked at.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+pub(super) const LOOK_AGAIN: Duration = Duration::from_secs(1);
 
 /// How long a bank may take to make a payment that it has declined.
 const CONTRADICTED_AFTER: Duration = Duration::from_secs(4);
 
 /// What is judged, and by whom.
-pub(in crate::bench) struct Judge<'a> {
+pub(in crate::bench) struct Judge<'a, M> {
     pub(in crate::bench) load: &'a Load,
     pub(in crate::bench) reader: &'a Reader,
     /// Makes requests once more.
-    pub(in crate::bench) customer: Customer,
+    pub(in crate::bench) maker: M,
     pub(in crate::bench) files: &'a Files,
     /// The run's cluster: its topology, and its gateway's gRPC address.
     pub(in crate::bench) cluster: (&'a Path, &'a str),
@@ -82,12 +81,6 @@ enum End {
     Open,
 }
 
-/// A request that was made once more.
-struct Again {
-    n: u64,
-    made: Made,
-}
-
 /// What callers were told, as it turned out, and what moved.
 struct Tale {
     /// Each request's ending: one that was refunded came to nothing.
@@ -104,11 +97,14 @@ struct Tale {
 ///
 /// # Errors
 /// When the history cannot be written, or the bank not be reconciled with.
-pub(in crate::bench) async fn judge(judge: Judge<'_>, flow: Flow) -> anyhow::Result<Judged> {
+pub(in crate::bench) async fn judge(
+    judge: Judge<'_, Customer>,
+    flow: Flow,
+) -> anyhow::Result<Judged> {
     let load = judge.load;
     anyhow::ensure!(load.calls.are_whole(), "too many calls for a history, by which it is judged");
-    let again = judge.ask_again().await;
-    let (same, answered) = compare(load, &again);
+    let again = again::ask(load, &judge.maker).await;
+    let (same, answered) = again::compare(load, &again);
     let ends = judge.ends(flow, &again).await;
     let tale = Tale::of(load, (&again, &ends), flow)?;
 
@@ -120,7 +116,9 @@ pub(in crate::bench) async fn judge(judge: Judge<'_>, flow: Flow) -> anyhow::Res
     let told = |endings| Told { intents: load.intents, endings, codes: &tale.codes, shares: &[] };
     let mut last = history::last(&told(&tale.known), books)?;
     let reconciled = match flow {
-        Flow::Repayment if is_decided => Some(judge.reconcile((&again, &ends), &mut last).await?),
+        Flow::Repayment if is_decided => {
+            Some(judge.compare_bank((&again, &ends), &mut last).await?)
+        }
         Flow::Repayment | Flow::Checkout | Flow::Offer => None,
     };
     let path = judge.files.history();
@@ -147,7 +145,7 @@ pub(in crate::bench) async fn judge(judge: Judge<'_>, flow: Flow) -> anyhow::Res
 
 /// The events that follow from how requests have ended.
 fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: Flow) -> Expected {
-    let mut expected = Expected::among(load.intents, ends.len().saturating_mul(3));
+    let mut expected = Expected::among(load.intents, ends.len().saturating_mul(5));
     for Again { n, made } in again {
         let is_back = match ends.get(n) {
             Some(End::Moved(_)) => false,
@@ -157,6 +155,7 @@ fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: F
         let (Wanted { debit, credit, .. }, order) = (load.intents.wanted(*n), made.name.as_str());
         match flow {
             Flow::Checkout => {
+                expected.once(credit, order, "charge.created");
                 expected.once(credit, order, "charge.paid");
                 if is_back {
                     expected.once(credit, order, "charge.refunded");
@@ -168,6 +167,7 @@ fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: F
             }
             Flow::Offer => {
                 let end = if is_back { "offer.returned" } else { "offer.accepted" };
+                expected.once(debit, order, "offer.created");
                 expected.once(credit, order, "offer.paid");
                 expected.once(credit, order, end);
                 expected.once(debit, order, end);
@@ -175,48 +175,13 @@ fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: F
             // What a bank pays after it has declined changes no state.
             Flow::Repayment => {
                 let end = if is_back { "repayment.refunded" } else { "repayment.done" };
+                expected.once(debit, order, "repayment.created");
                 expected.once(debit, order, "repayment.under_way");
                 expected.once(debit, order, end);
             }
         }
     }
     expected
-}
-
-/// Whether whoever asks again hears the same, and whether everybody hears something.
-fn compare(load: &Load, again: &[Again]) -> (Check, Check) {
-    let mut same = Check::of("a request sent again is answered as before");
-    let mut answered = Check::of("every request sent again is answered");
-    for Again { n, made } in again {
-        answered.looked_at(1);
-        same.looked_at(1);
-        let before = ending(load.told(), *n);
-        let is_same = match (before, &made.heard) {
-            (_, Heard::Failed { code, .. }) => {
-                answered.broken(|| format!("request {n}: {code}"));
-                continue;
-            }
-            (Ending::Unknown | Ending::NotDone(_), _) => true,
-            (Ending::Posted(then), Heard::Posted { transfer, replayed, .. }) => {
-                then == *transfer && *replayed
-            }
-            (Ending::Rejected(then), Heard::Rejected { code, replayed }) => {
-                load.codes.text(then) == code && *replayed
-            }
-            (Ending::Posted(_), Heard::Rejected { .. })
-            | (Ending::Rejected(_), Heard::Posted { .. }) => false,
-        };
-        if !is_same {
-            let heard = &made.heard;
-            same.broken(|| format!("request {n} ended as {before:?}, and is now {heard:?}"));
-        }
-    }
-    (same, answered)
-}
-
-fn ending(told: &[u64], n: u64) -> Ending {
-    let told = usize::try_from(n).ok().and_then(|n| told.get(n));
-    told.map_or(Ending::Unknown, |bits| Ending::from_u64(*bits))
 }
 
 impl Tale {
@@ -273,30 +238,7 @@ impl Tale {
     }
 }
 
-impl Judge<'_> {
-    /// Makes every request once more that may have been done.
-    async fn ask_again(&self) -> Vec<Again> {
-        // Once nobody has answered for so long, the others are asked only once.
-        let patience = &Cell::new(LIVENESS);
-        let endings = self.load.told().iter().map(|bits| Ending::from_u64(*bits));
-        let asked = (0..).zip(endings).filter(|(_, end)| !matches!(end, Ending::NotDone(_)));
-        let asking = asked.map(|(n, _)| async move {
-            let (transfer, began) = (self.load.transfer(n), Instant::now());
-            loop {
-                let made = self.customer.make(&transfer).await;
-                if !matches!(made.heard, Heard::Failed { .. }) {
-                    return Again { n, made };
-                }
-                if began.elapsed() > patience.get() {
-                    patience.set(Duration::ZERO);
-                    return Again { n, made };
-                }
-                tokio::time::sleep(RECONNECT_AFTER).await;
-            }
-        });
-        stream::iter(asking).buffered(CONCURRENT).collect().await
-    }
-
+impl Judge<'_, Customer> {
     /// How each of them ended, once all have, or nobody can wait any longer.
     async fn ends(&self, flow: Flow, again: &[Again]) -> BTreeMap<u64, End> {
         let began = Instant::now();
@@ -414,21 +356,15 @@ impl Judge<'_> {
 
     /// Compares the bank's files with the books, and adds what its cards have. Gives whether the two agree, and what the bank
     /// has paid although the payer had his money back.
-    async fn reconcile(
+    async fn compare_bank(
         &self,
         (again, ends): (&[Again], &BTreeMap<u64, End>),
         last: &mut Event,
     ) -> anyhow::Result<(Check, Late)> {
-        tokio::time::sleep(CONTRADICTED_AFTER).await;
-        let Reconciled { differences, paid, .. } = self.all_days().await?;
-        let mut agree = Check::of("the bank's files and the books say the same");
-        agree.looked_at(u64::try_from(paid.len())?);
-        for difference in differences.iter().filter(|difference| difference.what.is_open()) {
-            agree.broken(|| format!("{difference:?}"));
-        }
+        let (mut agree, paid) = self.reconcile().await?;
         let mut cards: BTreeMap<String, i64> =
             Flow::Repayment.others().into_iter().map(|card| (card, 0)).collect();
-        let declined = crate::bank::sim::declined(&self.files.dir().join(BANK_DATA))?;
+        let made_there = crate::bank::sim::paid(&self.files.dir().join(BANK_DATA))?;
         let (mut late, mut total) = (Late::default(), 0_i64);
         for Again { n, made } in again {
             let id = made.name.trim_start_matches("repayments/").parse::<RepaymentId>().ok();
@@ -437,7 +373,7 @@ impl Judge<'_> {
             total = total.saturating_add(amount);
             if ends.get(n) == Some(&End::Returned) {
                 late.count = late.count.saturating_add(1);
-                if declined.contains(&id.to_string()) {
+                if made_there.get(&(id, Bank::Cards)).is_some_and(|paid| paid.was_declined) {
                     late.declined = late.declined.saturating_add(amount);
                 } else {
                     agree.broken(|| format!("request {n} was paid, never declined, and refunded"));
@@ -464,6 +400,20 @@ impl Judge<'_> {
             agree.broken(|| format!("{waits} is still on its way to the bank"));
         }
         Ok((agree, late))
+    }
+}
+
+impl<M> Judge<'_, M> {
+    /// Has the bank's files compared with the books. Gives whether the two agree, and what the files list of each repayment.
+    pub(super) async fn reconcile(&self) -> anyhow::Result<(Check, BTreeMap<RepaymentId, u64>)> {
+        tokio::time::sleep(CONTRADICTED_AFTER).await;
+        let Reconciled { differences, paid, .. } = self.all_days().await?;
+        let mut agree = Check::of("the bank's files and the books say the same");
+        agree.looked_at(u64::try_from(paid.len())?);
+        for difference in differences.iter().filter(|difference| difference.what.is_open()) {
+            agree.broken(|| format!("{difference:?}"));
+        }
+        Ok((agree, paid))
     }
 
     /// Reconciles every business day of the run.

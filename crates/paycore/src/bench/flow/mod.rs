@@ -4,13 +4,16 @@
 //! and settled with; an offer he accepts; a repayment goes into one of the [`CARDS`] at the run's own bank, which errs as often as it is told to.
 //! Each either moves its money once or comes to nothing: some customers bring everything back, and some banks decline.
 //!
-//! So what a run leaves is a history of transfers, and it is [judged](mod@judge) like one.
+//! So what a run leaves is a history of transfers, and it is [judged](mod@judge) like one. Where customers do all sorts of things, see [`wallet`].
 
+mod again;
 mod customer;
 mod judge;
 mod refunds;
+pub(super) mod wallet;
 
 use serde::{Deserialize, Serialize};
+use wire::convert::CardNumber;
 
 pub(super) use customer::Customer;
 pub(super) use judge::{Judge, Judged, judge};
@@ -62,4 +65,23 @@ fn card(account: u32) -> u32 {
 /// What its bank calls a card.
 fn card_name(account: u32) -> String {
     format!("banks/{}/cards/tok_{}", BANK.0, card(account))
+}
+
+/// The number of a run's card `n`, with its check digit.
+pub(super) fn card_number(n: u64) -> String {
+    let number = |last: u8| format!("622202{n:09}{last}");
+    let last = (0..10).find(|last| CardNumber::read(&number(*last)).is_some());
+    number(last.unwrap_or(0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_customer_has_a_card() {
+        for n in [0, 1, 7, 49_999] {
+            assert!(CardNumber::read(&card_number(n)).is_some(), "{}", card_number(n));
+        }
+    }
 }

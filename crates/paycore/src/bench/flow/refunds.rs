@@ -5,14 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::{AccountId, ChargeId, Client, Freshness};
+use client::{AccountId, ChargeId, Client, EventFilter, Freshness};
 use futures::stream::{self, StreamExt, TryStreamExt};
 use products::merchant::REFUNDS_MAX;
 use wire::convert::{charge_id, charge_name};
 use wire::limits::PAGE_SIZE_MAX;
 
 use super::REFUNDED;
-use super::customer::Made;
+use super::again::Made;
 use crate::bench::answers::Heard;
 use crate::bench::load::LIVENESS;
 use crate::bench::statements::CONCURRENT;
@@ -132,7 +132,9 @@ async fn reported_to(
     let mut reported: BTreeMap<String, Refunds> = BTreeMap::new();
     let mut after = None;
     loop {
-        let page = client.events(merchant, after, PAGE_SIZE_MAX).await?;
+        let page = client
+            .events_of(merchant, after, (EventFilter::WithoutPostings, PAGE_SIZE_MAX))
+            .await?;
         let is_last = page.len() < usize::try_from(PAGE_SIZE_MAX)?;
         after = page.last().map(|event| event.id);
         for event in page.into_iter().filter(|event| event.kind == EVENT) {

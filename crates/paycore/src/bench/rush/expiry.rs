@@ -124,6 +124,7 @@ pub(in crate::bench) async fn expire(
 }
 
 fn reported(envelope: &str, life: &Life, events: &mut Expected) {
+    events.once(life.sender, envelope, "envelope.created");
     events.once(life.sender, envelope, "envelope.paid");
     events.once(life.sender, envelope, "envelope.expired");
     if life.share > 0 {

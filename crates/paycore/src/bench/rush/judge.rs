@@ -71,10 +71,14 @@ pub(in crate::bench) fn reported(
     envelopes: &Envelopes,
     record: &RushRecord,
 ) -> Expected {
-    let events = record.envelopes.iter().map(|envelope| envelope.shares.len().saturating_add(2));
+    let events = record
+        .envelopes
+        .iter()
+        .map(|envelope| envelope.shares.len().saturating_mul(2).saturating_add(4));
     let mut expected = Expected::among(intents, events.sum());
     for ((number, id), envelope) in (0..).zip(&envelopes.sent).zip(&record.envelopes) {
         let (sender, name) = (rush.sender(number, intents.accounts), envelope_name(*id));
+        expected.once(sender, &name, "envelope.created");
         expected.once(sender, &name, "envelope.paid");
         for (receiver, _) in &envelope.shares {
             expected.once(*receiver, &name, "envelope.opened");

@@ -1,0 +1,230 @@
+//! What a request is, and which money it must move. The rules are written down here a second time, so that an error in the products' is not made
+//! twice.
+
+use crate::verify::Wanted;
+
+/// Accounts of a run at the least: a payroll has a payer and three others.
+pub(in crate::bench) const ACCOUNTS_MIN: u32 = 4;
+
+/// What merchants are charged: 0.6 %.
+pub(in crate::bench) const MERCHANT_FEE_PPM: u32 = 6_000;
+
+/// What a withdrawal costs, and a repayment from another card: 0.1 %, and 0.10 yuan at the least.
+const CARD_FEE_PPM: u32 = 1_000;
+const CARD_FEE_MIN: u64 = 10;
+
+/// What a customer does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    TopUp,
+    Withdrawal,
+    /// Of his credit card, from his account.
+    Repayment,
+    /// The same from his debit card.
+    RepaymentByCard,
+    /// His debit card pays somebody.
+    CardPayment,
+    /// He pays a charge, and has a quarter back.
+    Online,
+    StaticCode,
+    DynamicCode,
+    PaymentCode,
+    /// He pays a charge, of which a partner gets a fifth and gives half of that back.
+    Sharing,
+    /// He pays three others at once.
+    Payroll,
+}
+
+impl Kind {
+    const ALL: [Self; 11] = [
+        Self::TopUp,
+        Self::Withdrawal,
+        Self::Repayment,
+        Self::RepaymentByCard,
+        Self::CardPayment,
+        Self::Online,
+        Self::StaticCode,
+        Self::DynamicCode,
+        Self::PaymentCode,
+        Self::Sharing,
+        Self::Payroll,
+    ];
+
+    /// As a summary has it.
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Self::TopUp => "top_up",
+            Self::Withdrawal => "withdrawal",
+            Self::Repayment => "repayment",
+            Self::RepaymentByCard => "repayment_by_card",
+            Self::CardPayment => "card_payment",
+            Self::Online => "online",
+            Self::StaticCode => "static_code",
+            Self::DynamicCode => "dynamic_code",
+            Self::PaymentCode => "payment_code",
+            Self::Sharing => "sharing",
+            Self::Payroll => "payroll",
+        }
+    }
+
+    /// Whether a card's bank is asked for the money first.
+    pub(super) const fn is_funded(self) -> bool {
+        matches!(self, Self::TopUp | Self::RepaymentByCard | Self::CardPayment)
+    }
+
+    /// Whether the money goes to a card.
+    pub(super) const fn is_to_card(self) -> bool {
+        matches!(self, Self::Withdrawal | Self::Repayment | Self::RepaymentByCard)
+    }
+
+    /// Whether a bank decides how it ends.
+    pub(super) const fn asks_bank(self) -> bool {
+        self.is_funded() || self.is_to_card()
+    }
+
+    /// Whether a merchant is paid.
+    pub(super) const fn is_charge(self) -> bool {
+        !self.asks_bank() && !matches!(self, Self::Payroll)
+    }
+}
+
+/// Who has money.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Party {
+    Account(u32),
+    /// All cards together.
+    Bank,
+    Fees,
+}
+
+/// Money that moves, in fen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Move {
+    pub(super) from: Party,
+    pub(super) to: Party,
+    pub(super) amount: u64,
+}
+
+/// One request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Deed {
+    pub(super) kind: Kind,
+    pub(super) payer: u32,
+    /// The payee or merchant, his partner, and somebody else: all different, and none of them the payer.
+    pub(super) others: [u32; 3],
+    /// In fen: 1.00 to 11.00 yuan, and twenty times that to and from a customer's own cards.
+    pub(super) amount: u64,
+}
+
+impl Deed {
+    /// What a request is that was drawn as this transfer, among [`ACCOUNTS_MIN`] accounts or more.
+    pub(super) fn of(Wanted { debit, credit, amount }: Wanted, accounts: u32) -> Self {
+        let which = usize::try_from(amount).ok().and_then(|it| it.checked_rem(Kind::ALL.len()));
+        let kind = *which.and_then(|which| Kind::ALL.get(which)).expect("a remainder is a place");
+        let mut round = (credit..accounts).chain(0..credit).filter(|other| *other != debit);
+        let others = [(); 3].map(|()| round.next().unwrap_or(credit));
+        let times = if kind.is_to_card() || kind == Kind::TopUp { 20 } else { 1 };
+        Self {
+            kind,
+            payer: debit,
+            others,
+            amount: amount.saturating_add(100).saturating_mul(times),
+        }
+    }
+
+    /// What its customer has back.
+    pub(super) fn refund(&self) -> u64 {
+        if self.kind == Kind::Online { self.amount / 4 } else { 0 }
+    }
+
+    /// What a partner is given, and what he gives back.
+    pub(super) fn share(&self) -> (u64, u64) {
+        if self.kind == Kind::Sharing { (self.amount / 5, self.amount / 10) } else { (0, 0) }
+    }
+
+    /// Who is paid how much by a payroll.
+    pub(super) fn rows(&self) -> [(u32, u64); 3] {
+        let [first, second, third] = self.others;
+        [(first, self.amount), (second, self.amount / 2), (third, self.amount / 3)]
+    }
+
+    /// What the service keeps. Of a merchant's fee he has back the part that he refunds.
+    pub(super) fn fee(&self) -> u64 {
+        let part = |ppm: u32| rounded(self.amount.saturating_mul(ppm.into()), 1_000_000);
+        if self.kind.is_charge() {
+            let fee = part(MERCHANT_FEE_PPM);
+            fee.saturating_sub(rounded(fee.saturating_mul(self.refund()), self.amount))
+        } else if matches!(self.kind, Kind::Withdrawal | Kind::RepaymentByCard) {
+            part(CARD_FEE_PPM).max(CARD_FEE_MIN)
+        } else {
+            0
+        }
+    }
+
+    /// What a card pays, if one does. It stays with the payer where nothing else comes of the request.
+    pub(super) fn funding(&self) -> Option<Move> {
+        let (to, amount) = (Party::Account(self.payer), self.amount.saturating_add(self.fee()));
+        self.kind.is_funded().then_some(Move { from: Party::Bank, to, amount })
+    }
+
+    /// What else has moved in the end, when it is done.
+    pub(super) fn moves(&self) -> Vec<Move> {
+        let [payee, partner, _] = self.others.map(Party::Account);
+        let (given, returned) = self.share();
+        let (shared, fee) = (given.saturating_sub(returned), self.fee());
+        let paid = match self.kind {
+            Kind::TopUp => Vec::new(),
+            Kind::Withdrawal | Kind::Repayment | Kind::RepaymentByCard => {
+                vec![(Party::Bank, self.amount), (Party::Fees, fee)]
+            }
+            Kind::CardPayment => vec![(payee, self.amount)],
+            Kind::Online
+            | Kind::StaticCode
+            | Kind::DynamicCode
+            | Kind::PaymentCode
+            | Kind::Sharing => {
+                let net =
+                    [self.refund(), shared, fee].into_iter().fold(self.amount, u64::saturating_sub);
+                vec![(payee, net), (partner, shared), (Party::Fees, fee)]
+            }
+            Kind::Payroll => self.rows().map(|(to, amount)| (Party::Account(to), amount)).into(),
+        };
+        let from = Party::Account(self.payer);
+        let some = paid.into_iter().filter(|(_, amount)| *amount > 0);
+        some.map(|(to, amount)| Move { from, to, amount }).collect()
+    }
+}
+
+/// To the nearest whole number, halves up.
+fn rounded(numerator: u64, denominator: u64) -> u64 {
+    numerator.saturating_add(denominator / 2).checked_div(denominator).unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn paid(kind: Kind, amount: u64) -> Vec<(Party, u64)> {
+        let deed = Deed { kind, payer: 0, others: [1, 2, 3], amount };
+        deed.funding().into_iter().chain(deed.moves()).map(|it| (it.to, it.amount)).collect()
+    }
+
+    #[test]
+    fn fees_are_those_of_the_rules() {
+        use Party::{Account, Bank, Fees};
+        assert_eq!(paid(Kind::Repayment, 2_000), [(Bank, 2_000)]);
+        assert_eq!(paid(Kind::Withdrawal, 2_000), [(Bank, 2_000), (Fees, 10)]);
+        let by_card = [(Account(0), 20_521), (Bank, 20_500), (Fees, 21)];
+        assert_eq!(paid(Kind::RepaymentByCard, 20_500), by_card);
+        // Of a fee of 6, a quarter is 1.5.
+        assert_eq!(paid(Kind::Online, 1_000), [(Account(1), 746), (Fees, 4)]);
+        assert_eq!(paid(Kind::Sharing, 1_000), [(Account(1), 894), (Account(2), 100), (Fees, 6)]);
+    }
+
+    #[test]
+    fn every_kind_is_drawn_and_nobody_pays_himself() {
+        let deed = |amount| Deed::of(Wanted { debit: 0, credit: 3, amount }, ACCOUNTS_MIN);
+        assert_eq!([11, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map(|amount| deed(amount).kind), Kind::ALL);
+        assert_eq!(deed(12).others, [3, 1, 2]);
+    }
+}

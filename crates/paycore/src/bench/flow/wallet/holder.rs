@@ -1,0 +1,257 @@
+//! One who holds a wallet: the calls of each deed, his merchant's among them.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use prost::Message;
+use wire::convert::CODE;
+use wire::proto::v1;
+
+use super::deed::{Deed, Kind};
+use super::{Cards, Wallets};
+use crate::bench::answers::{BatchAnswer, Heard};
+use crate::bench::flow::again::{Made, Maker};
+use crate::bench::flow::customer::{doubtful, heard, key, money};
+use crate::bench::grpc::{MethodHead, encoded};
+use crate::bench::intents::Intents;
+use crate::bench::lane::Lane;
+use crate::bench::template::Transfer;
+use crate::bench::unary::Caller;
+use crate::verify::Wanted;
+
+const TOP_UP: &str = "Repayments/CreateTopUp";
+const WITHDRAW: &str = "Repayments/CreateWithdrawal";
+const REPAY: &str = "Repayments/CreateRepayment";
+const PAY: &str = "Customers/Pay";
+const SHOW_CODE: &str = "Customers/CreatePaymentCode";
+const CHARGE: &str = "Charges/CreateCharge";
+const COLLECT: &str = "Charges/CollectCharge";
+const REFUND: &str = "Charges/RefundCharge";
+const SHARE: &str = "Charges/ShareCharge";
+const RETURN_SHARE: &str = "Charges/ReturnShare";
+const SETTLE: &str = "Charges/SettleCharge";
+const PAYROLL: &str = "Charges/SubmitPayroll";
+
+const METHODS: [&str; 12] = [
+    TOP_UP,
+    WITHDRAW,
+    REPAY,
+    PAY,
+    SHOW_CODE,
+    CHARGE,
+    COLLECT,
+    REFUND,
+    SHARE,
+    RETURN_SHARE,
+    SETTLE,
+    PAYROLL,
+];
+
+/// One of many who share a connection.
+#[derive(Clone, Debug)]
+pub(in crate::bench) struct Holder {
+    lane: Rc<Lane>,
+    methods: Rc<BTreeMap<&'static str, MethodHead>>,
+    wallets: Rc<Wallets>,
+    intents: Intents,
+}
+
+impl Holder {
+    /// One at this connection.
+    pub(in crate::bench) fn at(
+        lane: &Rc<Lane>,
+        (wallets, intents): (&Rc<Wallets>, Intents),
+    ) -> anyhow::Result<Self> {
+        let method = |name| Ok((name, lane.method(&format!("/paycore.v1.{name}"))?));
+        let methods = Rc::new(METHODS.into_iter().map(method).collect::<anyhow::Result<_>>()?);
+        Ok(Self { lane: Rc::clone(lane), methods, wallets: Rc::clone(wallets), intents })
+    }
+
+    async fn act(&self, transfer: &Transfer) -> Result<Made, Heard> {
+        let number = |id| self.intents.number(id).ok_or_else(Heard::nonsense);
+        let (debit, credit) = (number(transfer.debit)?, number(transfer.credit)?);
+        let deed =
+            Deed::of(Wanted { debit, credit, amount: transfer.amount }, self.intents.accounts);
+        let key = key(transfer);
+        if deed.kind == Kind::Payroll {
+            return Ok(Made { heard: self.pay_all(&deed, key).await?, name: String::new() });
+        }
+        if deed.kind.asks_bank() {
+            let paid = self.use_card(&deed, key).await?;
+            return Ok(Made { heard: heard(&paid), name: paid.resource });
+        }
+        let (paid, name) = self.pay_merchant(&deed, &key).await?;
+        self.settle(&deed, (&key, &name)).await.map_err(doubtful)?;
+        Ok(Made { heard: heard(&paid), name })
+    }
+
+    async fn use_card(&self, deed: &Deed, idempotency_key: String) -> Result<v1::Posted, Heard> {
+        let cards = usize::try_from(deed.payer).ok().and_then(|at| self.wallets.cards.get(at));
+        let Cards { debit, credit } = cards.ok_or_else(Heard::nonsense)?;
+        let (card, amount) = (debit.clone(), Some(money(deed.amount)));
+        if deed.kind == Kind::TopUp {
+            return self
+                .ask(TOP_UP, &v1::CreateTopUpRequest { idempotency_key, card, amount })
+                .await;
+        }
+        if deed.kind == Kind::Withdrawal {
+            let withdrawal = v1::CreateWithdrawalRequest { idempotency_key, card, amount };
+            return self.ask(WITHDRAW, &withdrawal).await;
+        }
+        if deed.kind == Kind::CardPayment {
+            let [payee, ..] = deed.others;
+            let pay = self.payment(deed, &idempotency_key, self.account(payee));
+            return self.ask(PAY, &v1::PayRequest { from_card: card, ..pay }).await;
+        }
+        let repayment = v1::CreateRepaymentRequest {
+            idempotency_key,
+            payer_account: self.account(deed.payer),
+            card: credit.clone(),
+            amount,
+            from_card: if deed.kind.is_funded() { card } else { String::new() },
+            portion: v1::RepaymentPortion::Free.into(),
+        };
+        self.ask(REPAY, &repayment).await
+    }
+
+    /// The payment, and the name of its charge.
+    async fn pay_merchant(&self, deed: &Deed, key: &str) -> Result<(v1::Posted, String), Heard> {
+        let [merchant, ..] = deed.others;
+        let (merchant_account, amount) = (self.account(merchant), Some(money(deed.amount)));
+        let idempotency_key = key.to_owned();
+        let paid: v1::Posted = if deed.kind == Kind::StaticCode {
+            self.ask(PAY, &self.payment(deed, key, format!("{CODE}{merchant_account}"))).await?
+        } else if deed.kind == Kind::PaymentCode {
+            let payment_code = self.payment_code(deed.payer, key).await?;
+            let collect = v1::CollectChargeRequest {
+                idempotency_key,
+                merchant_account,
+                amount,
+                payment_code,
+                ..Default::default()
+            };
+            self.ask(COLLECT, &collect).await?
+        } else {
+            let charge = v1::CreateChargeRequest {
+                idempotency_key,
+                merchant_account,
+                amount,
+                is_shared: deed.kind == Kind::Sharing,
+                out_trade_no: String::new(),
+            };
+            let v1::Posted { resource: name, .. } = self.ask(CHARGE, &charge).await?;
+            let read = if deed.kind == Kind::DynamicCode { CODE } else { "" };
+            let paid = self.ask(PAY, &self.payment(deed, key, format!("{read}{name}"))).await?;
+            return Ok((paid, name));
+        };
+        let name = paid.resource.clone();
+        Ok((paid, name))
+    }
+
+    /// Two codes that one payer is given in the same millisecond are one, and pay once.
+    async fn payment_code(&self, payer: u32, key: &str) -> Result<String, Heard> {
+        if let Some(code) = self.wallets.codes.borrow().by_key.get(key) {
+            return Ok(code.clone());
+        }
+        let asked = v1::CreatePaymentCodeRequest { account: self.account(payer) };
+        let v1::PaymentCode { code, .. } = self.ask(SHOW_CODE, &asked).await?;
+        let mut shown = self.wallets.codes.borrow_mut();
+        if !shown.all.insert(code.clone()) {
+            let code = "SAME_CODE".to_owned();
+            return Err(Heard::Failed { code, unknown: false, retryable: true });
+        }
+        shown.by_key.insert(key.to_owned(), code.clone());
+        Ok(code)
+    }
+
+    /// What a merchant does with a charge that is paid.
+    async fn settle(&self, deed: &Deed, (key, name): (&str, &str)) -> Result<(), Heard> {
+        let keyed = |step: &str| (format!("{key}/{step}"), name.to_owned());
+        if deed.refund() > 0 {
+            let ((idempotency_key, name), units_minor) = (keyed("refund"), minor(deed.refund()));
+            let refund = v1::RefundChargeRequest { idempotency_key, name, units_minor };
+            self.ask::<v1::Posted>(REFUND, &refund).await?;
+        }
+        let ([_, partner, _], (given, returned)) = (deed.others, deed.share());
+        if given > 0 {
+            let ((idempotency_key, name), account) = (keyed("share"), self.account(partner));
+            let shares =
+                vec![v1::ChargeShare { account: account.clone(), units_minor: minor(given) }];
+            let share = v1::ShareChargeRequest { idempotency_key, name, shares };
+            self.ask::<v1::Posted>(SHARE, &share).await?;
+            let ((idempotency_key, name), amount) = (keyed("return"), Some(money(returned)));
+            let back = v1::ReturnShareRequest { idempotency_key, name, account, amount };
+            self.ask::<v1::Posted>(RETURN_SHARE, &back).await?;
+        }
+        let (idempotency_key, name) = keyed("settle");
+        match self
+            .ask::<v1::Posted>(SETTLE, &v1::SettleChargeRequest { idempotency_key, name })
+            .await
+        {
+            // Its day was over first.
+            Err(Heard::Rejected { code, .. }) if code == "SHARING_FINISHED" => Ok(()),
+            settled => settled.map(drop),
+        }
+    }
+
+    /// What is heard of the first row, once every one is paid.
+    async fn pay_all(&self, deed: &Deed, batch: String) -> Result<Heard, Heard> {
+        let row = |(account, amount): (u32, u64)| v1::PayrollRow {
+            id: account.to_string(),
+            account: self.account(account),
+            units_minor: minor(amount),
+        };
+        let payroll = v1::SubmitPayrollRequest {
+            payer_account: self.account(deed.payer),
+            batch,
+            amount: Some(money(deed.rows().iter().map(|(_, amount)| amount).sum())),
+            rows: deed.rows().map(row).into(),
+        };
+        let BatchAnswer { outcomes } = self.ask(PAYROLL, &payroll).await?;
+        let heard: Vec<Heard> = outcomes.into_iter().map(Heard::from).collect();
+        if let Some(unpaid) = heard.iter().find(|row| !matches!(row, Heard::Posted { .. })) {
+            return Err(doubtful(unpaid.clone()));
+        }
+        heard.into_iter().next().ok_or_else(Heard::nonsense)
+    }
+
+    fn payment(&self, deed: &Deed, key: &str, payee: String) -> v1::PayRequest {
+        v1::PayRequest {
+            idempotency_key: key.to_owned(),
+            payer_account: self.account(deed.payer),
+            payee,
+            amount: Some(money(deed.amount)),
+            ..Default::default()
+        }
+    }
+
+    fn account(&self, number: u32) -> String {
+        wire::convert::account_name(self.intents.account(number))
+    }
+
+    async fn ask<A: Message + Default>(
+        &self,
+        method: &str,
+        asked: &impl Message,
+    ) -> Result<A, Heard> {
+        let method = self.methods.get(method).ok_or_else(Heard::nonsense)?;
+        let answer = self.lane.call(method, encoded(asked)).await;
+        A::decode(answer.map_err(|why| Heard::no_answer(&why))?).map_err(|_| Heard::nonsense())
+    }
+}
+
+impl Maker for Holder {
+    async fn make(&self, transfer: &Transfer) -> Made {
+        self.act(transfer).await.unwrap_or_else(|heard| Made { heard, name: String::new() })
+    }
+}
+
+impl Caller for Holder {
+    async fn call(&mut self, transfer: &Transfer) -> Heard {
+        self.make(transfer).await.heard
+    }
+}
+
+fn minor(amount: u64) -> i64 {
+    money(amount).units_minor
+}

@@ -1,0 +1,82 @@
+//! `wallet`: what customers do with bound cards, codes and merchants, under limits and with fees, at a bank that errs.
+//!
+//! Request `n` is drawn like a transfer, and its amount says which [deed](deed::Deed) it is. What that must move, fees included, is worked out here by the
+//! rules and not by the products' code. So the run's history has several transfers for each request, among its accounts, the bank and the
+//! fees; it ends with what the ledger says of the accounts and the fees, and the bank of itself.
+
+mod deed;
+mod holder;
+mod judge;
+mod limits;
+
+use std::cell::RefCell;
+use std::collections::{HashMap, HashSet};
+use std::time::Duration;
+
+use anyhow::Context;
+use client::{Amount, Client, CustomerRequest, NewCard};
+use futures::stream::{self, StreamExt, TryStreamExt};
+use wire::convert::card_name;
+
+pub(in crate::bench) use deed::{ACCOUNTS_MIN, MERCHANT_FEE_PPM};
+pub(in crate::bench) use holder::Holder;
+pub(in crate::bench) use judge::judge;
+
+use super::{BANK, card_number};
+use crate::bench::intents::Intents;
+
+/// Customers who are made ready at a time, and how long one call may take.
+const AT_ONCE: usize = 256;
+const CALL_MAX: Duration = Duration::from_secs(60);
+
+/// What the customers of a run have beside their money.
+#[derive(Debug)]
+pub(in crate::bench) struct Wallets {
+    /// By account.
+    cards: Vec<Cards>,
+    codes: RefCell<Shown>,
+}
+
+/// The names of a customer's cards.
+#[derive(Debug)]
+struct Cards {
+    debit: String,
+    credit: String,
+}
+
+/// The payment codes that were shown. A request that is made again shows the same one.
+#[derive(Debug, Default)]
+struct Shown {
+    by_key: HashMap<String, String>,
+    all: HashSet<String>,
+}
+
+impl Wallets {
+    /// Binds two cards to each of the run's accounts, and has some customers set themselves a limit.
+    ///
+    /// # Errors
+    /// When the cluster does not do that.
+    pub(in crate::bench) async fn fill(gateway: &str, intents: Intents) -> anyhow::Result<Self> {
+        let client = &Client::connect(format!("http://{gateway}")).await?.with_timeout(CALL_MAX);
+        let one = |number: u32| async move {
+            let account = intents.account(number);
+            let bind = async |which: u64| {
+                let card = card_number(u64::from(number).saturating_mul(2).saturating_add(which));
+                let bound = client.bind_card(&NewCard::new(account, BANK.0, card)).await?.card;
+                let (account, card) = bound.context("a card that was bound has a name")?;
+                anyhow::Ok(card_name(account, card))
+            };
+            let cards = Cards { debit: bind(0).await?, credit: bind(1).await? };
+            if let Some(day_max) = limits::own_limit(number) {
+                let limit = CustomerRequest::limit(account, Some(Amount::from_minor(day_max)?));
+                client.change_customer(&limit).await?;
+            }
+            anyhow::Ok((number, cards))
+        };
+        let filling = stream::iter(0..intents.accounts).map(one).buffer_unordered(AT_ONCE);
+        let mut cards: Vec<(u32, Cards)> = filling.try_collect().await?;
+        cards.sort_unstable_by_key(|(number, _)| *number);
+        let cards = cards.into_iter().map(|(_, cards)| cards).collect();
+        Ok(Self { cards, codes: RefCell::default() })
+    }
+}
