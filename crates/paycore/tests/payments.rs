@@ -171,7 +171,11 @@ fn by_cards(run: &Run) {
     run.done(&format!("card remind {lin} salary --days 10"));
     assert_eq!(run.done(&format!("card list {lin}"))["cards"][0]["remind_days"], 10);
     until("he is reminded", || {
-        run.cluster.run(&format!("event list {lin}")).1.contains("card.owes").then_some(())
+        run.cluster
+            .run(&format!("event list {lin} --without-postings"))
+            .1
+            .contains("card.owes")
+            .then_some(())
     });
     let made = run.done(&format!("charge create {shop} 250.00 --currency CNY"));
     let charge = made["charge"].as_str().unwrap();
@@ -188,7 +192,7 @@ fn by_cards(run: &Run) {
     assert_eq!(run.balance(lin), 65_000);
     run.done(&format!("charge refund {charge} 50.00 --currency CNY"));
     until("the refund is on the card", || {
-        let (_, events, _) = run.cluster.run(&format!("event list {lin}"));
+        let (_, events, _) = run.cluster.run(&format!("event list {lin} --without-postings"));
         events.contains("card_refund.done").then_some(())
     });
     assert_eq!(run.balance(lin), 65_000);
