@@ -1,0 +1,156 @@
+//! What a run's callers were told, against what the ledger says.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use anyhow::Context;
+
+use super::{Scene, Stage};
+use crate::bench::cluster::Cluster;
+use crate::bench::flow::wallet::{self, Holder, Wallets};
+use crate::bench::flow::{self, Customer, Flow};
+use crate::bench::history::{self, Books, Told};
+use crate::bench::intents::Intents;
+use crate::bench::lane::Lane;
+use crate::bench::load::Load;
+use crate::bench::record::RunRecord;
+use crate::bench::replays;
+use crate::bench::rush::{self, Judge, Rush};
+use crate::bench::statements::{self, Keep, Whose};
+use crate::bench::summary::Summary;
+use crate::verify::{
+    Check, Kept, RushRecord, StatementWriter, Verdict, write_envelopes, write_shares,
+};
+
+/// Accounts of a run of transfers that is kept as a history at the most: its last line names every balance, and is made in
+/// memory, where a million take about 100 MB.
+const HISTORY_ACCOUNTS_MAX: u32 = 1_000_000;
+
+impl Stage<'_> {
+    /// Compares what customers were told with what became of it, and keeps both; nothing, of a run of transfers or envelopes.
+    pub(super) async fn judge_flow(
+        &self,
+        load: &Load,
+        scene: &Scene<'_>,
+        (cluster, wallets): (Option<&Cluster>, Option<Rc<Wallets>>),
+    ) -> anyhow::Result<Option<flow::Judged>> {
+        let Intents { flow, is_wallet, .. } = load.intents;
+        let Some(cluster) = cluster.filter(|_| flow.is_some() || is_wallet) else {
+            return Ok(None);
+        };
+        let record =
+            RunRecord::new(load.intents, load.keys.clone(), load.codes.clone(), load.count());
+        self.files.write_json("run.json", &record)?;
+        if flow == Some(Flow::Repayment) || is_wallet {
+            // Nothing is broken any more while everything comes to its end.
+            cluster.calm_bank()?;
+        }
+        let (topology, lane) = (cluster.topology(), Lane::to(scene.gate));
+        let cluster = (topology.as_path(), cluster.gateway());
+        let (reader, files) = (&scene.reader, self.files);
+        let mut judged = if let Some(flow) = flow {
+            let maker = Customer::at(&lane, (flow, load.intents))?;
+            Box::pin(flow::judge(flow::Judge { load, reader, maker, files, cluster }, flow)).await?
+        } else {
+            let maker = Holder::at(&lane, (&wallets.context("cards were bound")?, load.intents))?;
+            Box::pin(wallet::judge(flow::Judge { load, reader, maker, files, cluster })).await?
+        };
+        judged.verdict.add(self.all_ended(load), |verdict| &mut verdict.undecided);
+        Ok(Some(judged))
+    }
+
+    /// Compares what callers were told with what the ledger says, and keeps both. Tells the summary what became of envelopes.
+    pub(super) async fn judge(
+        &self,
+        load: &Load,
+        scene: &Scene<'_>,
+        summary: &mut Summary,
+    ) -> anyhow::Result<Verdict> {
+        let mut verdict = Verdict::default();
+        verdict.add(self.all_ended(load), |verdict| &mut verdict.undecided);
+        let replays = replays::ask(&Lane::to(scene.gate), load).await?;
+        verdict.add(replays.same, |verdict| &mut verdict.wrong);
+        verdict.add(replays.answered, |verdict| &mut verdict.undecided);
+
+        let record =
+            RunRecord::new(load.intents, load.keys.clone(), load.codes.clone(), load.count());
+        self.files.write_json("run.json", &record)?;
+        let kept = Kept::new(load.intents, load.told().to_vec());
+        let whose = Whose { reader: &scene.reader, before: scene.before.as_ref() };
+        if let Some(rush) = load.intents.rush {
+            let again = replays::claim_again(&Lane::to(scene.gate), load).await?;
+            verdict.add(again.same, |verdict| &mut verdict.wrong);
+            verdict.add(again.answered, |verdict| &mut verdict.undecided);
+            let judge = Judge { whose, kept: &kept, envelopes: &load.envelopes };
+            let record = rush::check(judge, &mut verdict).await?;
+            self.keep_rush(rush, load, &kept, &record)?;
+            summary.share_sizes = rush::sizes(&record);
+            summary.share_sizes_expected = rush::sizes_expected(rush, &record);
+            let mut events = rush::reported((load.intents, rush), &load.envelopes, &record);
+            if self.plan.is_festival() {
+                self.screen.say(format_args!("expiry: the last envelopes are left to run out …"));
+                let door = (scene.gate, &scene.reader);
+                let expiry = rush::expire(door, load.intents, &record, &mut events, &mut verdict);
+                summary.expiry = Box::pin(expiry).await?;
+            }
+            events.check(&scene.reader, &mut verdict).await;
+            return Ok(verdict);
+        }
+        let keep = if load.calls.are_whole() && load.intents.accounts <= HISTORY_ACCOUNTS_MAX {
+            Keep::Books(Books::default())
+        } else {
+            Keep::File(StatementWriter::create(&self.files.statements())?)
+        };
+        match statements::check(whose, &kept, keep, self.screen, &mut verdict).await? {
+            Keep::Books(books) => {
+                let told = told(load);
+                let books = history::last(&told, books)?;
+                let path = self.files.history();
+                history::write(&path, &load.calls, &told, BTreeMap::new(), &books)?;
+            }
+            Keep::File(writer) => {
+                writer.finish()?;
+                kept.write(&self.files.told())?;
+            }
+        }
+        Ok(verdict)
+    }
+
+    /// Keeps what claimers were told and what the ledger says: as a history, unless there were too many.
+    fn keep_rush(
+        &self,
+        rush: Rush,
+        load: &Load,
+        kept: &Kept,
+        record: &RushRecord,
+    ) -> anyhow::Result<()> {
+        if load.calls.are_whole() {
+            let sent = rush::sent(rush, load.intents, record.envelopes.len());
+            let books = rush::ended(rush, load.intents, record)?;
+            let path = self.files.history();
+            return history::write(&path, &load.calls, &told(load), sent, &books);
+        }
+        kept.write(&self.files.told())?;
+        write_shares(&self.files.shares(), load.envelopes.shares())?;
+        write_envelopes(&self.files.envelopes(), record)
+    }
+
+    /// What was surely not done has come to its end, too, when it is not sent again.
+    fn all_ended(&self, load: &Load) -> Check {
+        let mut answered = Check::of("every request came to a final outcome while the run went on");
+        answered.looked_at(load.count());
+        let not_done = if self.plan.retries { load.tally.not_done } else { 0 };
+        answered.violations = load.tally.unknown.saturating_add(not_done);
+        answered
+    }
+}
+
+/// What everybody was told.
+fn told(load: &Load) -> Told<'_> {
+    Told {
+        intents: load.intents,
+        endings: load.told(),
+        codes: &load.codes,
+        shares: load.envelopes.shares(),
+    }
+}
