@@ -166,4 +166,28 @@ mod tests {
         let refused = Refused::LimitExceeded { limit: Limit::Day, left: 300, requested: 700 };
         assert_eq!(counters.count((BusinessDate::default(), 700), &limits), Err(refused));
     }
+
+    /// A repayment stores this note in its terms, so these bytes of feature level 1 never change.
+    #[test]
+    fn a_stored_note_keeps_its_bytes() {
+        let stored = [
+            &20_401_u32.to_le_bytes()[..],
+            &5_002_u64.to_le_bytes(),
+            &[2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1],
+            &0x138b_u64.to_le_bytes(),
+            &5_004_u64.to_le_bytes(),
+            &[6, 1, 1, 2, 0, 0, 0],
+        ]
+        .concat();
+        let note = Counted::read(&stored).unwrap();
+        assert_eq!(note.encode(), stored);
+        let shown = format!("{note:?}");
+        for part in [
+            "on: 2025-11-09, minor: 5002, counts: [Out, Moved]",
+            "card: card_000000000000138b, began: Time(5004), tries: 6, is_by_card: true",
+            "Some(Partial)",
+        ] {
+            assert!(shown.contains(part), "{shown}");
+        }
+    }
 }
