@@ -6,24 +6,32 @@
 //! ```text
 //! payload   nothing                     a blank entry: the first of a leader's term
 //!           255 · version · bincode     a membership
+//!           255 · 2 · level 4 · bincode the same, of a group that was created above feature level 1
 //!           a batch                     begins with the batch format's version, which never reaches 255
 //! in a log  term 8 · payload            the index stands beside it
 //! ```
 
+use std::collections::BTreeMap;
+
 use bincode::config::{Configuration, Fixint, Limit, LittleEndian};
 use bytes::{BufMut, Bytes, BytesMut};
+use ledger::directory::LEVEL_FIRST;
 use openraft::EntryPayload;
 use openraft::entry::RaftEntry;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::raft::{BatchBytes, Entry, LogId, Payload, log_id};
+use crate::raft::{BatchBytes, Entry, LogId, Member, Membership, Payload, log_id, start_level};
 
 /// The version in front of everything that goes through bincode here.
 pub(crate) const FORMAT: u8 = 1;
 
 /// The first byte of a membership's payload.
 const MEMBERSHIP: u8 = u8::MAX;
+
+/// The version of a membership that carries its group's start level. A release that knows only
+/// level 1 refuses it, as it must.
+const FORMAT_WITH_LEVEL: u8 = 2;
 
 /// The most that one decoded value may claim: a membership of a thousand nodes, a beat of 64 shards.
 const VALUE_BYTES_MAX: usize = 1 << 20;
@@ -63,13 +71,26 @@ fn put<T: Serialize>(value: &T, to: &mut Vec<u8>) {
 /// Decodes what [`encode`] made, to the last byte.
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     match bytes.split_first() {
-        Some((&FORMAT, rest)) => {
-            let (value, read) = bincode::serde::decode_from_slice(rest, CONFIG)?;
-            if read == rest.len() { Ok(value) } else { Err(CodecError::Length) }
-        }
+        Some((&FORMAT, rest)) => get(rest),
         Some((&other, _)) => Err(CodecError::Format(other)),
         None => Err(CodecError::Length),
     }
+}
+
+fn get<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
+    let (value, read) = bincode::serde::decode_from_slice(bytes, CONFIG)?;
+    if read == bytes.len() { Ok(value) } else { Err(CodecError::Length) }
+}
+
+fn decode_membership(bytes: &[u8]) -> Result<Membership, CodecError> {
+    let Some((&FORMAT_WITH_LEVEL, rest)) = bytes.split_first() else { return decode(bytes) };
+    let (level, membership): (u32, Membership) = get(rest)?;
+    let with_level = |(node, member): (&u64, &Member)| {
+        (*node, Member { start_level: Some(level), ..member.clone() })
+    };
+    let members: BTreeMap<u64, Member> = membership.nodes().map(with_level).collect();
+    Membership::new(membership.get_joint_config().clone(), members)
+        .map_err(|_| bincode::error::DecodeError::Other("a voter that is no member").into())
 }
 
 /// An entry's payload as bytes. A batch is not copied.
@@ -77,6 +98,11 @@ pub(crate) fn encode_payload(payload: &Payload) -> Bytes {
     match payload {
         EntryPayload::Blank => Bytes::new(),
         EntryPayload::Normal(batch) => batch.0.clone(),
+        EntryPayload::Membership(membership) if start_level(membership) > LEVEL_FIRST => {
+            let mut bytes = vec![MEMBERSHIP, FORMAT_WITH_LEVEL];
+            put(&(start_level(membership), membership), &mut bytes);
+            bytes.into()
+        }
         EntryPayload::Membership(membership) => {
             let mut bytes = vec![MEMBERSHIP, FORMAT];
             put(membership, &mut bytes);
@@ -89,7 +115,7 @@ pub(crate) fn encode_payload(payload: &Payload) -> Bytes {
 pub(crate) fn decode_payload(bytes: &Bytes) -> Result<Payload, CodecError> {
     Ok(match bytes.split_first() {
         None => EntryPayload::Blank,
-        Some((&MEMBERSHIP, rest)) => EntryPayload::Membership(decode(rest)?),
+        Some((&MEMBERSHIP, rest)) => EntryPayload::Membership(decode_membership(rest)?),
         Some(_) => EntryPayload::Normal(BatchBytes(bytes.clone())),
     })
 }

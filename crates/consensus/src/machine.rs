@@ -22,7 +22,9 @@ use crate::codec;
 use crate::failpoint::{Crew, Moment, Traffic};
 use crate::meter::Meter;
 use crate::offload::Offload;
-use crate::raft::{Answers, Entry, Group, LogId, Snapshot, SnapshotMeta, StoredMembership};
+use crate::raft::{
+    Answers, Entry, Group, LogId, Snapshot, SnapshotMeta, StoredMembership, start_level,
+};
 use crate::roster::Roster;
 use crate::snapshot::Source;
 use crate::spill::Spiller;
@@ -143,6 +145,11 @@ impl Machine {
         let decided = match payload {
             EntryPayload::Blank => Decided::default(),
             EntryPayload::Membership(membership) => {
+                if self.applied.is_none() {
+                    let level = start_level(&membership);
+                    let started = self.shard.state.ledger().start_at_level(level);
+                    started.map_err(|unknown| self.too_old(log_id.index, unknown))?;
+                }
                 self.crew.next(&membership).committed();
                 self.take_membership(StoredMembership::new(Some(log_id), membership));
                 Decided::default()
@@ -169,18 +176,22 @@ impl Machine {
         Traffic::of_batch(bytes).reaches(Moment::Committed);
         self.evict();
         let fetched = self.fetch(&batch).await?;
-        // Nothing else changes the ledger, and this one is not used again after a panic.
+        // Nothing else changes the ledger, and this one is not used again after a panic. Release
+        // builds abort on a panic, so only bugs may take that path.
         let applied = catch_unwind(AssertUnwindSafe(|| {
-            self.shard.state.ledger().apply(index, &batch, &fetched)
+            self.shard.state.ledger().try_apply(index, &batch, &fetched)
         }));
-        let decided = applied.map_err(|panic| {
-            let newer =
-                |unknown: &LevelUnknown| StopReason::Newer { shard, index, unknown: *unknown };
-            let bug = || StopReason::Ledger { shard, index, why: words(panic.as_ref()).into() };
-            self.shard.fail(panic.downcast_ref().map_or_else(bug, newer))
+        let applied = applied.map_err(|panic| {
+            self.shard.fail(StopReason::Ledger { shard, index, why: words(panic.as_ref()).into() })
         })?;
+        let decided = applied.map_err(|unknown| self.too_old(index, unknown))?;
         self.look_for_state_cut();
         Ok(decided)
+    }
+
+    /// Stops the node at an entry that brings a feature level which this release does not know.
+    fn too_old(&self, index: u64, unknown: LevelUnknown) -> io::Error {
+        self.shard.fail(StopReason::Newer { shard: self.shard.number, index, unknown })
     }
 
     /// Keeps what a state cut found in the batch that was applied just now, with the volumes that belong to it: another

@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use ledger::Decided;
+use ledger::directory::LEVEL_FIRST;
 use openraft::async_runtime::WatchReceiver;
 use openraft::impls::leader_id_std;
 use openraft::type_config::alias;
@@ -94,12 +95,35 @@ pub(crate) struct Answers {
 pub use crate::log::DiskId;
 
 /// A node, as a group's membership records it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Eq, Serialize, Deserialize)]
 pub(crate) struct Member {
     /// Where it listens for its peers.
     pub(crate) address: String,
     /// Its data directory. A node that comes back with another one has lost what it promised.
     pub(crate) disk: DiskId,
+    /// The feature level that the group was created at. A group's first entry is always its
+    /// membership, so the level travels in it, and is in force before any request. Only log entries
+    /// store it ([`crate::codec`]); a checkpoint has the level in its ledger.
+    #[serde(skip)]
+    pub(crate) start_level: Option<u32>,
+}
+
+impl Member {
+    pub(crate) const fn new(address: String, disk: DiskId) -> Self {
+        Self { address, disk, start_level: None }
+    }
+}
+
+/// Ignores the start level: a membership is the same whether it came from the log or a checkpoint.
+impl PartialEq for Member {
+    fn eq(&self, other: &Self) -> bool {
+        self.address == other.address && self.disk == other.disk
+    }
+}
+
+/// The feature level that a group starts at, if this is its first membership.
+pub(crate) fn start_level(membership: &Membership) -> u32 {
+    membership.nodes().find_map(|(_, member)| member.start_level).unwrap_or(LEVEL_FIRST)
 }
 
 pub(crate) type AppendEntriesRequest = openraft::raft::AppendEntriesRequest<Group>;

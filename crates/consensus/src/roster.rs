@@ -14,7 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
-use ledger::Shards;
+use ledger::directory::LEVEL_FIRST;
+use ledger::{LEVEL_MAX, Shards};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
@@ -78,6 +79,8 @@ pub(crate) struct Roster {
     /// Addresses that an operator named, of nodes that no membership names yet.
     introduced: RwLock<BTreeMap<u64, String>>,
     known: RwLock<Known>,
+    /// The greatest feature level that each configured node knows, by its last greeting.
+    levels: RwLock<BTreeMap<u64, u32>>,
     /// How often anything has changed.
     changes: watch::Sender<u64>,
 }
@@ -90,7 +93,8 @@ impl Roster {
         known: Known,
     ) -> Self {
         let (introduced, known) = (RwLock::default(), RwLock::new(known));
-        Self { node, disk, shards, configured, introduced, known, changes: watch::Sender::new(0) }
+        let (levels, changes) = (RwLock::default(), watch::Sender::new(0));
+        Self { node, disk, shards, configured, introduced, known, levels, changes }
     }
 
     /// Tells of every change of what is known.
@@ -223,6 +227,15 @@ impl Roster {
         self.configured.keys().copied()
     }
 
+    /// The greatest feature level that all configured nodes know. A node that has not greeted this
+    /// one, or whose greeting names no level, counts as knowing the first only.
+    pub(crate) fn common_level(&self) -> u32 {
+        let levels = self.levels.read().unwrap_or_else(PoisonError::into_inner);
+        let others = self.configured().filter(|node| *node != self.node);
+        let known = others.map(|node| levels.get(&node).copied().unwrap_or(LEVEL_FIRST));
+        known.fold(LEVEL_MAX, u32::min).max(LEVEL_FIRST)
+    }
+
     /// Where a node listens. What the operator configured here wins over what was recorded when it joined.
     pub(crate) fn address(&self, node: u64) -> Option<String> {
         if let Some(configured) = self.configured.get(&node) {
@@ -270,6 +283,7 @@ impl Roster {
             lane,
             shards: self.shards.count().into(),
             protocol: PROTOCOL,
+            level_max: LEVEL_MAX,
         }
     }
 
@@ -308,7 +322,14 @@ impl Roster {
         if is_strange || node == self.node {
             return Err(TurnedAway::UnknownNode(node));
         }
-        if self.is_welcome(node, disk) { Ok(disk) } else { Err(TurnedAway::OtherDisk(node)) }
+        if !self.is_welcome(node, disk) {
+            return Err(TurnedAway::OtherDisk(node));
+        }
+        if self.configured.contains_key(&node) {
+            let mut levels = self.levels.write().unwrap_or_else(PoisonError::into_inner);
+            levels.insert(node, greeting.level_max);
+        }
+        Ok(disk)
     }
 }
 
@@ -324,6 +345,18 @@ mod tests {
         let disk = [u8::try_from(node).unwrap(); 16];
         let configured = (Shards::new(4).unwrap(), configured);
         Roster::new(node, disk, configured, Known::default())
+    }
+
+    #[test]
+    fn a_new_cluster_starts_at_the_level_of_its_oldest_node() {
+        let own = roster(1);
+        let greet = |node, level_max| {
+            own.admit_dialler(&Greeting { level_max, ..roster(node).greeting(1, LANE) }).unwrap();
+            own.common_level()
+        };
+        assert_eq!(greet(2, LEVEL_MAX + 1), LEVEL_FIRST, "node 3 is not known yet");
+        assert_eq!(greet(3, LEVEL_MAX + 1), LEVEL_MAX);
+        assert_eq!(greet(3, 0), LEVEL_FIRST, "the first release names no level");
     }
 
     #[test]
@@ -354,7 +387,7 @@ mod tests {
     }
 
     fn record_at(roster: &Roster, index: u64, node: u64, disk: u8) {
-        let member = Member { address: format!("old-{node}:1"), disk: [disk; 16] };
+        let member = Member::new(format!("old-{node}:1"), [disk; 16]);
         let membership = openraft::Membership::new(
             vec![BTreeSet::from([node])],
             BTreeMap::from([(node, member)]),

@@ -9,6 +9,7 @@ use crate::channels::Message;
 use crate::cold::{ColdName, KeptOutcome};
 use crate::commands::Dispatch;
 use crate::cuts::Extent;
+use crate::directory::LevelUnknown;
 use crate::event::Numbering;
 use crate::fetched::Fetched;
 use crate::hold::{HoldChange, HoldState};
@@ -27,12 +28,31 @@ pub const TIMERS_PER_BATCH_MAX: usize = 256;
 const PREFETCHED: usize = 128;
 
 impl Ledger {
+    /// [`Self::try_apply`] for a log that this build wrote itself, as in tests and benchmarks.
+    ///
+    /// # Panics
+    /// As [`Self::try_apply`], and where that returns an error.
+    pub fn apply(&mut self, index: u64, batch: &Batch, fetched: &Fetched) -> Decided {
+        self.try_apply(index, batch, fetched)
+            .expect("the log has only levels that this build knows")
+    }
+
     /// Applies one committed batch: one answer per request, in order, and the outcomes that earlier ones waited for.
+    ///
+    /// # Errors
+    /// When a request raises the feature level above what this release knows. Nothing after that
+    /// request is applied, now or later: the replica must stop.
     ///
     /// # Panics
     /// When the log itself is wrong: an index that does not grow, or records fetched for another state. A replica that
     /// sees that must stop, not answer. So must one on which a control account has something else than its open orders (I7).
-    pub fn apply(&mut self, index: u64, batch: &Batch, fetched: &Fetched) -> Decided {
+    pub fn try_apply(
+        &mut self,
+        index: u64,
+        batch: &Batch,
+        fetched: &Fetched,
+    ) -> Result<Decided, LevelUnknown> {
+        self.unknown_level.map_or(Ok(()), Err)?;
         assert!(index > self.index, "entry {index} after entry {}", self.index);
         assert_eq!(
             fetched.evictions, self.evictions,
@@ -50,17 +70,15 @@ impl Ledger {
         self.cuts.pass(self.now);
         self.pass_image();
 
-        let answers = batch
-            .items()
-            .zip(0_u16..)
-            .map(|((request, fingerprint), position)| {
-                let done = usize::from(position);
-                if done.is_multiple_of(PREFETCHED) {
-                    self.prefetch(batch.requests().iter().skip(done).take(PREFETCHED));
-                }
-                self.apply_once(position, request, fingerprint, fetched)
-            })
-            .collect();
+        let mut answers = Vec::with_capacity(batch.requests().len());
+        for ((request, fingerprint), position) in batch.items().zip(0_u16..) {
+            let done = usize::from(position);
+            if done.is_multiple_of(PREFETCHED) {
+                self.prefetch(batch.requests().iter().skip(done).take(PREFETCHED));
+            }
+            answers.push(self.apply_once(position, request, fingerprint, fetched));
+            self.unknown_level.map_or(Ok(()), Err)?;
+        }
         self.expire_due();
         let settled = self.settle_due(batch.requests().len());
         self.tell_due();
@@ -74,7 +92,7 @@ impl Ledger {
         let errands = std::mem::take(&mut self.errands);
         let reported = std::mem::take(&mut self.reported);
         let sent_to = self.channels.take_sent_to();
-        Decided { answers, finals, sent_to, shares, settled, errands, reported }
+        Ok(Decided { answers, finals, sent_to, shares, settled, errands, reported })
     }
 
     /// Calls `ask` for every record that the batch names and memory lacks. The caller looks them up in the volumes and

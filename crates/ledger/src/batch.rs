@@ -29,6 +29,7 @@ use crate::directory::{LEVEL_FIRST, Name, Record};
 use crate::hash;
 use crate::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::key::{Key, Operation, ScopedKey};
+use crate::order::Products;
 use crate::retention::RETENTION_MS;
 
 /// Requests in one batch at the most: where the price of a log entry has become small, and its delay has not yet.
@@ -317,10 +318,13 @@ impl Command {
         }
     }
 
-    /// From which feature level on it is known. Below it, nobody proposes it.
+    /// The feature level that it needs. Below that level, nobody proposes it.
     #[must_use]
-    pub const fn level(&self) -> u32 {
+    pub fn level(&self, products: &dyn Products) -> u32 {
         match self {
+            Self::Make { order, terms, .. } => products.terms_level(*order, terms),
+            Self::Act { order, action } => products.action_level(*order, action),
+            Self::Allow(allowed) => allowed.command.level(products),
             Self::Open { .. }
             | Self::Freeze { .. }
             | Self::Unfreeze { .. }
@@ -338,10 +342,7 @@ impl Command {
             | Self::Report { .. }
             | Self::WholeCut { .. }
             | Self::StateCut { .. }
-            | Self::Make { .. }
-            | Self::Act { .. }
             | Self::Deny { .. }
-            | Self::Allow(_)
             | Self::Defer(_) => LEVEL_FIRST,
             #[cfg(next_level)]
             Self::Extend { .. } => LEVEL_EXTEND,

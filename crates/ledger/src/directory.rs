@@ -16,7 +16,7 @@
 //! - Each change has a version of its own, greater than all before it: whoever has seen everything up to one version needs
 //!   only what came later.
 //! - A table that is in force, or will be within the hour, never changes.
-//! - The feature level only rises, one at a time, and never above what every node's release knows.
+//! - The feature level is set when the cluster is created. It then only rises, one at a time, and never above what every node's release knows.
 
 mod record;
 
@@ -51,11 +51,21 @@ pub const TABLES_AGE_MS_MAX: u64 = TABLE_NOTICE_MS;
 /// How often the meta group tells the shards the time: several of these may be missed.
 pub const TELL_EVERY_MS: u64 = 10 * 60 * 1_000;
 
-/// The feature level of a cluster in which nobody has raised it.
+/// The feature level of the first release, and of any state that records none.
 pub const LEVEL_FIRST: u32 = 1;
 
-/// The greatest feature level that this release knows.
-pub const LEVEL_MAX: u32 = if cfg!(next_level) { 2 } else { 1 };
+/// The second feature level. Rules name the level that introduced them, never [`LEVEL_MAX`].
+pub const LEVEL_2: u32 = 2;
+
+/// The newest feature level that an ordinary build has.
+const LEVEL_NEWEST: u32 = LEVEL_2;
+
+/// The level of the `next_level` test build, which stands in for a future release.
+#[cfg(next_level)]
+pub const LEVEL_NEXT: u32 = LEVEL_NEWEST + 1;
+
+/// The greatest feature level that this build knows. A new cluster starts at it.
+pub const LEVEL_MAX: u32 = if cfg!(next_level) { LEVEL_NEWEST + 1 } else { LEVEL_NEWEST };
 
 /// A feature level that this release does not know: what was decided since it was raised would be read wrongly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

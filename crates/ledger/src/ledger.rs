@@ -9,7 +9,7 @@ use crate::channels::{Channel, Channels, Numbered, PeerSet, Refusal};
 use crate::cold::{ColdName, ColdValue, KeptOutcome};
 use crate::cut_image::CutImage;
 use crate::cuts::{Cut, Cuts};
-use crate::directory::Directory;
+use crate::directory::{Directory, LevelUnknown};
 use crate::event::Numbering;
 use crate::fetched::Fetched;
 use crate::hash;
@@ -81,6 +81,8 @@ pub struct Ledger {
     pub(crate) directory: Arc<Directory>,
     /// Whether the batch that is being applied has heard from the meta group.
     pub(crate) heard_meta: bool,
+    /// The level that stopped apply, because this release does not know it. Not part of the state.
+    pub(crate) unknown_level: Option<LevelUnknown>,
     /// Memory, and no state: not in the digest, not in an image of the ledger.
     pub(crate) cut_image: Option<Arc<CutImage>>,
     /// What the last state cut found, until somebody takes it. Memory, and no state.
@@ -121,6 +123,7 @@ impl Ledger {
             cuts: Cuts::default(),
             directory: Arc::default(),
             heard_meta: false,
+            unknown_level: None,
             cut_image: None,
             state_image: None,
             finals: Vec::new(),

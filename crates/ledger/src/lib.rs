@@ -96,8 +96,8 @@ pub use journal::{JournalKind, Posting, PostingKey};
 pub use key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
 pub use ledger::{Books, Ledger};
 pub use order::{
-    BODY_BYTES_MAX, Clearing, Draw, Making, NOTE_BYTES_MAX, Occasion, Order, PAYMENTS_MAX, Payout,
-    Present, Products, RefundWatch, Report, Spending, Step,
+    BODY_BYTES_MAX, Clearing, Draw, Making, NOTE_BYTES_MAX, NoProducts, Occasion, Order,
+    PAYMENTS_MAX, Payout, Present, Products, RefundWatch, Report, Spending, Step,
 };
 pub use outcome::{Answer, Decided, Outcome, Posted, Said};
 pub use plant::Plant;

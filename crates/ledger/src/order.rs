@@ -40,7 +40,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::account::AccountKind;
 use crate::amount::{Amount, Currency};
 use crate::batch::{Command, LEGS_MAX};
-use crate::directory::Directory;
+use crate::directory::{Directory, LEVEL_FIRST};
 use crate::hold::{Hold, HoldChange};
 use crate::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::journal::{JournalKind, Posting};
@@ -282,6 +282,12 @@ pub struct Present<'a> {
 }
 
 impl<'a> Present<'a> {
+    /// The feature level in force. A new rule, timer or stored field applies only from its level on.
+    #[must_use]
+    pub fn level(self) -> u32 {
+        self.directory.level()
+    }
+
     /// The shard's open orders of a group ([`Products::group`]), in the order of their ids.
     pub fn group(self, name: u128) -> impl Iterator<Item = &'a Order> {
         self.orders.group(name)
@@ -301,6 +307,22 @@ pub trait Products: Debug + Send + Sync {
         present: Present<'_>,
     ) -> Result<Step, Rejection>;
 
+    /// The feature level that an order with these terms needs. Below it, the ledger does not show
+    /// them to the product. Bytes that cannot be decoded need the first level.
+    fn terms_level(&self, _order: OrderId, _terms: &[u8]) -> u32 {
+        LEVEL_FIRST
+    }
+
+    /// The same for an action.
+    fn action_level(&self, _order: OrderId, _action: &[u8]) -> u32 {
+        LEVEL_FIRST
+    }
+
+    /// The feature level that an event needs. Below it, the ledger drops the report.
+    fn event_level(&self, _event: &[u8]) -> u32 {
+        LEVEL_FIRST
+    }
+
     /// What becomes of a charge when somebody gives a share back ([`OrderId::return_payee`]). The money is not in its balance yet.
     ///
     /// # Errors
@@ -309,7 +331,7 @@ pub trait Products: Debug + Send + Sync {
         &self,
         _charge: &Order,
         _share: (AccountId, Amount),
-        _now: Time,
+        _present: Present<'_>,
     ) -> Result<Step, Rejection> {
         Err(Rejection::OrderNotPayable)
     }
@@ -322,7 +344,7 @@ pub trait Products: Debug + Send + Sync {
         &self,
         _charge: &Order,
         _refund: (AccountId, Amount),
-        _now: Time,
+        _present: Present<'_>,
     ) -> Result<Step, Rejection> {
         Err(Rejection::OrderNotPayable)
     }
@@ -399,7 +421,7 @@ pub trait Products: Debug + Send + Sync {
 
 /// A ledger without products: nobody makes an order there.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct NoProducts;
+pub struct NoProducts;
 
 impl Products for NoProducts {
     fn decide(&self, _: &Order, _: Occasion<'_>, _: Present<'_>) -> Result<Step, Rejection> {

@@ -14,8 +14,8 @@ use ledger::directory::{
     RECORDS_MAX, Record, TABLE_BYTES_MAX, TABLE_NOTICE_MS, TELL_EVERY_MS, TenantRecord,
 };
 use ledger::{
-    AccountId, AccountKind, Answer, Books, Command, Currency, Key, Message, Rejection, Request,
-    Said, Shards, TenantId, Time,
+    AccountId, AccountKind, Answer, Batch, Books, Command, Currency, Key, LEVEL_MAX, LevelUnknown,
+    Message, Rejection, Request, Said, Shards, TenantId, Time,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -329,11 +329,58 @@ fn the_level_waits_for_every_node() {
     assert_eq!(raise(&mut cluster), Err(Rejection::LevelNotReady { level: 2, node: 2 }));
     assert_eq!(cluster.meta().ledger.directory().level(), LEVEL_FIRST);
     cluster.report(Name::Node(2), retired(2)).unwrap();
-    // Every node is ready; this release itself is not, and it stops before it parts from the others.
-    if ledger::LEVEL_MAX == LEVEL_FIRST {
-        let raised = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| raise(&mut cluster)));
-        let why = raised.unwrap_err();
-        assert_eq!(why.downcast_ref(), Some(&ledger::LevelUnknown { level: 2 }));
+    let placement = Placement { index: 1, voters: vec![1, 3], learners: vec![4] };
+    cluster.report(Name::Shard(0), Record::Placement(placement)).unwrap();
+    let unreported = Rejection::LevelNotReady { level: 2, node: 4 };
+    assert_eq!(raise(&mut cluster), Err(unreported), "its release is not known");
+    cluster.report(Name::Node(4), node(4, 2)).unwrap();
+    assert_eq!(raise(&mut cluster), Ok(()));
+    cluster.settle();
+    assert!(cluster.groups.iter().all(|group| group.ledger.directory().level() == 2));
+}
+
+#[test]
+fn a_new_group_starts_at_its_level_and_the_meta_group_tells_every_shard() {
+    let mut cluster = Cluster::new();
+    let digest = cluster.meta().ledger.digest();
+    cluster.meta().ledger.start_at_level(LEVEL_FIRST).unwrap();
+    assert_eq!(cluster.meta().ledger.digest(), digest, "level 1 leaves no trace");
+
+    for group in [0, META] {
+        let ledger = &mut cluster.groups[usize::from(group)].ledger;
+        ledger.start_at_level(LEVEL_MAX).unwrap();
+        assert_eq!(ledger.directory().level(), LEVEL_MAX);
+        ledger.audit().unwrap();
+    }
+    cluster.report(Name::Node(1), node(1, LEVEL_MAX)).unwrap();
+    cluster.settle();
+    for shard in 0..SHARDS {
+        assert_eq!(cluster.for_shards(shard), cluster.for_shards(META));
+        cluster.groups[usize::from(shard)].ledger.audit().unwrap();
+    }
+}
+
+/// Release builds abort on a panic, so this has to be an error for the node to say why it stops.
+#[test]
+fn an_unknown_level_is_an_error_and_nothing_after_it_is_applied() {
+    let level = LEVEL_MAX + 1;
+    let unknown = LevelUnknown { level };
+    let mut cluster = Cluster::new();
+    let ledger = &mut cluster.meta().ledger;
+    assert_eq!(ledger.start_at_level(level), Err(unknown));
+
+    ledger.start_at_level(LEVEL_MAX).unwrap();
+    let commands = [
+        report(Name::Node(1), node(1, level)),
+        direct(Name::Level, Record::Level(level)),
+        report(Name::Node(2), node(2, level)),
+    ];
+    let request = |command| Request { key: Key::from_u128(1), tenant: OPERATOR, command };
+    let batch = Batch::new(START, commands.map(request).into()).unwrap();
+    for index in [1, 2] {
+        let fetched = ledger.begin_fetch();
+        assert_eq!(ledger.try_apply(index, &batch, &fetched).err(), Some(unknown));
+        assert_eq!((ledger.index(), ledger.directory().nodes().count()), (1, 1));
     }
 }
 

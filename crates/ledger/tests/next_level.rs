@@ -11,8 +11,8 @@ use ledger::batch::put_record;
 use ledger::directory::{Name, Record};
 use ledger::{
     AccountId, AccountKind, Amount, Batch, Books, Command, Currency, HOLD_MS_AT_ONCE_MAX, HoldId,
-    HoldState, Key, LEVEL_EXTEND, LEVEL_MAX, Ledger, Message, Outcome, Rejection, Request, Restore,
-    Shards, Slot, TenantId, Time,
+    HoldState, Key, LEVEL_EXTEND, LEVEL_MAX, Ledger, Message, NoProducts, Outcome, Rejection,
+    Request, Restore, Shards, Slot, TenantId, Time,
 };
 
 const DAY_MS: u64 = 86_400_000;
@@ -94,7 +94,7 @@ fn below_its_level_nothing_has_changed() {
     let too_early = Rejection::LevelNotReady { level: LEVEL_EXTEND.into(), node: 0 };
     assert_eq!(shard.extend(1, DAY_MS), Err(too_early));
     let extend = Command::Extend { hold: hold(1), timeout_ms: DAY_MS };
-    assert_eq!(extend.level(), LEVEL_EXTEND);
+    assert_eq!(extend.level(&NoProducts), LEVEL_EXTEND);
 }
 
 #[test]

@@ -121,7 +121,8 @@ fn what_the_directory_was_told_outlives_every_process() {
         out.contains("\"month_free_minor\": 2000000") && err.contains("built in"),
         "{out}{err}"
     );
-    assert_eq!(guarded.run("directory raise-level 2", &root).0, 3, "no release knows it yet");
+    let raise = format!("directory raise-level {}", ledger::LEVEL_MAX + 1);
+    assert_eq!(guarded.run(&raise, &root).0, 3, "no release knows it yet");
 
     guarded.done("keys revoke shop", &root);
     until("the key is void", || (guarded.run("balance acc_till", &shop).0 == 77).then_some(()));

@@ -2,13 +2,13 @@
 
 use ledger::{
     AccountId, AccountKind, Amount, Command, Currency, Hold, HoldChange, Occasion, Order, OrderId,
-    Payout, Posted, Posting, Present, Products, RefundWatch, Rejection, Report, Step, Time,
-    TransferId, codec, unclaimed,
+    Payout, Posted, Posting, Present, Products, RefundWatch, Rejection, Report, Step, TransferId,
+    codec, unclaimed,
 };
 
 use crate::appended::Appended;
 use crate::event::Happened;
-use crate::{customer, endpoint, envelope, merchant, offer, repayment, risk};
+use crate::{customer, endpoint, envelope, level, merchant, offer, repayment, risk};
 
 /// Everything that the business does with orders.
 #[derive(Clone, Copy, Debug)]
@@ -24,7 +24,7 @@ impl Products for Business {
         let now = present.now;
         match order.kind() {
             AccountKind::Envelope => envelope::decide(order, occasion, now),
-            AccountKind::Offer => offer::decide(order, occasion, now),
+            AccountKind::Offer => offer::decide(order, occasion, present),
             AccountKind::Repayment => repayment::decide(order, occasion, present),
             AccountKind::Charge => merchant::decide(order, occasion, present),
             AccountKind::Customer => customer::decide(order, occasion, present),
@@ -44,22 +44,34 @@ impl Products for Business {
         }
     }
 
+    fn terms_level(&self, order: OrderId, terms: &[u8]) -> u32 {
+        level::of_terms(order, terms)
+    }
+
+    fn action_level(&self, order: OrderId, action: &[u8]) -> u32 {
+        level::of_action(order, action)
+    }
+
+    fn event_level(&self, event: &[u8]) -> u32 {
+        level::of_event(event)
+    }
+
     fn share_returned(
         &self,
         charge: &Order,
         share: (AccountId, Amount),
-        now: Time,
+        present: Present<'_>,
     ) -> Result<Step, Rejection> {
-        merchant::take_back(charge, share, now)
+        merchant::take_back(charge, share, present.now)
     }
 
     fn refund_funded(
         &self,
         charge: &Order,
         refund: (AccountId, Amount),
-        now: Time,
+        present: Present<'_>,
     ) -> Result<Step, Rejection> {
-        merchant::fund_refund(charge, refund, now)
+        merchant::fund_refund(charge, refund, present.now)
     }
 
     fn made_again(

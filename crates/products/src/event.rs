@@ -247,6 +247,12 @@ pub enum Happened {
         /// How much it is about.
         amount: Amount,
     },
+    /// An offer still waits for its receiver. Test build only; keep it last.
+    #[cfg(next_level)]
+    OfferWaiting {
+        /// How much it offers.
+        amount: Amount,
+    },
 }
 
 impl Happened {

@@ -15,6 +15,7 @@ pub mod division;
 pub mod endpoint;
 pub mod envelope;
 mod event;
+mod level;
 pub mod merchant;
 pub mod offer;
 mod rate;

@@ -9,9 +9,13 @@
 //!
 //! Its receiver hears when it was paid, and both hear how it ended.
 
+#[cfg(next_level)]
+mod reminder;
+
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Occasion, Order, OrderId, Payout, Rejection, Step, Time, codec,
+    AccountId, AccountKind, Amount, Occasion, Order, OrderId, Payout, Present, Rejection, Step,
+    Time, codec,
 };
 
 use crate::event::Happened;
@@ -43,6 +47,9 @@ pub enum Action {
     },
     /// It goes back to its sender.
     Return,
+    /// Reminds its receiver. Test build only; keep it last.
+    #[cfg(next_level)]
+    Remind,
 }
 
 /// Where an offer is in its life.
@@ -111,6 +118,8 @@ pub(crate) fn receiver(action: &[u8]) -> Option<AccountId> {
     match codec::get_hot(action).ok()? {
         Action::Accept { receiver } => Some(receiver),
         Action::Return => None,
+        #[cfg(next_level)]
+        Action::Remind => None,
     }
 }
 
@@ -121,8 +130,19 @@ pub(crate) fn awaits(order: &Order) -> Option<AccountId> {
 }
 
 /// What becomes of an offer.
-pub(crate) fn decide(order: &Order, occasion: Occasion<'_>, now: Time) -> Result<Step, Rejection> {
+pub(crate) fn decide(
+    order: &Order,
+    occasion: Occasion<'_>,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let now = present.now;
     match occasion {
+        #[cfg(next_level)]
+        Occasion::Paid { payer, amount } if present.level() >= ledger::directory::LEVEL_NEXT => {
+            pay(Body::of(order), (payer, amount), now).map(|step| reminder::schedule(step, now))
+        }
+        #[cfg(next_level)]
+        Occasion::Due if now < Body::of(order).expires_at => Ok(reminder::send(Body::of(order))),
         Occasion::Made { terms, chance: _ } => make(terms, now),
         Occasion::Paid { payer, amount } => pay(Body::of(order), (payer, amount), now),
         Occasion::Asked(action) => {
@@ -169,6 +189,8 @@ fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
         return Err(Rejection::OfferForAnother);
     }
     match (body.state, action) {
+        #[cfg(next_level)]
+        (_, Action::Remind) => reminder::ask(body, now),
         (State::Unpaid, Action::Accept { .. } | Action::Return) => Err(Rejection::OrderNotFound),
         (State::Accepted, Action::Accept { .. }) | (State::Returned, Action::Return) => {
             Ok(Step::answer(order, 0))

@@ -12,8 +12,11 @@
 use std::fmt::Debug;
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, codec, unclaimed};
-use products::{Appended, Happened, customer, endpoint, envelope, merchant, offer, repayment};
+use ledger::directory::LEVEL_FIRST;
+use ledger::{AccountId, AccountKind, OrderId, Products, Slot, codec, unclaimed};
+use products::{
+    Appended, Business, Happened, customer, endpoint, envelope, merchant, offer, repayment,
+};
 
 const GOLDEN: &str = include_str!("golden/level-1.txt");
 
@@ -80,6 +83,24 @@ fn level_1_records_keep_their_bytes_and_their_meaning() {
         let mut rest = words(&actual);
         let lost = words(text).find(|word| !rest.any(|found| found == *word));
         assert_eq!(lost, None, "{kind} is decoded differently\n was: {text}\n now: {actual}");
+    }
+}
+
+#[test]
+fn level_1_records_need_no_higher_level() {
+    for Sample { kind, bytes, text } in samples() {
+        let (product, record) = kind.split_once('/').unwrap_or(("", kind));
+        let order = || {
+            let is_named = |kind: &AccountKind| format!("{kind:?}").eq_ignore_ascii_case(product);
+            OrderId::new(AccountKind::CONTROLS.into_iter().find(is_named).unwrap(), 1, Slot::of(0))
+        };
+        let level = match record {
+            "terms" => Business.terms_level(order(), &bytes),
+            "action" => Business.action_level(order(), &bytes),
+            "event" => Business.event_level(&bytes),
+            _ => continue,
+        };
+        assert_eq!(level, LEVEL_FIRST, "{kind}: {text}");
     }
 }
 

@@ -409,6 +409,8 @@ impl Effects {
             let (after, to) = match codec::get_hot(action).expect("a client wrote it") {
                 offer::Action::Accept { receiver } => ((true, returned), receiver),
                 offer::Action::Return => ((accepted, true), *sender),
+                #[cfg(next_level)]
+                offer::Action::Remind => continue,
             };
             if self.offers.insert(*order, after) != Some(after) {
                 self.moves(order.payee(), to, *amount);

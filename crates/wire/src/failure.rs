@@ -47,7 +47,9 @@ pub enum Failure {
     #[error("the shard has not heard from the meta group for an hour")]
     TablesStale,
     /// No log holds the request. Operators: raise the feature level, once every node's release knows it.
-    #[error("the cluster's feature level is too low for the request")]
+    #[error(
+        "the cluster's feature level is too low for the request; an operator raises it with `paycore cluster raise-level`"
+    )]
     LevelTooLow,
     /// No log holds the request. Try again later: the card's bank has to be asked first.
     #[error("the card's bank does not answer")]

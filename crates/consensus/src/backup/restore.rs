@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ledger::directory::{NodeRecord, Placement};
-use ledger::{Books, LEVEL_MAX, Ledger};
+use ledger::{Books, Ledger};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::Folder;
@@ -160,9 +160,12 @@ impl Beginning<'_> {
         checkpoints: &Checkpoints,
         meta: &Meta,
     ) -> Result<(), StoreError> {
+        // Every node must write the same records, whichever release restores it. Each reports the
+        // level that it really knows when it starts.
+        let level_max = ledger.directory().level();
         let record = |(node, member): (u64, Member)| {
-            let Member { address, disk } = member;
-            (node, NodeRecord { disk, address, level_max: LEVEL_MAX, is_retired: false })
+            let Member { address, disk, .. } = member;
+            (node, NodeRecord { disk, address, level_max, is_retired: false })
         };
         let nodes = self.config.peers.keys().map(|node| record((*node, self.member(*node))));
         let placement = |(group, folder): (u16, &Folder)| {
@@ -191,7 +194,7 @@ impl Beginning<'_> {
 
     fn member(&self, node: u64) -> Member {
         let address = self.config.peers.get(&node).cloned().unwrap_or_default();
-        Member { address, disk: self.birth.disk(node) }
+        Member::new(address, self.birth.disk(node))
     }
 
     /// Writes down whom the node knows: everybody, and that the cluster exists.

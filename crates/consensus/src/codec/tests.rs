@@ -12,7 +12,7 @@ use crate::raft::{AppendEntriesRequest, Member, Vote};
 use crate::roster::Known;
 
 fn membership() -> openraft::Membership<u64, Member> {
-    let member = Member { address: "10.0.0.1:7000".into(), disk: [3; 16] };
+    let member = Member::new("10.0.0.1:7000".into(), [3; 16]);
     let nodes: BTreeMap<u64, Member> = [(1, member.clone()), (2, member)].into();
     openraft::Membership::new(vec![BTreeSet::from([1, 2])], nodes).unwrap()
 }
@@ -34,6 +34,20 @@ fn entries_are_read_as_they_were_written() {
     }
     assert!(decode_entry(1, &Bytes::from_static(&[1, 2, 3])).is_err(), "shorter than a term");
     assert!(decode_payload(&Bytes::from_static(&[MEMBERSHIP, FORMAT, 1])).is_err());
+}
+
+#[test]
+fn a_start_level_is_stored_only_above_the_first() {
+    let payload = |start_level| {
+        let member = Member { start_level, ..Member::default() };
+        let voters = vec![BTreeSet::from([1])];
+        let membership = openraft::Membership::new(voters, BTreeMap::from([(1, member)])).unwrap();
+        encode_payload(&EntryPayload::Membership(membership))
+    };
+    assert_eq!(payload(Some(1)), payload(None));
+    let stored = payload(Some(7));
+    assert_eq!(stored.get(..6), Some(&[0xff, 2, 7, 0, 0, 0][..]));
+    assert_eq!(encode_payload(&decode_payload(&stored).unwrap()), stored);
 }
 
 #[test]

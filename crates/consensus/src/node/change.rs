@@ -220,7 +220,7 @@ impl Site {
         let disk = self.reach(node).await?;
         Operation::LearnerReached.reached();
         let address = self.peers.roster.address(node).ok_or(ChangeError::Unreachable(node))?;
-        let members = BTreeMap::from([(node, Member { address, disk })]);
+        let members = BTreeMap::from([(node, Member::new(address, disk))]);
         let added = commit(host, ChangeMembers::AddNodes(members)).await?;
         Operation::LearnerMade.reached();
         Ok(added)

@@ -103,6 +103,8 @@ impl Node {
     /// All nodes must answer, not just a majority: the voters' data directories become part of the group, and a majority
     /// of empty ones beside a full one is no new cluster but a lost one.
     ///
+    /// A new group starts at the newest feature level that all these nodes know.
+    ///
     /// # Errors
     /// When the node stops meanwhile.
     pub async fn initialize(&self) -> Result<(), StopReason> {
@@ -300,10 +302,11 @@ impl Site {
         if !self.peers.roster.configured().all(has_answered) {
             return Readiness::Waiting;
         }
+        let start_level = Some(self.peers.roster.common_level());
         let members = voters(group, &self.config).into_iter().map(|node| {
             let disk = answers.get(&node).map_or(self.peers.roster.disk, |answer| answer.disk);
             let address = self.peers.roster.address(node).unwrap_or_default();
-            (node, Member { address, disk })
+            (node, Member { address, disk, start_level })
         });
         Readiness::Ready(members.collect())
     }

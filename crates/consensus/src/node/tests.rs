@@ -97,6 +97,35 @@ async fn without_a_majority_nothing_more_is_written() {
 }
 
 #[tokio::test]
+async fn a_new_group_starts_at_the_newest_level_and_stops_at_an_unknown_one() {
+    use ledger::directory::{Name, Record};
+    use ledger::{AccountId, Command, LEVEL_MAX, Message, Request, TenantId};
+
+    let cluster = Cluster::new(3, 1).await;
+    let opened = cluster.propose(0, &accounts()).await;
+    cluster.applied_everywhere(0, opened.index).await;
+    for id in 1..=3 {
+        let level = cluster.replica(id, 0).with_ledger(|ledger| ledger.directory().level());
+        assert_eq!(level, LEVEL_MAX);
+    }
+
+    let level = LEVEL_MAX + 1;
+    let raised = Message::Record { name: Name::Level, version: 1, record: Record::Level(level) };
+    let books = AccountId::from_u128(0);
+    let command = Command::Deliver { books, from: 1, acked: 0, message: Some((1, raised)) };
+    let request = Request { key: key(3, NOON), tenant: TenantId(0), command };
+    let bytes = Bytes::from(batch(NOON, vec![request]).encode().unwrap());
+    let leader = cluster.leader(0).await;
+    soon("it fails", cluster.replica(leader, 0).propose(bytes)).await.unwrap_err();
+    let mut stopped = cluster.nodes[&leader].node.stopped();
+    let reason =
+        soon("it stops", stopped.wait_for(Option::is_some)).await.unwrap().clone().unwrap();
+    let expected = format!("feature level {level} is not known to this release");
+    assert!(reason.to_string().contains(&expected), "{reason}");
+    assert_eq!(reason.advice(), "start the release that wrote it, or a newer one");
+}
+
+#[tokio::test]
 async fn a_full_disk_takes_no_more_and_still_answers() {
     // On one thread, as nodes run in production.
     let cluster = Cluster::new(1, 1).await;

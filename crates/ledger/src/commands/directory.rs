@@ -3,13 +3,11 @@
 //! The meta group decides; a shard takes what comes over the channel as it is.
 
 use std::collections::BTreeMap;
-use std::panic::panic_any;
 use std::sync::Arc;
 
 use crate::channels::Message;
 use crate::directory::{
-    Directory, Heard, LEVEL_MAX, LevelUnknown, Name, NodeRecord, Placement, Record,
-    TABLE_NOTICE_MS, TELL_EVERY_MS,
+    Directory, Heard, Name, NodeRecord, Placement, Record, TABLE_NOTICE_MS, TELL_EVERY_MS,
 };
 use crate::id::{TenantId, Time};
 use crate::ledger::Ledger;
@@ -91,21 +89,7 @@ impl Ledger {
                     Ok(())
                 }
             }
-            Name::Level => self.check_level(record),
-        }
-    }
-
-    fn check_level(&self, record: &Record) -> Result<(), Rejection> {
-        let Record::Level(level) = *record else { return Err(Rejection::InvalidCommand) };
-        if level != self.directory.level().saturating_add(1) {
-            return Err(Rejection::InvalidCommand);
-        }
-        let mut nodes = self.directory.nodes().filter(|(_, node)| !node.is_retired).peekable();
-        let nobody = nodes.peek().is_none();
-        match nodes.find(|(_, node)| node.level_max < level) {
-            Some((node, _)) => Err(Rejection::LevelNotReady { level: level.into(), node }),
-            None if nobody => Err(Rejection::LevelNotReady { level: level.into(), node: 0 }),
-            None => Ok(()),
+            Name::Level => self.check_raise(record),
         }
     }
 
@@ -189,9 +173,9 @@ impl Ledger {
         Ok(known != Some(record))
     }
 
-    fn write_record(&mut self, name: &Name, record: &Record) {
+    pub(super) fn write_record(&mut self, name: &Name, record: &Record) {
         let version = Arc::make_mut(&mut self.directory).write(name.clone(), record.clone());
-        check_known(record);
+        self.note_level(record);
         if name.is_for_shards() {
             let (name, record) = (name.clone(), record.clone());
             self.tell_shards(&Message::Record { name, version, record });
@@ -227,7 +211,7 @@ impl Ledger {
             (Message::Record { name, version, record }, true) => {
                 let directory = Arc::make_mut(&mut self.directory);
                 directory.take(name.clone(), *version, record.clone());
-                check_known(record);
+                self.note_level(record);
                 self.heard_meta = true;
             }
             (Message::Told(at), true) => {
@@ -242,16 +226,5 @@ impl Ledger {
             _ => return Err(Rejection::InvalidCommand),
         }
         Ok(())
-    }
-}
-
-/// # Panics
-/// With [`LevelUnknown`], when the level is above what this release knows: a replica that went on would part from the
-/// others.
-fn check_known(record: &Record) {
-    if let Record::Level(level) = record
-        && *level > LEVEL_MAX
-    {
-        panic_any(LevelUnknown { level: *level });
     }
 }

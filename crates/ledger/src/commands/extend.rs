@@ -10,7 +10,7 @@ use crate::ledger::Ledger;
 use crate::rejection::Rejection;
 
 /// The feature level from which on holds can be extended, and last at most [`HOLD_MS_AT_ONCE_MAX`] at once.
-pub const LEVEL_EXTEND: u32 = 2;
+pub const LEVEL_EXTEND: u32 = crate::directory::LEVEL_NEXT;
 
 /// How long a hold may last at once from [`LEVEL_EXTEND`] on: 30 days. Who needs it longer says so again.
 pub const HOLD_MS_AT_ONCE_MAX: u64 = 30 * 86_400_000;

@@ -9,6 +9,7 @@ mod dispatch;
 mod extend;
 mod forget;
 mod holds;
+mod level;
 mod made;
 mod orders;
 mod reports;

@@ -82,6 +82,7 @@ impl Ledger {
         if !is_products || !self.is_here(&id.payee()) {
             return Err(Rejection::InvalidCommand);
         }
+        let terms = self.terms_in_force(id, terms);
         if let Some(order) = self.any_order(&id, fetched) {
             if order.tenant != tenant {
                 return Err(Rejection::OrderExists);
@@ -156,6 +157,7 @@ impl Ledger {
     }
 
     fn decide_asked(&self, order: &Order, action: &[u8]) -> Result<Step, Rejection> {
+        let action = self.action_in_force(order.id, action);
         if order.kind() == AccountKind::Unclaimed {
             return unclaimed::ask(order, action);
         }
@@ -247,9 +249,9 @@ impl Ledger {
         let step = if credit == id.payee() {
             self.products.decide(order, Occasion::Paid { payer, amount }, self.present())
         } else if credit == id.refund_payee() {
-            self.products.refund_funded(order, (payer, amount), self.now)
+            self.products.refund_funded(order, (payer, amount), self.present())
         } else {
-            self.products.share_returned(order, (payer, amount), self.now)
+            self.products.share_returned(order, (payer, amount), self.present())
         };
         let step = step.map_err(|_| Rejection::OrderNotPayable)?;
         self.check_owner(order, &step).map_err(|_| Rejection::OrderNotPayable)?;
@@ -386,6 +388,9 @@ impl Ledger {
     /// Says what an order has to say: at once to who lives here, and over the channel to others.
     pub(crate) fn send_report(&mut self, order: &Order, Report { to, copy_to, what }: Report) {
         assert!(what.len() <= REPORT_BYTES_MAX, "{}: its report is too long", order.id);
+        if !self.is_event_in_force(&what) {
+            return;
+        }
         let Order { id: order, tenant, currency, .. } = *order;
         let what: Arc<[u8]> = what.into();
         for to in std::iter::once(to).chain(copy_to) {

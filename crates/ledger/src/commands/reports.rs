@@ -75,6 +75,7 @@ impl Ledger {
     pub(crate) fn report_hold(&mut self, hold: &Hold, change: HoldChange, minor: u64) {
         if let Ok(amount) = Amount::from_minor(minor)
             && let Some(Report { to, what, .. }) = self.products.held(hold, change, amount)
+            && self.is_event_in_force(&what)
         {
             let (order, what) = (OrderId::from_u128(to.to_u128()), what.into());
             self.hear(&Notice { order, tenant: hold.tenant, currency: hold.currency, to, what });
@@ -82,6 +83,9 @@ impl Ledger {
     }
 
     fn report_here(&mut self, order: OrderId, Report { to, what, .. }: Report) {
+        if !self.is_event_in_force(&what) {
+            return;
+        }
         let Ok(account) = self.payee(&to) else { return };
         let (tenant, currency) = (account.tenant, account.currency);
         self.hear(&Notice { order, tenant, currency, to, what: what.into() });

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::upgrade::next_release;
+use super::upgrade::{NEXT, next_release};
 use super::{SHARDS, alone, judge, operate, operate_supervised, placement, status};
 use crate::load::Load;
 use crate::support::Cluster;
@@ -72,7 +72,7 @@ fn random_steps_of_operating_a_cluster_while_the_bench_runs_lose_nothing() {
     let mut cluster = walk.cluster;
     if let Some(next) = next_release() {
         cluster.set_program(&next);
-        operate_supervised(&mut cluster, "upgrade 2");
+        operate_supervised(&mut cluster, &format!("upgrade {NEXT}"));
     }
     judge(load, &cluster);
 }

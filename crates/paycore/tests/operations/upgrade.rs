@@ -14,6 +14,10 @@ use crate::support::{BINARY, Cluster, until};
 /// Requests a second: enough that every shard works all the time.
 const RATE: u64 = 500;
 
+/// The level that the binary under test starts at, and the one that the next release adds.
+const NEWEST: u64 = ledger::LEVEL_MAX as u64;
+pub(crate) const NEXT: u64 = NEWEST + 1;
+
 /// The next release's binary, if there is one.
 pub(crate) fn next_release() -> Option<PathBuf> {
     let next = std::env::var_os("PAYCORE_NEXT_LEVEL")?;
@@ -36,11 +40,11 @@ fn a_release_is_rolled_out_and_back_and_out_again_while_the_bench_runs_and_nothi
 }
 
 fn roll_out_and_back(cluster: &mut Cluster, mut load: Load, till: &Till, next: &Path) {
-    refused(cluster, "raise-level 2", "LEVEL_NOT_READY");
+    refused(cluster, &format!("raise-level {NEXT}"), "LEVEL_NOT_READY");
 
     cluster.set_program(next);
-    assert_eq!(operate_supervised(cluster, "upgrade 2 --stay"), [1, 2, 3]);
-    assert_eq!(levels(cluster), [(1, 2); 3]);
+    assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT} --stay")), [1, 2, 3]);
+    assert_eq!(levels(cluster), [(NEWEST, NEXT); 3]);
     load.goes_on();
     // The new release does as the old one did, and says what it does not do yet.
     let hold = till.hold(cluster, "60d").unwrap();
@@ -48,14 +52,14 @@ fn roll_out_and_back(cluster: &mut Cluster, mut load: Load, till: &Till, next: &
 
     cluster.set_program(BINARY.as_ref());
     assert_eq!(with_hook(cluster, "restart", KILL), [1, 2, 3]);
-    assert_eq!(levels(cluster), [(1, 1); 3]);
-    refused(cluster, "raise-level 2", "LEVEL_NOT_READY");
+    assert_eq!(levels(cluster), [(NEWEST, NEWEST); 3]);
+    refused(cluster, &format!("raise-level {NEXT}"), "LEVEL_NOT_READY");
     load.goes_on();
 
     cluster.set_program(next);
-    assert_eq!(operate_supervised(cluster, "upgrade 2"), [1, 2, 3]);
-    assert_eq!(levels(cluster), [(2, 2); 3]);
-    assert_eq!(operate_supervised(cluster, "upgrade 2"), [0; 0], "it is so already");
+    assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT}")), [1, 2, 3]);
+    assert_eq!(levels(cluster), [(NEXT, NEXT); 3]);
+    assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT}")), [0; 0], "it is so already");
     load.goes_on();
     in_force(cluster, till, &hold);
     judge(load, cluster);
@@ -80,12 +84,12 @@ fn too_old_to_run(cluster: &mut Cluster, next: &Path) {
     cluster.set_program(BINARY.as_ref());
     cluster.start_node(3);
     let status = cluster.end_of(3);
-    assert!(!status.success(), "{status}");
+    assert_eq!(status.code(), Some(70), "{status}");
     let log = cluster.log_of("n3");
     // The last line is what to do about it; what it is stands before.
     let last: Vec<&str> = log.lines().rev().take(3).collect();
     eprintln!("the old release says: {last:?}");
-    let what = "feature level 2 is not known to this release";
+    let what = &format!("feature level {NEXT} is not known to this release");
     assert!(last.iter().any(|line| line.contains(what)), "{last:?}");
     assert!(last[0].contains("start the release that wrote it, or a newer one"), "{last:?}");
     cluster.set_program(next);

@@ -85,6 +85,8 @@ fn with_details(
             v1::Event { amount, payer_account, ..shown }
         }
         Happened::ChargeClosed => shown,
+        #[cfg(next_level)]
+        Happened::OfferWaiting { amount } => v1::Event { amount: money(amount.minor()), ..shown },
         Happened::ChargeRefunded { amount, refunded } => {
             v1::Event { amount: money(amount.minor()), refunded: money(refunded), ..shown }
         }
@@ -216,6 +218,8 @@ fn word(happened: &Happened) -> String {
         Happened::ChargeCreated { .. } => "charge.created",
         Happened::EnvelopeCreated { .. } => "envelope.created",
         Happened::OfferCreated { .. } => "offer.created",
+        #[cfg(next_level)]
+        Happened::OfferWaiting { .. } => "offer.waiting",
         Happened::RepaymentCreated { kind, .. } => return format!("{}.created", kind_word(*kind)),
         Happened::Repayment { kind, state, .. } => {
             return format!("{}.{}", kind_word(*kind), state_word(*state));

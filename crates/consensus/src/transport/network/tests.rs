@@ -21,7 +21,7 @@ impl Way {
     fn new() -> Self {
         let configured = (Shards::new(1).unwrap(), BTreeMap::new());
         let roster = Roster::new(1, [1; 16], configured, Default::default());
-        let member = |node: u8| (node.into(), Member { address: String::new(), disk: [node; 16] });
+        let member = |node: u8| (node.into(), Member::new(String::new(), [node; 16]));
         let voters = vec![BTreeSet::from([1, 2, 3])];
         let nodes: BTreeMap<u64, Member> = (1..=3).map(member).collect();
         let membership = openraft::Membership::new(voters, nodes).unwrap();

@@ -1,0 +1,28 @@
+//! Offer reminders: the action, event and timer of the `next_level` test build.
+//!
+//! They exist so that the gating of products by feature level is tested before a release needs it.
+
+use ledger::{Rejection, Step, Time};
+
+use super::{Body, OPEN_MS, State};
+use crate::event::Happened;
+
+/// The receiver is reminded when half of the time is over.
+const REMIND_MS: u64 = OPEN_MS / 2;
+
+/// Sets the timer in the step that opens an offer.
+pub(super) fn schedule(opened: Step, now: Time) -> Step {
+    Step { due: Some(now.plus_ms(REMIND_MS)), ..opened }
+}
+
+/// Reminds the receiver, and leaves the offer due at its expiry.
+pub(super) fn send(body: Body) -> Step {
+    let reports = Happened::OfferWaiting { amount: body.terms.amount }.to(body.terms.receiver);
+    Step { reports, ..body.step() }
+}
+
+/// Reminds the receiver on request, in place of the timer.
+pub(super) fn ask(body: Body, now: Time) -> Result<Step, Rejection> {
+    let is_open = body.state == State::Open && now < body.expires_at;
+    if is_open { Ok(send(body)) } else { Err(Rejection::OfferEnded) }
+}
