@@ -287,3 +287,46 @@ pub(crate) const fn read_kind(kind: v1::JournalKind) -> Option<JournalKind> {
         v1::JournalKind::Unclaimed => Some(JournalKind::Unclaimed),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use ledger::{OrderId, PostingKey, Slot};
+
+    use super::*;
+
+    /// What a gateway sends for a payment to an order of a product that is not released yet.
+    fn future_posting() -> (AccountId, v1::Posting) {
+        let id = |kind| OrderId::new(kind, 7 << 12, Slot::of(0)).to_u128();
+        // Products are numbered in the id: unclaimed money 2, offers 3, and none has 13.
+        let step = id(AccountKind::Offer).checked_sub(id(AccountKind::Unclaimed)).unwrap();
+        let future = id(AccountKind::Offer).checked_add(step.checked_mul(10).unwrap()).unwrap();
+        let counter = AccountId::from_u128(future);
+        assert_eq!(OrderId::of_payee(counter).unwrap().kind(), None);
+        let posting = ledger::Posting {
+            key: PostingKey { account: AccountId::from_u128(1), index: 2, position: 3, line: 0 },
+            counter,
+            amount: 5,
+            balance: 6,
+            at: Time(7),
+            kind: ledger::JournalKind::Order,
+            reverses: None,
+            part_of: None,
+        };
+        (counter, wire::convert::posting(&posting, 0, Currency::CNY).unwrap())
+    }
+
+    #[test]
+    fn a_new_kind_of_posting_is_read_as_the_nearest_listed_one() {
+        let (counter, sent) = future_posting();
+        assert_eq!(sent.exact_kind, "order");
+        let read = Posting::read(&sent).unwrap();
+        assert_eq!((read.kind, read.counter, read.balance), (JournalKind::Transfer, counter, 6));
+    }
+
+    #[test]
+    fn the_listed_kinds_are_closed_because_another_is_unreadable() {
+        let listed = (1..1_000).filter(|kind| v1::JournalKind::try_from(*kind).is_ok());
+        assert!(listed.eq(1..=11), "send a new kind in `exact_kind`");
+        assert_eq!(Posting::read(&v1::Posting { kind: 12, ..future_posting().1 }), None);
+    }
+}

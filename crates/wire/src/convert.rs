@@ -22,6 +22,7 @@ mod page;
 mod passwords;
 mod payments;
 mod payroll;
+mod posting_kind;
 mod read_all;
 mod reads;
 mod refusal;

@@ -325,6 +325,10 @@ pub(super) struct Posting {
     post_time: String,
     /// Why money moved.
     kind: JournalKind,
+    /// The name of a kind of posting that `kind` has no value for; `kind` is then the nearest one. Else absent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    exact_kind: Option<String>,
     /// What the repayment on the other side is, if one is there. It is read from the repayment, so it is absent of one that is forgotten or
     /// another tenant's, of the shards' own accounts, and where many statements are read at once.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -347,6 +351,7 @@ impl From<v1::Posting> for Posting {
             counter_account: posting.counter_account,
             post_time: time(posting.post_time),
             kind: posting.kind.into(),
+            exact_kind: Some(posting.exact_kind).filter(|kind| !kind.is_empty()),
             repayment_kind: RepaymentKind::said(posting.repayment_kind),
             reverses: Some(posting.reverses).filter(|reverses| !reverses.is_empty()),
         }

@@ -9,7 +9,7 @@ use products::{Happened, Judged};
 use super::answers::timestamp;
 use super::envelopes::money;
 use super::names::{account_name, card_name, counter_name, hold_name, transfer_name};
-use super::reads::journal_kind;
+use super::posting_kind::PostingKind;
 use crate::proto::{cluster, v1};
 
 /// A page of an account's events.
@@ -126,7 +126,7 @@ fn with_details(
             amount: money(amount),
             counter_account: counter_name(counter),
             balance: super::reads::money(currency, balance).ok(),
-            kind: journal_kind(kind, counter).into(),
+            kind: PostingKind::of(kind, counter).listed.into(),
             ..shown
         },
         Happened::CardOwes { card, full, minimum, due } => v1::Event {

@@ -2,7 +2,7 @@
 
 use ledger::{
     Account, AccountId, AccountKind, Authority, Currency, FreezeScope, Hold, HoldId, HoldState,
-    JournalKind, Operation, OrderId, Posting, ScopedKey, TenantId, Time,
+    Operation, OrderId, Posting, ScopedKey, TenantId, Time,
 };
 
 use super::answers::timestamp;
@@ -12,6 +12,7 @@ use super::fields::Fields;
 use super::names::{
     ChargeId, EnvelopeId, OfferId, account_name, counter_name, hold_name, key, transfer_name,
 };
+use super::posting_kind::PostingKind;
 use super::refusal::Refusal;
 use crate::limits::{PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX};
 use crate::proto::v1;
@@ -223,31 +224,6 @@ pub fn hold(hold: &Hold, position: v1::Position) -> Result<v1::Hold, Refusal> {
     })
 }
 
-/// What readers call the orders that money is for.
-const PRODUCTS: [(AccountKind, v1::JournalKind); 4] = [
-    (AccountKind::Envelope, v1::JournalKind::Envelope),
-    (AccountKind::Offer, v1::JournalKind::Offer),
-    (AccountKind::Repayment, v1::JournalKind::Repayment),
-    (AccountKind::Charge, v1::JournalKind::Charge),
-];
-
-/// Why money moved, as readers have it: an order's posting says what the order is.
-pub(super) fn journal_kind(kind: JournalKind, counter: AccountId) -> v1::JournalKind {
-    match kind {
-        JournalKind::Opening => v1::JournalKind::Opening,
-        JournalKind::Transfer => v1::JournalKind::Transfer,
-        JournalKind::Post => v1::JournalKind::Post,
-        JournalKind::Reversal => v1::JournalKind::Reversal,
-        JournalKind::Return => v1::JournalKind::Return,
-        JournalKind::Refund => v1::JournalKind::Refund,
-        JournalKind::Order => {
-            let order = OrderId::of_payee(counter).and_then(|order| order.kind());
-            let product = PRODUCTS.iter().find(|(kind, _)| Some(*kind) == order);
-            product.map_or(v1::JournalKind::Unclaimed, |(_, shown)| *shown)
-        }
-    }
-}
-
 /// A line of a statement as its reader sees it.
 ///
 /// # Errors
@@ -255,6 +231,7 @@ pub(super) fn journal_kind(kind: JournalKind, counter: AccountId) -> v1::Journal
 pub fn posting(posting: &Posting, shard: u16, currency: Currency) -> Result<v1::Posting, Refusal> {
     let key = posting.key;
     let side = if key.is_credit() { v1::Side::Credit } else { v1::Side::Debit };
+    let kind = PostingKind::of(posting.kind, posting.counter);
     Ok(v1::Posting {
         transfer: transfer_name(posting.transfer(shard)),
         leg: u32::from(key.line >> 1),
@@ -263,7 +240,8 @@ pub fn posting(posting: &Posting, shard: u16, currency: Currency) -> Result<v1::
         balance: Some(money(currency, posting.balance)?),
         counter_account: counter_name(posting.counter),
         post_time: Some(timestamp(posting.at)),
-        kind: journal_kind(posting.kind, posting.counter).into(),
+        kind: kind.listed.into(),
+        exact_kind: kind.exact.to_owned(),
         reverses: posting.reverses.map(transfer_name).unwrap_or_default(),
         repayment_kind: v1::RepaymentKind::Unspecified.into(),
     })

@@ -5,7 +5,7 @@ use ledger::{AccountId, Currency, JournalKind, Posting, PostingKey, Time, Transf
 use prost_types::Timestamp;
 
 use super::directory::read_time;
-use super::reads::journal_kind;
+use super::posting_kind::PostingKind;
 use super::refusal::Refusal;
 use crate::proto::{cluster, v1};
 
@@ -57,7 +57,9 @@ impl WantedPostings {
         let is_over = page.postings.last().is_some_and(is_too_old);
         let is_wanted = |posting: &Posting| {
             !is_too_old(posting)
-                && self.kind.is_none_or(|kind| kind == journal_kind(posting.kind, posting.counter))
+                && self.kind.is_none_or(|kind| {
+                    kind == PostingKind::of(posting.kind, posting.counter).listed
+                })
         };
         page.postings.retain(is_wanted);
         is_over

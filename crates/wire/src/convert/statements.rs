@@ -75,6 +75,7 @@ mod tests {
             post_time: position.log_time,
             kind: v1::JournalKind::Reversal.into(),
             reverses: name,
+            exact_kind: "x".repeat(16),
             repayment_kind: v1::RepaymentKind::Unspecified.into(),
         };
         let token = PageToken { account: AccountId::from_u128(1), cursor: vec![0; 11] };
