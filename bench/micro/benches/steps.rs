@@ -8,8 +8,8 @@ use std::time::Instant;
 
 use actix::{Actor, Context, Handler, Message, System};
 use bytes::Bytes;
-use consensus::log::{LogWriter, Options, RealDisk, Wal, WriterOptions};
-use consensus::store::{
+use storage::log::{LogWriter, Options, RealDisk, Wal, WriterOptions};
+use storage::store::{
     Backend, Checkpoints, DiskStore, Files, FilterItem, Interval, LogIndex, LogTimeMs, Parts,
     RealFiles, Sought, Summary,
 };

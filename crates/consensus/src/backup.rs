@@ -22,7 +22,7 @@ mod restore;
 
 use serde::{Deserialize, Serialize};
 
-use crate::store::{PagesFacts, VolumeFacts};
+use storage::store::{PagesFacts, VolumeFacts};
 
 pub use folder::{Folder, FolderFile, FolderWriter};
 pub use image::StateImage;

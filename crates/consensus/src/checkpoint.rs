@@ -32,7 +32,7 @@ use crate::snapshot::Source;
 use crate::space::Room;
 use crate::spill;
 use crate::state::Writing;
-use crate::store::{
+use storage::store::{
     Checkpoint, Checkpoints, FilterItem, LogIndex, MadeMs, Opened, Page, Parts, Published, Sought,
     StoreError, Summary,
 };

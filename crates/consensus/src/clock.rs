@@ -74,7 +74,7 @@ impl TimeSource for SystemClocks {
 }
 
 /// How far this machine's wall clock is made to be wrong: nothing, but in planted builds.
-#[cfg(not(planted))]
+#[cfg(not(feature = "planted"))]
 const fn wrong_by_ms() -> i64 {
     0
 }
@@ -82,7 +82,7 @@ const fn wrong_by_ms() -> i64 {
 /// How far this process's wall clock is made to be wrong, in milliseconds: what stands in the file that
 /// `PAYCORE_CLOCK_FILE` names, when there is one and a number stands in it. The kernel has one wall clock for all
 /// processes, so a test cannot set one node's.
-#[cfg(planted)]
+#[cfg(feature = "planted")]
 fn wrong_by_ms() -> i64 {
     let file = std::env::var_os("PAYCORE_CLOCK_FILE");
     let text = file.and_then(|file| std::fs::read_to_string(file).ok());

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::Shards;
+use ledger::{Products, Shards};
 
 use crate::checkpoint::CheckpointOptions;
-use crate::log;
+use storage::log;
 use crate::meter::Meter;
-use crate::store::{Backend, DiskStore, Files, MemoryStore, StateStore};
+use storage::store::{Backend, DiskStore, Files, MemoryStore, StateStore};
 use crate::transport::PeerTls;
 
 /// How a node of a cluster runs its groups.
@@ -24,6 +24,8 @@ pub struct NodeConfig {
     pub peers: BTreeMap<u64, String>,
     /// How many shards the cluster has, for ever.
     pub shards: Shards,
+    /// The product rules that every ledger of the node applies. They must be the same on all nodes.
+    pub products: &'static dyn Products,
     /// Replicas of each shard in a new cluster, as far as there are nodes.
     pub replicas: usize,
     /// The cluster exists, and the node joins it: it keeps nothing before a leader sends it something, and makes no group.
@@ -54,12 +56,14 @@ impl NodeConfig {
         data_dir: PathBuf,
         peers: BTreeMap<u64, String>,
         shards: Shards,
+        products: &'static dyn Products,
     ) -> Self {
         Self {
             node_id,
             data_dir,
             peers,
             shards,
+            products,
             replicas: REPLICAS,
             joins: false,
             store: StoreKind::default(),

@@ -24,7 +24,7 @@ use crate::rebuild::Rebuilds;
 use crate::roster::Roster;
 use crate::snapshot::{InstallRequest, Receiver};
 use crate::stop::StopReason;
-use crate::store::StoreError;
+use storage::store::StoreError;
 use crate::transport::{Kind, Refusal};
 use crate::witness::{Promise, Witness};
 
@@ -35,7 +35,7 @@ pub(crate) struct Host {
     pub(crate) log: LogStore,
     receiver: tokio::sync::Mutex<Receiver>,
     /// Held while its membership is being changed by this node.
-    pub(crate) change: tokio::sync::Mutex<()>,
+    pub(crate) change: Arc<tokio::sync::Mutex<()>>,
     /// Turns true when the group ends here, with its node or without it.
     pub(crate) ends: watch::Sender<bool>,
 }
@@ -48,7 +48,7 @@ impl std::fmt::Debug for Host {
 
 impl Host {
     pub(crate) fn new(raft: Raft, shard: Shard, log: LogStore) -> Self {
-        let (receiver, change) = (tokio::sync::Mutex::default(), tokio::sync::Mutex::default());
+        let (receiver, change) = (tokio::sync::Mutex::default(), Arc::default());
         Self { raft, shard, log, receiver, change, ends: watch::Sender::new(false) }
     }
 

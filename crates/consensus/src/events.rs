@@ -10,7 +10,7 @@ use ledger::{
 use crate::checkpoint::of_account;
 use crate::reads::ReadError;
 use crate::replica::Replica;
-use crate::store::{LogIndex, Volume};
+use storage::store::{LogIndex, Volume};
 
 /// Events that are read at once, where it is looked for those that are later than a time.
 const EVENTS_AT_ONCE: usize = 1_000;

@@ -1,7 +1,7 @@
 //! Failpoints: where a test makes a process die as by `kill -9`, between any two steps of money between shards, or of an
 //! operation of the cluster.
 //!
-//! Only a build with `--cfg planted` has them. In every other one a [`Traffic`] is empty, and looking at it and passing
+//! Only a build with the feature `planted` has them. In every other one a [`Traffic`] is empty, and looking at it and passing
 //! with it is no instruction at all; nor is reaching a step of an [`Operation`].
 //!
 //! A planted process looks, at each step that it reaches, whether the folder that `PAYCORE_FAIL_DIR` names holds a file
@@ -31,24 +31,24 @@
 //! Beside deaths there is one planted bug, for the audit to find: a file `lose-payment` makes a relay write something
 //! else in the place of the next payment, so that its number arrives and its money does not.
 
-#[cfg(not(planted))]
+#[cfg(not(feature = "planted"))]
 mod absent;
 mod operation;
-#[cfg(planted)]
+#[cfg(feature = "planted")]
 mod planted;
 
 use std::fmt;
 
-#[cfg(not(planted))]
+#[cfg(not(feature = "planted"))]
 pub(crate) use absent::{Crew, Shift};
-#[cfg(not(planted))]
-pub use absent::{Traffic, loses_payment};
+#[cfg(not(feature = "planted"))]
+pub use absent::{Traffic, arm, loses_payment};
 pub use ledger::Plant;
 pub use operation::Operation;
-#[cfg(planted)]
+#[cfg(feature = "planted")]
 pub(crate) use planted::{Crew, Shift};
-#[cfg(planted)]
-pub use planted::{Traffic, loses_payment};
+#[cfg(feature = "planted")]
+pub use planted::{Traffic, arm, loses_payment};
 
 /// What is on its way: a part of one transfer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

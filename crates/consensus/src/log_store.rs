@@ -17,7 +17,7 @@ use tokio::sync::oneshot;
 
 use crate::codec;
 use crate::failpoint::{Crew, Moment, Plant, Shift, Traffic};
-use crate::log::{Done, GroupLog};
+use storage::log::{Done, GroupLog};
 use crate::offload::Offload;
 use crate::raft::{Entry, Group, LogId, Vote};
 

@@ -30,7 +30,7 @@ use crate::snapshot::Source;
 use crate::spill::Spiller;
 use crate::state::State;
 use crate::stop::{StopReason, StopSwitch};
-use crate::store::{Checkpoints, Cold, MadeMs, StoreError};
+use storage::store::{Checkpoints, Cold, MadeMs, StoreError};
 
 /// Requests after which others get their turn on the runtime's only thread: a long run of entries, half a millisecond of
 /// it, must not keep heartbeats and other shards waiting.

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, watch};
 
 use crate::checkpoint::Keeper;
-use crate::store::StoreError;
+use storage::store::StoreError;
 
 /// With so many volumes waiting a merge does not rest. With the eight of which a run begins it works an eighth of the time.
 const BACKLOG_MAX: u32 = 64;

@@ -22,7 +22,7 @@ use tokio::sync::{Semaphore, mpsc, watch};
 use crate::clock::{ClockAlarm, ClusterClock};
 use crate::config::NodeConfig;
 use crate::desk::{Call, Desk};
-use crate::log::Log;
+use storage::log::Log;
 use crate::log_store::LogStore;
 use crate::machine::Shard;
 use crate::mail::{Mail, Mailbox};
@@ -32,7 +32,7 @@ use crate::register::Register;
 use crate::replica::Replica;
 use crate::roster::Roster;
 use crate::stop::{StopReason, StopSwitch};
-use crate::store::Parts;
+use storage::store::Parts;
 use crate::transport::proto::peer_server::PeerServer;
 use crate::transport::{PeerService, Peers, Roads};
 

@@ -22,7 +22,7 @@ mod tests {
     fn config(nodes: u64, replicas: usize) -> NodeConfig {
         let peers = (1..=nodes).map(|node| (node, String::new())).collect();
         let shards = Shards::new(16).unwrap();
-        NodeConfig { replicas, ..NodeConfig::new(1, "".into(), peers, shards) }
+        NodeConfig { replicas, ..NodeConfig::new(1, "".into(), peers, shards, &ledger::NoProducts) }
     }
 
     #[test]

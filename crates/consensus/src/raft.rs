@@ -92,7 +92,7 @@ pub(crate) struct Answers {
 }
 
 /// Sixteen random bytes that a data directory is born with.
-pub use crate::log::DiskId;
+pub use storage::log::DiskId;
 
 /// A node, as a group's membership records it.
 #[derive(Clone, Debug, Default, Eq, Serialize, Deserialize)]

@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use crate::codec;
 use crate::failpoint::Operation;
 use crate::roster::{Known, Roster};
-use crate::store::{Files, StoreError, seal, unseal};
+use storage::store::{Files, StoreError, seal, unseal};
 
 const NAME: &str = "ROSTER";
 const NAME_NEW: &str = "ROSTER.new";
@@ -110,7 +110,7 @@ mod tests {
     use ledger::Shards;
 
     use super::*;
-    use crate::store::RealFiles;
+    use storage::store::RealFiles;
 
     #[test]
     fn what_was_kept_is_read_again() {

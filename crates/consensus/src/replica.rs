@@ -25,7 +25,7 @@ use crate::machine;
 use crate::raft::{BatchBytes, leader_of};
 use crate::reads::{ReadError, Reads};
 use crate::stop::StopReason;
-use crate::store::{Cold, StoreError};
+use storage::store::{Cold, StoreError};
 
 /// The longest batch that is proposed: 2,048 of the longest requests, twice over.
 pub const BATCH_BYTES_MAX: usize = 16 << 20;

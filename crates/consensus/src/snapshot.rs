@@ -23,7 +23,7 @@ use crate::machine::Shard;
 use crate::offload::Offload;
 use crate::raft::{Group, Snapshot, Vote};
 use crate::runtime;
-use crate::store::{CHUNK_LEN_MAX, Checkpoints, Chunk, FileNumber, Offer, StoreError, Wanted};
+use storage::store::{CHUNK_LEN_MAX, Checkpoints, Chunk, FileNumber, Offer, StoreError, Wanted};
 use crate::transport::{CallError, Kind, Lane, Link, Message};
 
 /// How long one piece may take: the receiver writes at most a megabyte, and syncs at the end of a file.
@@ -79,7 +79,7 @@ pub(crate) struct InstallRequest {
 }
 
 /// A snapshot opened for sending. Opening blocks, as reading it does.
-fn open(checkpoints: &Checkpoints) -> Result<crate::store::Snapshot, StoreError> {
+fn open(checkpoints: &Checkpoints) -> Result<storage::store::Snapshot, StoreError> {
     checkpoints.snapshot()?.ok_or(StoreError::Refused { what: "there is no checkpoint to send" })
 }
 

@@ -18,7 +18,7 @@ use crate::machine::Shard;
 use crate::runtime;
 use crate::space::Room;
 use crate::state::Writing;
-use crate::store::{Checkpoints, Earlier, Interval, Left, LogIndex, LogTimeMs, StoreError};
+use storage::store::{Checkpoints, Earlier, Interval, Left, LogIndex, LogTimeMs, StoreError};
 
 /// Spills the history of one shard.
 #[derive(Clone, Debug)]

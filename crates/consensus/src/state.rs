@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use ledger::{CUT_IMAGE_MS_MAX, History, Image, Ledger, Time};
-use products::Business;
+use ledger::{CUT_IMAGE_MS_MAX, History, Image, Ledger, Products, Time};
 use tokio::sync::{OwnedMutexGuard, watch};
 
 use crate::backup::StateImage;
@@ -20,6 +19,8 @@ use crate::messages::DigestAt;
 #[derive(Debug)]
 pub(crate) struct State {
     ledger: Mutex<Ledger>,
+    /// The product rules, for a ledger that replaces this one.
+    products: &'static dyn Products,
     /// Changes when a snapshot replaces the ledger: what was frozen before is of another life.
     life: AtomicU64,
     /// Held from when history is frozen until it is written: the next one would have the same records once more.
@@ -50,10 +51,11 @@ pub(crate) struct State {
 }
 
 impl State {
-    pub(crate) fn new(ledger: Ledger, mark: Option<Mark>) -> Self {
+    pub(crate) fn new(ledger: Ledger, mark: Option<Mark>, products: &'static dyn Products) -> Self {
         Self {
             mark: Mutex::new(mark),
-            ledger: Mutex::new(ledger.with_products(&Business)),
+            ledger: Mutex::new(ledger.with_products(products)),
+            products,
             life: AtomicU64::new(0),
             writing: Arc::default(),
             is_image_wanted: AtomicBool::new(false),
@@ -252,7 +254,7 @@ impl State {
     pub(crate) fn replace(&self, ledger: Ledger) {
         // Whoever freezes sees a ledger with its own life.
         let mut current = self.ledger();
-        *current = ledger.with_products(&Business);
+        *current = ledger.with_products(self.products);
         self.life.fetch_add(1, Ordering::AcqRel);
         self.bytes_since_image.store(0, Ordering::Relaxed);
         self.bytes_since_history.store(0, Ordering::Relaxed);
@@ -279,7 +281,7 @@ mod tests {
     use super::*;
 
     fn state() -> State {
-        State::new(Ledger::new(Books { shard: 0, shards: Shards::new(1).unwrap() }), None)
+        State::new(Ledger::new(Books { shard: 0, shards: Shards::new(1).unwrap() }), None, &ledger::NoProducts)
     }
 
     #[test]

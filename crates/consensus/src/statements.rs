@@ -5,7 +5,7 @@ use ledger::{AccountId, ColdName, Posting, posting_range};
 use crate::checkpoint::of_account;
 use crate::reads::ReadError;
 use crate::replica::Replica;
-use crate::store::Stretch;
+use storage::store::Stretch;
 
 impl Replica {
     /// What [`Self::postings`] finds of each account from its newest line on, with one walk through each volume for all.

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use ledger::{BatchError, Corrupt, LevelUnknown};
 use tokio::sync::watch;
 
-use crate::log::{ADVICE_NEW_ID, LogError};
-use crate::store::{ADVICE_NEWER, StoreError};
+use storage::log::{ADVICE_NEW_ID, LogError};
+use storage::store::{ADVICE_NEWER, StoreError};
 use crate::witness::Forgotten;
 
 /// A bug, corruption, or a disk that said no: nothing that a node may go on from.

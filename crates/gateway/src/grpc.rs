@@ -21,14 +21,14 @@ use wire::session::Frame;
 use wire::{Failure, status};
 
 use crate::auth::{Access, Grant};
-use crate::buckets::Merchants;
+use crate::services::buckets::Merchants;
 use crate::call::Caller;
 use crate::callbacks::Callbacks;
-use crate::customers::CardBanks;
+use crate::services::customers::CardBanks;
 use crate::deadline;
 use crate::directory::Follower;
-use crate::events::Watchers;
-use crate::passwords::Passwords;
+use crate::services::events::Watchers;
+use crate::services::passwords::Passwords;
 use crate::reads::Reads;
 use crate::risk::{PROOF, RiskDesk};
 use crate::router::{Halt, Router};

@@ -24,21 +24,14 @@
 //! - Everything that waits is counted against one budget, and the budget has a bound (A11).
 
 mod api_key;
-mod audit;
 mod auth;
-mod bills;
-mod buckets;
 mod budget;
 mod call;
 mod callbacks;
-mod charges;
 mod config;
-mod customers;
 mod deadline;
 mod dial;
 mod directory;
-mod envelopes;
-mod events;
 mod gateway;
 mod grpc;
 mod http;
@@ -48,34 +41,26 @@ mod keys;
 mod link;
 pub mod meter;
 mod nodes;
-mod offers;
-mod passwords;
-mod payments;
-mod payroll;
 mod rate;
-mod read_all;
 mod reads;
-mod repayments;
 mod risk;
 mod router;
 mod services;
 mod session;
 #[cfg(feature = "simulated")]
 pub mod simulated;
-mod suspense;
 pub mod tls;
 mod trace;
-mod turn;
 
 pub use api_key::{ApiKey, KeyMac, MacKey};
 pub use callbacks::{Callbacks, EndpointKeys, is_private};
 pub use config::{ConfigError, GatewayConfig, Limits, Topology};
-pub use customers::{BankNews, BankSaid, CardBanks, CardBill, News};
+pub use services::customers::{BankNews, BankSaid, CardBanks, CardBill, News};
 pub use dial::{Dial, Wire};
 pub use gateway::{Gateway, ServeError};
 pub use http::CloudEvent;
 pub use incoming::{Connection, Shown, connections};
 pub use keyring::Keyring;
 pub use meter::{Meter, Standing, Vitals};
-pub use passwords::Passwords;
+pub use services::passwords::Passwords;
 pub use risk::{Payment, RiskEngine, Verdict};

@@ -62,7 +62,7 @@ impl Ledger {
         self.numbering = Numbering::default();
         // A stamp is a proposal: a new leader may stamp below an entry it has not applied yet (A7).
         self.now = self.now.max(batch.at());
-        #[cfg(planted)]
+        #[cfg(feature = "planted")]
         if Plant::WallClock.is_on() {
             self.now = self.now.plus_ms(crate::plant::wall_clock_ms());
         }

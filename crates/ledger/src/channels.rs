@@ -30,7 +30,7 @@ use crate::hash::{self, Fixed};
 use crate::id::{AccountId, OrderId, Time, TransferId};
 use crate::journal::JournalKind;
 use crate::key::ScopedKey;
-#[cfg(planted)]
+#[cfg(feature = "planted")]
 use crate::plant::Plant;
 use crate::rejection::Rejection;
 use crate::waiting::Waiting;
@@ -204,7 +204,7 @@ pub(crate) struct Channel {
     /// What was sent and must still be known here, the oldest first.
     sent: VecDeque<Message>,
     /// A message that was applied, and that the cursor does not count yet.
-    #[cfg(planted)]
+    #[cfg(feature = "planted")]
     late: Option<u64>,
     /// The numbers of the state markers among them, each with the inbox that it tells: derived.
     markers: VecDeque<(u64, u64)>,
@@ -269,7 +269,7 @@ impl Channel {
         Self {
             cursors,
             sent,
-            #[cfg(planted)]
+            #[cfg(feature = "planted")]
             late: None,
             markers,
             notices,
@@ -331,7 +331,7 @@ impl Channel {
 
     /// A message of the peer's was applied.
     pub(crate) fn applied(&mut self, number: u64) {
-        #[cfg(planted)]
+        #[cfg(feature = "planted")]
         if Plant::CursorApart.is_on() {
             self.late = Some(number);
             return;
@@ -340,7 +340,7 @@ impl Channel {
     }
 
     /// The cursor counts what was applied before.
-    #[cfg(planted)]
+    #[cfg(feature = "planted")]
     pub(crate) fn catch_up(&mut self) {
         self.cursors.inbox = self.late.take().unwrap_or(self.cursors.inbox);
     }

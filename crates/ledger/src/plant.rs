@@ -1,12 +1,12 @@
 //! Bugs on purpose, one at a time, for whoever doubts that the tests would notice.
 //!
-//! Only a build with `--cfg planted` has them, and there only the one that the process chose when it began. In every other
+//! Only a build with the feature `planted` has them, and there only the one that the process chose when it began. In every other
 //! build [`Plant::is_on`] is `false` for all of them, and what they would do is not compiled. They are listed here, below
 //! everybody who has one; a binary chooses first of all.
 
 use std::fmt;
 use std::str::FromStr;
-#[cfg(planted)]
+#[cfg(feature = "planted")]
 use std::sync::OnceLock;
 
 /// A bug on purpose.
@@ -131,14 +131,14 @@ impl Plant {
     }
 
     /// Whether the process has it.
-    #[cfg(planted)]
+    #[cfg(feature = "planted")]
     #[must_use]
     pub fn is_on(self) -> bool {
         CHOSEN.get() == Some(&self)
     }
 
     /// Whether the process has it: no ordinary build has any.
-    #[cfg(not(planted))]
+    #[cfg(not(feature = "planted"))]
     #[inline]
     #[must_use]
     pub const fn is_on(self) -> bool {
@@ -149,7 +149,7 @@ impl Plant {
     ///
     /// # Panics
     /// When no bug has this name.
-    #[cfg(planted)]
+    #[cfg(feature = "planted")]
     #[expect(clippy::disallowed_methods, reason = "it is there to break rules")]
     pub fn choose() {
         if let Ok(name) = std::env::var("PAYCORE_PLANT") {
@@ -159,7 +159,7 @@ impl Plant {
     }
 }
 
-#[cfg(planted)]
+#[cfg(feature = "planted")]
 static CHOSEN: OnceLock<Plant> = OnceLock::new();
 
 impl fmt::Display for Plant {
@@ -183,7 +183,7 @@ impl FromStr for Plant {
 }
 
 /// What a ledger that looks at the wall clock sees there.
-#[cfg(planted)]
+#[cfg(feature = "planted")]
 #[expect(
     clippy::disallowed_types,
     clippy::disallowed_methods,

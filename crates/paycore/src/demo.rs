@@ -22,14 +22,14 @@ use wire::proto::v1::directory_client::DirectoryClient;
 use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::{Alias, Money, OpenAccountRequest, PutAliasRequest};
 
-use crate::bank::{self, Secret};
-use crate::bench::Workload;
-use crate::cli::Invocation;
-use crate::config::{Topology, Trace};
-use crate::context::{self, Aliases};
-use crate::exit::Failure;
-use crate::server::gateway::Guests;
-use crate::server::{Ports, Sockets, Supervisor, gateway as door, node};
+use bank::{self, Secret};
+use loadtest::bench::Workload;
+use app::Invocation;
+use app::config::{Topology, Trace};
+use app::context::{self, Aliases};
+use app::exit::Failure;
+use server::gateway::Guests;
+use server::{Ports, Sockets, Supervisor, gateway as door, node};
 
 const NODES: u16 = 3;
 
@@ -87,7 +87,7 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         // node that knocks before the other has opened.
         log.level = "warn,openraft=error".to_owned();
     }
-    crate::server::begin_logging(&log)?;
+    app::logging::begin(&log)?;
     let temporary =
         tempfile::tempdir().map_err(|why| Failure::io("a temporary directory", &why))?;
     let data = args.data.clone().unwrap_or_else(|| temporary.path().to_owned());
@@ -97,7 +97,7 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 
     let (stop, stopping) = watch::channel(false);
     let threads = start(&topology, &data, &sockets, &stopping)?;
-    let shown = crate::cli::block_on(async {
+    let shown = app::block_on(async {
         let statuses = ready(&topology, &threads).await?;
         open_accounts(&topology).await?;
         show(args, around, &topology, &statuses)?;
@@ -105,7 +105,7 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             return bench::run(args, workload, Some(gateway_address(&topology))).await;
         }
         tokio::select! {
-            asked = crate::server::asked_to_stop() => asked,
+            asked = app::signals::asked_to_stop() => asked,
             () = any_ended(&threads) => Ok(()),
         }
     });
@@ -202,7 +202,7 @@ fn start(
         let (address, sockets) = (spec.address.clone(), sockets.clone());
         let asked = asked(stopping.clone());
         let thread = name("bank").spawn(move || {
-            crate::cli::block_on(async {
+            app::block_on(async {
                 let listener = sockets.listen(&address).await;
                 let listener = listener.map_err(|why| Failure::io(&address, &why))?;
                 tokio::select! {
@@ -219,7 +219,7 @@ fn start(
         let Some(doors) = topology.gateways.first().cloned() else { return Ok(()) };
         let (guests, trace) = (Guests::ThisMachine, Trace::default());
         let plan = door::Plan { topology, doors, trace, sockets, guests, files: None };
-        crate::cli::block_on(door::serve(plan, Supervisor::none(), asked))
+        app::block_on(door::serve(plan, Supervisor::none(), asked))
     });
     threads.push(thread.map_err(|why| Failure::io("a thread", &why))?);
     Ok(threads)

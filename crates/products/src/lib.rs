@@ -15,6 +15,7 @@ pub mod division;
 pub mod endpoint;
 pub mod envelope;
 mod event;
+mod external;
 mod level;
 pub mod merchant;
 pub mod offer;
@@ -27,6 +28,7 @@ mod used;
 
 pub use appended::Appended;
 pub use business::{Business, receivers, told_of};
+pub use external::ExternalResult;
 pub use calendar::{BusinessDate, Month};
 pub use event::Happened;
 pub use rate::{Fee, PPM, Rate, RateError};

@@ -90,7 +90,7 @@ pub(crate) struct Frames {
     touched: Vec<FrameNo>,
     next: u64,
     /// A number that is to be had again.
-    #[cfg(planted)]
+    #[cfg(feature = "planted")]
     given_up: Option<FrameNo>,
 }
 
@@ -104,7 +104,7 @@ impl Frames {
         let FrameIn { session, id, deadline_ms, arrived, in_parts, .. } = *frame;
         self.next = self.next.wrapping_add(1);
         let number = FrameNo(self.next);
-        #[cfg(planted)]
+        #[cfg(feature = "planted")]
         let number = self.given_up.take().unwrap_or(number);
         self.deadlines.insert((deadline_ms, number));
         let pending = Pending {
@@ -190,7 +190,7 @@ impl Frames {
     /// The records of a frame that are not answered yet, all of them with the same reply.
     pub(crate) fn answer_rest(&mut self, frame: FrameNo, reply: &Reply) -> Option<Answered> {
         let count = self.waiting.get(&frame)?.replies.len();
-        #[cfg(planted)]
+        #[cfg(feature = "planted")]
         if ledger::Plant::StaleWaiter.is_on() {
             self.given_up = Some(frame);
         }

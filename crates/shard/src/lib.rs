@@ -50,7 +50,7 @@ pub use frames::Answered;
 pub use letter::Letter;
 pub use mail::{Carrier, mailbox, nobody_leads};
 pub use meter::{Depth, Meter};
-pub use office::{Deed, Done, Errands, Heard, Office, Ways};
+pub use office::{Deed, Done, Errands, Office, Ways};
 pub use operations::{Process, cluster_server};
 pub use outgoing::Books;
 pub use places::Order;

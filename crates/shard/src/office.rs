@@ -25,7 +25,7 @@ use tokio::sync::{mpsc, oneshot};
 use wire::Failure;
 use wire::proto::cluster::{Frame, FrameAnswer, Leader};
 
-pub use self::errands::{Errands, Heard};
+pub use self::errands::Errands;
 use crate::desk::{Desk, Effect, FrameIn, SessionId, refuse};
 use crate::frames::Answered;
 use crate::letter::{self, Letter, LetterAnswer};

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use consensus::log::sim_disk::{Keep, Operation};
-use consensus::log::{DiskId, LogError, LogWriter, Options, SimDisk, Wal, WriterOptions};
+use storage::log::sim_disk::{Keep, Operation};
+use storage::log::{DiskId, LogError, LogWriter, Options, SimDisk, Wal, WriterOptions};
 use consensus::simulated::SimNetwork;
-use consensus::store::{Fault, FileStore, Lost, SimFiles};
+use storage::store::{Fault, FileStore, Lost, SimFiles};
 use consensus::{Ground, NodeConfig, Offload, OpenError, Reading, TimeSource};
 use runtime::simulated;
 use tokio::sync::{Notify, watch};

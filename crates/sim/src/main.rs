@@ -61,8 +61,7 @@ fn duration(text: &str) -> Result<Duration, String> {
 
 #[expect(clippy::print_stdout, reason = "it is a program that tells")]
 fn main() -> ExitCode {
-    #[cfg(planted)]
-    ledger::Plant::choose();
+    consensus::failpoint::arm();
     let flags = Flags::parse();
     if let Some(seed) = flags.seed {
         let draw = flags.draw.clone().unwrap_or_else(|| Draw::of(seed));

@@ -1,6 +1,4 @@
 //! The suite is proven before it is trusted: each planted bug is caught by a seed.
-//!
-//! `PAYCORE_PLANTED_SIM` names the simulator of a planted build; `make simulator` makes one, and `make plants` runs this.
 
 #![allow(clippy::unwrap_used, reason = "a test that panics has said what it had to say")]
 
@@ -57,16 +55,8 @@ fn no_bug_is_left_out() {
 }
 
 #[test]
-#[expect(
-    clippy::print_stderr,
-    reason = "a test that is skipped says so, and which seed caught what is worth knowing"
-)]
 fn each_planted_bug_is_caught_by_a_seed() {
-    let Some(sim) = std::env::var_os("PAYCORE_PLANTED_SIM") else {
-        eprintln!("skipped: PAYCORE_PLANTED_SIM names no simulator of a planted build");
-        return;
-    };
-    let sim = Path::new(&sim);
+    let sim = Path::new(env!("CARGO_BIN_EXE_sim"));
     assert_eq!(what_is_broken(sim, None, 1), None, "without a bug the seed holds");
     let left = Mutex::new(CAUGHT.iter().rev().copied().collect::<Vec<_>>());
     let missed = Mutex::new(Vec::new());

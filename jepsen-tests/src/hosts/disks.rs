@@ -297,12 +297,10 @@ mod tests {
 
     /// A write is taken and its sync fails, and what was synced before is there when the disk works again.
     #[test]
+    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
     fn a_disk_takes_writes_that_it_cannot_sync() {
         let dir = tempfile::tempdir().unwrap();
-        if let Some(why) = obstacle(dir.path()) {
-            eprintln!("skipped: {why}");
-            return;
-        }
+        assert_eq!(obstacle(dir.path()), None);
         let disks = Disks::create(dir.path().join("disks")).unwrap();
         disks.give(1).unwrap();
         let path = disks.disk(1).join("file");
@@ -318,12 +316,10 @@ mod tests {
 
     /// The power is cut just after a full disk has room again: what was removed is there again, and must go again.
     #[test]
+    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
     fn a_disk_whose_power_was_cut_is_not_full_of_what_filled_it_before() {
         let dir = tempfile::tempdir().unwrap();
-        if let Some(why) = obstacle(dir.path()) {
-            eprintln!("skipped: {why}");
-            return;
-        }
+        assert_eq!(obstacle(dir.path()), None);
         let disks = Disks::create(dir.path().join("disks")).unwrap();
         disks.give(1).unwrap();
         disks.fill(1, NEARLY_FULL_BYTES).unwrap();
@@ -347,11 +343,13 @@ mod tests {
         File::create(&short).unwrap().set_len(DISK_BYTES).unwrap();
         copy_image(&short, &image).unwrap();
         assert_eq!(std::fs::metadata(&image).unwrap().len(), DISK_BYTES);
+    }
 
-        if let Some(why) = obstacle(dir.path()) {
-            eprintln!("the rest is skipped: {why}");
-            return;
-        }
+    #[test]
+    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
+    fn a_disk_is_copied_and_put_back() {
+        let dir = tempfile::tempdir().unwrap();
+        assert_eq!(obstacle(dir.path()), None);
         let disks = Disks::create(dir.path().join("disks")).unwrap();
         disks.give(1).unwrap();
         let (data, old) = (disks.data(1), disks.disk(1).join("old"));
@@ -367,14 +365,12 @@ mod tests {
     }
 
     /// What was synced is there when the power is back, what was not is gone; a full disk takes nothing, until there is
-    /// room. Where no disks can be made, it says so.
+    /// room.
     #[test]
+    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
     fn a_disk_forgets_what_was_not_synced_and_is_full_until_there_is_room() {
         let dir = tempfile::tempdir().unwrap();
-        if let Some(why) = obstacle(dir.path()) {
-            eprintln!("skipped: {why}");
-            return;
-        }
+        assert_eq!(obstacle(dir.path()), None);
         let disks = Disks::create(dir.path().join("disks")).unwrap();
         disks.give(1).unwrap();
         let file = disks.disk(1).join("kept");

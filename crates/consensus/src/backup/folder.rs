@@ -15,7 +15,7 @@ use xxhash_rust::xxh3::Xxh3;
 use super::{End, Head, Piece};
 use crate::checkpoint;
 use crate::codec;
-use crate::store::{
+use storage::store::{
     self, CHUNK_LEN_MAX, Checkpoint, Chunk, FRAME_HEAD_LEN, FileReader, FileWriter, Files,
     Interval, LogIndex, LogTimeMs, Offer, PAGE_LEN_MAX, Page, PagesFacts, RealFiles, StoreError,
     Volume, VolumeFacts, VolumePlan, VolumeWriter,

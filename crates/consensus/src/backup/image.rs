@@ -6,7 +6,7 @@ use ledger::{Image, Time};
 
 use super::{End, Head, Piece};
 use crate::codec;
-use crate::store::{self, PagesFacts, StoreError, Volume};
+use storage::store::{self, PagesFacts, StoreError, Volume};
 
 /// Bytes of a piece, about: few messages, little memory.
 const PIECE_LEN: usize = 512 << 10;

@@ -8,7 +8,7 @@ use ledger::Shards;
 use super::*;
 use crate::node::Ground;
 use crate::raft::log_id;
-use crate::store::{RealFiles, SledStore};
+use storage::store::{RealFiles, SledStore};
 
 fn books() -> Books {
     Books { shard: 0, shards: Shards::new(1).unwrap() }

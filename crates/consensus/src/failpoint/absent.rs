@@ -3,6 +3,9 @@
 use super::{Moment, Operation};
 use crate::raft::Membership;
 
+/// Does nothing: this build has no failpoints and no planted bugs.
+pub const fn arm() {}
+
 /// What some records carry past the steps: nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {}

@@ -6,8 +6,9 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use ledger::batch::{BATCH_HEAD_BYTES, get_record, records};
-use ledger::{Command, Message};
+use ledger::{Command, Message, Plant};
 use rustix::process::{Signal, getpid, kill_process};
+use storage::failpoint::Failpoint;
 
 use super::{Moment, Operation, Part, Step};
 use crate::raft::Membership;
@@ -18,6 +19,23 @@ static ORDERS: LazyLock<Option<(PathBuf, String)>> = LazyLock::new(|| {
     let name = std::env::var("PAYCORE_FAIL_AS").unwrap_or_default();
     Some((dir.into(), name))
 });
+
+/// Turns on the bug that `PAYCORE_PLANT` names, if any, and connects the failpoints of `storage`. Call it first in `main`.
+pub fn arm() {
+    Plant::choose();
+    storage::failpoint::set_hook(|failpoint| match failpoint {
+        Failpoint::SkipSync => Plant::SkipSync.is_on(),
+        Failpoint::CutCorruptMiddle => Plant::CutCorruptMiddle.is_on(),
+        Failpoint::SnapshotInstalled => {
+            Operation::SnapshotInstalled.reached();
+            false
+        }
+        Failpoint::SnapshotNamed => {
+            Operation::SnapshotNamed.reached();
+            false
+        }
+    });
+}
 
 /// What some records carry past the steps: of several parts, the one that comes last in a transfer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -10,14 +10,14 @@ use openraft::testing::log::{StoreBuilder, Suite};
 use super::LogStore;
 use crate::checkpoint;
 use crate::config::StoreKind;
-use crate::log::{Disk, Log, LogWriter, Options, RealDisk, SimDisk, Wal, WriterOptions};
+use storage::log::{Disk, Log, LogWriter, Options, RealDisk, SimDisk, Wal, WriterOptions};
 use crate::machine::{Machine, Shard};
 use crate::offload::Offload;
 use crate::raft::Group;
 use crate::roster::Roster;
 use crate::state::State;
 use crate::stop::StopSwitch;
-use crate::store::{Files, Parts, RealFiles};
+use storage::store::{Files, Parts, RealFiles};
 
 #[derive(Clone, Copy, Debug)]
 enum LogOn {
@@ -56,7 +56,7 @@ impl StoreBuilder<Group, LogStore, Machine, Guard> for Builder {
         let shard = Shard {
             number: 0,
             books,
-            state: Arc::new(State::new(Ledger::new(books), None)),
+            state: Arc::new(State::new(Ledger::new(books), None, &ledger::NoProducts)),
             checkpoints: Arc::new(checkpoints),
             offload: Offload::Threads,
             stop: StopSwitch::new(),

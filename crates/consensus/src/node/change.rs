@@ -136,8 +136,14 @@ impl Node {
     /// When nothing was changed; or, [`ChangeError::Unknown`], when that is not known.
     pub async fn change(&self, shard: u16, change: Change) -> Result<Changed, ChangeError> {
         let site = Arc::clone(&self.0);
-        // In a task of its own: whoever asks may go away between the two halves.
-        let changing = runtime::spawn(async move { site.change(shard, change).await });
+        let host = site.desk.host(shard).ok_or(ChangeError::NotLeader { leader: None })?;
+        // Take the turn here and not in the task: tasks start in any order, so a later call could overtake this one.
+        let turn = Arc::clone(&host.change).try_lock_owned().map_err(|_| ChangeError::UnderWay)?;
+        // The change runs in its own task, because the caller may go away between its two halves.
+        let changing = runtime::spawn(async move {
+            let _turn = turn;
+            site.change(&host, shard, change).await
+        });
         match runtime::timeout(CHANGE_MAX, changing).await {
             Ok(Ok(changed)) => changed,
             Ok(Err(_)) | Err(_) => Err(ChangeError::Unknown),
@@ -186,21 +192,19 @@ impl Now {
 }
 
 impl Site {
-    async fn change(&self, shard: u16, change: Change) -> Result<Changed, ChangeError> {
-        let host = self.desk.host(shard).ok_or(ChangeError::NotLeader { leader: None })?;
-        let _turn = host.change.try_lock().map_err(|_| ChangeError::UnderWay)?;
-        if Now::of(&host)?.is_joint {
+    async fn change(&self, host: &Host, shard: u16, change: Change) -> Result<Changed, ChangeError> {
+        if Now::of(host)?.is_joint {
             tracing::warn!(shard, "completing a change that an earlier leader began");
-            commit(&host, ChangeMembers::AddVoterIds(BTreeSet::new())).await?;
+            commit(host, ChangeMembers::AddVoterIds(BTreeSet::new())).await?;
         }
-        let now = Now::of(&host)?;
+        let now = Now::of(host)?;
         match change {
             Change::AddLearner { node, address } => {
-                self.add_learner(&host, &now, (node, address)).await
+                self.add_learner(host, &now, (node, address)).await
             }
-            Change::Voters { add, remove } => self.change_voters(&host, &now, add, remove).await,
-            Change::Remove { node } => remove(&host, &now, node).await,
-            Change::Lead { node } => self.lead(&host, &now, node).await,
+            Change::Voters { add, remove } => self.change_voters(host, &now, add, remove).await,
+            Change::Remove { node } => remove(host, &now, node).await,
+            Change::Lead { node } => self.lead(host, &now, node).await,
         }
     }
 

@@ -13,7 +13,7 @@ use openraft::async_runtime::WatchReceiver;
 use super::{Node, Site};
 use crate::failpoint::Operation;
 use crate::stop::StopReason;
-use crate::store::{Files, StoreError};
+use storage::store::{Files, StoreError};
 use crate::transport::Lane;
 
 /// The marks of the two reasons.

@@ -15,7 +15,7 @@ use crate::checkpoint::{self, Mark};
 use crate::clock::{Clock, ClusterClock, SystemClocks, TimeSource};
 use crate::config::NodeConfig;
 use crate::desk::Desk;
-use crate::log::{self, Log, LogError, LogWriter, RealDisk, Recovered, Wal, WriterOptions};
+use storage::log::{self, Log, LogError, LogWriter, RealDisk, Recovered, Wal, WriterOptions};
 use crate::log_store::LogStore;
 use crate::machine::Shard;
 use crate::offload::Offload;
@@ -24,7 +24,7 @@ use crate::register::Register;
 use crate::roster::{Known, Roster};
 use crate::state::State;
 use crate::stop::{StopReason, StopSwitch};
-use crate::store::{Checkpoint, Checkpoints, Files, Parts, RealFiles, StateStore, StoreError};
+use storage::store::{Checkpoint, Checkpoints, Files, Parts, RealFiles, StateStore, StoreError};
 use crate::transport::{Peers, Roads};
 use crate::witness::Witness;
 
@@ -95,7 +95,7 @@ pub struct Ground {
     /// Its directory was born just now.
     pub is_new_log: bool,
     /// What its directory was born with.
-    pub disk_id: crate::log::DiskId,
+    pub disk_id: storage::log::DiskId,
     /// Where checkpoints lie.
     pub parts: Parts,
     /// This machine's clocks.
@@ -276,7 +276,7 @@ pub(super) fn open_shard(
     let shard = Shard {
         number,
         books,
-        state: Arc::new(State::new(ledger, mark)),
+        state: Arc::new(State::new(ledger, mark, config.products)),
         checkpoints: Arc::new(checkpoints),
         offload: *offload,
         stop: stop.clone(),

@@ -205,7 +205,7 @@ mod tests {
     use std::io;
 
     use super::*;
-    use crate::store::StoreError;
+    use storage::store::StoreError;
 
     #[test]
     fn a_disk_that_fails_a_group_which_joins_is_named_with_its_file() {

@@ -11,7 +11,7 @@ use crate::meter::Meter;
 use crate::raft::{StoredMembership, log_id};
 use crate::state::State;
 use crate::stop::StopSwitch;
-use crate::store::{Files, MemoryStore, Parts, RealFiles};
+use storage::store::{Files, MemoryStore, Parts, RealFiles};
 
 fn shard(dir: &Path) -> Shard {
     let files: Arc<dyn Files> = Arc::new(RealFiles);
@@ -22,7 +22,7 @@ fn shard(dir: &Path) -> Shard {
     Shard {
         number: 0,
         books,
-        state: Arc::new(State::new(Ledger::new(books), None)),
+        state: Arc::new(State::new(Ledger::new(books), None, &ledger::NoProducts)),
         checkpoints: Arc::new(checkpoints),
         offload: Offload::Inline,
         stop: StopSwitch::new(),
@@ -49,7 +49,7 @@ async fn checkpoint_at(shard: &Shard, index: u64) {
     Builder::new(shard.clone(), meta).await.build_snapshot().await.unwrap();
 }
 
-fn piece(of: &crate::store::Snapshot, Next(wanted): Next) -> (Bytes, Vec<u8>) {
+fn piece(of: &storage::store::Snapshot, Next(wanted): Next) -> (Bytes, Vec<u8>) {
     let (file, offset, len) = wanted.unwrap();
     // Small pieces, so that there are several.
     let len = chunk_len(len).min(40);

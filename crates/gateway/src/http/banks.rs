@@ -13,7 +13,7 @@ use wire::convert::{CredentialFault, Intent, Refusal};
 use super::extract::{Id, Parameters, collect};
 use super::outcome::Answer;
 use crate::auth::AUTHORIZATION;
-use crate::customers::{BankNews, BankSaid, News};
+use crate::services::customers::{BankNews, BankSaid, News};
 use crate::deadline;
 use crate::grpc::Doors;
 

@@ -14,7 +14,7 @@ use super::outcome::Answer;
 use super::problem::Problem;
 use super::repayments::RepaymentKind;
 use super::views::{Balance, JournalKind, Side, time};
-use crate::bills::{Parts, moment};
+use crate::services::bills::{Parts, moment};
 
 /// What an account had at a time.
 #[derive(Clone, Debug, Serialize, ToSchema)]

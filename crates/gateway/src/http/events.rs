@@ -15,7 +15,7 @@ use super::key::IdempotencyKey;
 use super::outcome::{Answer, done};
 use super::requests::Wanted;
 use super::views::{Balance, JournalKind, Position, Posted, shown, time};
-use crate::events::{self, Told};
+use crate::services::events::{self, Told};
 
 /// The media type of a stream of events.
 const EVENT_STREAM: &str = "text/event-stream";

@@ -264,7 +264,7 @@ impl Frame {
 
     /// It went out, and its stream broke: nobody knows what became of it.
     pub(super) fn lose(&mut self) {
-        #[cfg(planted)]
+        #[cfg(feature = "planted")]
         if Plant::RecallAfresh.is_on() {
             self.take_new_keys();
         }
@@ -277,7 +277,7 @@ impl Frame {
     }
 
     /// Encodes every record again under a key of its own.
-    #[cfg(planted)]
+    #[cfg(feature = "planted")]
     fn take_new_keys(&mut self) {
         let mut records = Vec::with_capacity(self.records.len());
         for (record, entry) in ledger::batch::records(&self.records).zip(&mut self.entries) {

@@ -33,7 +33,7 @@ impl Ledger {
         }
         let posted = Posted { transfer: self.transfer_at(position), at: self.now };
         let taken = Answer { outcome: Ok(posted), replayed: false };
-        #[cfg(planted)]
+        #[cfg(feature = "planted")]
         self.channels.peer(from).catch_up();
         let Some((number, message)) = message else {
             self.channels.peer(from).acknowledge(acked);

@@ -3,8 +3,8 @@
 use std::process::Command;
 
 use super::{ASK_EVERY, Args};
-use crate::bench::{PARENT, Workload};
-use crate::exit::{Failure, INTERNAL};
+use loadtest::bench::{PARENT, Workload};
+use app::exit::{Failure, INTERNAL};
 
 /// Runs a bench that starts its own cluster. The demo's would only take processor and disk from it, and is not started.
 pub(super) fn alone(args: &Args, workload: Workload) -> Result<(), Failure> {
@@ -14,7 +14,7 @@ pub(super) fn alone(args: &Args, workload: Workload) -> Result<(), Failure> {
             Failure::usage(why).with_hint("leave --data out; `-- --out DIR` names that folder")
         );
     }
-    crate::cli::block_on(run(args, workload, None))
+    app::block_on(run(args, workload, None))
 }
 
 /// Runs a bench to its end: at a gateway, or on a cluster that it starts.
@@ -35,7 +35,7 @@ pub(super) async fn run(
     }
     command.args(&args.bench_flags).env(PARENT, std::process::id().to_string());
     let mut running = command.spawn().map_err(failed)?;
-    let mut asked = std::pin::pin!(crate::server::asked_to_stop());
+    let mut asked = std::pin::pin!(app::signals::asked_to_stop());
     let ended = loop {
         if let Some(ended) = running.try_wait().map_err(failed)? {
             break ended;

@@ -9,6 +9,7 @@
 )]
 
 pub(crate) mod bank;
+pub(crate) mod collector;
 pub(crate) mod receiver;
 pub(crate) mod sim;
 

@@ -16,11 +16,11 @@ use consensus::Replica;
 use futures::future::BoxFuture;
 use ledger::batch::put_record;
 use ledger::{
-    AccountId, AccountKind, Command, Event, EventFilter, EventId, Key, Order, OrderId, Request,
+    AccountId, AccountKind, Command, Event, EventFilter, EventId, Order, OrderId, Request,
     TenantId,
 };
 use products::endpoint::{Wanted, wanted};
-use products::repayment;
+use products::{ExternalResult, repayment};
 use wire::convert::endpoint_of;
 
 use super::{End, Office};
@@ -42,16 +42,7 @@ const NOBODY: SessionId = SessionId(u64::MAX);
 pub trait Errands: Debug + Send + Sync {
     /// Asks outside what an order wants to know, or sends an endpoint its events, each with its name. Says what is then to be asked of the
     /// order, one after the other; nothing when nobody has said anything certain.
-    fn run(&self, order: Order, events: Vec<(EventId, Event)>) -> BoxFuture<'static, Vec<Heard>>;
-}
-
-/// Something that was heard outside.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Heard {
-    /// What to ask of the order, as its product writes it.
-    pub action: Vec<u8>,
-    /// Under which key: the same for the same words about the same inquiry.
-    pub key: Key,
+    fn run(&self, order: Order, events: Vec<(EventId, Event)>) -> BoxFuture<'static, Vec<ExternalResult>>;
 }
 
 /// The errands of a reign. Receivers of events may be as slow as they like: no bank waits for them.
@@ -127,7 +118,7 @@ pub(super) struct Errand {
     reign: u64,
     order: OrderId,
     tenant: TenantId,
-    heard: Vec<Heard>,
+    heard: Vec<ExternalResult>,
 }
 
 impl Office {
@@ -219,7 +210,7 @@ impl Office {
     }
 
     /// Whether a bank's answer comes when its repayment knows already. The ledger is told all the same: it alone decides.
-    fn is_late(&self, id: OrderId, heard: &[Heard]) -> bool {
+    fn is_late(&self, id: OrderId, heard: &[ExternalResult]) -> bool {
         let now = self.log_now();
         let are_ignored =
             |order: &Order| heard.iter().all(|it| repayment::is_ignored(order, &it.action, now));
@@ -229,11 +220,11 @@ impl Office {
             && self.replica.with_ledger(|ledger| ledger.order(&id).is_none_or(are_ignored))
     }
 
-    fn ask(&mut self, reign: u64, (order, tenant): (OrderId, TenantId), heard: Vec<Heard>) {
+    fn ask(&mut self, reign: u64, (order, tenant): (OrderId, TenantId), heard: Vec<ExternalResult>) {
         let (now_ms, now) = (self.now_ms(), self.log_now());
         let Some(desk) = self.desk.as_mut().filter(|desk| desk.reign() == reign) else { return };
         let (mut records, mut count) = (Vec::new(), 0_u32);
-        for Heard { action, key } in heard {
+        for ExternalResult { action, key } in heard {
             let request = Request { key, tenant, command: Command::Act { order, action } };
             match put_record(&request, &mut records) {
                 Ok(()) => count = count.saturating_add(1),

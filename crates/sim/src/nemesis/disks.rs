@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use consensus::log::Options;
-use consensus::log::sim_disk::Operation;
+use storage::log::Options;
+use storage::log::sim_disk::Operation;
 use consensus::{OpenError, StopReason};
 use runtime::simulated;
 use tokio::sync::OwnedMutexGuard;

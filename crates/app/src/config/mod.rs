@@ -1,0 +1,33 @@
+//! Configuration: what a process is told before it starts.
+//!
+//! Two kinds, kept apart because they have different owners:
+//! - [`Settings`] belong to one machine or one person: which endpoint, which node this is, how output looks. They come
+//!   in layers, each above the one before: defaults, `/etc/paycore/config.toml`, the user's own file, the environment
+//!   (`PAYCORE__SECTION__KEY`, and `PAYCORE_API_KEY`), flags. [`Layers`] remembers where each value came from.
+//! - A [`Topology`] belongs to a cluster: its nodes, gateways, and how they deal with one another. It is one file, the
+//!   same on every machine, with no layers above it.
+//!
+//! Both are strict: a key that nobody knows is an error that says which key was probably meant. A misspelt setting
+//! that is silently ignored is the dearest kind.
+
+mod banks;
+mod callbacks;
+mod charges;
+mod layers;
+mod passwords;
+mod problem;
+mod risk;
+mod secret;
+pub mod settings;
+pub mod tls;
+pub mod topology;
+
+pub use banks::{BankSpec};
+pub use layers::{Flag, check_file};
+pub use layers::{Layers, config_home};
+pub use problem::{Problem, check_toml, nearest};
+pub use passwords::PasswordSpec;
+pub use risk::{RiskSpec};
+pub use settings::{Log, Trace};
+pub use settings::{LogFormat, Settings};
+pub use topology::{GatewaySpec, StoreKind, Topology};

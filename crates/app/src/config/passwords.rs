@@ -1,0 +1,31 @@
+//! What payment passwords are kept under: the topology's `[passwords]`. Without it nobody has one, and no card has a fingerprint.
+//!
+//! ```toml
+//! [passwords]
+//! secret = "secrets/passwords"   # a file with 64 hexadecimal digits, relative to the topology's own; with another one no password is right
+//! ```
+
+use std::path::{Path, PathBuf};
+
+use gateway::Passwords;
+use serde::Deserialize;
+
+use super::secret;
+use crate::exit::Failure;
+
+/// What payment passwords are kept under.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PasswordSpec {
+    secret: PathBuf,
+}
+
+impl PasswordSpec {
+    /// Who makes proofs of passwords under it.
+    ///
+    /// # Errors
+    /// When the secret cannot be read.
+    pub fn read(&self, directory: &Path) -> Result<Passwords, Failure> {
+        secret::read(&directory.join(&self.secret)).map(Passwords::new)
+    }
+}

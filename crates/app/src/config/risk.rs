@@ -1,0 +1,49 @@
+//! Who judges money before it moves: the topology's `[risk]`. Without it nobody is asked.
+//!
+//! ```toml
+//! [risk]
+//! url = "http://127.0.0.1:7500/judge"   # asked with JSON: {"payments":[…]}; answers {"verdicts":["allow"]}, one for each
+//! timeout_ms = 200                       # how long callers wait for it at the most, 1 to 5,000
+//! otherwise = "hold"                     # what counts when it says nothing: allow, challenge, deny or hold
+//! ```
+
+use gateway::Verdict;
+use serde::Deserialize;
+
+/// How long callers may wait for a risk engine at the most.
+const TIMEOUT_MS_MAX: u64 = 5_000;
+
+const fn short() -> u64 {
+    200
+}
+
+const fn hold() -> Verdict {
+    Verdict::Hold
+}
+
+/// Who judges money before it moves.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RiskSpec {
+    /// Where it is asked.
+    pub url: String,
+    /// How long callers wait for it, in milliseconds.
+    #[serde(default = "short")]
+    pub timeout_ms: u64,
+    /// What counts when it says nothing.
+    #[serde(default = "hold")]
+    pub otherwise: Verdict,
+}
+
+impl RiskSpec {
+    /// What about it cannot work.
+    pub(super) fn wrong(&self) -> Option<String> {
+        let Self { url, timeout_ms, .. } = self;
+        if !url.starts_with("http://") && !url.starts_with("https://") {
+            return Some(format!("risk: `{url}` is no http:// or https:// address"));
+        }
+        let is_one = (1..=TIMEOUT_MS_MAX).contains(timeout_ms);
+        let wrong = format!("risk: {timeout_ms} ms to answer; 1 to {TIMEOUT_MS_MAX} are possible");
+        (!is_one).then_some(wrong)
+    }
+}

@@ -1,0 +1,17 @@
+//! What every command and process of the `paycore` binary shares: configuration, output, exit codes, logging and signals.
+//!
+//! A command gets an [`Invocation`], which holds its settings and its screen, and returns an [`exit::Failure`], which
+//! holds its message and exit code. Nothing here runs a server or decides about money.
+
+pub mod config;
+pub mod context;
+pub mod exit;
+mod invocation;
+pub mod key_file;
+pub mod logging;
+pub mod options;
+pub mod output;
+pub mod signals;
+pub mod stamp;
+
+pub use invocation::{Invocation, bare_screen, block_on};

@@ -1,0 +1,79 @@
+//! What gateways ask banks about cards: what they call them, and what they want to be repaid. And what banks tell gateways by themselves:
+//! what became of a payment.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use gateway::{BankNews, BankSaid, CardBanks, CardBill, News};
+use products::bank::Word;
+use products::repayment::Action;
+use wire::convert::{CardNumber, key};
+
+use super::client::BankClient;
+use super::errands::clients;
+use super::protocol::{Answer, Status, read_reference};
+use app::config::BankSpec;
+use app::exit::Failure;
+
+/// The banks, by their numbers.
+#[derive(Clone, Debug)]
+struct Banks(Arc<BTreeMap<u16, BankClient>>);
+
+/// Who asks a gateway's banks about cards; nobody, where there are no banks.
+///
+/// # Errors
+/// When a secret cannot be read.
+pub fn card_banks(
+    banks: &[BankSpec],
+    directory: &Path,
+) -> Result<Option<Arc<dyn CardBanks>>, Failure> {
+    let clients = clients(banks, directory)?;
+    Ok((!clients.is_empty()).then(|| Arc::new(Banks(Arc::new(clients))) as Arc<dyn CardBanks>))
+}
+
+impl CardBanks for Banks {
+    fn token(&self, bank: u16, number: CardNumber) -> BoxFuture<'static, BankSaid<String>> {
+        let banks = Arc::clone(&self.0);
+        async move {
+            match banks.get(&bank) {
+                Some(bank) => bank.token(number.reveal()).await,
+                None => BankSaid::Nothing,
+            }
+        }
+        .boxed()
+    }
+
+    fn bill(&self, bank: u16, token: String) -> BoxFuture<'static, BankSaid<CardBill>> {
+        let banks = Arc::clone(&self.0);
+        async move {
+            match banks.get(&bank) {
+                Some(bank) => bank.bill(&token).await,
+                None => BankSaid::Nothing,
+            }
+        }
+        .boxed()
+    }
+
+    fn hear(&self, bank: u16, news: News<'_>) -> BankSaid<BankNews> {
+        let Some(answer) = self.0.get(&bank).and_then(|bank| bank.hear(news)) else {
+            return BankSaid::NotKnown;
+        };
+        said(bank, &answer).map_or(BankSaid::Nothing, BankSaid::This)
+    }
+}
+
+/// What a bank's answer says for certain about a payment. The same words have the same key.
+fn said(bank: u16, Answer { reference, status }: &Answer) -> Option<BankNews> {
+    let word = match status {
+        Status::Paid => Word::Paid,
+        Status::Declined => Word::Declined,
+        Status::Processing | Status::NotFound => return None,
+    };
+    let (repayment, side) = read_reference(reference)?;
+    let key = key(&format!("news {bank} {reference} {word:?}")).ok()?;
+    let action = Action::HearFrom(bank, side, word).encode();
+    Some(BankNews { order: repayment.order(), action, key })
+}

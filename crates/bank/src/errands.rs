@@ -1,0 +1,158 @@
+//! The shard leader's errands to banks: what the ledger wants to know of one, asked; what it has said, for the ledger.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use gateway::BankSaid;
+use ledger::{AccountKind, Order, TenantId, Time};
+use products::BusinessDate;
+use products::bank::{Fate, Word};
+use products::customer::{self, Card, bills};
+use products::repayment::{Action, Bank, Errand, errand};
+use products::ExternalResult;
+use wire::convert::key;
+
+use super::client::BankClient;
+use super::protocol::{Payment, Status, reference};
+use super::signature::Secret;
+use app::config::BankSpec;
+use app::exit::Failure;
+
+/// Days of which one payment's files are asked for at the most: it may be made for a day, which may end on the next.
+const FILES_MAX: usize = 3;
+
+/// The banks, by their numbers.
+#[derive(Clone, Debug)]
+pub struct Banks(Arc<BTreeMap<u16, BankClient>>);
+
+/// The ways to a topology's banks, by their numbers.
+///
+/// # Errors
+/// When a secret cannot be read.
+pub(super) fn clients(
+    banks: &[BankSpec],
+    directory: &Path,
+) -> Result<BTreeMap<u16, BankClient>, Failure> {
+    let client = |bank: &BankSpec| {
+        let secret = Secret::read(&bank.secret(directory))?;
+        let client = BankClient::new(bank.address.clone(), secret);
+        Ok((bank.number, client.notified_at(bank.notify_url())))
+    };
+    banks.iter().map(client).collect()
+}
+
+impl Banks {
+    /// The ways to a topology's banks.
+    ///
+    /// # Errors
+    /// When a secret cannot be read.
+    pub fn new(banks: &[BankSpec], directory: &Path) -> Result<Self, Failure> {
+        Ok(Self(Arc::new(clients(banks, directory)?)))
+    }
+
+    /// Whether there are none.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Asks a bank what an order wants to know.
+    pub async fn run(&self, order: &Order) -> Vec<ExternalResult> {
+        if order.kind() == AccountKind::Customer {
+            return self.bills(order).await;
+        }
+        let Some(errand) = errand(order) else { return Vec::new() };
+        let Some(bank) = self.0.get(&errand.bank) else {
+            tracing::error!(bank = errand.bank, "no such bank in this node's topology");
+            return Vec::new();
+        };
+        let words = ask(bank, &errand, order.tenant).await;
+        let is_certain =
+            |word: &Word| matches!(word, Word::Paid | Word::Declined | Word::NotInFile);
+        if !words.iter().any(is_certain) && errand.payment.manual_since(now()).is_some() {
+            let repayment = reference(errand.reference, errand.side);
+            tracing::warn!(%repayment, tenant = order.tenant.0, "its bank has not said for days what it did: ask, and `paycore repayment resolve` it");
+        }
+        words.into_iter().filter_map(|word| heard(&errand, word)).collect()
+    }
+
+    /// What the cards that a customer has repaid by themselves ask for.
+    async fn bills(&self, customer: &Order) -> Vec<ExternalResult> {
+        let mut heard = Vec::new();
+        for (Card { id, bank, token, .. }, asked_at) in bills(customer) {
+            let Some(bank) = self.0.get(&bank) else { continue };
+            let BankSaid::This(said) = bank.bill(&token).await else { continue };
+            if said.currency != customer.currency {
+                tracing::warn!(card = %id, "its bill is not in its account's currency, and nobody repays it by itself");
+                continue;
+            }
+            let name = format!("bill {} {id} {}", customer.id, asked_at.0);
+            let action = customer::Action::Owes(id, said.bill).encode();
+            heard.extend(key(&name).ok().map(|key| ExternalResult { action, key }));
+        }
+        heard
+    }
+}
+
+/// What this machine's clock shows.
+pub(super) fn now() -> Time {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    Time(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+}
+
+async fn ask(bank: &BankClient, errand: &Errand, tenant: TenantId) -> Vec<Word> {
+    let reference = reference(errand.reference, errand.side);
+    let is_open = errand.payment.fate() == Fate::Open;
+    let said = if is_open {
+        let payment = Payment {
+            reference: reference.clone(),
+            card: errand.card.clone(),
+            amount_minor: errand.amount.minor(),
+            currency: errand.currency.code().to_owned(),
+            valid_until_ms: errand.payment.cut_off().0,
+            is_debit: errand.side == Bank::Payers,
+            notify_url: bank.notify_url(tenant),
+        };
+        bank.pay(&payment).await
+    } else {
+        bank.inquire(&reference).await
+    };
+    match said {
+        None | Some(Status::Processing) => Vec::new(),
+        Some(Status::Paid) => vec![Word::Paid],
+        Some(Status::Declined) => vec![Word::Declined],
+        Some(Status::NotFound) => {
+            let listed = look_up(bank, errand, &reference).await;
+            std::iter::once(Word::NotFound).chain(listed).collect()
+        }
+    }
+}
+
+/// What the bank's files say about a payment: they are those of the days on which it may have been made, and whole up to its cut-off.
+async fn look_up(bank: &BankClient, errand: &Errand, reference: &str) -> Option<Word> {
+    let (first, cut_off) = (errand.payment.asked_at(), errand.payment.cut_off());
+    let last = BusinessDate::at(Time(cut_off.0.saturating_sub(1)));
+    let dates =
+        std::iter::successors(Some(BusinessDate::at(first)), |date| Some(date.plus_days(1)));
+    for date in dates.take(FILES_MAX).take_while(|date| *date <= last) {
+        let file = bank.file(&date.to_string()).await?;
+        if let Some(listed) = file.payments.get(reference) {
+            let is_same = listed.amount_minor == errand.amount.minor()
+                && listed.currency == errand.currency.code();
+            // Another amount is for a person: reconciliation lists it.
+            return is_same.then_some(Word::Paid);
+        }
+        if file.through_ms < cut_off.min(date.plus_days(1).start()).0 {
+            return None;
+        }
+    }
+    Some(Word::NotInFile)
+}
+
+/// The same words about the same inquiry have the same key.
+fn heard(errand: &Errand, word: Word) -> Option<ExternalResult> {
+    let Errand { side, reference, payment, .. } = errand;
+    let name = format!("errand {reference} {side:?} {} {word:?}", payment.inquiries());
+    Some(ExternalResult { action: Action::Hear(*side, word).encode(), key: key(&name).ok()? })
+}

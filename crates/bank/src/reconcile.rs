@@ -1,0 +1,526 @@
+//! Reconciliation 对账: a bank's file of a business day beside what the ledger has booked for it.
+//!
+//! Both list the same payments under the same names. Where the bank has paid and the ledger has not heard of it, the ledger is told:
+//! either the card is repaid now; or the payer has his money back already, and what the bank has paid is booked apart, because somebody
+//! owes it. Where the bank lists another amount than was booked, or nothing, the difference goes to suspense (`reconcile/correct.rs`). What
+//! differs then is for a person. Of a day that is over, what the file adds up to is settled through the reserve (`reconcile/settle.rs`).
+
+mod correct;
+mod settle;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::{
+    AccountKind, Amount, Client, Currency, Error, Freshness, Money, RepaymentId, RepaymentState,
+    Side, TenantId, Time,
+};
+use futures::stream::{self, StreamExt, TryStreamExt};
+use ledger::{OrderId, RETENTION_MS, Shards};
+use products::BusinessDate;
+use products::repayment::Bank;
+use serde::Serialize;
+use wire::convert::{correction_ids, late_id, unasked_id};
+
+use super::client::BankClient;
+use super::errands::now;
+use super::protocol::{DayFile, FUNDING, Listed, read_reference, reference};
+use super::signature::Secret;
+use app::config::BankSpec;
+use app::exit::Failure;
+
+/// Lines of a statement that are read at a time.
+const PAGE: u32 = 1_000;
+
+/// Payments that are looked into at a time.
+const AT_ONCE: usize = 64;
+
+/// How often a bank is asked for a file, and how long to wait between.
+const TRIES: usize = 10;
+const ASK_AGAIN: Duration = Duration::from_millis(200);
+
+/// The bank's clock and the ledger's may be apart: what was booked in a day's last minutes may be listed on the next, and is looked for
+/// then.
+const APART_MS: u64 = 5 * 60 * 1_000;
+
+/// Days before this one whose files a bank must have: a payment may be heard of long after it was made, from somebody who has asked the
+/// bank in person for instance.
+const DAYS_BEFORE: u64 = 7;
+
+/// Older files are looked at while something is missing and the bank has them: a payment is booked as long as its repayment is remembered.
+const DAYS_BEFORE_MAX: u64 = RETENTION_MS / DAY_MS;
+
+const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// A bank, and the ledger.
+#[derive(Debug)]
+pub struct Reconciler {
+    bank: BankClient,
+    name: String,
+    number: u16,
+    shards: Shards,
+    /// Asks on behalf of the tenant whose repayments are looked after.
+    client: Client,
+    /// Reads the shards' own accounts, which are the operator's.
+    books: Client,
+}
+
+/// What a day's reconciliation came to.
+#[derive(Debug, Default, Serialize)]
+pub struct Reconciled {
+    /// Payments in the bank's file.
+    pub listed: usize,
+    /// How many of them the ledger had booked alike.
+    pub matched: usize,
+    /// All others, and what only the ledger has.
+    pub differences: Vec<Difference>,
+    /// What the bank has settled; nothing while the day goes on.
+    pub settled: Vec<settle::Settled>,
+    /// What the bank has paid, in minor units, by repayment.
+    #[serde(skip)]
+    pub paid: BTreeMap<RepaymentId, u64>,
+}
+
+impl Reconciled {
+    /// Adds another day's.
+    pub fn add(&mut self, day: Self) {
+        self.listed = self.listed.saturating_add(day.listed);
+        self.matched = self.matched.saturating_add(day.matched);
+        self.differences.extend(day.differences);
+        self.settled.extend(day.settled);
+        self.paid.extend(day.paid);
+    }
+}
+
+/// A payment of which the two sides had said something else.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Difference {
+    /// Its name: `rep_…`, if it is one of ours.
+    pub reference: String,
+    /// How much, in minor units.
+    pub amount: u64,
+    /// In what.
+    pub currency: String,
+    /// What is the matter.
+    pub what: What,
+    /// Under which name this run has booked the difference to suspense.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub suspense: Option<String>,
+}
+
+/// What is the matter with a payment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum What {
+    /// The bank has made it, and the ledger had not heard of it: it is booked now.
+    Unheard,
+    /// The bank has paid although the payer had his money back: booked apart.
+    Late,
+    /// The bank has paid what was booked before this day, and so perhaps twice.
+    Unbooked,
+    /// The bank has paid what nobody of this tenant has asked it for.
+    Unasked,
+    /// The bank has moved money under a name that is none of ours: it is written down until somebody says whose it is.
+    WrittenDown,
+    /// The bank has paid another amount than it was asked for, or in another currency.
+    Altered,
+    /// The file lists it more than once.
+    Repeated,
+    /// By the ledger the bank has paid, and the bank lists it nowhere.
+    Unlisted,
+}
+
+impl What {
+    /// Whether somebody has to see to it.
+    pub const fn is_open(self) -> bool {
+        match self {
+            Self::Unheard | Self::Late => false,
+            Self::Unbooked
+            | Self::Unasked
+            | Self::WrittenDown
+            | Self::Altered
+            | Self::Repeated
+            | Self::Unlisted => true,
+        }
+    }
+
+    /// In words.
+    pub const fn text(self) -> &'static str {
+        match self {
+            Self::Unheard => "made, and not heard of: it is booked now",
+            Self::Late => "paid although the payer had his money back: booked apart",
+            Self::Unbooked => "paid, and not booked since this day: see whether it was before",
+            Self::Unasked => "paid, and asked for by nobody of this tenant",
+            Self::WrittenDown => {
+                "asked for by nobody: written down until somebody says whose it is"
+            }
+            Self::Altered => "paid, but not as it was asked for",
+            Self::Repeated => "listed more than once",
+            Self::Unlisted => "booked as paid, and listed nowhere",
+        }
+    }
+}
+
+/// What the ledger has booked for a bank, by the payments' names there.
+type Booked = BTreeMap<String, Entry>;
+
+/// A payment in the books.
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    at: Time,
+    amount: u64,
+    currency: Currency,
+    /// Whether it takes so much off the bank's account again.
+    is_reversal: bool,
+}
+
+impl Entry {
+    fn is(&self, listed: &Listed) -> bool {
+        (self.amount, self.currency.code()) == (listed.amount_minor, listed.currency.as_str())
+    }
+}
+
+impl Reconciler {
+    /// A bank of a topology in this directory, and the ledger that the client speaks to, as an operator.
+    ///
+    /// # Errors
+    /// When the bank's secret cannot be read.
+    pub fn new(
+        spec: &BankSpec,
+        directory: &Path,
+        shards: Shards,
+        client: Client,
+    ) -> Result<Self, Failure> {
+        let secret = Secret::read(&spec.secret(directory))?;
+        let bank = BankClient::new(spec.address.clone(), secret);
+        let (name, number) = (spec.name.clone(), spec.number);
+        let books = client.clone().for_tenant(TenantId(0));
+        Ok(Self { bank, name, number, shards, client, books })
+    }
+
+    /// Compares a day, and tells the ledger what it had not heard.
+    ///
+    /// # Errors
+    /// When the bank has no whole file of the day, or the ledger cannot be asked.
+    pub async fn reconcile(&self, date: BusinessDate) -> Result<Reconciled, Failure> {
+        let (file, end) = (self.file(date).await?, date.plus_days(1).start());
+        let is_over = now() >= end;
+        if is_over && Time(file.through_ms) < end {
+            return Err(no_file(date));
+        }
+        let from = Time(date.start().0.saturating_sub(APART_MS));
+        let currencies = self.currencies(&file).await?;
+        let before = self.booked(from, &currencies).await?;
+        let (matched, others) = self.compare(&file, &before);
+        let telling = others.into_iter().map(|other| self.tell(other));
+        let told = stream::iter(telling).buffer_unordered(AT_ONCE);
+        let mut differences: Vec<Difference> = told.try_collect().await?;
+        self.see_whether_booked(&mut differences, (from, &currencies)).await?;
+        let repeated = file.repeated.iter().filter_map(|name| file.payments.get_key_value(name));
+        differences.extend(repeated.map(|(name, listed)| difference(name, listed, What::Repeated)));
+        differences.extend(self.unlisted(date, &file, &before).await?);
+        self.correct_all((date, &file), &mut differences).await?;
+        differences.sort_by(|one, other| one.reference.cmp(&other.reference));
+        let settled =
+            if is_over { self.settle((date, &file), &currencies).await? } else { Vec::new() };
+
+        let paid = |(reference, listed): (&String, &Listed)| {
+            let (id, side) = read_reference(reference)?;
+            (side == Bank::Cards).then_some((id, listed.amount_minor))
+        };
+        let paid = file.payments.iter().filter_map(paid).collect();
+        Ok(Reconciled { listed: file.payments.len(), matched, differences, settled, paid })
+    }
+
+    /// How many of a file's payments were booked alike, and the others.
+    fn compare(&self, file: &DayFile, before: &Booked) -> (usize, Vec<Difference>) {
+        let (mut matched, mut others) = (0_usize, Vec::new());
+        for (reference, listed) in &file.payments {
+            let booked = before.get(reference).or_else(|| before.get(&self.written_as(reference)));
+            let booked = correct::corrected(reference, booked.copied(), before);
+            match booked.map(|entry| entry.is(listed)) {
+                Some(true) => matched = matched.saturating_add(1),
+                Some(false) => others.push(difference(reference, listed, What::Altered)),
+                None => others.push(difference(reference, listed, What::Unheard)),
+            }
+        }
+        (matched, others)
+    }
+
+    async fn file(&self, date: BusinessDate) -> Result<Arc<DayFile>, Failure> {
+        for _ in 0..TRIES {
+            if let Some(file) = self.bank.file(&date.to_string()).await {
+                return Ok(file);
+            }
+            tokio::time::sleep(ASK_AGAIN).await;
+        }
+        Err(no_file(date))
+    }
+
+    /// The currencies of a file, and all of the books: a file may lack one that an earlier file of its day had.
+    async fn currencies(&self, file: &DayFile) -> Result<BTreeSet<Currency>, Failure> {
+        let codes: BTreeSet<&str> =
+            file.payments.values().map(|listed| listed.currency.as_str()).collect();
+        let read = |code| {
+            Currency::from_code(code)
+                .map_err(|_| Failure::config(format!("the bank's file names a currency `{code}`")))
+        };
+        let mut currencies: BTreeSet<Currency> =
+            codes.into_iter().map(read).collect::<Result<_, _>>()?;
+        let audit = self.books.audit().await?;
+        currencies.extend(audit.sums.iter().map(|sum| sum.currency));
+        Ok(currencies)
+    }
+
+    /// What the ledger has booked for the bank since a time, on all shards.
+    async fn booked(&self, since: Time, of: &BTreeSet<Currency>) -> Result<Booked, Failure> {
+        let mut booked = Booked::new();
+        for currency in of {
+            for shard in 0..self.shards.count() {
+                for side in [Bank::Payers, Bank::Cards] {
+                    booked.extend(self.booked_on((shard, side), since, *currency).await?);
+                }
+            }
+        }
+        Ok(booked)
+    }
+
+    /// What one shard has booked for the bank since a time: what was paid out by it, or taken in.
+    async fn booked_on(
+        &self,
+        (shard, side): (u16, Bank),
+        since: Time,
+        currency: Currency,
+    ) -> Result<Booked, Failure> {
+        let mut booked = Booked::new();
+        let kind = match side {
+            Bank::Payers => AccountKind::BankIn(self.number),
+            Bank::Cards => AccountKind::BankOut(self.number),
+        };
+        let account = kind.system_id(currency, self.shards.first_slot(shard));
+        let lines = self.books.postings(account, PAGE, Freshness::Linearizable);
+        let mut lines = std::pin::pin!(lines);
+        loop {
+            let line = match lines.try_next().await {
+                Ok(Some(line)) if line.at >= since => line,
+                Ok(_) => return Ok(booked),
+                // The bank has never paid for this shard.
+                Err(why) if why.code() == Some("ACCOUNT_NOT_FOUND") => return Ok(booked),
+                Err(why) => return Err(why.into()),
+            };
+            let is_reversal = (line.side == Side::Debit) == (side == Bank::Cards);
+            let entry = Entry { at: line.at, amount: line.amount.minor(), currency, is_reversal };
+            let order = OrderId::of_payee(line.counter);
+            booked.extend(order.map(|order| (reference(order, side), entry)));
+        }
+    }
+
+    /// Tells the ledger that the bank has made a payment, if it is one that this bank was asked for.
+    async fn tell(&self, other: Difference) -> Result<Difference, Failure> {
+        if other.what != What::Unheard {
+            return Ok(other);
+        }
+        let unasked = Difference { what: What::Unasked, ..other.clone() };
+        let Some((id, side)) = read_reference(&other.reference) else {
+            return self.write_down(other).await;
+        };
+        let found = match self.client.repayment(id, Freshness::Linearizable).await {
+            Ok(found) => found,
+            Err(Error::Rejected { .. }) => return Ok(unasked),
+            Err(why) => return Err(why.into()),
+        };
+        let (card, amount) = match side {
+            Bank::Payers => (&found.from_card, found.amount.saturating_add(found.fee)),
+            Bank::Cards => (&found.card, found.amount),
+        };
+        if !card.starts_with(&format!("banks/{}/cards/", self.name)) {
+            return Ok(unasked);
+        }
+        let is_same =
+            u64::try_from(amount) == Ok(other.amount) && found.currency.code() == other.currency;
+        if !is_same {
+            return Ok(Difference { what: What::Altered, ..other });
+        }
+        match self.client.resolve_repayment((id, side == Bank::Payers), true).await {
+            Ok(_) => {}
+            Err(Error::Rejected { .. }) => return Ok(unasked),
+            Err(why) => return Err(why.into()),
+        }
+        // The bank may have said something else meanwhile: what counts is how it is now.
+        let what = match self.client.repayment(id, Freshness::Linearizable).await?.state {
+            RepaymentState::Refunded if side == Bank::Cards => What::Late,
+            RepaymentState::Unpaid
+            | RepaymentState::UnderWay
+            | RepaymentState::Done
+            | RepaymentState::Refunded => What::Unheard,
+        };
+        Ok(Difference { what, ..other })
+    }
+
+    /// Money that moved under a name that is none of ours is written down, once.
+    async fn write_down(&self, other: Difference) -> Result<Difference, Failure> {
+        let unasked = Difference { what: What::Unasked, ..other.clone() };
+        let amount = Amount::from_minor(other.amount).ok();
+        let Some((amount, currency)) = amount.zip(Currency::from_code(&other.currency).ok()) else {
+            return Ok(unasked);
+        };
+        let (named, is_funding) =
+            ((self.name.as_str(), other.reference.as_str()), is_taken(&other.reference));
+        match self.books.write_down_payment(named, Money { amount, currency }, is_funding).await {
+            Ok(_) => Ok(Difference { what: What::WrittenDown, ..other }),
+            Err(why) if why.code() == Some("ORDER_EXISTS") => {
+                Ok(Difference { what: What::WrittenDown, ..other })
+            }
+            // A name that the ledger cannot keep.
+            Err(Error::Rejected { .. } | Error::Refused { .. }) => Ok(unasked),
+            Err(why) => Err(why.into()),
+        }
+    }
+
+    /// The name under which a payment stands in the books that was written down, or booked after its repayment had ended.
+    fn written_as(&self, name: &str) -> String {
+        if let Some((id, side)) = read_reference(name) {
+            return reference(late_id(id.order(), side), side);
+        }
+        let side = if is_taken(name) { Bank::Payers } else { Bank::Cards };
+        reference(unasked_id(TenantId(0), self.number, name), side)
+    }
+
+    /// What the ledger was told is in its books now, unless it was there before this day.
+    async fn see_whether_booked(
+        &self,
+        differences: &mut [Difference],
+        (from, currencies): (Time, &BTreeSet<Currency>),
+    ) -> Result<(), Failure> {
+        let is_told = |other: &Difference| matches!(other.what, What::Unheard | What::Late);
+        if !differences.iter().any(is_told) {
+            return Ok(());
+        }
+        let after = self.booked(from, currencies).await?;
+        for told in differences.iter_mut().filter(|other| is_told(other)) {
+            let name = &told.reference;
+            if !after.contains_key(name) && !after.contains_key(&self.written_as(name)) {
+                told.what = What::Unbooked;
+            }
+        }
+        Ok(())
+    }
+
+    /// What the ledger has booked on this day, and the bank lists neither then nor before.
+    async fn unlisted(
+        &self,
+        date: BusinessDate,
+        file: &DayFile,
+        booked: &Booked,
+    ) -> Result<Vec<Difference>, Failure> {
+        let until = date.plus_days(1).start().0.min(file.through_ms).saturating_sub(APART_MS);
+        let is_corrected = |name: &str| corrections(name).any(|name| booked.contains_key(&name));
+        let here = booked.iter().filter(|(name, entry)| {
+            entry.at.0 < until && !entry.is_reversal && !is_corrected(name)
+        });
+        let mut missing: Vec<(String, Entry)> =
+            here.map(|(name, entry)| (name.clone(), *entry)).collect();
+        let lists = |file: &DayFile| {
+            let names = file.payments.keys();
+            let written = names.clone().map(|name| self.written_as(name));
+            let corrections = names.clone().flat_map(|name| corrections(name));
+            names.cloned().chain(written).chain(corrections).collect::<BTreeSet<String>>()
+        };
+        if !missing.is_empty() {
+            let listed = lists(file);
+            missing.retain(|(name, _)| !listed.contains(name));
+        }
+        for days in 1..=DAYS_BEFORE_MAX {
+            if missing.is_empty() {
+                break;
+            }
+            let then = Time(date.start().0.saturating_sub(days.saturating_mul(DAY_MS)));
+            let earlier = match self.file(BusinessDate::at(then)).await {
+                Err(_) if days > DAYS_BEFORE => break,
+                earlier => earlier?,
+            };
+            let listed = lists(&earlier);
+            missing.retain(|(name, _)| !listed.contains(name));
+        }
+        let unlisted = |(reference, Entry { amount, currency, .. })| {
+            let currency = currency.code().to_owned();
+            Difference { reference, amount, currency, what: What::Unlisted, suspense: None }
+        };
+        Ok(missing.into_iter().map(unlisted).collect())
+    }
+}
+
+/// The names under which a payment's first and second correction stand in the books.
+fn corrections(name: &str) -> impl Iterator<Item = String> + use<> {
+    let both = |(id, side): (RepaymentId, Bank)| {
+        correction_ids(id.order(), side).map(|order| reference(order, side))
+    };
+    read_reference(name).into_iter().flat_map(both)
+}
+
+/// Whether a bank's name for a payment says that a card has paid.
+fn is_taken(name: &str) -> bool {
+    name.starts_with(FUNDING)
+}
+
+fn no_file(date: BusinessDate) -> Failure {
+    let what = format!("the bank has no whole file of {date}");
+    Failure::coded("OVERLOADED", what).with_hint("it has one from 10:00 of the next day on")
+}
+
+fn difference(reference: &str, listed: &Listed, what: What) -> Difference {
+    let Listed { amount_minor: amount, currency } = listed.clone();
+    Difference { reference: reference.to_owned(), amount, currency, what, suspense: None }
+}
+
+#[cfg(test)]
+mod tests {
+    use ledger::Slot;
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::sim;
+
+    /// Before a bank that has made one payment, and no ledger.
+    async fn reconciler(home: &Path, name: &str, at: Time) -> Reconciler {
+        let paid = serde_json::json!({ "reference": name, "card": "tok_1", "amount_minor": 500,
+            "currency": "CNY", "is_declined": true, "pays_at_ms": at.0 });
+        std::fs::write(home.join("book"), format!("{paid}\n")).unwrap();
+        std::fs::write(home.join("secret"), "known to the two of them").unwrap();
+        let secret = Secret::read(&home.join("secret")).unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let bank = BankClient::new(listener.local_addr().unwrap().to_string(), secret.clone());
+        tokio::spawn(sim::serve(listener, sim::polite_with(secret, &home.join("book"))));
+        let client = Client::connect_lazy("http://127.0.0.1:1".to_owned()).unwrap();
+        let (name, shards) = ("sim".to_owned(), Shards::new(1).unwrap());
+        Reconciler { bank, name, number: 1, shards, books: client.clone(), client }
+    }
+
+    #[tokio::test]
+    async fn a_booking_is_matched_a_month_after_its_file() {
+        let id = |bits| OrderId::new(AccountKind::Repayment, bits, Slot::of(0));
+        let paid_on: BusinessDate = "2024-03-01".parse().unwrap();
+        let booked_on = paid_on.plus_days(30);
+        let entry = Entry {
+            at: booked_on.start(),
+            amount: 500,
+            currency: Currency::CNY,
+            is_reversal: false,
+        };
+        for side in [Bank::Payers, Bank::Cards] {
+            let (home, name) = (tempfile::tempdir().unwrap(), reference(id(1 << 16), side));
+            let reconciler = reconciler(home.path(), &name, paid_on.start()).await;
+            let late = reference(late_id(id(1 << 16), side), side);
+            let never = reference(id(2 << 16), side);
+            let booked = Booked::from([(late, entry), (never.clone(), entry)]);
+
+            let file = reconciler.file(paid_on).await.unwrap();
+            assert_eq!(reconciler.compare(&file, &booked), (1, Vec::new()));
+            let file = reconciler.file(booked_on).await.unwrap();
+            let unlisted = reconciler.unlisted(booked_on, &file, &booked).await.unwrap();
+            assert_eq!(unlisted.into_iter().map(|one| one.reference).collect::<Vec<_>>(), [never]);
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! A bank settles what its file of a day adds up to, whether the books agree or not: what differs stays on its clearing accounts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use client::{Amount, Currency, Freshness, Money};
+use products::BusinessDate;
+use products::repayment::Bank;
+use serde::Serialize;
+use wire::convert::settlement_id;
+
+use super::{Reconciler, is_taken};
+use crate::protocol::DayFile;
+use app::exit::Failure;
+
+/// What one side of a day's file adds up to.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Settled {
+    /// Whether the bank has taken it from cards, and not paid it out.
+    pub is_funding: bool,
+    /// How much, in minor units: 0 when the file has nothing of a side that was settled before.
+    pub amount: u64,
+    /// In what.
+    pub currency: String,
+    /// Whether the books have it so. If not, the day was settled before by a file with another sum: that is for a person.
+    pub is_booked: bool,
+}
+
+impl Reconciler {
+    /// Settles a day that is over, what came in first. A file that lists something twice adds up to nothing certain, and waits for a better one.
+    pub(super) async fn settle(
+        &self,
+        (day, file): (BusinessDate, &DayFile),
+        currencies: &BTreeSet<Currency>,
+    ) -> Result<Vec<Settled>, Failure> {
+        if !file.repeated.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut sums = BTreeMap::<_, u64>::new();
+        for (name, listed) in &file.payments {
+            let sum = sums.entry((!is_taken(name), listed.currency.as_str())).or_default();
+            *sum = sum.saturating_add(listed.amount_minor);
+        }
+        let (date, mut settled) = (day.to_string(), Vec::new());
+        for ((is_paid_out, code), sum) in sums.into_iter().filter(|(_, sum)| *sum > 0) {
+            let money = Amount::from_minor(sum).ok().zip(Currency::from_code(code).ok());
+            let (amount, currency) = money.ok_or_else(|| {
+                Failure::config(format!("the bank's file adds up to {sum} {code}"))
+            })?;
+            let (money, is_funding) = (Money { amount, currency }, !is_paid_out);
+            let is_booked =
+                match self.books.settle_bank_day((&self.name, &date), money, is_funding).await {
+                    Ok(_) => true,
+                    Err(why) if why.code() == Some("ORDER_EXISTS") => false,
+                    Err(why) => return Err(why.into()),
+                };
+            settled.push(Settled { is_funding, amount: sum, currency: code.to_owned(), is_booked });
+        }
+        let dropped = self.dropped(day, currencies, &settled).await?;
+        settled.extend(dropped);
+        Ok(settled)
+    }
+
+    /// The sides of a day that an earlier file has settled, and of which this one lists nothing.
+    async fn dropped(
+        &self,
+        day: BusinessDate,
+        currencies: &BTreeSet<Currency>,
+        listed: &[Settled],
+    ) -> Result<Vec<Settled>, Failure> {
+        let mut dropped = Vec::new();
+        for currency in currencies {
+            for side in [Bank::Payers, Bank::Cards] {
+                let (is_funding, code) = (side == Bank::Payers, currency.code());
+                if listed.iter().any(|one| one.is_funding == is_funding && one.currency == code) {
+                    continue;
+                }
+                let id = settlement_id((self.number, side), day, *currency);
+                match self.books.repayment(id.into(), Freshness::Linearizable).await {
+                    Ok(_) => {
+                        let currency = code.to_owned();
+                        dropped.push(Settled { is_funding, amount: 0, currency, is_booked: false });
+                    }
+                    Err(why) if why.code() == Some("ORDER_NOT_FOUND") => {}
+                    Err(why) => return Err(why.into()),
+                }
+            }
+        }
+        Ok(dropped)
+    }
+}

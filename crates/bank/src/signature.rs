@@ -1,0 +1,146 @@
+//! Who has said it: requests to a bank, and its answers, carry a MAC under a secret that both sides have (HMAC-SHA-256, RFC 2104).
+//!
+//! What is signed are lines, each ended by `\n`:
+//!
+//! ```text
+//! request    method · path · time in seconds · nonce · body
+//! answer     the request's nonce · status · body
+//! ```
+//!
+//! An answer names its request by the nonce, so none can be used for another.
+
+use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use hmac::{Hmac, KeyInit, Mac as _};
+use sha2::Sha256;
+use uuid::Uuid;
+
+use app::exit::Failure;
+
+/// What an authorization begins with.
+const SCHEME: &str = "PAYCORE-HMAC-SHA256 ";
+
+/// How far the clocks of the two sides may be apart, in seconds.
+const APART_S_MAX: u64 = 300;
+
+/// Bytes of a secret at the least.
+const SECRET_BYTES_MIN: usize = 16;
+
+/// What both sides know. Nothing shows it.
+#[derive(Clone)]
+pub struct Secret(Vec<u8>);
+
+impl std::fmt::Debug for Secret {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Secret")
+    }
+}
+
+impl Secret {
+    /// Reads a secret from its file, without the white space around it.
+    ///
+    /// # Errors
+    /// When there is none, or it is too short.
+    pub fn read(path: &Path) -> Result<Self, Failure> {
+        let text = std::fs::read(path).map_err(|why| Failure::io(path.display(), &why))?;
+        let secret = text.trim_ascii().to_vec();
+        if secret.len() < SECRET_BYTES_MIN {
+            let what =
+                format!("{}: a secret has {SECRET_BYTES_MIN} bytes at least", path.display());
+            return Err(Failure::config(what));
+        }
+        Ok(Self(secret))
+    }
+
+    fn mac(&self, lines: &[&[u8]]) -> Hmac<Sha256> {
+        let mac = <Hmac<Sha256> as KeyInit>::new_from_slice(&self.0);
+        let mac = mac.expect("HMAC takes a key of any length");
+        lines.iter().fold(mac, |mac, line| mac.chain_update(line).chain_update(b"\n"))
+    }
+
+    /// A name for something that says nothing about it to whoever lacks the secret.
+    pub(super) fn name(&self, of: &[u8]) -> String {
+        hex(&self.mac(&[b"name", of]).finalize().into_bytes()).chars().take(24).collect()
+    }
+
+    /// What a request shows, and its nonce.
+    pub(super) fn authorize(&self, (method, path): (&str, &str), body: &[u8]) -> (String, String) {
+        let (time, nonce) = (now_s().to_string(), Uuid::now_v7().simple().to_string());
+        let lines = [method.as_bytes(), path.as_bytes(), time.as_bytes(), nonce.as_bytes(), body];
+        let mac = hex(&self.mac(&lines).finalize().into_bytes());
+        (format!("{SCHEME}{time}.{nonce}.{mac}"), nonce)
+    }
+
+    /// The nonce of a request that shows this, if it comes from whoever has the secret, and was made just now.
+    pub(super) fn check(
+        &self,
+        shown: &str,
+        (method, path): (&str, &str),
+        body: &[u8],
+    ) -> Option<String> {
+        let mut parts = shown.strip_prefix(SCHEME)?.splitn(3, '.');
+        let (time, nonce, mac) = (parts.next()?, parts.next()?, parts.next()?);
+        let lines = [method.as_bytes(), path.as_bytes(), time.as_bytes(), nonce.as_bytes(), body];
+        self.mac(&lines).verify_slice(&unhex(mac)?).ok()?;
+        let apart = time.parse::<u64>().ok()?.abs_diff(now_s());
+        (apart <= APART_S_MAX).then(|| nonce.to_owned())
+    }
+
+    /// What an answer shows.
+    pub(super) fn sign(&self, nonce: &str, status: u16, body: &[u8]) -> String {
+        let status = status.to_string();
+        hex(&self.mac(&[nonce.as_bytes(), status.as_bytes(), body]).finalize().into_bytes())
+    }
+
+    /// Whether an answer that shows this comes from whoever has the secret, and is this request's.
+    pub(super) fn has_signed(&self, shown: &str, nonce: &str, status: u16, body: &[u8]) -> bool {
+        let status = status.to_string();
+        let mac = self.mac(&[nonce.as_bytes(), status.as_bytes(), body]);
+        unhex(shown).is_some_and(|shown| mac.verify_slice(&shown).is_ok())
+    }
+}
+
+fn now_s() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn unhex(text: &str) -> Option<Vec<u8>> {
+    let (pairs, rest) = text.as_bytes().as_chunks::<2>();
+    let read = |pair: &[u8; 2]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
+    if rest.is_empty() { pairs.iter().map(read).collect() } else { None }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_was_signed_counts() {
+        let (ours, others) = (Secret(vec![7; 32]), Secret(vec![8; 32]));
+        let at = ("POST", "/payments");
+        let (shown, nonce) = ours.authorize(at, b"{}");
+        assert_eq!(ours.check(&shown, at, b"{}"), Some(nonce.clone()));
+        assert_eq!(others.check(&shown, at, b"{}"), None);
+        assert_eq!(ours.check(&shown, at, b"{ }"), None);
+        assert_eq!(ours.check(&shown, ("GET", "/payments"), b"{}"), None);
+        // The same request as it would have been signed a while ago.
+        let time = now_s().saturating_sub(APART_S_MAX * 2).to_string();
+        let lines = [at.0, at.1, &time, "once", "{}"].map(str::as_bytes);
+        let mac = hex(&ours.mac(&lines).finalize().into_bytes());
+        assert_eq!(ours.check(&format!("{SCHEME}{time}.once.{mac}"), at, b"{}"), None);
+
+        let answer = ours.sign(&nonce, 200, b"paid");
+        assert!(ours.has_signed(&answer, &nonce, 200, b"paid"));
+        for (other, status, body) in
+            [("another", 200, "paid"), (nonce.as_str(), 404, "paid"), (nonce.as_str(), 200, "no")]
+        {
+            assert!(!ours.has_signed(&answer, other, status, body.as_bytes()), "{other} {body}");
+        }
+        assert!(!ours.has_signed("", &nonce, 200, b"paid"));
+    }
+}

@@ -1,0 +1,354 @@
+//! What a simulated bank has promised: each payment once, whatever happens to it.
+
+use std::collections::BTreeMap;
+use std::fs::{File, OpenOptions};
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::path::Path;
+
+use ledger::Time;
+use products::BusinessDate;
+use products::repayment::Bank;
+use serde::{Deserialize, Serialize};
+use wire::convert::RepaymentId;
+
+use super::manners::Decision;
+use crate::protocol::{Owed, Payment, Status, read_reference};
+use app::exit::Failure;
+
+/// What was spent with a card, in minor units: this, and a part that follows from its name.
+const SPENT_MINOR: u64 = 100_000;
+const SPENT_PARTS: u64 = 400_000;
+
+/// What each card has to pay from, in minor units, beside what was paid into it: a million yuan.
+const FUNDS_MINOR: u64 = 100_000_000;
+
+/// The least that is asked for, in minor units, where anything is: 10 yuan.
+const MINIMUM_MINOR: u64 = 1_000;
+
+/// Days until a bill is due.
+const DUE_DAYS: u32 = 9;
+
+/// A payment as the bank keeps it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Kept {
+    #[serde(flatten)]
+    payment: Asked,
+    /// Whether it was said to be declined.
+    is_declined: bool,
+    /// When it is made, in milliseconds since 1970; never, when absent.
+    pays_at_ms: Option<u64>,
+}
+
+/// What was asked for: who asks for something else under the same name is refused.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Asked {
+    reference: String,
+    card: String,
+    amount_minor: u64,
+    currency: String,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_debit: bool,
+}
+
+impl From<&Payment> for Asked {
+    fn from(payment: &Payment) -> Self {
+        Self {
+            reference: payment.reference.clone(),
+            card: payment.card.clone(),
+            amount_minor: payment.amount_minor,
+            currency: payment.currency.clone(),
+            is_debit: payment.is_debit,
+        }
+    }
+}
+
+/// A card as anybody may look at it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub(super) struct Card {
+    /// What was paid into it, in minor units.
+    repaid_minor: u64,
+    /// By how many payments.
+    payments: usize,
+}
+
+/// The name was used for another payment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Reused;
+
+/// All payments. What is written into the file is on the disk before anybody hears of it.
+#[derive(Debug, Default)]
+pub(super) struct Book {
+    payments: BTreeMap<String, Kept>,
+    file: Option<File>,
+}
+
+impl Book {
+    /// Opens a book, with what its file has.
+    ///
+    /// # Errors
+    /// When the file cannot be read, or something else is in it. A last line that was cut short was promised to nobody.
+    pub(super) fn open(path: Option<&Path>) -> Result<Self, Failure> {
+        let Some(path) = path else { return Ok(Self::default()) };
+        let failed = |why: std::io::Error| Failure::io(path.display(), &why);
+        let file = OpenOptions::new().read(true).append(true).create(true).open(path);
+        let file = file.map_err(failed)?;
+        let mut reader = BufReader::new(file.try_clone().map_err(failed)?);
+        let (mut payments, mut line, mut whole) = (BTreeMap::new(), String::new(), 0_u64);
+        while reader.read_line(&mut line).map_err(failed)? > 0 {
+            if !line.ends_with('\n') {
+                break;
+            }
+            let kept: Kept = serde_json::from_str(&line)
+                .map_err(|why| Failure::config(format!("{}: {why}", path.display())))?;
+            payments.insert(kept.payment.reference.clone(), kept);
+            whole = whole.saturating_add(u64::try_from(line.len()).unwrap_or(u64::MAX));
+            line.clear();
+        }
+        file.set_len(whole).map_err(failed)?;
+        Ok(Self { payments, file: Some(file) })
+    }
+
+    /// How many payments there are.
+    pub(super) fn len(&self) -> usize {
+        self.payments.len()
+    }
+
+    /// What became of a payment. One that is not known, and may still be made, is decided upon.
+    ///
+    /// # Errors
+    /// When the name was used for another payment.
+    pub(super) fn pay(
+        &mut self,
+        payment: &Payment,
+        now_ms: u64,
+        decide: impl FnOnce() -> Decision,
+    ) -> Result<Status, Reused> {
+        let asked = Asked::from(payment);
+        if let Some(kept) = self.payments.get(&payment.reference) {
+            return if kept.payment == asked { Ok(status(kept, now_ms)) } else { Err(Reused) };
+        }
+        if payment.valid_until_ms <= now_ms {
+            return Ok(Status::NotFound);
+        }
+        // What is made later is made while it still may be.
+        let latest = payment.valid_until_ms.saturating_sub(1);
+        let at = |after_ms: u64| Some(now_ms.saturating_add(after_ms).min(latest));
+        let is_poor = payment.is_debit && self.funds(&payment.card) < payment.amount_minor;
+        let (is_declined, pays_at_ms) = match if is_poor { Decision::Decline } else { decide() } {
+            Decision::Pay(after_ms) => (false, at(after_ms)),
+            Decision::Decline => (true, None),
+            Decision::Contradict(after_ms) => (true, at(after_ms)),
+        };
+        let kept = Kept { payment: asked, is_declined, pays_at_ms };
+        if let Err(why) = self.write(&kept) {
+            tracing::error!(%why, "the bank cannot keep what it promises, and promises nothing");
+            return Ok(Status::Processing);
+        }
+        let status = status(&kept, now_ms);
+        self.payments.insert(payment.reference.clone(), kept);
+        Ok(status)
+    }
+
+    fn write(&mut self, kept: &Kept) -> std::io::Result<()> {
+        let Some(file) = &mut self.file else { return Ok(()) };
+        let mut line = serde_json::to_vec(kept)?;
+        line.push(b'\n');
+        file.write_all(&line)?;
+        file.sync_data()
+    }
+
+    /// What became of a payment.
+    pub(super) fn inquire(&self, reference: &str, now_ms: u64) -> Status {
+        self.payments.get(reference).map_or(Status::NotFound, |kept| status(kept, now_ms))
+    }
+
+    /// What was paid into a card.
+    pub(super) fn card(&self, card: &str, now_ms: u64) -> Card {
+        let is_its = |payment: &Asked| payment.card == card && !payment.is_debit;
+        let its = self.paid(now_ms).filter(|(_, kept)| is_its(&kept.payment));
+        its.fold(Card { repaid_minor: 0, payments: 0 }, |sum, (_, kept)| Card {
+            repaid_minor: sum.repaid_minor.saturating_add(kept.payment.amount_minor),
+            payments: sum.payments.saturating_add(1),
+        })
+    }
+
+    /// What a card can still pay, what it has promised counted.
+    fn funds(&self, card: &str) -> u64 {
+        let its = self.payments.values().filter(|kept| kept.payment.card == card);
+        let made = its.filter(|kept| kept.pays_at_ms.is_some());
+        let sum = |is_debit| {
+            let these = made.clone().filter(|kept| kept.payment.is_debit == is_debit);
+            these.map(|kept| kept.payment.amount_minor).fold(0, u64::saturating_add)
+        };
+        FUNDS_MINOR.saturating_add(sum(false)).saturating_sub(sum(true))
+    }
+
+    /// What is still to be repaid for a card: some thousand yuan were spent with each, by what it is called.
+    pub(super) fn bill(&self, card: &str, now_ms: u64) -> Owed {
+        let spent = card
+            .bytes()
+            .fold(0_u64, |sum, byte| sum.wrapping_mul(31).wrapping_add(byte.into()) % SPENT_PARTS);
+        let spent_minor = SPENT_MINOR.saturating_add(spent);
+        let full_minor = spent_minor.saturating_sub(self.card(card, now_ms).repaid_minor);
+        let minimum_minor = full_minor.div_ceil(10).max(MINIMUM_MINOR).min(full_minor);
+        let due_date = BusinessDate::at(Time(now_ms)).plus_days(DUE_DAYS).to_string();
+        let currency = "CNY".to_owned();
+        Owed { card: card.to_owned(), full_minor, minimum_minor, currency, due_date }
+    }
+
+    /// The file of a business day, as far as it is over.
+    pub(super) fn file(&self, date: &str, now_ms: u64) -> String {
+        let (mut text, mut count) = (String::new(), 0_usize);
+        for (at_ms, Kept { payment, .. }) in self.paid(now_ms) {
+            if BusinessDate::at(Time(at_ms)).to_string() == date {
+                let Asked { reference, amount_minor, currency, .. } = payment;
+                text.push_str(&format!("{reference},{amount_minor},{currency}\n"));
+                count = count.saturating_add(1);
+            }
+        }
+        text.push_str(&format!("end,{now_ms},{count}\n"));
+        text
+    }
+
+    fn paid(&self, now_ms: u64) -> impl Iterator<Item = (u64, &Kept)> {
+        let at = move |kept: &Kept| kept.pays_at_ms.filter(|at| *at <= now_ms);
+        self.payments.values().filter_map(move |kept| Some((at(kept)?, kept)))
+    }
+}
+
+/// A payment that a bank has made, or will.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Paid {
+    /// How much, in minor units.
+    pub minor: i64,
+    /// Whether it had said that it would not.
+    pub was_declined: bool,
+}
+
+/// What a bank with this file pays for repayments, and which of their banks it is for each.
+///
+/// # Errors
+/// When the file cannot be read, or something else is in it.
+pub fn paid(path: &Path) -> Result<BTreeMap<(RepaymentId, Bank), Paid>, Failure> {
+    let text = std::fs::read_to_string(path).map_err(|why| Failure::io(path.display(), &why))?;
+    let mut paid = BTreeMap::new();
+    for line in text.lines() {
+        let Kept { payment, is_declined, pays_at_ms } = serde_json::from_str(line)
+            .map_err(|why| Failure::config(format!("{}: {why}", path.display())))?;
+        let minor = i64::try_from(payment.amount_minor).unwrap_or(i64::MAX);
+        let name = pays_at_ms.and_then(|_| read_reference(&payment.reference));
+        paid.extend(name.map(|name| (name, Paid { minor, was_declined: is_declined })));
+    }
+    Ok(paid)
+}
+
+fn status(kept: &Kept, now_ms: u64) -> Status {
+    match kept.pays_at_ms {
+        Some(at) if at <= now_ms => Status::Paid,
+        Some(_) if !kept.is_declined => Status::Processing,
+        Some(_) | None => Status::Declined,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: u64 = 1_771_000_000_000;
+
+    fn payment(reference: &str) -> Payment {
+        Payment {
+            reference: reference.to_owned(),
+            card: "tok_1".to_owned(),
+            amount_minor: 500,
+            currency: "CNY".to_owned(),
+            valid_until_ms: NOW + 60_000,
+            is_debit: false,
+            notify_url: None,
+        }
+    }
+
+    #[test]
+    fn a_payment_is_made_once_however_often_it_is_asked_for() {
+        let mut book = Book::default();
+        let pay = || Decision::Pay(0);
+        let never = || unreachable!("it was decided upon before");
+        assert_eq!(book.pay(&payment("rep_1"), NOW, pay), Ok(Status::Paid));
+        assert_eq!(book.pay(&payment("rep_1"), NOW + 90_000, never), Ok(Status::Paid));
+        let other = Payment { amount_minor: 501, ..payment("rep_1") };
+        assert_eq!(book.pay(&other, NOW, never), Err(Reused));
+        assert_eq!(book.card("tok_1", NOW), Card { repaid_minor: 500, payments: 1 });
+        assert_eq!(book.pay(&payment("rep_2"), NOW + 60_000, never), Ok(Status::NotFound));
+    }
+
+    #[test]
+    fn a_bank_may_say_one_thing_and_do_another() {
+        let mut book = Book::default();
+        let later = || Decision::Pay(3_000);
+        assert_eq!(book.pay(&payment("rep_1"), NOW, later), Ok(Status::Processing));
+        assert_eq!(book.inquire("rep_1", NOW + 3_000), Status::Paid);
+        let contradicts = || Decision::Contradict(3_000);
+        assert_eq!(book.pay(&payment("rep_2"), NOW, contradicts), Ok(Status::Declined));
+        assert_eq!(book.inquire("rep_2", NOW + 3_000), Status::Paid);
+        assert_eq!(book.pay(&payment("rep_3"), NOW, || Decision::Decline), Ok(Status::Declined));
+        assert_eq!(book.inquire("rep_4", NOW), Status::NotFound);
+        let date = BusinessDate::at(Time(NOW)).to_string();
+        let file = book.file(&date, NOW + 5_000);
+        assert_eq!(file, format!("rep_1,500,CNY\nrep_2,500,CNY\nend,{},2\n", NOW + 5_000));
+    }
+
+    #[test]
+    fn a_card_pays_no_more_than_it_has() {
+        let mut book = Book::default();
+        let debit = |reference: &str, amount_minor| Payment {
+            amount_minor,
+            is_debit: true,
+            ..payment(reference)
+        };
+        let mut pay = |payment: Payment| book.pay(&payment, NOW, || Decision::Pay(0)).unwrap();
+        assert_eq!(pay(debit("from_1", FUNDS_MINOR)), Status::Paid);
+        assert_eq!(pay(debit("from_2", 1)), Status::Declined);
+        assert_eq!(pay(payment("rep_1")), Status::Paid, "500 for the card");
+        assert_eq!(
+            [pay(debit("from_3", 501)), pay(debit("from_4", 500))],
+            [Status::Declined, Status::Paid]
+        );
+    }
+
+    #[test]
+    fn what_was_promised_is_there_after_a_kill() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("bank");
+        let mut book = Book::open(Some(&path)).unwrap();
+        for reference in ["rep_1", "rep_2"] {
+            book.pay(&payment(reference), NOW, || Decision::Pay(0)).unwrap();
+        }
+        drop(book);
+        let whole = std::fs::read(&path).unwrap();
+        std::fs::write(&path, &whole[..whole.len() - 3]).unwrap();
+        let mut book = Book::open(Some(&path)).unwrap();
+        assert_eq!((book.len(), book.inquire("rep_1", NOW)), (1, Status::Paid));
+        book.pay(&payment("rep_3"), NOW, || Decision::Decline).unwrap();
+        drop(book);
+        assert_eq!(Book::open(Some(&path)).unwrap().len(), 2);
+    }
+
+    #[test]
+    fn its_file_says_what_it_pays_and_what_of_that_it_had_declined() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("bank");
+        let mut book = Book::open(Some(&path)).unwrap();
+        let order = |number: u128| {
+            ledger::OrderId::new(ledger::AccountKind::Repayment, number << 64, ledger::Slot::of(0))
+        };
+        let decisions = [Decision::Pay(0), Decision::Decline, Decision::Contradict(9)];
+        for (number, decision) in (1..).zip(decisions) {
+            let reference = crate::protocol::reference(order(number), Bank::Payers);
+            book.pay(&payment(&reference), NOW, || decision).unwrap();
+        }
+        let made = [(1, false), (3, true)].map(|(number, was_declined)| {
+            ((order(number).into(), Bank::Payers), Paid { minor: 500, was_declined })
+        });
+        assert_eq!(paid(&path).unwrap(), made.into());
+    }
+}

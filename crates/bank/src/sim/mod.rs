@@ -1,0 +1,79 @@
+//! `paycore bank-sim`: a bank that pays into credit cards, and misbehaves as it is told to.
+//!
+//! It is a process of its own and speaks what any bank is spoken to with. What it has promised it keeps in a file, if it is given one,
+//! so that it may be killed like a real one. Its manners are drawn from a seed: answers that never come, before the bank has acted or
+//! after it, answers that take their time, payments that are declined, are paid a while later, or are declined and paid all the same, and of which
+//! it tells by itself before it answers, and twice.
+
+mod book;
+mod manners;
+mod news;
+mod serve;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use tokio::net::TcpListener;
+
+use self::book::Book;
+pub use self::book::{Paid, paid};
+use self::manners::Manners;
+pub use self::serve::{serve};
+use super::signature::Secret;
+use app::Invocation;
+use app::exit::Failure;
+
+/// Run a bank that misbehaves as it is told to, for tests
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Example:\n  paycore bank-sim --secret secrets/sim --drop 10 --slow 10 --decline 5"
+)]
+pub struct Args {
+    /// Where to listen, as HOST:PORT
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:7300")]
+    listen: String,
+    /// The file with the secret that requests and answers are signed under
+    #[arg(long, value_name = "FILE")]
+    secret: PathBuf,
+    /// Where it keeps what it has promised; nowhere when absent
+    #[arg(long, value_name = "FILE")]
+    data: Option<PathBuf>,
+    #[command(flatten)]
+    manners: Manners,
+    /// Have a day's file at any time, and not only from 10:00 of the next day
+    #[arg(long)]
+    files_at_once: bool,
+}
+
+/// Runs the bank until it is asked to stop.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    app::logging::begin(&around.settings.log)?;
+    let secret = Secret::read(&args.secret)?;
+    let book = Book::open(args.data.as_deref())?;
+    app::block_on(async {
+        let listener = TcpListener::bind(&args.listen).await;
+        let listener = listener.map_err(|why| {
+            Failure::io(format!("the bank cannot listen on {}", args.listen), &why)
+        })?;
+        tracing::info!(address = args.listen, payments = book.len(), "opened");
+        let bank = serve::Bank::new(secret, book, args.manners.clone(), args.files_at_once);
+        tokio::select! {
+            () = serve(listener, bank) => Ok(()),
+            asked = app::signals::asked_to_stop() => asked,
+        }
+    })
+}
+
+/// A bank without bad manners, for looking.
+pub fn polite(secret: Secret) -> serve::Bank {
+    serve::Bank::new(secret, Book::default(), Manners::default(), true)
+}
+
+/// The same with the payments of a file.
+#[cfg(test)]
+pub(super) fn polite_with(secret: Secret, data: &std::path::Path) -> serve::Bank {
+    serve::Bank::new(secret, Book::open(Some(data)).unwrap(), Manners::default(), true)
+}
+
+/// The longest time that an answer takes on purpose, unless it is said.
+const SLOW: Duration = Duration::from_secs(2);

@@ -1,0 +1,225 @@
+//! The bank's door.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use http::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue};
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::{Bytes, Incoming};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Method, Request, Response, StatusCode};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use jiff::civil::Date;
+use ledger::Time;
+use products::BusinessDate;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Semaphore;
+
+use super::book::{Book, Reused};
+use super::manners::{LATER_MS_MAX, Manners, Moods};
+use super::news::Telephone;
+use crate::protocol::{ANSWER_BYTES_MAX, Answer, Named, Payment, SIGNATURE, Status, Token};
+use crate::signature::Secret;
+
+/// Connections at once: each shard's leader has some.
+const CONNECTIONS_MAX: usize = 4_096;
+
+/// How long the head of a request may take to arrive.
+const HEAD_MAX: Duration = Duration::from_secs(10);
+
+/// After a failed accept, so that a process without free files does not spin.
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// When a day's file is there: at 10:00 of the next.
+const FILE_AFTER_MS: u64 = 10 * 60 * 60 * 1_000;
+
+/// A bank.
+#[derive(Debug)]
+pub struct Bank {
+    secret: Secret,
+    book: Mutex<Book>,
+    moods: Mutex<Moods>,
+    files_at_once: bool,
+    telephone: Telephone,
+}
+
+/// The bank hangs up and says nothing.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+#[error("hung up on purpose")]
+struct HungUp;
+
+type Said = Response<Full<Bytes>>;
+
+impl Bank {
+    pub(super) fn new(secret: Secret, book: Book, manners: Manners, files_at_once: bool) -> Self {
+        let (book, moods) = (Mutex::new(book), Mutex::new(Moods::new(manners)));
+        Self { secret, book, moods, files_at_once, telephone: Telephone::new() }
+    }
+
+    async fn answer(self: &Arc<Self>, request: Request<Incoming>) -> Result<Said, HungUp> {
+        let (head, body) = request.into_parts();
+        let path = head.uri.path();
+        if let Some(card) = path.strip_prefix("/cards/").filter(|_| head.method == Method::GET) {
+            let card = lock(&self.book).card(card, now_ms());
+            return Ok(json(StatusCode::OK, &card));
+        }
+        let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
+        let body = body.map_err(|_| HungUp)?.to_bytes();
+        let shown = head.headers.get(AUTHORIZATION).and_then(|shown| shown.to_str().ok());
+        let at = (head.method.as_str(), path);
+        let nonce = shown.and_then(|shown| self.secret.check(shown, at, &body));
+        let Some(nonce) = nonce else {
+            return Ok(said(StatusCode::UNAUTHORIZED, "not signed under this bank's secret\n"));
+        };
+        let mishap = lock(&self.moods).mishap();
+        if mishap.is_unheard {
+            return Err(HungUp);
+        }
+        let answer = self.act(&head.method, path, &body);
+        if at == ("POST", "/payments") {
+            self.call_back(&body).await;
+        }
+        if !mishap.delay.is_zero() {
+            tokio::time::sleep(mishap.delay).await;
+        }
+        if mishap.is_untold { Err(HungUp) } else { Ok(self.sign(answer, &nonce).await) }
+    }
+
+    fn act(&self, method: &Method, path: &str, body: &Bytes) -> Said {
+        let now_ms = now_ms();
+        if (method, path) == (&Method::POST, "/payments") {
+            let Ok(payment) = serde_json::from_slice::<Payment>(body) else {
+                return said(StatusCode::BAD_REQUEST, "no payment\n");
+            };
+            let decide = || lock(&self.moods).decision();
+            return match lock(&self.book).pay(&payment, now_ms, decide) {
+                Ok(status) => answered(payment.reference, status),
+                Err(Reused) => said(StatusCode::CONFLICT, "the name of another payment\n"),
+            };
+        }
+        if (method, path) == (&Method::POST, "/cards") {
+            let Ok(Named { number }) = serde_json::from_slice(body) else {
+                return said(StatusCode::BAD_REQUEST, "no card\n");
+            };
+            // The number is not kept: whoever asks again is told the same.
+            let card = format!("tok_{}", self.secret.name(number.as_bytes()));
+            return json(StatusCode::OK, &Token { card });
+        }
+        if let Some(card) = path.strip_prefix("/bills/").filter(|_| method == Method::GET) {
+            return json(StatusCode::OK, &lock(&self.book).bill(card, now_ms));
+        }
+        if let Some(reference) = path.strip_prefix("/payments/").filter(|_| method == Method::GET) {
+            return answered(reference.to_owned(), lock(&self.book).inquire(reference, now_ms));
+        }
+        match path.strip_prefix("/files/").filter(|_| method == Method::GET) {
+            Some(date) if self.has_file(date, now_ms) => {
+                said(StatusCode::OK, lock(&self.book).file(date, now_ms))
+            }
+            Some(_) | None => said(StatusCode::NOT_FOUND, "not here\n"),
+        }
+    }
+
+    /// Tells of a payment before anybody has an answer; or, when it is made later, then.
+    async fn call_back(self: &Arc<Self>, body: &Bytes) {
+        let payment = serde_json::from_slice::<Payment>(body).ok();
+        let Some((reference, url)) = payment.and_then(|it| Some((it.reference, it.notify_url?)))
+        else {
+            return;
+        };
+        if !lock(&self.moods).calls_back() {
+            return;
+        }
+        let status = lock(&self.book).inquire(&reference, now_ms());
+        if status != Status::Processing {
+            return self.telephone.tell(&self.secret, &url, &Answer { reference, status }).await;
+        }
+        let bank = Arc::clone(self);
+        tokio::spawn(async move {
+            tokio::time::sleep(Duration::from_millis(LATER_MS_MAX)).await;
+            let status = lock(&bank.book).inquire(&reference, now_ms());
+            bank.telephone.tell(&bank.secret, &url, &Answer { reference, status }).await;
+        });
+    }
+
+    /// Whether there is a file of a day: from the next morning on, unless it is there at once.
+    fn has_file(&self, date: &str, now_ms: u64) -> bool {
+        let is_date = date.parse::<Date>().is_ok();
+        let morning_before = BusinessDate::at(Time(now_ms.saturating_sub(FILE_AFTER_MS)));
+        is_date && (self.files_at_once || date < morning_before.to_string().as_str())
+    }
+
+    async fn sign(&self, answer: Said, nonce: &str) -> Said {
+        let (mut head, body) = answer.into_parts();
+        let body = body.collect().await.map(|body| body.to_bytes()).unwrap_or_default();
+        let signature = self.secret.sign(nonce, head.status.as_u16(), &body);
+        let signature = HeaderValue::from_str(&signature).expect("digits are printable");
+        head.headers.insert(SIGNATURE, signature);
+        Response::from_parts(head, Full::new(body))
+    }
+}
+
+fn lock<T>(shared: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn now_ms() -> u64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+}
+
+fn answered(reference: String, status: Status) -> Said {
+    let is_known = status != Status::NotFound;
+    let code = if is_known { StatusCode::OK } else { StatusCode::NOT_FOUND };
+    json(code, &Answer { reference, status })
+}
+
+fn json(status: StatusCode, content: &impl serde::Serialize) -> Said {
+    let body =
+        serde_json::to_vec(content).expect("what is made of strings and numbers can be written");
+    let mut answer = said(status, body);
+    answer.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    answer
+}
+
+fn said(status: StatusCode, body: impl Into<Bytes>) -> Said {
+    let mut answer = Response::new(Full::new(body.into()));
+    *answer.status_mut() = status;
+    answer
+}
+
+/// Serves until it is dropped.
+pub async fn serve(listener: TcpListener, bank: Bank) {
+    let (bank, places) = (Arc::new(bank), Arc::new(Semaphore::new(CONNECTIONS_MAX)));
+    loop {
+        let place = Arc::clone(&places).acquire_owned().await;
+        match listener.accept().await {
+            Ok((socket, _)) => {
+                let bank = Arc::clone(&bank);
+                tokio::spawn(async move {
+                    // Whoever speaks nonsense is hung up on, and so is whom the bank's manners are meant for.
+                    let _ended = one(socket, bank).await;
+                    drop(place);
+                });
+            }
+            Err(why) => {
+                tracing::warn!(%why, "the bank cannot accept");
+                tokio::time::sleep(PAUSE).await;
+            }
+        }
+    }
+}
+
+async fn one(socket: TcpStream, bank: Arc<Bank>) -> Result<(), hyper::Error> {
+    // An answer goes out at once.
+    let _slow = socket.set_nodelay(true);
+    let service = service_fn(move |request: Request<Incoming>| {
+        let bank = Arc::clone(&bank);
+        async move { bank.answer(request).await }
+    });
+    http1::Builder::new()
+        .timer(TokioTimer::new())
+        .header_read_timeout(HEAD_MAX)
+        .serve_connection(TokioIo::new(socket), service)
+        .await
+}

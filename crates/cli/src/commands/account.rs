@@ -1,0 +1,301 @@
+//! `paycore account`: open, show, freeze, unfreeze, close.
+
+use clap::{Subcommand, ValueEnum};
+use client::{AccountId, Authority, Client, CustomerRequest, FreezeScope, Identity, Request};
+use ledger::IdError;
+
+use super::balance::freshness;
+use app::Invocation;
+use app::options::{KeyArg, Reach};
+use super::teller::{Sent, Teller, read_currency, read_money};
+use super::views::{AccountView, Done};
+use app::exit::Failure;
+
+/// Open, show, freeze, unfreeze and close accounts
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    Open(Open),
+    Show(Show),
+    Freeze(Freeze),
+    Unfreeze(Unfreeze),
+    Close(Close),
+}
+
+/// Open a wallet
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Example:\n  paycore account open --currency CNY --opening 100.00 --alias acc_lin"
+)]
+struct Open {
+    /// Its currency, by ISO 4217, for ever
+    #[arg(long, value_name = "CODE")]
+    currency: String,
+    /// What it begins with
+    #[arg(long, value_name = "AMOUNT")]
+    opening: Option<String>,
+    /// A name for it, kept in the context file
+    #[arg(long, value_name = "NAME")]
+    alias: Option<String>,
+    /// Whose it is: accounts of one owner live together, and pay one another at the least cost
+    #[arg(long, value_name = "TEXT", conflicts_with = "id")]
+    owner: Option<String>,
+    /// For a large merchant: spread his charges over so many buckets, best one for each shard. With several it can never be closed
+    #[arg(long, value_name = "N", conflicts_with = "id", value_parser = clap::value_parser!(u32).range(1..=64))]
+    buckets: Option<u32>,
+    /// Its id, instead of one made from the key
+    #[arg(long, value_name = "ID", value_parser = read_id)]
+    id: Option<AccountId>,
+    /// Its class, 1 to 3, which says how much may be paid out of it (`paycore card identity`); 1 when absent. With --owner, his accounts that
+    /// are opened so use up his limits together
+    #[arg(long, value_name = "CLASS", value_parser = clap::value_parser!(u8).range(1..=3))]
+    class: Option<u8>,
+    /// Its customer's name was compared with a register of identities: from class 2 on it must be
+    #[arg(long, requires = "class")]
+    name_checked: bool,
+    /// His face was: for class 3 it must be
+    #[arg(long, requires = "class")]
+    face_checked: bool,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Show an account
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore account show acc_lin")]
+struct Show {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// Take an answer that may lag behind; its position says how far it goes
+    #[arg(long)]
+    stale_ok: bool,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Freeze an account on somebody's authority
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore account freeze acc_lin --scope debit --authority risk")]
+struct Freeze {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// What it may no longer do
+    #[arg(long, value_enum)]
+    scope: Scope,
+    /// Who says so
+    #[arg(long, value_enum)]
+    authority: By,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Lift the freeze of one authority
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore account unfreeze acc_lin --authority risk")]
+struct Unfreeze {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// Whose freeze
+    #[arg(long, value_enum)]
+    authority: By,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Close an account for ever, once nothing is left that would pay it or wait for it; what there is, it says
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore account close acc_lin")]
+struct Close {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Scope {
+    /// Pay
+    Debit,
+    /// Pay and be paid
+    All,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum By {
+    /// The owner
+    User,
+    /// The risk department
+    Risk,
+    /// A court; it stops the posting of holds too
+    Judicial,
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Reach {
+        match &self.command {
+            Command::Open(args) => &args.reach,
+            Command::Show(args) => &args.reach,
+            Command::Freeze(args) => &args.reach,
+            Command::Unfreeze(args) => &args.reach,
+            Command::Close(args) => &args.reach,
+        }
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    match &args.command {
+        Command::Open(args) => open(args, &teller),
+        Command::Show(args) => show(args, &teller),
+        Command::Freeze(Freeze { account, scope, authority, key, .. }) => {
+            let request = Request::freeze_account(
+                teller.account(account)?,
+                (*scope).into(),
+                (*authority).into(),
+            );
+            change("frozen", request, key, &teller)
+        }
+        Command::Unfreeze(Unfreeze { account, authority, key, .. }) => {
+            let request = Request::unfreeze_account(teller.account(account)?, (*authority).into());
+            change("unfrozen", request, key, &teller)
+        }
+        Command::Close(Close { account, key, .. }) => {
+            change("closed", Request::close_account(teller.account(account)?), key, &teller)
+        }
+    }
+}
+
+fn open(args: &Open, teller: &Teller<'_>) -> Result<(), Failure> {
+    let currency = read_currency(&args.currency)?;
+    let identity = identity(args)?;
+    let mut request = Request::open_account(currency);
+    if let Some(opening) = &args.opening {
+        request = request.with_opening(read_money(opening, currency.code())?.amount);
+    }
+    if let Some(owner) = &args.owner {
+        request = request.with_owner(owner);
+    }
+    if let Some(buckets) = args.buckets {
+        request = request.with_buckets(buckets);
+    }
+    if let Some(id) = args.id {
+        request = request.with_account(id);
+    }
+    let mut aliases = teller.aliases().clone();
+    // A repeated command finds the alias there, naming the account that it opened before; then `add` decides.
+    if let (Some(alias), None) = (&args.alias, &args.key.idempotency_key) {
+        aliases.check_new(alias)?;
+    }
+    app::block_on(async {
+        let sent = teller.send(request, None, &args.key).await?;
+        let named = match (&args.alias, sent.posted.account.or(args.id)) {
+            (Some(alias), Some(account)) => aliases.add(alias, account),
+            (Some(_), None) => {
+                Err(Failure::internal("the answer does not say which account was opened"))
+            }
+            (None, _) => Ok(()),
+        };
+        let alias = args.alias.as_deref().filter(|_| named.is_ok());
+        let identified = match identity {
+            Some(identity) => Box::pin(identify(args, identity, &sent, teller)).await,
+            None => Ok(()),
+        };
+        teller.screen().show(&Done::new("opened", &sent).with_alias(alias))?;
+        identified.and(named)
+    })
+}
+
+/// Who the customer is known to be, if that is said. What the cluster would refuse is refused before an account is opened.
+fn identity(args: &Open) -> Result<Option<Identity>, Failure> {
+    let Some(class) = args.class else { return Ok(None) };
+    let (is_name_checked, is_face_checked) = (args.name_checked, args.face_checked);
+    let known = products::customer::Identity { class, is_name_checked, is_face_checked };
+    if !known.is_sound() {
+        return Err(Failure::usage("class 2 takes --name-checked, and class 3 --face-checked too"));
+    }
+    Ok(Some(Identity { class: class.into(), is_name_checked, is_face_checked }))
+}
+
+/// A second request, under the key of the first: whatever ends the command between the two, a repetition goes on where it ended.
+async fn identify(
+    args: &Open,
+    identity: Identity,
+    opened: &Sent,
+    teller: &Teller<'_>,
+) -> Result<(), Failure> {
+    let Some(account) = opened.posted.account.or(args.id) else {
+        return Err(Failure::internal("the answer does not say which account was opened"));
+    };
+    let owner = args.owner.as_deref().unwrap_or_default();
+    let request = CustomerRequest::identity_of(account, identity, owner);
+    let send =
+        async |client: &Client, key: &str| client.change_customer(&request.with_key(key)).await;
+    let key = KeyArg { idempotency_key: Some(opened.key.clone()), ..args.key.clone() };
+    teller.send_new(None, &key, send).await.map(drop).map_err(|failure| {
+        let message = format!("the account is open; of its class: {}", failure.message());
+        failure.saying(message)
+    })
+}
+
+fn show(args: &Show, teller: &Teller<'_>) -> Result<(), Failure> {
+    let id = teller.account(&args.account)?;
+    app::block_on(async {
+        let account = teller.connect().await?.account(id, freshness(args.stale_ok)).await?;
+        teller.screen().show(&AccountView::new(&account, teller.aliases().alias_of(id)))
+    })
+}
+
+/// Sends a request that changes an account and makes nothing.
+fn change(
+    what: &'static str,
+    request: Request,
+    key: &KeyArg,
+    teller: &Teller<'_>,
+) -> Result<(), Failure> {
+    app::block_on(async {
+        let sent = teller.send(request, None, key).await?;
+        teller.screen().show(&Done::new(what, &sent))
+    })
+}
+
+fn read_id(text: &str) -> Result<AccountId, String> {
+    text.strip_prefix("accounts/").unwrap_or(text).parse().map_err(|why: IdError| why.to_string())
+}
+
+impl From<Scope> for FreezeScope {
+    fn from(scope: Scope) -> Self {
+        match scope {
+            Scope::Debit => Self::Debit,
+            Scope::All => Self::All,
+        }
+    }
+}
+
+impl From<By> for Authority {
+    fn from(by: By) -> Self {
+        match by {
+            By::User => Self::User,
+            By::Risk => Self::Risk,
+            By::Judicial => Self::Judicial,
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! `paycore balance`: what an account has.
+
+use client::{Freshness, Time};
+use jiff::Timestamp;
+use serde::Serialize;
+
+use app::Invocation;
+use app::options::Reach;
+use super::teller::Teller;
+use super::views::Amount;
+use app::exit::Failure;
+use app::output::{Paint, Show, time};
+
+/// Show what an account has, what is held, and what is available
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore balance acc_lin")]
+pub struct Args {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// What it had at a time, such as 2026-12-01T00:00:00+08:00
+    #[arg(long, value_name = "TIME", conflicts_with = "stale_ok")]
+    at: Option<Timestamp>,
+    /// Take an answer that may lag behind; its position says how far it goes
+    #[arg(long)]
+    stale_ok: bool,
+    /// How to connect to the cluster.
+    #[command(flatten)]
+    pub reach: Reach,
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    let account = teller.account(&args.account)?;
+    if let Some(at) = args.at {
+        let at = Time(u64::try_from(at.as_millisecond()).unwrap_or(0));
+        return app::block_on(async {
+            let (minor, currency, since) = teller.connect().await?.balance_at(account, at).await?;
+            let (balance, since) = (Amount::new(minor, currency), since.map(time));
+            teller.screen().show(&Then { account: account.to_string(), balance, since })
+        });
+    }
+    app::block_on(async {
+        let read = teller.connect().await?.account(account, freshness(args.stale_ok)).await?;
+        let amount = |minor: i64| Amount::new(minor, read.currency);
+        teller.screen().show(&Balance {
+            account: account.to_string(),
+            balance: amount(read.posted),
+            held: amount(read.held),
+            available: amount(read.available),
+            version: read.version,
+            position: read.position.index,
+            log_time: time(read.position.time),
+        })
+    })
+}
+
+/// How fresh an answer must be that may be stale or not.
+pub(super) const fn freshness(stale_ok: bool) -> Freshness {
+    if stale_ok { Freshness::StaleOk } else { Freshness::Linearizable }
+}
+
+/// What an account had at a time.
+#[derive(Debug, Serialize)]
+struct Then {
+    account: String,
+    balance: Amount,
+    /// When it had come to that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    since: Option<String>,
+}
+
+impl Show for Then {
+    fn text(&self, paint: Paint) -> String {
+        let since = self.since.as_ref().map(|since| format!(" since {since}")).unwrap_or_default();
+        format!("balance {}{since}", paint.bold(&self.balance.to_string()))
+    }
+}
+
+#[derive(Debug, Serialize)]
+struct Balance {
+    account: String,
+    balance: Amount,
+    held: Amount,
+    available: Amount,
+    version: u64,
+    position: u64,
+    log_time: String,
+}
+
+impl Show for Balance {
+    fn text(&self, paint: Paint) -> String {
+        let available = paint.bold(&self.available.to_string());
+        format!("available {available} · balance {} · held {}", self.balance, self.held)
+    }
+}

@@ -1,0 +1,211 @@
+//! `paycore bill`: what has become of an account in a month, and files of a day.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::PathBuf;
+
+use clap::{Subcommand, ValueEnum};
+use client::{BillKind, JournalKind, Side, StatementSummary, Time};
+use futures::TryStreamExt;
+use products::BusinessDate;
+use serde::Serialize;
+
+use app::Invocation;
+use app::options::Reach;
+use super::repayment::word_of_kind;
+use super::statement::reason;
+use super::teller::Teller;
+use super::views::Amount;
+use app::exit::Failure;
+use app::output::{Paint, Show};
+
+/// See what has become of an account in a month, and download files of a day
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    Month(Month),
+    Download(Download),
+}
+
+/// Add a month's postings up
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore bill month acc_lin 2026-12")]
+struct Month {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The month. Days are China's
+    #[arg(value_name = "YYYY-MM", value_parser = read_month)]
+    month: (Time, Time),
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Download a file of a day that is over
+///
+/// It is CSV, and the same however often it is downloaded. It is written under its name only when it has come whole.
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Example:\n  paycore bill download acc_shop 2026-12-20 --kind trade --out trade.csv"
+)]
+struct Download {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The day, in China
+    #[arg(value_name = "DATE")]
+    date: BusinessDate,
+    /// What it is about
+    #[arg(long, value_enum, default_value_t = Kind::Funds)]
+    kind: Kind,
+    /// Where to write it; on the standard output, when absent
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Kind {
+    /// What has become of a merchant's charges
+    Trade,
+    /// What has moved on the account, the newest first
+    Funds,
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Reach {
+        match &self.command {
+            Command::Month(args) => &args.reach,
+            Command::Download(args) => &args.reach,
+        }
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    match &args.command {
+        Command::Month(args) => {
+            let account = teller.account(&args.account)?;
+            app::block_on(async {
+                let summary = teller.connect().await?.summary(account, args.month).await?;
+                teller.screen().show(&SummaryView::new(&summary))
+            })
+        }
+        Command::Download(args) => download(args, &teller),
+    }
+}
+
+fn download(args: &Download, teller: &Teller<'_>) -> Result<(), Failure> {
+    let account = teller.account(&args.account)?;
+    let (date, kind) = (
+        args.date.to_string(),
+        match args.kind {
+            Kind::Trade => BillKind::Trade,
+            Kind::Funds => BillKind::Funds,
+        },
+    );
+    app::block_on(async {
+        let client = teller.connect().await?;
+        let mut parts = std::pin::pin!(client.bill(account, (&date, kind)).await?);
+        let partial = args.out.as_ref().map(|out| out.with_added_extension("partial"));
+        let mut file = match &partial {
+            Some(path) => {
+                Some(File::create(path).map_err(|why| Failure::io(path.display(), &why))?)
+            }
+            None => None,
+        };
+        let mut end = None;
+        while let Some(part) = parts.try_next().await? {
+            let written = match &mut file {
+                Some(file) => file.write_all(part.csv.as_bytes()),
+                None => std::io::stdout().lock().write_all(part.csv.as_bytes()),
+            };
+            written.map_err(|why| Failure::io("the file", &why))?;
+            end = part.end;
+        }
+        let Some((rows, sha256)) = end else {
+            return Err(Failure::coded("NO_LEADER", "the file broke off; download it again"));
+        };
+        if let (Some(partial), Some(out)) = (&partial, &args.out) {
+            std::fs::rename(partial, out).map_err(|why| Failure::io(out.display(), &why))?;
+        }
+        teller.screen().say(format_args!("{rows} rows, SHA-256 {sha256}"));
+        Ok(())
+    })
+}
+
+fn read_month(text: &str) -> Result<(Time, Time), String> {
+    let first = format!("{text}-01").parse::<BusinessDate>();
+    let first = first.map_err(|_| "a month reads 2026-12".to_owned())?;
+    Ok((first.start(), first.month().next().day(1).start()))
+}
+
+/// A summary as it is shown.
+#[derive(Debug, Serialize)]
+struct SummaryView {
+    opening: Amount,
+    closing: Amount,
+    lines: Vec<LineView>,
+}
+
+/// One kind on one side.
+#[derive(Debug, Serialize)]
+struct LineView {
+    kind: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    repayment_kind: Option<&'static str>,
+    side: &'static str,
+    count: u64,
+    amount: Amount,
+}
+
+impl SummaryView {
+    fn new(summary: &StatementSummary) -> Self {
+        let amount = |minor| Amount::new(minor, summary.currency);
+        let lines = summary.lines.iter().map(|line| LineView {
+            kind: match line.kind {
+                JournalKind::Opening => "opening",
+                JournalKind::Transfer => "transfer",
+                JournalKind::Post => "post",
+                JournalKind::Reversal => "reversal",
+                JournalKind::Return => "return",
+                JournalKind::Envelope => "envelope",
+                JournalKind::Offer => "offer",
+                JournalKind::Repayment => "repayment",
+                JournalKind::Charge => "charge",
+                JournalKind::Refund => "refund",
+                JournalKind::Unclaimed => "unclaimed",
+            },
+            repayment_kind: line.repayment_kind.map(word_of_kind),
+            side: match line.side {
+                Side::Debit => "debit",
+                Side::Credit => "credit",
+            },
+            count: line.count,
+            amount: amount(line.amount),
+        });
+        let (opening, closing) = (amount(summary.opening), amount(summary.closing));
+        Self { opening, closing, lines: lines.collect() }
+    }
+}
+
+impl Show for SummaryView {
+    fn text(&self, paint: Paint) -> String {
+        let mut lines = vec![format!("before     {}", self.opening)];
+        for LineView { kind, repayment_kind, side, count, amount } in &self.lines {
+            let kind = reason(kind, *repayment_kind);
+            let sign = if *side == "debit" { '-' } else { '+' };
+            lines.push(format!("{kind:<10} {sign}{amount} in {count}"));
+        }
+        lines.push(format!("after      {}", paint.bold(&self.closing.to_string())));
+        lines.join("\n")
+    }
+}

@@ -1,0 +1,469 @@
+//! `paycore card`: the cards of an account, what they may be repaid with, and what is repaid by itself.
+
+mod show;
+
+use clap::Subcommand;
+use client::{
+    AccountId, CardBill, CardId, Client, CustomerRequest, Freshness, Identity, NewCard, Part,
+    Posted, Schedule,
+};
+use ledger::Currency;
+
+use self::show::{BillView, CustomerView};
+use super::balance::freshness;
+use app::Invocation;
+use app::options::{KeyArg, Reach};
+use super::teller::{Teller, read_money};
+use super::views::Done;
+use app::exit::Failure;
+
+/// Bind cards to accounts, see their bills, have them repaid by themselves
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    Bind(Bind),
+    List(List),
+    /// Call a card something else
+    #[command(after_help = "Example:\n  paycore card label acc_lin salary travel")]
+    Label(Label),
+    /// Forget a card, and its autopay with it
+    #[command(after_help = "Example:\n  paycore card unbind acc_lin travel")]
+    Unbind(One),
+    /// Ask a card's bank what it wants to be repaid
+    #[command(after_help = "Example:\n  paycore card bill acc_lin salary")]
+    Bill(One),
+    /// Have a card's bank pay money into the card's account
+    #[command(after_help = "Example:\n  paycore card top-up acc_lin salary 100.00")]
+    TopUp(Money),
+    /// Pay money from an account to one of its cards, for a fee of 0.1 % unless a table says otherwise
+    #[command(after_help = "Example:\n  paycore card withdraw acc_lin salary 100.00")]
+    Withdraw(Money),
+    Autopay(Autopay),
+    /// Have a card no longer repaid by itself
+    #[command(after_help = "Example:\n  paycore card stop-autopay acc_lin salary")]
+    StopAutopay(One),
+    Remind(Remind),
+    Limit(Limit),
+    Level(Level),
+    Identity(Identify),
+}
+
+/// Bind a card to an account
+///
+/// Its number is read from the standard input, so that no list of processes and no shell's history has it. It goes to its bank, which gives
+/// it another name; paycore keeps it nowhere.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore card bind acc_lin sim --label salary")]
+struct Bind {
+    /// Whose card it is to be: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The card's bank, by its name in the cluster's topology
+    #[arg(value_name = "BANK")]
+    bank: String,
+    /// What you call it
+    #[arg(long, value_name = "TEXT", default_value = "")]
+    label: String,
+    /// It is somebody else's card: then less may be repaid at once
+    #[arg(long)]
+    others: bool,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Show an account's cards, and what may be repaid today
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore card list acc_lin")]
+struct List {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// Take an answer that may lag behind; its position says how far it goes
+    #[arg(long)]
+    stale_ok: bool,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+#[derive(Debug, clap::Args)]
+struct Label {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The card: its label, or its name
+    #[arg(value_name = "CARD")]
+    card: String,
+    /// What you call it from now on
+    #[arg(value_name = "LABEL")]
+    label: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+#[derive(Debug, clap::Args)]
+struct One {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The card: its label, or its name
+    #[arg(value_name = "CARD")]
+    card: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+#[derive(Debug, clap::Args)]
+struct Money {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The card: its label, or its name
+    #[arg(value_name = "CARD")]
+    card: String,
+    /// How much, in the account's currency, such as 100.00
+    #[arg(value_name = "AMOUNT")]
+    amount: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Have a card repaid by itself, once a month
+///
+/// All of its bill, unless it is said otherwise. When the account cannot pay, it is tried again for some hours.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore card autopay acc_lin salary --day 8 --at 09:00")]
+struct Autopay {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The card: its label, or its name
+    #[arg(value_name = "CARD")]
+    card: String,
+    /// The day of the month; the last one, where a month is shorter. Days are China's
+    #[arg(long, value_name = "DAY", value_parser = clap::value_parser!(u8).range(1..=31))]
+    day: u8,
+    /// The time of that day
+    #[arg(long, value_name = "HH:MM", default_value = "09:00", value_parser = read_time)]
+    at: (u32, u32),
+    /// Only the least that the bank asks for
+    #[arg(long, conflicts_with = "amount")]
+    minimum: bool,
+    /// The same amount each month, whatever the bill says
+    #[arg(long, value_name = "AMOUNT")]
+    amount: Option<String>,
+    /// Repay nothing: only tell me what is owed, by an event (`paycore event watch`)
+    #[arg(long, conflicts_with_all = ["amount", "minimum", "or_card"])]
+    remind: bool,
+    /// Another card, which pays where the account cannot, for what the tariff of the day says
+    #[arg(long, value_name = "CARD")]
+    or_card: Option<String>,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Set or lift a limit of your own on what is paid and repaid in a day
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore card limit acc_lin 5000.00")]
+struct Limit {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// How much, such as 5000.00; what the account's level allows, when absent
+    #[arg(value_name = "AMOUNT")]
+    amount: Option<String>,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Say how far a customer is trusted
+///
+/// From level 1 to 5 he may repay and withdraw 10,000, 20,000, 50,000, 100,000 or 200,000 in a day, unless the table `cards` says otherwise.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore card level acc_lin 3")]
+struct Level {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// 1 to 5
+    #[arg(value_name = "LEVEL", value_parser = clap::value_parser!(u32).range(1..=5))]
+    level: u32,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Say who a customer is known to be
+///
+/// Out of an account of class 1 a customer may ever pay 1,000, of class 2 100,000 in a year, of class 3 200,000, unless the table `payments`
+/// says otherwise.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore card identity acc_lin --class 2 --name-checked")]
+struct Identify {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The account's class, 1 to 3
+    #[arg(long, value_name = "CLASS", value_parser = clap::value_parser!(u32).range(1..=3))]
+    class: u32,
+    /// His name was compared with a register of identities: from class 2 on it must be
+    #[arg(long)]
+    name_checked: bool,
+    /// His face was: for class 3 it must be
+    #[arg(long)]
+    face_checked: bool,
+    /// The person, as the account was opened with --owner: from then on all his accounts use up his limits and his free quota together
+    #[arg(long, value_name = "NAME")]
+    owner: Option<String>,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Have a customer reminded before a card's bill is due
+///
+/// He hears the event card.owes once for each unpaid bill, with or without an autopay.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore card remind acc_lin salary --days 3")]
+struct Remind {
+    /// How many days before the due date, up to 25; 0 removes the reminder
+    #[arg(long, value_name = "N")]
+    days: u32,
+    #[command(flatten)]
+    one: One,
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Reach {
+        match &self.command {
+            Command::Bind(args) => &args.reach,
+            Command::List(args) => &args.reach,
+            Command::Label(args) => &args.reach,
+            Command::Unbind(args) | Command::Bill(args) | Command::StopAutopay(args) => &args.reach,
+            Command::TopUp(args) | Command::Withdraw(args) => &args.reach,
+            Command::Autopay(args) => &args.reach,
+            Command::Remind(args) => &args.one.reach,
+            Command::Limit(args) => &args.reach,
+            Command::Level(args) => &args.reach,
+            Command::Identity(args) => &args.reach,
+        }
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    match &args.command {
+        Command::Bind(args) => bind(args, &teller),
+        Command::List(args) => {
+            let account = teller.account(&args.account)?;
+            app::block_on(async {
+                let client = teller.connect().await?;
+                let customer = client.customer(account, freshness(args.stale_ok)).await?;
+                teller.screen().show(&CustomerView::new(&customer, &teller))
+            })
+        }
+        Command::Label(args) => {
+            let label = |card| CustomerRequest::label(card, &args.label);
+            change("labelled", (&args.account, &args.card), label, (&args.key, &teller))
+        }
+        Command::Unbind(args) => {
+            let named = (args.account.as_str(), args.card.as_str());
+            change("unbound", named, CustomerRequest::unbind, (&args.key, &teller))
+        }
+        Command::StopAutopay(args) => {
+            let named = (args.account.as_str(), args.card.as_str());
+            change("stopped", named, CustomerRequest::stop_autopay, (&args.key, &teller))
+        }
+        Command::Bill(args) => {
+            let account = teller.account(&args.account)?;
+            app::block_on(async {
+                let client = teller.connect().await?;
+                let card = find(&client, account, &args.card).await?;
+                let bill = client.card_bill((account, card)).await?;
+                if bill.full > 0 && bill.value_date > bill.due_date {
+                    let CardBill { value_date, due_date, .. } = &bill;
+                    teller.screen().warn(format_args!(
+                        "the bank counts what is repaid now on {value_date}, and wants it by {due_date}"
+                    ));
+                }
+                teller.screen().show(&BillView::new(card, &bill))
+            })
+        }
+        Command::TopUp(args) => move_money("asked for", args, CustomerRequest::top_up, &teller),
+        Command::Withdraw(args) => {
+            move_money("withdrawn", args, CustomerRequest::withdraw, &teller)
+        }
+        Command::Remind(Remind { days, one }) => {
+            let remind = |card| CustomerRequest::remind(card, *days);
+            change("set", (&one.account, &one.card), remind, (&one.key, &teller))
+        }
+        Command::Autopay(args) => autopay(args, &teller),
+        Command::Limit(args) => {
+            let account = teller.account(&args.account)?;
+            let currency = currency_of(&teller, account)?;
+            let amount = args.amount.as_deref().map(|amount| read_money(amount, currency.code()));
+            let amount = amount.transpose()?.map(|money| money.amount);
+            send("limited", &CustomerRequest::limit(account, amount), &args.key, &teller)
+        }
+        Command::Level(args) => {
+            let account = teller.account(&args.account)?;
+            send("trusted", &CustomerRequest::level(account, args.level), &args.key, &teller)
+        }
+        Command::Identity(args) => {
+            let account = teller.account(&args.account)?;
+            let (is_name_checked, is_face_checked) = (args.name_checked, args.face_checked);
+            let identity = Identity { class: args.class, is_name_checked, is_face_checked };
+            let owner = args.owner.as_deref().unwrap_or_default();
+            let request = CustomerRequest::identity_of(account, identity, owner);
+            send("identified", &request, &args.key, &teller)
+        }
+    }
+}
+
+fn bind(args: &Bind, teller: &Teller<'_>) -> Result<(), Failure> {
+    let account = teller.account(&args.account)?;
+    let number = teller.read_secret("the card's number")?;
+    let new = NewCard::new(account, &args.bank, number.trim()).with_label(&args.label);
+    let new = if args.others { new.of_somebody_else() } else { new };
+    let bind = async |client: &Client, key: &str| client.bind_card(&new.with_key(key)).await;
+    finish(("bound", None), &args.key, teller, bind)
+}
+
+fn autopay(args: &Autopay, teller: &Teller<'_>) -> Result<(), Failure> {
+    let part = match &args.amount {
+        Some(amount) => {
+            let currency = currency_of(teller, teller.account(&args.account)?)?;
+            Part::Fixed(read_money(amount, currency.code())?.amount)
+        }
+        None if args.minimum => Part::Minimum,
+        None if args.remind => Part::Nothing,
+        None => Part::Full,
+    };
+    let (hour, minute) = args.at;
+    let or_card = match &args.or_card {
+        Some(other) => {
+            let account = teller.account(&args.account)?;
+            let find = async { find(&teller.connect().await?, account, other).await };
+            Some(app::block_on(find)?)
+        }
+        None => None,
+    };
+    let schedule = Schedule { day: args.day.into(), hour, minute, part, or_card };
+    let set = |card| CustomerRequest::autopay(card, schedule);
+    change("scheduled", (&args.account, &args.card), set, (&args.key, teller))
+}
+
+fn move_money(
+    what: &'static str,
+    args: &Money,
+    request: impl FnOnce((AccountId, CardId), client::Money) -> CustomerRequest,
+    teller: &Teller<'_>,
+) -> Result<(), Failure> {
+    let account = teller.account(&args.account)?;
+    let currency = currency_of(teller, account)?;
+    let money = read_money(&args.amount, currency.code())?;
+    let card = async { find(&teller.connect().await?, account, &args.card).await };
+    let request = request((account, app::block_on(card)?), money);
+    let send = async |client: &Client, key: &str| {
+        client.change_customer(&request.clone().with_key(key)).await
+    };
+    finish((what, Some(currency)), &args.key, teller, send)
+}
+
+fn currency_of(teller: &Teller<'_>, account: AccountId) -> Result<Currency, Failure> {
+    app::block_on(async {
+        let client = teller.connect().await?;
+        Ok(client.account(account, Freshness::Linearizable).await?.currency)
+    })
+}
+
+/// The card that a person means: by its name, or by what he calls it.
+///
+/// # Errors
+/// When he has none of this name, or several.
+pub(super) async fn find(
+    client: &Client,
+    account: AccountId,
+    text: &str,
+) -> Result<CardId, Failure> {
+    if let Ok(card) = text.parse() {
+        return Ok(card);
+    }
+    let customer = client.customer(account, Freshness::Linearizable).await?;
+    let mut named = customer.cards.iter().filter(|card| card.label == text);
+    match (named.next(), named.next()) {
+        (Some(card), None) => Ok(card.id),
+        (None, _) => {
+            Err(Failure::coded("CARD_NOT_FOUND", format!("no card of this account is `{text}`")))
+        }
+        (Some(_), Some(_)) => {
+            let what = format!("several cards are called `{text}`: name one as `card_…`");
+            Err(Failure::coded("CARD_NOT_FOUND", what))
+        }
+    }
+}
+
+/// Changes something about a card.
+fn change(
+    what: &'static str,
+    (account, card): (&str, &str),
+    request: impl FnOnce((AccountId, CardId)) -> CustomerRequest,
+    (key, teller): (&KeyArg, &Teller<'_>),
+) -> Result<(), Failure> {
+    let account = teller.account(account)?;
+    let card = app::block_on(async { find(&teller.connect().await?, account, card).await })?;
+    send(what, &request((account, card)), key, teller)
+}
+
+fn send(
+    what: &'static str,
+    request: &CustomerRequest,
+    key: &KeyArg,
+    teller: &Teller<'_>,
+) -> Result<(), Failure> {
+    let send = async |client: &Client, key: &str| {
+        client.change_customer(&request.clone().with_key(key)).await
+    };
+    finish((what, None), key, teller, send)
+}
+
+/// Sends a request, and says what was done. A refusal names amounts in the currency.
+fn finish(
+    (what, currency): (&'static str, Option<Currency>),
+    key: &KeyArg,
+    teller: &Teller<'_>,
+    send: impl AsyncFnOnce(&Client, &str) -> Result<Posted, client::Error>,
+) -> Result<(), Failure> {
+    app::block_on(async {
+        let sent = teller.send_new(currency, key, send).await?;
+        teller.screen().show(&Done::new(what, &sent))
+    })
+}
+
+fn read_time(text: &str) -> Result<(u32, u32), String> {
+    let read = text.split_once(':').and_then(|(hour, minute)| {
+        let (hour, minute) = (hour.parse::<u32>().ok()?, minute.parse::<u32>().ok()?);
+        (hour < 24 && minute < 60).then_some((hour, minute))
+    });
+    read.ok_or_else(|| "a time reads 09:00".to_owned())
+}

@@ -1,0 +1,103 @@
+//! `paycore code`: the codes by which people pay each other face to face.
+
+use clap::Subcommand;
+use client::ChargeId;
+use qrcode::QrCode;
+use qrcode::render::unicode::Dense1x2;
+use serde::Serialize;
+use wire::convert::{CODE, account_name, charge_name};
+
+use super::charge::read_charge;
+use app::Invocation;
+use app::options::Reach;
+use super::teller::Teller;
+use app::exit::Failure;
+use app::output::{Paint, Show, time};
+
+/// Show the QR codes of merchants, charges and payers
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// A merchant's code, to be printed: whoever reads it says how much he pays
+    #[command(after_help = "Example:\n  paycore code merchant acc_shop")]
+    Merchant(One),
+    /// A charge's code, for the payment that it asks for
+    #[command(after_help = "Example:\n  paycore code charge chg_0192000000008500800000000deadb12")]
+    Charge(OfCharge),
+    /// A payer's code, which a merchant reads (`paycore charge collect`): good for one payment, and for a minute
+    #[command(after_help = "Example:\n  paycore code payer acc_lin")]
+    Payer(One),
+}
+
+#[derive(Debug, clap::Args)]
+struct One {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+#[derive(Debug, clap::Args)]
+struct OfCharge {
+    /// The charge
+    #[arg(value_name = "CHARGE", value_parser = read_charge)]
+    charge: ChargeId,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Reach {
+        match &self.command {
+            Command::Merchant(args) | Command::Payer(args) => &args.reach,
+            Command::Charge(args) => &args.reach,
+        }
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    let (code, expire_time) = match &args.command {
+        Command::Merchant(One { account, .. }) => {
+            (format!("{CODE}{}", account_name(teller.account(account)?)), None)
+        }
+        Command::Charge(OfCharge { charge, .. }) => {
+            (format!("{CODE}{}", charge_name(*charge)), None)
+        }
+        Command::Payer(One { account, .. }) => {
+            let payer = teller.account(account)?;
+            app::block_on(async {
+                let made = teller.connect().await?.payment_code(payer).await?;
+                Ok::<_, Failure>((made.code, Some(time(made.expires_at))))
+            })?
+        }
+    };
+    teller.screen().show(&CodeView { code, expire_time })
+}
+
+/// A code as it is shown.
+#[derive(Debug, Serialize)]
+struct CodeView {
+    code: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expire_time: Option<String>,
+}
+
+impl Show for CodeView {
+    fn text(&self, paint: Paint) -> String {
+        let drawn = QrCode::new(&self.code).map(|code| code.render::<Dense1x2>().build());
+        let drawn = drawn.unwrap_or_default();
+        let drawn: Vec<String> = drawn.lines().map(|line| paint.printed(line)).collect();
+        let until = self.expire_time.as_ref().map(|at| format!("\ngood until {at}"));
+        let code = paint.bold(&self.code);
+        format!("{}\n{code}{}", drawn.join("\n"), until.unwrap_or_default())
+    }
+}

@@ -1,0 +1,293 @@
+//! `paycore envelope`: red envelopes, sent, claimed, and looked into.
+
+use std::time::Duration;
+
+use clap::Subcommand;
+use client::{
+    AccountId, Client, EnvelopeId, EnvelopeShare, EnvelopeState, Freshness, Money, NewEnvelope,
+    Request, Split,
+};
+use ledger::IdError;
+use serde::Serialize;
+
+use super::balance::freshness;
+use app::Invocation;
+use app::options::{KeyArg, Reach};
+use super::teller::{Teller, read_money};
+use super::views::{Amount, Done, units};
+use app::exit::Failure;
+use app::output::{Paint, Show, duration, time};
+
+/// Send red envelopes, and claim shares of them
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    Send(Send),
+    Claim(Claim),
+    Show(ShowOne),
+}
+
+/// Put money into an envelope, for whoever claims it first
+///
+/// What nobody has claimed after 24 hours goes back. A share has 0.01 to 200.00 at the most.
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Example:\n  paycore envelope send acc_lin --total 88.88 --shares 10 --random"
+)]
+struct Send {
+    /// Who pays: an alias, or an id
+    #[arg(value_name = "SENDER")]
+    sender: String,
+    /// How much is in it, in the sender's currency, such as 88.88
+    #[arg(long, value_name = "AMOUNT")]
+    total: String,
+    /// How many shares, 1 to 100
+    #[arg(long, value_name = "N", required_unless_present = "for_whom")]
+    shares: Option<u32>,
+    /// Divide it by chance, and not equally
+    #[arg(long)]
+    random: bool,
+    /// For these alone, each with his amount, such as acc_wang=5.20
+    #[arg(long = "for", value_name = "RECEIVER=AMOUNT", conflicts_with_all = ["shares", "random"])]
+    for_whom: Vec<String>,
+    /// One of the sender's cards that pays, by its label or its name: until its bank has paid there is nothing to claim
+    #[arg(long, value_name = "CARD")]
+    card: Option<String>,
+    /// Count it against the sender's limits, as `paycore pay` does
+    #[arg(long)]
+    within_limits: bool,
+    /// How long it can be claimed, such as 10m, instead of 24 hours and up to that
+    #[arg(long, value_name = "TIME", value_parser = duration)]
+    expires_in: Option<Duration>,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Claim a share for somebody
+///
+/// Whoever has one already is shown the same, and gets nothing more.
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Example:\n  paycore envelope claim env_0192000000008100800000000deadb12 acc_wang"
+)]
+struct Claim {
+    /// The envelope
+    #[arg(value_name = "ENVELOPE", value_parser = read_envelope)]
+    envelope: EnvelopeId,
+    /// Who gets the share: an alias, or an id
+    #[arg(value_name = "RECEIVER")]
+    receiver: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Show an envelope, and who has claimed what
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore envelope show env_0192000000008100800000000deadb12")]
+struct ShowOne {
+    /// The envelope
+    #[arg(value_name = "ENVELOPE", value_parser = read_envelope)]
+    envelope: EnvelopeId,
+    /// Take an answer that may lag behind; its position says how far it goes
+    #[arg(long)]
+    stale_ok: bool,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Reach {
+        match &self.command {
+            Command::Send(args) => &args.reach,
+            Command::Claim(args) => &args.reach,
+            Command::Show(args) => &args.reach,
+        }
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    match &args.command {
+        Command::Send(args) => send(args, &teller),
+        Command::Claim(args) => claim(args, &teller),
+        Command::Show(ShowOne { envelope, stale_ok, .. }) => app::block_on(async {
+            let client = teller.connect().await?;
+            let envelope = client.envelope(*envelope, freshness(*stale_ok)).await?;
+            teller.screen().show(&EnvelopeView::new(&envelope, &teller))
+        }),
+    }
+}
+
+fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
+    let sender = teller.account(&args.sender)?;
+    let named = args.for_whom.iter().map(|named| named_share(named, teller));
+    let named: Vec<(AccountId, String)> = named.collect::<Result<_, _>>()?;
+    app::block_on(async {
+        // What a decimal means depends on the currency, and only the account knows that.
+        let account = teller.connect().await?.account(sender, Freshness::Linearizable).await?;
+        let money = |written: &str| read_money(written, account.currency.code());
+        let Money { amount, currency } = money(&args.total)?;
+        let split = match (args.shares, args.random) {
+            (Some(shares), true) => Split::Lucky(shares),
+            (Some(shares), false) => Split::Even(shares),
+            (None, _) => {
+                let share =
+                    |(receiver, amount): &(_, String)| Ok((*receiver, money(amount)?.amount));
+                Split::Directed(named.iter().map(share).collect::<Result<_, Failure>>()?)
+            }
+        };
+        let new = NewEnvelope::new(sender, Money { amount, currency }, split);
+        let new = if args.within_limits { new.within_limits() } else { new };
+        let new = match args.expires_in {
+            Some(ttl) => new.expiring_in(ttl),
+            None => new,
+        };
+        let new = match &args.card {
+            Some(card) => {
+                new.from_card(super::card::find(&teller.connect().await?, sender, card).await?)
+            }
+            None => new,
+        };
+        let send =
+            async |client: &Client, key: &str| client.send_envelope(&new.with_key(key)).await;
+        let sent = teller.send_new(currency, &args.key, send).await?;
+        teller.screen().show(&Done::new("sent", &sent).with_amount(units(amount), currency))
+    })
+}
+
+/// `acc_wang=5.20`
+fn named_share(text: &str, teller: &Teller<'_>) -> Result<(AccountId, String), Failure> {
+    let (receiver, amount) = text.split_once('=').ok_or_else(|| {
+        Failure::coded("INVALID_FIELD", format!("`{text}` is no receiver with an amount"))
+            .with_hint("write it like acc_wang=5.20".to_owned())
+    })?;
+    Ok((teller.account(receiver)?, amount.to_owned()))
+}
+
+fn claim(args: &Claim, teller: &Teller<'_>) -> Result<(), Failure> {
+    let receiver = teller.account(&args.receiver)?;
+    app::block_on(async {
+        let request = Request::claim_envelope(args.envelope, receiver);
+        let sent = teller.send(request, None, &args.key).await?;
+        // Which currency it was, only the envelope knows. What was claimed stays claimed when it cannot be read now.
+        let envelope = sent.client.envelope(args.envelope, Freshness::Linearizable).await.ok();
+        let mut done = Done::new("claimed", &sent);
+        if let (Some(share), Some(envelope)) = (sent.posted.share, &envelope) {
+            done = done.with_amount(units(share), envelope.currency);
+        }
+        let envelope = envelope.map(|envelope| EnvelopeView::new(&envelope, teller));
+        teller.screen().show(&Claimed { done, envelope })
+    })
+}
+
+pub(super) fn read_envelope(text: &str) -> Result<EnvelopeId, String> {
+    text.strip_prefix("envelopes/").unwrap_or(text).parse().map_err(|why: IdError| why.to_string())
+}
+
+/// What was claimed, and what it left.
+#[derive(Debug, Serialize)]
+struct Claimed {
+    #[serde(flatten)]
+    done: Done,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    envelope: Option<EnvelopeView>,
+}
+
+impl Show for Claimed {
+    fn text(&self, paint: Paint) -> String {
+        let left = self.envelope.as_ref().map(|envelope| format!("\n  {}", envelope.left()));
+        self.done.text(paint) + &left.unwrap_or_default()
+    }
+}
+
+/// An envelope as it is shown.
+#[derive(Debug, Serialize)]
+struct EnvelopeView {
+    envelope: String,
+    sender_account: String,
+    amount: Amount,
+    remaining: Amount,
+    share_count: u32,
+    state: &'static str,
+    expire_time: String,
+    shares: Vec<ShareView>,
+    position: u64,
+    #[serde(skip)]
+    sender: String,
+}
+
+/// A share as it is shown.
+#[derive(Debug, Serialize)]
+struct ShareView {
+    account: String,
+    amount: Amount,
+    is_luckiest: bool,
+    #[serde(skip)]
+    name: String,
+}
+
+impl EnvelopeView {
+    fn new(envelope: &client::Envelope, teller: &Teller<'_>) -> Self {
+        let amount = |minor: i64| Amount::new(minor, envelope.currency);
+        let state = match envelope.state {
+            EnvelopeState::Unpaid => "unpaid",
+            EnvelopeState::Open => "open",
+            EnvelopeState::Empty => "empty",
+            EnvelopeState::Expired => "expired",
+        };
+        let share = |share: &EnvelopeShare| ShareView {
+            account: share.receiver.to_string(),
+            amount: amount(share.amount),
+            is_luckiest: share.is_luckiest,
+            name: teller.name(share.receiver),
+        };
+        Self {
+            envelope: envelope.id.to_string(),
+            sender_account: envelope.sender.to_string(),
+            amount: amount(envelope.amount),
+            remaining: amount(envelope.remaining),
+            share_count: envelope.share_count,
+            state,
+            expire_time: time(envelope.expires_at),
+            shares: envelope.shares.iter().map(share).collect(),
+            position: envelope.position.index,
+            sender: teller.name(envelope.sender),
+        }
+    }
+
+    /// What is left, and who has been luckiest so far.
+    fn left(&self) -> String {
+        let claimed = self.shares.len();
+        let luckiest = self.shares.iter().find(|share| share.is_luckiest);
+        let luckiest =
+            luckiest.map(|best| format!(", luckiest {} with {}", best.name, best.amount));
+        let (remaining, count) = (self.remaining, self.share_count);
+        format!("{remaining} left, {claimed} of {count} claimed{}", luckiest.unwrap_or_default())
+    }
+}
+
+impl Show for EnvelopeView {
+    fn text(&self, paint: Paint) -> String {
+        let mut lines = vec![
+            format!("envelope   {}", paint.bold(&self.envelope)),
+            format!("from       {}", self.sender),
+            format!("amount     {}", self.amount),
+            format!("state      {}, until {}", self.state, self.expire_time),
+            format!("shares     {}", self.left()),
+        ];
+        let share = |share: &ShareView| format!("  {:>10}  {}", share.amount, share.name);
+        lines.extend(self.shares.iter().map(share));
+        lines.join("\n")
+    }
+}

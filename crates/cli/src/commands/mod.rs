@@ -1,0 +1,40 @@
+//! The commands, each with its `Args` and its `run`.
+//!
+//! One file a family of commands. Each reads its flags, makes one call, and shows the answer; where a call moves
+//! money, its idempotency key is made once, before the first attempt, and shown, so that whatever happens after can be
+//! asked for again.
+
+pub mod account;
+pub mod alias;
+pub mod audit;
+pub mod balance;
+pub mod bill;
+pub mod card;
+mod certs;
+pub mod charge;
+pub mod cluster;
+pub mod code;
+pub mod config;
+pub mod directory;
+pub mod envelope;
+pub mod event;
+pub mod hold;
+pub mod import;
+pub mod keys;
+pub mod log;
+pub mod lookup;
+pub mod multi_transfer;
+pub mod offer;
+pub mod password;
+pub mod pay;
+pub mod payroll;
+pub mod read_all;
+pub mod repayment;
+pub mod reverse;
+pub mod statement;
+pub mod tables;
+mod teller;
+pub mod tenants;
+pub mod transfer;
+pub mod unclaimed;
+mod views;

@@ -1,0 +1,215 @@
+//! `paycore offer`: transfers that their receiver confirms.
+
+use clap::Subcommand;
+use client::{Client, NewOffer, OfferId, OfferState, Request};
+use ledger::IdError;
+use serde::Serialize;
+
+use super::balance::freshness;
+use app::Invocation;
+use app::options::{KeyArg, Reach};
+use super::teller::{Teller, read_money};
+use super::views::{Amount, Done, units};
+use app::exit::Failure;
+use app::output::{Paint, Show, time};
+
+/// Offer money that its receiver accepts or returns
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    Send(Send),
+    Accept(Accept),
+    Return(Return),
+    Show(ShowOne),
+}
+
+/// Pay somebody who has to accept it
+///
+/// What he has not accepted after 24 hours goes back.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore offer send acc_lin acc_wang 20.00 --currency CNY")]
+struct Send {
+    /// Who pays: an alias, or an id
+    #[arg(value_name = "SENDER")]
+    sender: String,
+    /// Who may accept it: an alias, or an id
+    #[arg(value_name = "RECEIVER")]
+    receiver: String,
+    /// How much, such as 20.00
+    #[arg(value_name = "AMOUNT")]
+    amount: String,
+    /// Its currency, by its code in ISO 4217
+    #[arg(long, value_name = "CODE")]
+    currency: String,
+    /// Count it against the sender's limits, as `paycore pay` does
+    #[arg(long)]
+    within_limits: bool,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Take an offer's money
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Example:\n  paycore offer accept off_0192000000008300800000000deadb12 acc_wang"
+)]
+struct Accept {
+    /// The offer
+    #[arg(value_name = "OFFER", value_parser = read_offer)]
+    offer: OfferId,
+    /// Who accepts it: whom the sender has named, by an alias or an id
+    #[arg(value_name = "RECEIVER")]
+    receiver: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Give an offer's money back to its sender
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore offer return off_0192000000008300800000000deadb12")]
+struct Return {
+    /// The offer
+    #[arg(value_name = "OFFER", value_parser = read_offer)]
+    offer: OfferId,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Show an offer
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore offer show off_0192000000008300800000000deadb12")]
+struct ShowOne {
+    /// The offer
+    #[arg(value_name = "OFFER", value_parser = read_offer)]
+    offer: OfferId,
+    /// Take an answer that may lag behind; its position says how far it goes
+    #[arg(long)]
+    stale_ok: bool,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Reach {
+        match &self.command {
+            Command::Send(args) => &args.reach,
+            Command::Accept(args) => &args.reach,
+            Command::Return(args) => &args.reach,
+            Command::Show(args) => &args.reach,
+        }
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    match &args.command {
+        Command::Send(args) => send(args, &teller),
+        Command::Accept(args) => {
+            let receiver = teller.account(&args.receiver)?;
+            answer("accepted", Request::accept_offer(args.offer, receiver), &args.key, &teller)
+        }
+        Command::Return(args) => {
+            answer("returned", Request::return_offer(args.offer), &args.key, &teller)
+        }
+        Command::Show(ShowOne { offer, stale_ok, .. }) => app::block_on(async {
+            let client = teller.connect().await?;
+            let offer = client.offer(*offer, freshness(*stale_ok)).await?;
+            teller.screen().show(&OfferView::new(&offer, &teller))
+        }),
+    }
+}
+
+fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
+    let (sender, receiver) = (teller.account(&args.sender)?, teller.account(&args.receiver)?);
+    let money = read_money(&args.amount, &args.currency)?;
+    let new = NewOffer::new(sender, receiver, money);
+    let new = if args.within_limits { new.within_limits() } else { new };
+    app::block_on(async {
+        let send = async |client: &Client, key: &str| client.send_offer(&new.with_key(key)).await;
+        let sent = teller.send_new(money.currency, &args.key, send).await?;
+        let done = Done::new("offered", &sent);
+        teller.screen().show(&done.with_amount(units(money.amount), money.currency))
+    })
+}
+
+fn answer(
+    what: &'static str,
+    request: Request,
+    key: &KeyArg,
+    teller: &Teller<'_>,
+) -> Result<(), Failure> {
+    app::block_on(async {
+        let sent = teller.send(request, None, key).await?;
+        teller.screen().show(&Done::new(what, &sent))
+    })
+}
+
+pub(super) fn read_offer(text: &str) -> Result<OfferId, String> {
+    text.strip_prefix("offers/").unwrap_or(text).parse().map_err(|why: IdError| why.to_string())
+}
+
+/// An offer as it is shown.
+#[derive(Debug, Serialize)]
+struct OfferView {
+    offer: String,
+    sender_account: String,
+    receiver_account: String,
+    amount: Amount,
+    state: &'static str,
+    expire_time: String,
+    position: u64,
+    #[serde(skip)]
+    names: [String; 2],
+}
+
+impl OfferView {
+    fn new(offer: &client::Offer, teller: &Teller<'_>) -> Self {
+        let state = match offer.state {
+            OfferState::Unpaid => "unpaid",
+            OfferState::Open => "open",
+            OfferState::Accepted => "accepted",
+            OfferState::Returned => "returned",
+        };
+        Self {
+            offer: offer.id.to_string(),
+            sender_account: offer.sender.to_string(),
+            receiver_account: offer.receiver.to_string(),
+            amount: Amount::new(offer.amount, offer.currency),
+            state,
+            expire_time: time(offer.expires_at),
+            position: offer.position.index,
+            names: [offer.sender, offer.receiver].map(|account| teller.name(account)),
+        }
+    }
+}
+
+impl Show for OfferView {
+    fn text(&self, paint: Paint) -> String {
+        let [sender, receiver] = &self.names;
+        let until = match self.state {
+            "open" | "unpaid" => format!(", until {}", self.expire_time),
+            _ => String::new(),
+        };
+        [
+            format!("offer      {}", paint.bold(&self.offer)),
+            format!("from       {sender}"),
+            format!("to         {receiver}"),
+            format!("amount     {}", self.amount),
+            format!("state      {}{until}", self.state),
+        ]
+        .join("\n")
+    }
+}

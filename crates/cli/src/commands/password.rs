@@ -1,0 +1,98 @@
+//! `paycore password`: the payment password of whoever owns an account.
+
+use clap::Subcommand;
+use client::{Client, PasswordRequest};
+
+use app::Invocation;
+use app::options::{KeyArg, Reach};
+use super::teller::Teller;
+use super::views::Done;
+use app::exit::Failure;
+
+/// Set and check payment passwords
+///
+/// They are read from the standard input, so that no list of processes and no shell's history has them.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    Set(Set),
+    /// Show a password, for one payment within five minutes; after five wrong ones in a row none is looked at for three hours
+    #[command(after_help = "Example:\n  paycore password check acc_lin")]
+    Check(One),
+}
+
+/// Set a password, 6 to 64 bytes; an empty line takes it away
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore password set acc_lin --change")]
+struct Set {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// There is one already, which comes first: only operators may do without
+    #[arg(long)]
+    change: bool,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+#[derive(Debug, clap::Args)]
+struct One {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Reach {
+        match &self.command {
+            Command::Set(args) => &args.reach,
+            Command::Check(args) => &args.reach,
+        }
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    match &args.command {
+        Command::Set(args) => {
+            let account = teller.account(&args.account)?;
+            let old = args.change.then(|| teller.read_secret("the password so far"));
+            let (old, new) = (old.transpose()?, teller.read_secret("the new password")?);
+            let new = Some(new.as_str()).filter(|new| !new.is_empty());
+            send("set", &PasswordRequest::set(account, old.as_deref(), new), &args.key, &teller)
+        }
+        Command::Check(args) => {
+            let account = teller.account(&args.account)?;
+            let password = teller.read_secret("the password")?;
+            send("right", &PasswordRequest::check(account, &password), &args.key, &teller)
+        }
+    }
+}
+
+fn send(
+    what: &'static str,
+    request: &PasswordRequest,
+    key: &KeyArg,
+    teller: &Teller<'_>,
+) -> Result<(), Failure> {
+    app::block_on(async {
+        let ask = async |client: &Client, key: &str| {
+            client.ask_password(&request.clone().with_key(key)).await
+        };
+        let sent = teller.send_new(None, key, ask).await?;
+        teller.screen().show(&Done::new(what, &sent))
+    })
+}

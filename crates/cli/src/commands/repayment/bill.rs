@@ -1,0 +1,113 @@
+//! `paycore repayment send --full` and `--minimum`: the card's bill says how much.
+//!
+//! A bill changes, not least by being repaid, and a key is good for one amount. So a key that was given is looked up first, and what was repaid
+//! under it is sent again: the ledger then repeats its answer, or says that the key was used for another card.
+
+use client::{AccountId, Freshness, Money, Operation, Portion, RepaymentId, Subject};
+use ledger::{AccountKind, Currency, Rejection};
+use serde::Serialize;
+
+use super::{Send, pay};
+use crate::commands::teller::{Teller, told};
+use crate::commands::views::{Amount, Done};
+use app::block_on;
+use crate::commands::card;
+use app::exit::Failure;
+use app::output::{Paint, Show, time};
+
+/// What a bill asks for.
+#[derive(Debug, Serialize)]
+pub(super) struct Billed {
+    part: &'static str,
+    amount: Amount,
+    due_date: String,
+    fetch_time: String,
+}
+
+/// A repayment as it is shown when it is sent.
+#[derive(Debug, Serialize)]
+pub(super) struct Repaid<'a> {
+    /// Absent when the bill asks for nothing.
+    #[serde(flatten)]
+    pub(super) done: Option<Done>,
+    /// Absent when no bill was asked for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) bill: Option<&'a Billed>,
+}
+
+impl Show for Repaid<'_> {
+    fn text(&self, paint: Paint) -> String {
+        self.done.as_ref().map_or_else(|| "nothing to repay".to_owned(), |done| done.text(paint))
+    }
+}
+
+pub(super) fn repay(args: &Send, payer: AccountId, teller: &Teller<'_>) -> Result<(), Failure> {
+    if args.card.contains('/') {
+        return Err(Failure::usage("only a card that is bound has a bill: `paycore card list`"));
+    }
+    let again = |(money, portion): (Money, Option<Portion>)| {
+        teller.screen().say(format_args!("this key has repaid {money} before, and repays no more"));
+        pay(args, (payer, money, portion), None, teller)
+    };
+    if let Some(before) = repaid_before(args, payer, teller)? {
+        return again(before);
+    }
+    let bill = block_on(async {
+        let client = teller.connect().await?;
+        let card = card::find(&client, payer, &args.card).await?;
+        Ok(client.card_bill((payer, card)).await?)
+    })?;
+    let (part, minor) = if args.full { ("full", bill.full) } else { ("minimum", bill.minimum) };
+    let (amount, fetch_time) = (Amount::new(minor, bill.currency), time(bill.fetched_at));
+    teller.screen().say(format_args!("the bill's {part} amount is {amount}, as of {fetch_time}"));
+    let billed = Billed { part, amount, due_date: bill.due_date, fetch_time };
+    if minor <= 0 {
+        return teller.screen().show(&Repaid { done: None, bill: Some(&billed) });
+    }
+    let Err(failure) =
+        pay(args, (payer, money_of(minor, bill.currency)?, args.portion()), Some(&billed), teller)
+    else {
+        return Ok(());
+    };
+    // An earlier attempt may have been on its way when the key was looked up.
+    if failure.code() == Some(Rejection::KeyReused.code())
+        && let Some(before) = repaid_before(args, payer, teller)?
+    {
+        return again(before);
+    }
+    Err(failure)
+}
+
+/// How much went under the key that was given, if anything did.
+///
+/// # Errors
+/// What the ledger has said under it, if that was no.
+fn repaid_before(
+    args: &Send,
+    payer: AccountId,
+    teller: &Teller<'_>,
+) -> Result<Option<(Money, Option<Portion>)>, Failure> {
+    let Some(key) = args.key.idempotency_key.as_deref() else { return Ok(None) };
+    let found = block_on(async {
+        let client = teller.connect().await?;
+        let posted = match client.outcome(Subject::Customer(payer), Operation::Act, key).await {
+            Ok(posted) => ledger::Posted { transfer: posted.transfer, at: posted.at },
+            Err(error) if error.code() == Some("OUTCOME_NOT_FOUND") => return Ok(None),
+            Err(error) => return Err(told(error, None)),
+        };
+        let id = RepaymentId::from(posted.made(AccountKind::Repayment, payer.slot()));
+        match client.repayment(id, Freshness::Linearizable).await {
+            Ok(repayment) => money_of(repayment.amount, repayment.currency)
+                .map(|money| Some((money, repayment.portion))),
+            // The key was used for something that moved no money.
+            Err(error) if error.code() == Some(Rejection::OrderNotFound.code()) => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    });
+    found.map_err(|failure| failure.with_key(key))
+}
+
+fn money_of(minor: i64, currency: Currency) -> Result<Money, Failure> {
+    let money = Money::minor(u64::try_from(minor).unwrap_or(0), currency);
+    money.map_err(|why| Failure::coded(why.code(), why.to_string()))
+}

@@ -1,0 +1,103 @@
+//! `paycore repayment reconcile`: a bank's file of a day beside the books.
+
+use std::path::PathBuf;
+
+use ledger::Currency;
+use products::BusinessDate;
+use serde::Serialize;
+
+use app::options::Reach;
+use super::super::teller::Teller;
+use bank::{Reconciled, Reconciler};
+use app::Invocation;
+use app::config::Topology;
+use app::exit::{Failure, Verdict};
+use app::output::{Paint, Show, money};
+
+/// Compare a bank's file of a day with the books
+///
+/// Where the bank has paid and the ledger has not heard of it, the ledger is told. If the payer had his money back already, what the bank
+/// has paid is booked apart: somebody owes it. Ends with 1 when something differs that a person has to see to. Operators only. All that
+/// is booked is compared; told is the ledger only of repayments of one tenant, which --tenant names.
+///
+/// Where the bank lists another amount than was booked, or nothing, the difference goes to suspense, once: see `paycore repayment suspense`.
+/// Of a day that is over, what the file adds up to is settled between the bank and the reserve, once.
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Example:\n  paycore repayment reconcile sim 2026-12-31 --topology cluster.toml"
+)]
+pub(super) struct Args {
+    /// The bank, as the topology names it
+    #[arg(value_name = "BANK")]
+    bank: String,
+    /// The business day, in China's time, such as 2026-12-31. Its file is there from 10:00 of the next
+    #[arg(value_name = "DATE")]
+    date: BusinessDate,
+    /// The cluster's topology file, which says where the bank is
+    #[arg(long, value_name = "FILE")]
+    topology: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) reach: Reach,
+}
+
+pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    let topology = args.topology.as_ref().unwrap_or(&around.settings.cluster.topology);
+    let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
+    let bank = topology.banks.iter().find(|bank| bank.name == args.bank);
+    let bank = bank
+        .ok_or_else(|| Failure::usage(format!("the topology has no bank named `{}`", args.bank)))?;
+    let found = app::block_on(async {
+        let client = teller.connect().await?;
+        let (directory, shards) = (topology.directory(), topology.shards());
+        Reconciler::new(bank, directory, shards, client)?.reconcile(args.date).await
+    })?;
+    let open = found.differences.iter().filter(|difference| difference.what.is_open()).count();
+    let is_settled = found.settled.iter().all(|settled| settled.is_booked);
+    teller.screen().show(&View { date: args.date.to_string(), found })?;
+    match open {
+        0 if is_settled => Ok(()),
+        0 => Err(Failure::verdict(
+            Verdict::Violated,
+            "the day was settled with other sums".to_owned(),
+        )),
+        open => Err(Failure::verdict(Verdict::Violated, format!("{open} payments still differ"))),
+    }
+}
+
+#[derive(Debug, Serialize)]
+struct View {
+    date: String,
+    #[serde(flatten)]
+    found: Reconciled,
+}
+
+impl Show for View {
+    fn text(&self, paint: Paint) -> String {
+        let Reconciled { listed, matched, differences, .. } = &self.found;
+        let mut text = format!("{}  {listed} payments, {matched} as booked", self.date);
+        for difference in differences {
+            let what = difference.what;
+            let words = if what.is_open() { paint.bad(what.text()) } else { what.text().into() };
+            let amount = shown(difference.amount, &difference.currency);
+            text.push_str(&format!("\n  {}  {amount}  {words}", difference.reference));
+            if let Some(name) = &difference.suspense {
+                text.push_str(&format!("; the difference is in suspense as {name}"));
+            }
+        }
+        for settled in &self.found.settled {
+            let amount = shown(settled.amount, &settled.currency);
+            let way = if settled.is_funding { "into" } else { "out of" };
+            text.push_str(&format!("\n  {amount} {way} the reserve"));
+            if !settled.is_booked {
+                text.push_str(&format!(": {}", paint.bad("settled before with another sum")));
+            }
+        }
+        text
+    }
+}
+
+fn shown(minor: u64, code: &str) -> String {
+    Currency::from_code(code)
+        .map_or_else(|_| minor.to_string(), |currency| money(minor.into(), currency))
+}

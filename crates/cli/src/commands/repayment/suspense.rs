@@ -1,0 +1,80 @@
+//! `paycore repayment suspense`: what was booked to suspense and is not cleared.
+
+use client::SuspenseCase;
+use serde::Serialize;
+
+use app::options::Reach;
+use super::super::teller::Teller;
+use super::super::views::Amount;
+use app::Invocation;
+use app::exit::Failure;
+use app::output::{Paint, Show, time};
+
+/// List banks' payments that wait in suspense
+///
+/// Those of all tenants, the oldest first, each with what `paycore repayment clear` takes. The card is shown of the operator's own, and of the
+/// tenant's that --tenant names. Operators only.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore repayment suspense")]
+pub(super) struct Args {
+    #[command(flatten)]
+    pub(super) reach: Reach,
+}
+
+#[derive(Debug, Serialize)]
+struct Listed {
+    suspense: Vec<Case>,
+}
+
+#[derive(Debug, Serialize)]
+struct Case {
+    reference: String,
+    /// With its bank; empty when it is another tenant's.
+    card: String,
+    amount: Amount,
+    /// Whether somebody owes it; otherwise it is owed to somebody.
+    collect: bool,
+    book_time: String,
+}
+
+impl From<SuspenseCase> for Case {
+    fn from(case: SuspenseCase) -> Self {
+        Self {
+            reference: case.reference,
+            card: case.card,
+            amount: Amount::new(case.amount, case.currency),
+            collect: case.is_collected,
+            book_time: time(case.booked_at),
+        }
+    }
+}
+
+pub(super) fn run(around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    app::block_on(async {
+        let (client, mut cases) = (teller.connect().await?, Vec::<SuspenseCase>::new());
+        // The audit says which currencies there are.
+        for sum in client.audit().await?.sums {
+            cases.extend(client.suspense(sum.currency).await?);
+        }
+        cases.sort_by_key(|case| case.booked_at);
+        teller.screen().show(&Listed { suspense: cases.into_iter().map(Case::from).collect() })
+    })
+}
+
+impl Show for Listed {
+    fn text(&self, _: Paint) -> String {
+        if self.suspense.is_empty() {
+            return "no bank's payment is in suspense".to_owned();
+        }
+        let line = |Case { reference, card, amount, collect, book_time }: &Case| {
+            let next = if *collect { "to be collected" } else { "to be paid out" };
+            format!("{book_time}  {reference}  {amount}  {next}  {card}")
+        };
+        self.suspense.iter().map(line).collect::<Vec<_>>().join("\n")
+    }
+
+    fn lines(&self) -> serde_json::Result<Vec<String>> {
+        self.suspense.iter().map(serde_json::to_string).collect()
+    }
+}

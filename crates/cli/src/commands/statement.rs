@@ -1,0 +1,331 @@
+//! `paycore statement`: an account's postings, newest first, page by page.
+
+use std::time::SystemTime;
+
+use clap::{ValueEnum, value_parser};
+use client::RepaymentKind;
+use comfy_table::{CellAlignment, ContentArrangement, Table, presets};
+use jiff::Timestamp;
+use ledger::{AccountId, Currency, Time};
+use serde::Serialize;
+use wire::convert::account_name;
+use wire::limits::PAGE_SIZE_MAX;
+use wire::proto::v1;
+
+use app::Invocation;
+use app::options::Reach;
+use super::repayment::word_of_kind;
+use super::teller::Teller;
+use super::views::Amount;
+use app::exit::{Failure, UNKNOWN};
+use app::output::{Format, Paint, Show, time};
+
+/// Show an account's statement, newest first
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore statement acc_lin --limit 50")]
+pub struct Args {
+    /// The account: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// How many postings at the most
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u32).range(1..=i64::from(PAGE_SIZE_MAX)))]
+    limit: u32,
+    /// Where to go on, as the page before said
+    #[arg(long, value_name = "CURSOR")]
+    cursor: Option<String>,
+    /// Only from this time on, such as 2026-12-01T00:00:00+08:00
+    #[arg(long, value_name = "TIME")]
+    since: Option<Timestamp>,
+    /// Only before this time
+    #[arg(long, value_name = "TIME")]
+    until: Option<Timestamp>,
+    /// Only money that moved for this reason
+    #[arg(long, value_enum)]
+    kind: Option<Kind>,
+    /// Only money that moved for a card in this way, or came back from it
+    #[arg(long, value_enum, value_name = "KIND")]
+    repayment_kind: Option<ByCard>,
+    /// Take an answer that may lag behind
+    #[arg(long)]
+    stale_ok: bool,
+    /// How to connect to the cluster.
+    #[command(flatten)]
+    pub reach: Reach,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Kind {
+    /// An opening balance
+    Opening,
+    /// A transfer
+    Transfer,
+    /// Held money that was posted
+    Post,
+    /// The undoing of a transfer
+    Reversal,
+    /// Money that another shard refused
+    Return,
+    /// Money for a red envelope, or from one
+    Envelope,
+    /// Money that was offered, or accepted
+    Offer,
+    /// Money for a card, or from one
+    Repayment,
+    /// Money for a charge, or from one
+    Charge,
+    /// Money from any of these, back with whoever had paid it
+    Refund,
+    /// Money that the account could not take before
+    Unclaimed,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum ByCard {
+    /// From a card into the account
+    TopUp,
+    /// From the account to a card
+    Withdrawal,
+    /// A credit card was repaid
+    Repayment,
+    /// Somebody was paid by a card
+    Payment,
+    /// What a card had paid went back to it
+    Refund,
+}
+
+impl Args {
+    /// The command that asks the same, but for where it begins.
+    fn again(&self) -> String {
+        let mut words = format!("paycore statement {} --limit {}", self.account, self.limit);
+        for (flag, time) in [("since", self.since), ("until", self.until)] {
+            words.extend(time.map(|time| format!(" --{flag} {time}")));
+        }
+        let kind = self.kind.and_then(|kind| kind.to_possible_value());
+        words.extend(kind.map(|kind| format!(" --kind {}", kind.get_name())));
+        let kind = self.repayment_kind.and_then(|kind| kind.to_possible_value());
+        words.extend(kind.map(|kind| format!(" --repayment-kind {}", kind.get_name())));
+        words
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    let account = teller.account(&args.account)?;
+    let page = app::block_on(page(args, account, &teller))?;
+    let screen = teller.screen();
+    let statement = Statement::read(account, &page, &teller)
+        .ok_or_else(|| Failure::new(UNKNOWN, "the server's postings cannot be read"))?;
+    screen.show(&statement)?;
+    // Where JSON has it as a field, nobody needs it as words.
+    if let (Some(cursor), Format::Table | Format::Jsonl) = (&statement.next_cursor, screen.format())
+    {
+        screen.say(format_args!("more: {} --cursor {cursor}", args.again()));
+    }
+    Ok(())
+}
+
+/// One page, as the wire has it: the SDK walks whole statements; a command line wants the cursor itself. Where only one kind is wanted, pages
+/// that have none of it are passed by.
+async fn page(
+    args: &Args,
+    account: AccountId,
+    teller: &Teller<'_>,
+) -> Result<v1::ListPostingsResponse, Failure> {
+    let client = teller.connect().await?;
+    let kind = match args.kind {
+        None => v1::JournalKind::Unspecified,
+        Some(Kind::Opening) => v1::JournalKind::Opening,
+        Some(Kind::Transfer) => v1::JournalKind::Transfer,
+        Some(Kind::Post) => v1::JournalKind::Post,
+        Some(Kind::Reversal) => v1::JournalKind::Reversal,
+        Some(Kind::Return) => v1::JournalKind::Return,
+        Some(Kind::Envelope) => v1::JournalKind::Envelope,
+        Some(Kind::Offer) => v1::JournalKind::Offer,
+        Some(Kind::Repayment) => v1::JournalKind::Repayment,
+        Some(Kind::Charge) => v1::JournalKind::Charge,
+        Some(Kind::Refund) => v1::JournalKind::Refund,
+        Some(Kind::Unclaimed) => v1::JournalKind::Unclaimed,
+    };
+    let repayment_kind = match args.repayment_kind {
+        None => v1::RepaymentKind::Unspecified,
+        Some(ByCard::TopUp) => v1::RepaymentKind::TopUp,
+        Some(ByCard::Withdrawal) => v1::RepaymentKind::Withdrawal,
+        Some(ByCard::Repayment) => v1::RepaymentKind::Repayment,
+        Some(ByCard::Payment) => v1::RepaymentKind::Payment,
+        Some(ByCard::Refund) => v1::RepaymentKind::Refund,
+    };
+    let mut request = v1::ListPostingsRequest {
+        parent: account_name(account),
+        page_size: i32::try_from(args.limit).unwrap_or(i32::MAX),
+        page_token: args.cursor.clone().unwrap_or_default(),
+        stale_ok: args.stale_ok,
+        since_time: args.since.map(|at| SystemTime::from(at).into()),
+        until_time: args.until.map(|at| SystemTime::from(at).into()),
+        kind: kind.into(),
+        repayment_kind: repayment_kind.into(),
+    };
+    loop {
+        let page = client.page(request.clone()).await?;
+        if !page.postings.is_empty() || page.next_page_token.is_empty() {
+            return Ok(page);
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
+/// A page of a statement.
+#[derive(Debug, Serialize)]
+struct Statement {
+    account: String,
+    data: Vec<Line>,
+    next_cursor: Option<String>,
+    has_more: bool,
+}
+
+/// One line of it.
+#[derive(Debug, Serialize)]
+struct Line {
+    post_time: String,
+    transfer: String,
+    leg: u32,
+    side: &'static str,
+    kind: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    repayment_kind: Option<&'static str>,
+    amount: Amount,
+    balance: Amount,
+    counter_account: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reverses: Option<String>,
+    #[serde(skip)]
+    counter: String,
+}
+
+impl Statement {
+    /// Reads a page; `None` when it makes no sense.
+    fn read(
+        account: AccountId,
+        page: &v1::ListPostingsResponse,
+        teller: &Teller<'_>,
+    ) -> Option<Self> {
+        let data = page.postings.iter().map(|posting| Line::read(posting, teller));
+        let next_cursor = Some(page.next_page_token.clone()).filter(|token| !token.is_empty());
+        Some(Self {
+            account: account.to_string(),
+            data: data.collect::<Option<_>>()?,
+            has_more: next_cursor.is_some(),
+            next_cursor,
+        })
+    }
+}
+
+impl Line {
+    fn read(posting: &v1::Posting, teller: &Teller<'_>) -> Option<Self> {
+        let id = |name: &str| name.rsplit('/').next().unwrap_or(name).to_owned();
+        let amount = |money: Option<&v1::Money>| {
+            let money = money?;
+            Some(Amount::new(money.units_minor, Currency::from_code(&money.currency_code).ok()?))
+        };
+        let side = match posting.side() {
+            v1::Side::Unspecified => return None,
+            v1::Side::Debit => "debit",
+            v1::Side::Credit => "credit",
+        };
+        let kind = match posting.kind() {
+            v1::JournalKind::Unspecified => return None,
+            v1::JournalKind::Opening => "opening",
+            v1::JournalKind::Transfer => "transfer",
+            v1::JournalKind::Post => "post",
+            v1::JournalKind::Reversal => "reversal",
+            v1::JournalKind::Return => "return",
+            v1::JournalKind::Envelope => "envelope",
+            v1::JournalKind::Offer => "offer",
+            v1::JournalKind::Repayment => "repayment",
+            v1::JournalKind::Charge => "charge",
+            v1::JournalKind::Refund => "refund",
+            v1::JournalKind::Unclaimed => "unclaimed",
+        };
+        let counter_account = id(&posting.counter_account);
+        let named = counter_account.parse::<AccountId>().ok().map(|account| teller.name(account));
+        Some(Self {
+            post_time: time(read_time(posting.post_time.as_ref()?)?),
+            transfer: id(&posting.transfer),
+            leg: posting.leg,
+            side,
+            kind,
+            repayment_kind: RepaymentKind::read(posting.repayment_kind()).map(word_of_kind),
+            amount: amount(posting.amount.as_ref())?,
+            balance: amount(posting.balance.as_ref())?,
+            reverses: Some(id(&posting.reverses)).filter(|transfer| !transfer.is_empty()),
+            counter: named.unwrap_or_else(|| counter_account.clone()),
+            counter_account,
+        })
+    }
+}
+
+impl Show for Statement {
+    fn text(&self, paint: Paint) -> String {
+        if self.data.is_empty() {
+            return paint.dim("no postings");
+        }
+        let mut table = Table::new();
+        table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Disabled);
+        table.set_header([
+            "time",
+            "transfer",
+            "kind",
+            "debit",
+            "credit",
+            "balance",
+            "other account",
+        ]);
+        for line in &self.data {
+            let amount = line.amount.to_string();
+            let (debit, credit) = if line.side == "debit" {
+                (amount, String::new())
+            } else {
+                (String::new(), amount)
+            };
+            let kind = match &line.reverses {
+                Some(transfer) => format!("{} of {transfer}", line.kind),
+                None => reason(line.kind, line.repayment_kind),
+            };
+            table.add_row([
+                line.post_time.clone(),
+                line.transfer.clone(),
+                kind,
+                debit,
+                credit,
+                line.balance.to_string(),
+                line.counter.clone(),
+            ]);
+        }
+        for column in [3, 4, 5] {
+            if let Some(column) = table.column_mut(column) {
+                column.set_cell_alignment(CellAlignment::Right);
+            }
+        }
+        table.trim_fmt()
+    }
+
+    fn lines(&self) -> serde_json::Result<Vec<String>> {
+        self.data.iter().map(serde_json::to_string).collect()
+    }
+}
+
+/// Why money moved, for a person: `top-up`, or `refund of withdrawal`.
+pub(super) fn reason(kind: &str, repayment_kind: Option<&str>) -> String {
+    match repayment_kind {
+        Some(what) if kind == "repayment" => what.to_owned(),
+        Some(what) => format!("{kind} of {what}"),
+        None => kind.to_owned(),
+    }
+}
+
+/// A time of the wire in milliseconds.
+fn read_time(stamp: &prost_types::Timestamp) -> Option<Time> {
+    let whole = u64::try_from(stamp.seconds).ok()?.checked_mul(1_000)?;
+    let part = u64::try_from(stamp.nanos).ok()?.checked_div(1_000_000)?;
+    whole.checked_add(part).map(Time)
+}

@@ -1,0 +1,131 @@
+//! `paycore unclaimed`: money that its receivers could not take.
+
+use clap::Subcommand;
+use client::{Client, Unclaimed, UnclaimedId};
+use serde::Serialize;
+use wire::convert::unclaimed_id;
+
+use app::Invocation;
+use app::options::{KeyArg, Reach};
+use super::teller::Teller;
+use super::views::{Amount, Done};
+use app::exit::Failure;
+use app::output::{Paint, Show, time};
+
+/// List and release money that its receivers could not take
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    List(List),
+    Release(Release),
+}
+
+/// List the unclaimed money of all tenants
+///
+/// For example a share of an envelope that was claimed for a closed account. Operators only.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore unclaimed list")]
+struct List {
+    #[command(flatten)]
+    reach: Reach,
+}
+
+/// Pay unclaimed money to another account
+///
+/// Only money that its receiver can never take, and only once. If the other account cannot take it either, it stays in the list, possibly
+/// under a new name. Operators only.
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Example:\n  paycore unclaimed release ord_0192000000008200800000000deadb12 acc_lin"
+)]
+struct Release {
+    /// The money, as `paycore unclaimed list` names it
+    #[arg(value_name = "UNCLAIMED", value_parser = |name: &str| unclaimed_id("name", name))]
+    unclaimed: UnclaimedId,
+    /// Who is paid: an alias, or an id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Reach {
+        match &self.command {
+            Command::List(args) => &args.reach,
+            Command::Release(args) => &args.reach,
+        }
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let teller = Teller::new(around)?;
+    match &args.command {
+        Command::List(_) => app::block_on(async {
+            let found = teller.connect().await?.unclaimed().await?;
+            teller.screen().show(&Listed { unclaimed: found.iter().map(Row::new).collect() })
+        }),
+        Command::Release(args) => {
+            let credit = teller.account(&args.account)?;
+            let send = async |client: &Client, key: &str| {
+                client.release_unclaimed(args.unclaimed, credit, key).await
+            };
+            app::block_on(async {
+                let sent = teller.send_new(None, &args.key, send).await?;
+                teller.screen().show(&Done::new("released", &sent))
+            })
+        }
+    }
+}
+
+#[derive(Debug, Serialize)]
+struct Listed {
+    unclaimed: Vec<Row>,
+}
+
+#[derive(Debug, Serialize)]
+struct Row {
+    name: String,
+    receiver_account: String,
+    amount: Amount,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    retry_time: Option<String>,
+}
+
+impl Row {
+    fn new(found: &Unclaimed) -> Self {
+        Self {
+            name: found.id.to_string(),
+            receiver_account: found.receiver.to_string(),
+            amount: Amount::new(found.amount, found.currency),
+            retry_time: found.retry_at.map(time),
+        }
+    }
+}
+
+impl Show for Listed {
+    fn text(&self, _: Paint) -> String {
+        if self.unclaimed.is_empty() {
+            return "nothing is unclaimed".to_owned();
+        }
+        let line = |Row { name, receiver_account, amount, retry_time }: &Row| {
+            let next = retry_time.as_ref().map(|at| format!("offered again {at}"));
+            let next = next.as_deref().unwrap_or("can be released");
+            format!("{name}  {amount}  for {receiver_account}  {next}")
+        };
+        self.unclaimed.iter().map(line).collect::<Vec<_>>().join("\n")
+    }
+
+    fn lines(&self) -> serde_json::Result<Vec<String>> {
+        self.unclaimed.iter().map(serde_json::to_string).collect()
+    }
+}

@@ -1,0 +1,248 @@
+//! Credit-card repayments at the gRPC door.
+
+use std::time::SystemTime;
+
+use ledger::{Rejection, Time};
+use products::repayment::Bank;
+use runtime::Instant;
+use tonic::{Code, Request, Response, Status};
+use wire::convert::{
+    Forbidden, Intent, NewClearing, NewCorrection, Refusal, bank_settlement, key, late_payment,
+    new_repayment, repayment_id, unasked_payment,
+};
+use wire::proto::v1;
+use wire::proto::v1::repayments_server::Repayments;
+use wire::{Failure, status};
+
+use crate::auth::Grant;
+use crate::call::Caller;
+use crate::grpc::{Doors, refused};
+use crate::services::payments::is_rejected;
+
+impl Doors {
+    /// Makes a repayment, then pays it.
+    pub(crate) async fn create_repayment(
+        &self,
+        grant: &Grant,
+        asked: &v1::CreateRepaymentRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        let new = new_repayment(asked, grant.behalf(), &self.banks).map_err(refused)?;
+        // What the customer's record does not make, no limit counts and no fee is taken of.
+        if new.make.is_some() && grant.check_operates().is_err() {
+            return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
+        }
+        self.make_and_pay(new, caller).await
+    }
+
+    /// Takes in what a bank has told an operator.
+    pub(crate) async fn resolve_repayment(
+        &self,
+        grant: &Grant,
+        asked: &v1::ResolveRepaymentRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        grant.check_operates().map_err(refused)?;
+        let deadline = caller.deadline;
+        let heard = self.carry_out(grant.read(asked), caller).await?;
+        if asked.verdict() == v1::BankVerdict::Paid {
+            self.book_if_late(grant, asked, deadline).await?;
+        }
+        Ok(heard)
+    }
+
+    /// Writes down what a bank has moved without being asked.
+    pub(crate) async fn write_down_payment(
+        &self,
+        grant: &Grant,
+        asked: &v1::WriteDownPaymentRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        grant.check_operates().map_err(refused)?;
+        let intent = unasked_payment(asked, grant.behalf(), &self.banks);
+        self.carry_out(intent, caller).await
+    }
+
+    /// Books to suspense by how much a bank's files differ from a repayment.
+    pub(crate) async fn correct_repayment(
+        &self,
+        grant: &Grant,
+        asked: &v1::CorrectRepaymentRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        grant.check_operates().map_err(refused)?;
+        let (behalf, fresh) = (grant.behalf(), (false, caller.deadline));
+        let new = NewCorrection::read(asked, behalf, &self.banks).map_err(refused)?;
+        let (booked, ..) = self.reads.order(behalf, new.repayment, fresh).await?;
+        let first = match self.reads.order(behalf, new.first, fresh).await {
+            Ok((first, ..)) => Some(first),
+            Err(status) if status.code() == Code::NotFound => None,
+            Err(status) => return Err(status),
+        };
+        let make =
+            new.after(&booked, first.as_ref()).map_err(|why| status::rejection(&why, false))?;
+        self.send(make, caller).await
+    }
+
+    /// Books that a bank has settled one side of a day.
+    pub(crate) async fn settle_bank_day(
+        &self,
+        grant: &Grant,
+        asked: &v1::SettleBankDayRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        grant.check_operates().map_err(refused)?;
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let now = Time(u64::try_from(now.as_millis()).unwrap_or(0));
+        let intent = bank_settlement(asked, &self.banks, now);
+        self.carry_out(intent, caller).await
+    }
+
+    /// Takes a bank's payment out of suspense.
+    pub(crate) async fn clear_suspense(
+        &self,
+        grant: &Grant,
+        asked: &v1::ClearSuspenseRequest,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        grant.check_operates().map_err(refused)?;
+        let new = NewClearing::read(asked, grant.behalf(), &self.banks).map_err(refused)?;
+        let [make, clear] = self.clearing(new, caller.deadline).await?;
+        let made = self.send(make, caller.deadline.into()).await;
+        if is_rejected(&made) != Some(Rejection::OrderExists.code()) {
+            made?;
+        }
+        self.send(clear, caller).await
+    }
+
+    /// Finds what has booked a payment to suspense. That has ended, so what is read here cannot go stale.
+    async fn clearing(&self, new: NewClearing, deadline: Instant) -> Result<[Intent; 2], Status> {
+        for (tenant, id) in new.bookings {
+            match self.reads.order(tenant.into(), id, (false, deadline)).await {
+                Ok((booked, now, _)) => {
+                    if let Some(intents) = new.after(&booked, now) {
+                        return Ok(intents);
+                    }
+                }
+                Err(status) if status.code() == Code::NotFound => {}
+                Err(status) => return Err(status),
+            }
+        }
+        Err(status::rejection(&Rejection::OrderNotFound, false))
+    }
+
+    /// Books a payment of which its repayment has heard too late. An ended repayment never changes, so what is read here cannot go stale.
+    async fn book_if_late(
+        &self,
+        grant: &Grant,
+        asked: &v1::ResolveRepaymentRequest,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let key = key(&asked.idempotency_key).map_err(refused)?;
+        let id = repayment_id("name", &asked.name).map_err(refused)?.order();
+        let side = if asked.is_funding { Bank::Payers } else { Bank::Cards };
+        // The verdict is in the log already, so no failure from here on may say that nothing was done.
+        let unknown = |_| status::failure(Failure::OutcomeUnknown, None);
+        let read = self.reads.order(grant.behalf(), id, (false, deadline)).await;
+        let (order, ..) = read.map_err(unknown)?;
+        let Some(book) = late_payment(key, &order, side) else { return Ok(()) };
+        let booked = self.send(book, deadline.into()).await;
+        match is_rejected(&booked) {
+            Some(code) if code == Rejection::OrderExists.code() => Ok(()),
+            Some(_) => booked.map(drop),
+            None => booked.map(drop).map_err(unknown),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl Repayments for Doors {
+    async fn create_repayment(
+        &self,
+        call: Request<v1::CreateRepaymentRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        self.create_repayment(&grant, call.get_ref(), caller).await.map(Response::new)
+    }
+
+    async fn create_top_up(
+        &self,
+        call: Request<v1::CreateTopUpRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn create_withdrawal(
+        &self,
+        call: Request<v1::CreateWithdrawalRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn resolve_repayment(
+        &self,
+        call: Request<v1::ResolveRepaymentRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        self.resolve_repayment(&grant, call.get_ref(), caller).await.map(Response::new)
+    }
+
+    async fn write_down_payment(
+        &self,
+        call: Request<v1::WriteDownPaymentRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        self.write_down_payment(&grant, call.get_ref(), caller).await.map(Response::new)
+    }
+
+    async fn correct_repayment(
+        &self,
+        call: Request<v1::CorrectRepaymentRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        self.correct_repayment(&grant, call.get_ref(), caller).await.map(Response::new)
+    }
+
+    async fn clear_suspense(
+        &self,
+        call: Request<v1::ClearSuspenseRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        self.clear_suspense(&grant, call.get_ref(), caller).await.map(Response::new)
+    }
+
+    async fn list_suspense(
+        &self,
+        call: Request<v1::ListSuspenseRequest>,
+    ) -> Result<Response<v1::ListSuspenseResponse>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        self.suspense(&grant, call.get_ref(), deadline).await.map(Response::new)
+    }
+
+    async fn settle_bank_day(
+        &self,
+        call: Request<v1::SettleBankDayRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        self.settle_bank_day(&grant, call.get_ref(), caller).await.map(Response::new)
+    }
+
+    async fn list_repayments(
+        &self,
+        call: Request<v1::ListRepaymentsRequest>,
+    ) -> Result<Response<v1::ListRepaymentsResponse>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let page = self.reads.repayments(grant.behalf(), call.get_ref(), &self.banks, deadline);
+        page.await.map(Response::new)
+    }
+
+    async fn get_repayment(
+        &self,
+        call: Request<v1::GetRepaymentRequest>,
+    ) -> Result<Response<v1::Repayment>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let asked = call.into_inner();
+        let found = self.reads.repayment(grant.behalf(), &asked, &self.banks, deadline).await?;
+        Ok(Response::new(found))
+    }
+}

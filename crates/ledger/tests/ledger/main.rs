@@ -1,0 +1,24 @@
+//! The ledger through its public API: scripts, a model, encodings, channels and cuts.
+
+mod bad_inputs;
+mod channels;
+mod denials;
+mod directory;
+mod encoding;
+mod images;
+mod levels;
+mod limits;
+mod model;
+mod next_level;
+mod scripts;
+mod state_cuts;
+mod statements;
+mod whole_cuts;
+
+mod hex;
+#[path = "../mutants/mod.rs"]
+mod mutants;
+mod samples;
+mod wholes;
+#[path = "../world/mod.rs"]
+mod world;

@@ -1,0 +1,166 @@
+//! `--baseline`: a run beside an earlier one.
+//!
+//! Both are read as `summary.json` has them, so a baseline of an earlier release will do: what it does not have is left out.
+
+use std::path::Path;
+
+use serde::Serialize;
+use serde_json::Value;
+
+use super::files::Files;
+use app::exit::Failure;
+
+/// What is compared, as paths in a summary.
+const MEASURES: [&str; 9] = [
+    "posted_per_s",
+    "attempts_per_s",
+    "latency_us/p50",
+    "latency_us/p90",
+    "latency_us/p99",
+    "latency_us/p999",
+    "latency_us/max",
+    "latency_us_calm/p99",
+    "pause_max_us",
+];
+
+/// What has to be the same for a comparison to mean much.
+const SETTINGS: [&str; 11] = [
+    "workload",
+    "nodes",
+    "shards",
+    "accounts",
+    "batch",
+    "connections",
+    "inflight",
+    "door",
+    "keys",
+    "rate",
+    "hot_percent",
+];
+
+/// An earlier run.
+#[derive(Clone, Debug)]
+pub(super) struct Baseline {
+    dir: String,
+    summary: Value,
+}
+
+/// A run beside an earlier one.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Comparison {
+    /// The earlier run's folder.
+    dir: String,
+    measures: Vec<Measure>,
+    /// Why the numbers may not be comparable.
+    caveats: Vec<String>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Measure {
+    name: &'static str,
+    before: u64,
+    now: u64,
+    /// Such as `+2.5 %`; nothing where there was nothing before.
+    change: String,
+}
+
+impl Baseline {
+    /// Reads the summary in a run's folder.
+    ///
+    /// # Errors
+    /// When there is none.
+    pub(super) fn read(dir: &Path) -> Result<Self, Failure> {
+        let files = Files::open(dir)?;
+        let path = files.dir().join("summary.json");
+        let bytes = std::fs::read(&path).map_err(|why| Failure::io(path.display(), &why))?;
+        let summary = serde_json::from_slice::<Value>(&bytes).ok();
+        let summary = summary
+            .filter(|summary| summary.get("workload").is_some())
+            .ok_or_else(|| Failure::usage(format!("{} is no run's summary", path.display())))?;
+        Ok(Self { dir: files.dir().display().to_string(), summary })
+    }
+
+    /// Compares a later run's summary with it.
+    pub(super) fn compare(&self, later: &Value) -> Comparison {
+        let measures = MEASURES.into_iter().filter_map(|name| {
+            let (before, now) = (at(&self.summary, name)?.as_u64()?, at(later, name)?.as_u64()?);
+            Some(Measure { name, before, now, change: change(before, now) })
+        });
+        let differences = SETTINGS.into_iter().filter_map(|name| {
+            let (before, now) = (at(&self.summary, name)?, at(later, name)?);
+            (before != now).then(|| format!("{name} was {before}, and is {now}"))
+        });
+        let mut caveats: Vec<String> = differences.collect();
+        let faults =
+            |summary: &Value| at(summary, "faults").and_then(Value::as_array).map_or(0, Vec::len);
+        let (before, now) = (faults(&self.summary), faults(later));
+        if before != now {
+            caveats.push(format!("faults were {before}, and are {now}"));
+        }
+        for (which, summary) in [("it", &self.summary), ("this run", later)] {
+            if at(summary, "steered").is_some() {
+                caveats.push(format!("{which} was steered by hand"));
+            }
+        }
+        if at(&self.summary, "verdict/ok").and_then(Value::as_bool) != Some(true) {
+            caveats.push("its verdict was not OK".to_owned());
+        }
+        Comparison { dir: self.dir.clone(), measures: measures.collect(), caveats }
+    }
+}
+
+impl Comparison {
+    /// For a person.
+    pub(super) fn lines(&self) -> Vec<String> {
+        let mut lines = vec![format!("baseline   {}", self.dir)];
+        for Measure { name, before, now, change } in &self.measures {
+            lines.push(format!("  {name:<20} {before:>10} → {now:>10}  {change:>9}"));
+        }
+        lines.extend(self.caveats.iter().map(|caveat| format!("  but {caveat}")));
+        lines
+    }
+}
+
+fn at<'a>(summary: &'a Value, path: &str) -> Option<&'a Value> {
+    summary.pointer(&format!("/{path}"))
+}
+
+/// By how much of what it was a number has changed, in whole tenths of a percent.
+fn change(before: u64, now: u64) -> String {
+    let Some(tenths) = before.abs_diff(now).saturating_mul(1_000).checked_div(before) else {
+        return String::new();
+    };
+    let sign = if now < before { '-' } else { '+' };
+    format!("{sign}{}.{} %", tenths / 10, tenths % 10)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn what_both_runs_have_is_compared_and_what_differs_is_said() {
+        let dir = tempfile::tempdir().unwrap();
+        assert!(Baseline::read(dir.path()).is_err());
+        let before = json!({
+            "workload": "offer", "shards": 1, "posted_per_s": 400, "attempts_per_s": 0, "latency_us": { "p99": 800 },
+        });
+        std::fs::write(dir.path().join("summary.json"), before.to_string()).unwrap();
+        let now = json!({
+            "workload": "offer", "shards": 4, "posted_per_s": 410, "attempts_per_s": 5, "latency_us": { "p50": 1, "p99": 600 },
+        });
+        let compared = Baseline::read(dir.path()).unwrap().compare(&now);
+        let changes: Vec<_> =
+            compared.measures.iter().map(|it| (it.name, it.change.as_str())).collect();
+        assert_eq!(
+            changes,
+            [("posted_per_s", "+2.5 %"), ("attempts_per_s", ""), ("latency_us/p99", "-25.0 %")]
+        );
+        assert_eq!(compared.caveats, ["shards was 1, and is 4", "its verdict was not OK"]);
+        assert_eq!(compared.lines().len(), 6);
+        let steered = Baseline::read(dir.path()).unwrap().compare(&json!({ "steered": [{}] }));
+        assert_eq!(steered.caveats[0], "this run was steered by hand");
+    }
+}

@@ -1,0 +1,496 @@
+//! A cluster of the run's own: real node processes and a gateway on this machine, with their data in the run's folder.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::TcpListener;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail};
+use rand::seq::SliceRandom;
+use serde::Serialize;
+use tokio::net::TcpStream;
+
+use super::args::Store;
+use super::flow;
+use super::process::{Process, Usage};
+use super::status;
+
+/// How long a cluster may take to be ready: an election, and no data to read.
+const READY_MAX: Duration = Duration::from_secs(60);
+
+/// What its bank keeps, what that signs with, how long it may take to pay, and what it does wrong.
+pub(super) const BANK_DATA: &str = "bank.jsonl";
+const BANK_SECRET: &str = "bank.secret";
+const BANK_WINDOW_S: u32 = 60;
+
+/// The same of one that errs in nothing: whoever has very much to pay takes his time.
+const PATIENT_WINDOW_S: u32 = 3_600;
+const BANK_ERRORS: [&str; 6] =
+    ["--drop", "--slow", "--later", "--decline", "--contradict", "--call-back"];
+
+/// What its gateway seals payment codes with.
+const CODE_SECRET: &str = "passwords.secret";
+
+/// Where a run's processes listen.
+const PORTS: std::ops::Range<u16> = 2_048..7_040;
+
+/// A run has a block of them, enough for nine nodes. While any of its processes lives no other run takes the port of one that was killed.
+const PORTS_A_BLOCK: usize = 32;
+
+/// How often it is asked.
+const READY_LOOK: Duration = Duration::from_millis(50);
+
+/// Which process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Role {
+    /// A node, by its id.
+    Node(u64),
+    /// The gateway.
+    Gateway,
+    /// The bank whose cards are repaid, if the run has one.
+    Bank,
+}
+
+impl fmt::Display for Role {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Node(id) => write!(f, "n{id}"),
+            Self::Gateway => f.write_str("gateway"),
+            Self::Bank => f.write_str("bank"),
+        }
+    }
+}
+
+/// What a cluster is made of.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Layout {
+    /// How many nodes.
+    pub(super) nodes: u8,
+    /// How many shards.
+    pub(super) shards: u16,
+    /// What nodes keep their checkpoints in.
+    pub(super) store: Store,
+    /// How many of a hundred things its bank does wrong in each way, if it has one.
+    pub(super) bank_errors: Option<u8>,
+    /// Whether merchants are charged a fee, and customers can show payment codes.
+    pub(super) is_retail: bool,
+}
+
+/// The processes of a cluster. Dropped, it kills them.
+#[derive(Debug)]
+pub(crate) struct Cluster {
+    dir: PathBuf,
+    shards: u16,
+    bank: Option<(String, u8)>,
+    gateway: String,
+    http: String,
+    nodes: BTreeMap<u64, String>,
+    /// Where nodes and gateway show their metrics.
+    admins: BTreeMap<Role, String>,
+    processes: RefCell<BTreeMap<Role, Process>>,
+}
+
+/// As `cluster-config/*.toml`.
+#[derive(Serialize)]
+struct Topology<'a> {
+    name: &'a str,
+    shards: u16,
+    nodes: Vec<Node>,
+    gateways: Vec<Gateway>,
+    store: StoreKind,
+    tls: Tls,
+    charges: Charges,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    banks: Option<[Bank<'a>; 1]>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    passwords: Option<Passwords>,
+}
+
+#[derive(Serialize)]
+struct Node {
+    id: u64,
+    grpc: String,
+}
+
+#[derive(Serialize)]
+struct Gateway {
+    grpc: String,
+    http: String,
+}
+
+#[derive(Serialize)]
+struct Tls {
+    plaintext: bool,
+}
+
+#[derive(Serialize)]
+struct Passwords {
+    secret: &'static str,
+}
+
+/// Without a fee a merchant has all that his customer pays: so a checkout moves money as a transfer does.
+#[derive(Serialize)]
+struct Charges {
+    fee_ppm: u32,
+}
+
+#[derive(Serialize)]
+struct Bank<'a> {
+    name: &'a str,
+    number: u16,
+    address: &'a str,
+    secret: &'a str,
+    window_s: u32,
+    notify: String,
+}
+
+#[derive(Serialize)]
+struct StoreKind {
+    kind: Store,
+}
+
+impl Cluster {
+    /// Writes down a cluster on free ports; nothing runs yet. `program` is `paycore` itself.
+    pub(super) fn lay_out(
+        program: &Path,
+        dir: &Path,
+        Layout { nodes, shards, store, bank_errors, is_retail }: Layout,
+    ) -> anyhow::Result<Self> {
+        std::fs::create_dir_all(dir.join("logs"))?;
+        // Two for each node, three for the gateway, one for the bank.
+        let mut ports =
+            free_ports(usize::from(nodes).saturating_mul(2).saturating_add(4))?.into_iter();
+        let mut address =
+            || ports.next().map(|port| format!("127.0.0.1:{port}")).context("a free port");
+        let mut listed = Vec::new();
+        let mut admins = BTreeMap::from([(Role::Gateway, address()?)]);
+        for id in 1..=u64::from(nodes) {
+            listed.push(Node { id, grpc: address()? });
+            admins.insert(Role::Node(id), address()?);
+        }
+        let gateway = Gateway { grpc: address()?, http: address()? };
+        let bank = bank_errors.map(|errors| Ok::<_, anyhow::Error>((address()?, errors)));
+        let mut cluster = Self {
+            dir: dir.to_owned(),
+            shards,
+            bank: bank.transpose()?,
+            gateway: gateway.grpc.clone(),
+            http: gateway.http.clone(),
+            nodes: listed.iter().map(|node| (node.id, node.grpc.clone())).collect(),
+            admins,
+            processes: RefCell::default(),
+        };
+        let banks = cluster.bank.as_ref().map(|(address, errors)| {
+            let window_s = if *errors == 0 { PATIENT_WINDOW_S } else { BANK_WINDOW_S };
+            let (name, number) = flow::BANK;
+            [Bank {
+                name,
+                number,
+                address,
+                secret: BANK_SECRET,
+                window_s,
+                notify: format!("http://{}", cluster.http),
+            }]
+        });
+        if banks.is_some() {
+            std::fs::write(dir.join(BANK_SECRET), format!("{:032x}", rand::random::<u128>()))?;
+        }
+        if is_retail {
+            let [high, low]: [u128; 2] = rand::random();
+            std::fs::write(dir.join(CODE_SECRET), format!("{high:032x}{low:032x}"))?;
+        }
+        let topology = Topology {
+            name: "bench",
+            shards,
+            nodes: listed,
+            gateways: vec![gateway],
+            store: StoreKind { kind: store },
+            tls: Tls { plaintext: true },
+            charges: Charges {
+                fee_ppm: if is_retail { flow::wallet::MERCHANT_FEE_PPM } else { 0 },
+            },
+            banks,
+            passwords: is_retail.then_some(Passwords { secret: CODE_SECRET }),
+        };
+        std::fs::write(cluster.topology(), toml::to_string(&topology)?)?;
+        cluster.add_processes(program)?;
+        Ok(cluster)
+    }
+
+    fn add_processes(&mut self, program: &Path) -> anyhow::Result<()> {
+        let bank = self.bank.iter().map(|_| Role::Bank);
+        let roles: Vec<Role> =
+            self.nodes().map(Role::Node).chain([Role::Gateway]).chain(bank).collect();
+        for role in roles {
+            let log = self.dir.join("logs").join(format!("{role}.log"));
+            let process = Process::new(program.to_owned(), self.command_line(role)?, log);
+            self.processes.get_mut().insert(role, process);
+        }
+        Ok(())
+    }
+
+    fn command_line(&self, role: Role) -> anyhow::Result<Vec<String>> {
+        let topology = text(&self.topology())?;
+        let mut words = match role {
+            Role::Node(id) => {
+                let data = text(&self.data(id))?;
+                vec![
+                    "node".into(),
+                    "--topology".into(),
+                    topology,
+                    "--id".into(),
+                    id.to_string(),
+                    "--data".into(),
+                    data,
+                ]
+            }
+            Role::Gateway => vec!["gateway".into(), "--topology".into(), topology],
+            Role::Bank => self.bank_command_line(None)?,
+        };
+        if let Some(admin) = self.admins.get(&role) {
+            words.extend(["--admin".to_owned(), admin.clone()]);
+        }
+        Ok(words)
+    }
+
+    /// The bank errs in each way as often as is said here, or as it was told to, and shows its files at once.
+    fn bank_command_line(&self, errors: Option<u8>) -> anyhow::Result<Vec<String>> {
+        let (address, usual) = self.bank.as_ref().context("there is no bank")?;
+        let errors = errors.unwrap_or(*usual);
+        let (secret, data) = (self.dir.join(BANK_SECRET), self.dir.join(BANK_DATA));
+        let mut words = vec!["bank-sim".into(), "--files-at-once".into()];
+        for (flag, value) in [("--listen", address.clone()), ("--secret", text(&secret)?)]
+            .into_iter()
+            .chain([("--data", text(&data)?)])
+            .chain(BANK_ERRORS.map(|flag| (flag, errors.to_string())))
+        {
+            words.extend([flag.to_owned(), value]);
+        }
+        Ok(words)
+    }
+
+    /// Starts everything.
+    pub(super) fn start_all(&self) -> anyhow::Result<()> {
+        for process in self.processes.borrow_mut().values_mut() {
+            process.start()?;
+        }
+        Ok(())
+    }
+
+    /// Waits until every shard has a leader, and the gateway finds it.
+    pub(super) async fn ready(&self) -> anyhow::Result<()> {
+        let began = Instant::now();
+        loop {
+            let Some(not_yet) = self.not_ready().await else { return Ok(()) };
+            if let Some((role, how)) = self.died().into_iter().next() {
+                let log = self.log(role);
+                let said = std::fs::read_to_string(&log).unwrap_or_default();
+                let last = said.lines().last().unwrap_or("nothing");
+                bail!("{role} ended: {how}; see {}, which ends with {last}", log.display());
+            }
+            if began.elapsed() > READY_MAX {
+                bail!("the cluster is not ready after {} s: {not_yet}", READY_MAX.as_secs());
+            }
+            tokio::time::sleep(READY_LOOK).await;
+        }
+    }
+
+    async fn not_ready(&self) -> Option<String> {
+        let mut led = 0;
+        for shard in 0..self.shards {
+            led = u16::saturating_add(led, u16::from(self.leader_of(shard).await.is_some()));
+        }
+        if led < self.shards {
+            return Some(format!("{led} of {} shards have a leader", self.shards));
+        }
+        if let Some((bank, _)) = &self.bank
+            && let Err(why) = TcpStream::connect(bank).await
+        {
+            return Some(format!("the bank: {why}"));
+        }
+        status::gateway_answers(&self.gateway)
+            .await
+            .err()
+            .map(|why| format!("the gateway: {why:#}"))
+    }
+
+    /// Starts the bank anew, which errs no more.
+    pub(super) fn calm_bank(&self) -> anyhow::Result<()> {
+        let args = self.bank_command_line(Some(0))?;
+        self.process(Role::Bank, |bank| bank.start_anew(args))?.map(drop)
+    }
+
+    /// The node that leads shard 0.
+    pub(super) async fn leader(&self) -> Option<u64> {
+        self.leader_of(0).await
+    }
+
+    async fn leader_of(&self, shard: u16) -> Option<u64> {
+        for (id, address) in &self.nodes {
+            let status = status::ask(address, &[shard]).await;
+            if status.is_ok_and(|statuses| statuses.iter().any(|(_, status)| status.leads)) {
+                return Some(*id);
+            }
+        }
+        None
+    }
+
+    /// Kills a process. Gives the id that it had; `None` when it did not run.
+    pub(super) fn kill(&self, role: Role) -> anyhow::Result<Option<u32>> {
+        self.process(role, Process::kill)?
+    }
+
+    /// Starts a process that does not run. Gives its id.
+    pub(super) fn start(&self, role: Role) -> anyhow::Result<u32> {
+        self.process(role, Process::start)?
+    }
+
+    fn process<T>(&self, role: Role, change: impl FnOnce(&mut Process) -> T) -> anyhow::Result<T> {
+        let mut processes = self.processes.borrow_mut();
+        Ok(change(processes.get_mut(&role).with_context(|| format!("there is no {role}"))?))
+    }
+
+    /// Processes that ended without being told to, and how.
+    pub(super) fn died(&self) -> Vec<(Role, String)> {
+        let mut processes = self.processes.borrow_mut();
+        let died = processes.iter_mut().flat_map(|(role, process)| {
+            process.died().into_iter().map(|how| (*role, how.to_string()))
+        });
+        died.collect()
+    }
+
+    /// Stops everything: the gateway first, so that nothing new comes in.
+    pub(super) async fn stop_all(&self) -> anyhow::Result<()> {
+        // Taken out, because waiting must not hold them: nobody else touches them any more.
+        let mut processes = std::mem::take(&mut *self.processes.borrow_mut());
+        for roles in [vec![Role::Gateway], self.nodes().map(Role::Node).collect(), vec![Role::Bank]]
+        {
+            for role in &roles {
+                if let Some(process) = processes.get(role) {
+                    process.ask_to_stop();
+                }
+            }
+            for role in &roles {
+                if let Some(process) = processes.get_mut(role) {
+                    process.stopped().await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// What each process used.
+    pub(super) fn usage(&self) -> BTreeMap<String, Usage> {
+        let processes = self.processes.borrow();
+        processes.iter().map(|(role, process)| (role.to_string(), process.usage())).collect()
+    }
+
+    /// Bytes on disk that each node takes.
+    pub(super) fn disk_bytes(&self) -> BTreeMap<String, u64> {
+        self.nodes().map(|id| (Role::Node(id).to_string(), bytes_below(&self.data(id)))).collect()
+    }
+
+    /// Removes what the nodes kept. They have stopped.
+    pub(super) fn remove_data(&self) -> anyhow::Result<()> {
+        if self.bank.is_some() {
+            for file in [BANK_DATA, BANK_SECRET] {
+                std::fs::remove_file(self.dir.join(file))
+                    .with_context(|| format!("removing {file}"))?;
+            }
+        }
+        let data = self.dir.join("data");
+        std::fs::remove_dir_all(&data).with_context(|| format!("removing {}", data.display()))
+    }
+
+    /// The nodes' ids.
+    pub(super) fn nodes(&self) -> impl Iterator<Item = u64> + '_ {
+        self.nodes.keys().copied()
+    }
+
+    /// The nodes' gRPC addresses.
+    pub(super) const fn addresses(&self) -> &BTreeMap<u64, String> {
+        &self.nodes
+    }
+
+    /// The process id and the admin port of each node and gateway that runs.
+    pub(super) fn admin_ports(&self) -> Vec<(u32, &str)> {
+        let processes = self.processes.borrow();
+        let running = self.admins.iter().filter_map(|(role, address)| {
+            let pid = processes.get(role)?.pid()?;
+            Some((pid, address.as_str()))
+        });
+        running.collect()
+    }
+
+    /// The gateway's gRPC address.
+    pub(super) fn gateway(&self) -> &str {
+        &self.gateway
+    }
+
+    /// The gateway's HTTP address.
+    pub(super) fn http(&self) -> &str {
+        &self.http
+    }
+
+    /// Its topology file.
+    pub(super) fn topology(&self) -> PathBuf {
+        self.dir.join("cluster.toml")
+    }
+
+    fn data(&self, id: u64) -> PathBuf {
+        self.dir.join("data").join(Role::Node(id).to_string())
+    }
+
+    fn log(&self, role: Role) -> PathBuf {
+        self.dir.join("logs").join(format!("{role}.log"))
+    }
+}
+
+fn text(path: &Path) -> anyhow::Result<String> {
+    path.to_str().map(str::to_owned).with_context(|| format!("{} is no UTF-8", path.display()))
+}
+
+/// Ports that nobody has, below those that systems give to whoever connects: on a busy machine one of these is taken before its process
+/// listens, or while that is dead. Another server may still take one before we do; then the process that was to have it says so.
+fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
+    let is_free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
+    let mut blocks: Vec<u16> = PORTS.step_by(PORTS_A_BLOCK).collect();
+    blocks.shuffle(&mut rand::rng());
+    let mut blocks = blocks.into_iter().map(|first| (first..).take(count).collect::<Vec<u16>>());
+    blocks.find(|ports| ports.iter().all(is_free)).context("no ports are free")
+}
+
+/// What a directory takes on disk. Files may come and go meanwhile; what cannot be read counts nothing.
+fn bytes_below(dir: &Path) -> u64 {
+    let Ok(entries) = std::fs::read_dir(dir) else { return 0 };
+    let bytes = entries.flatten().map(|entry| match entry.metadata() {
+        Ok(about) if about.is_dir() => bytes_below(&entry.path()),
+        Ok(about) => about.blocks().saturating_mul(512),
+        Err(_) => 0,
+    });
+    bytes.fold(0, u64::saturating_add)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_laid_out_is_a_topology() {
+        let dir = tempfile::tempdir().unwrap();
+        let layout = Layout {
+            nodes: 3,
+            shards: 16,
+            store: Store::Memory,
+            bank_errors: Some(5),
+            is_retail: false,
+        };
+        let cluster = Cluster::lay_out(Path::new("paycore"), dir.path(), layout).unwrap();
+        let read = app::config::Topology::load(&cluster.topology()).unwrap();
+        assert_eq!((&read.peers(), read.shards().count()), (cluster.addresses(), 16));
+        assert_eq!((read.gateways.len(), read.banks.len()), (1, 1));
+    }
+}

@@ -1,0 +1,435 @@
+//! What became of every checkout, offer or repayment, by the ledger's own record and by the bank's, as a history of transfers.
+//!
+//! What each request has made is read until it has ended. Then accounts and cards must have what follows from it.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, anyhow};
+use futures::StreamExt;
+use futures::stream;
+use ledger::Time;
+use products::BusinessDate;
+use products::repayment::Bank;
+use wire::convert::RepaymentId;
+use wire::proto::v1;
+
+use super::again::{self, Again};
+use super::customer::Customer;
+use super::refunds::{self, Checkout};
+use super::{Flow, REFUNDED};
+use bank::{Reconciled, Reconciler};
+use crate::bench::answers::Heard;
+use crate::bench::cluster::BANK_DATA;
+use crate::bench::codes::Codes;
+use crate::bench::events::Expected;
+use crate::bench::files::Files;
+use crate::bench::history::{self, Books, Told};
+use crate::bench::intents::OPENING;
+use crate::bench::load::Load;
+use crate::bench::statements::{CONCURRENT, Reader, balances};
+use app::config::Topology;
+use app::exit::Failure;
+use crate::verify::{Check, Ending, Event, TransferNumber, Verdict, Wanted};
+
+/// How long banks may take to say for certain what they did: as long as they are asked again and again within minutes.
+pub(super) const BANKS_TAKE: Duration = Duration::from_secs(600);
+
+/// How often what has not ended is looked at.
+pub(super) const LOOK_AGAIN: Duration = Duration::from_secs(1);
+
+/// How long a bank may take to make a payment that it has declined.
+const CONTRADICTED_AFTER: Duration = Duration::from_secs(4);
+
+/// What is judged, and by whom.
+pub(in crate::bench) struct Judge<'a, M> {
+    pub(in crate::bench) load: &'a Load,
+    pub(in crate::bench) reader: &'a Reader,
+    /// Makes requests once more.
+    pub(in crate::bench) maker: M,
+    pub(in crate::bench) files: &'a Files,
+    /// The run's cluster: its topology, and its gateway's gRPC address.
+    pub(in crate::bench) cluster: (&'a Path, &'a str),
+}
+
+/// What it came to.
+pub(in crate::bench) struct Judged {
+    pub(in crate::bench) verdict: Verdict,
+    /// How many requests ended in which way.
+    pub(in crate::bench) ended: BTreeMap<&'static str, u64>,
+    /// What the bank's errors have left without cover, in minor units; `None` when it was not reconciled with.
+    pub(in crate::bench) gap: Option<i64>,
+}
+
+/// What the bank has paid although the payer had his money back, by its own record.
+#[derive(Clone, Copy, Debug, Default)]
+struct Late {
+    count: u64,
+    /// What it had declined of that, in minor units.
+    declined: i64,
+}
+
+/// How a request ended, by the ledger's record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum End {
+    /// Money has moved for good.
+    Moved(Wanted),
+    /// It went back.
+    Returned,
+    /// It is still under way.
+    Open,
+}
+
+/// What callers were told, as it turned out, and what moved.
+struct Tale {
+    /// Each request's ending: one that was refunded came to nothing.
+    endings: Vec<u64>,
+    /// The same, where also those are named whose caller never heard.
+    known: Vec<u64>,
+    codes: Codes,
+    journal: Vec<(TransferNumber, Wanted)>,
+    counts: BTreeMap<&'static str, u64>,
+    ended: Check,
+}
+
+/// Judges a run.
+///
+/// # Errors
+/// When the history cannot be written, or the bank not be reconciled with.
+pub(in crate::bench) async fn judge(
+    judge: Judge<'_, Customer>,
+    flow: Flow,
+) -> anyhow::Result<Judged> {
+    let load = judge.load;
+    anyhow::ensure!(load.calls.are_whole(), "too many calls for a history, by which it is judged");
+    let again = again::ask(load, &judge.maker).await;
+    let (same, answered) = again::compare(load, &again);
+    let ends = judge.ends(flow, &again).await;
+    let tale = Tale::of(load, (&again, &ends), flow)?;
+
+    // While something has no end nobody can say what accounts and cards must have: then they count as not read.
+    let is_decided = answered.violations == 0 && tale.ended.violations == 0;
+    let balances =
+        if is_decided { judge.read_accounts(flow, &tale.journal).await? } else { Vec::new() };
+    let books = Books { balances, journal: tale.journal };
+    let told = |endings| Told { intents: load.intents, endings, codes: &tale.codes, shares: &[] };
+    let mut last = history::last(&told(&tale.known), books)?;
+    let reconciled = match flow {
+        Flow::Repayment if is_decided => {
+            Some(judge.compare_bank((&again, &ends), &mut last).await?)
+        }
+        Flow::Repayment | Flow::Checkout | Flow::Offer => None,
+    };
+    let path = judge.files.history();
+    history::write(&path, &load.calls, &told(&tale.endings), BTreeMap::new(), &last)?;
+
+    let mut verdict = crate::verify::check(judge.files)?;
+    verdict.add(same, |verdict| &mut verdict.wrong);
+    verdict.add(answered, |verdict| &mut verdict.undecided);
+    verdict.add(tale.ended, |verdict| &mut verdict.undecided);
+    if flow == Flow::Checkout {
+        let paid = again.iter().filter_map(|one| Checkout::of(&load.transfer(one.n), &one.made));
+        let paid: Vec<Checkout> = paid.collect();
+        refunds::check(judge.cluster.1, &paid, &mut verdict).await;
+    }
+    let (mut ended, mut gap) = (tale.counts, (flow != Flow::Repayment).then_some(0));
+    if let Some((agree, late)) = reconciled {
+        verdict.add(agree, |verdict| &mut verdict.broken_books);
+        ended.insert("paid_late", late.count);
+        gap = Some(late.declined);
+    }
+    reported(load, (&again, &ends), flow).check(judge.reader, &mut verdict).await;
+    Ok(Judged { verdict, ended, gap })
+}
+
+/// The events that follow from how requests have ended.
+fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: Flow) -> Expected {
+    let mut expected = Expected::among(load.intents, ends.len().saturating_mul(5));
+    for Again { n, made } in again {
+        let is_back = match ends.get(n) {
+            Some(End::Moved(_)) => false,
+            Some(End::Returned) => true,
+            Some(End::Open) | None => continue,
+        };
+        let (Wanted { debit, credit, .. }, order) = (load.intents.wanted(*n), made.name.as_str());
+        match flow {
+            Flow::Checkout => {
+                expected.once(credit, order, "charge.created");
+                expected.once(credit, order, "charge.paid");
+                if is_back {
+                    expected.once(credit, order, "charge.refunded");
+                    // When its day is over.
+                    expected.perhaps(credit, order, "charge.settled");
+                } else {
+                    expected.once(credit, order, "charge.settled");
+                }
+            }
+            Flow::Offer => {
+                let end = if is_back { "offer.returned" } else { "offer.accepted" };
+                expected.once(debit, order, "offer.created");
+                expected.once(credit, order, "offer.paid");
+                expected.once(credit, order, end);
+                expected.once(debit, order, end);
+            }
+            // What a bank pays after it has declined changes no state.
+            Flow::Repayment => {
+                let end = if is_back { "repayment.refunded" } else { "repayment.done" };
+                expected.once(debit, order, "repayment.created");
+                expected.once(debit, order, "repayment.under_way");
+                expected.once(debit, order, end);
+            }
+        }
+    }
+    expected
+}
+
+impl Tale {
+    fn of(
+        load: &Load,
+        (again, ends): (&[Again], &BTreeMap<u64, End>),
+        flow: Flow,
+    ) -> anyhow::Result<Self> {
+        let (endings, mut codes) = (load.told().to_vec(), load.codes.clone());
+        let refunded = Ending::Rejected(codes.number(REFUNDED)).to_u64();
+        let mut tale = Self {
+            known: endings.clone(),
+            endings,
+            codes,
+            journal: Vec::new(),
+            counts: BTreeMap::new(),
+            ended: Check::of("every request came to its end"),
+        };
+        for Again { n, made } in again {
+            let place = usize::try_from(*n)?;
+            let Some(end) = ends.get(n) else { continue };
+            tale.ended.looked_at(1);
+            let what = match end {
+                End::Moved(wanted) => {
+                    // One whose caller heard that it came to nothing has no name, and is found out by that.
+                    let mut name = TransferNumber::from_u64(*n);
+                    if let Heard::Posted { transfer, .. } = made.heard {
+                        name = transfer;
+                        let known = tale.known.get_mut(place).context("a request")?;
+                        *known = Ending::Posted(transfer).to_u64();
+                    }
+                    tale.journal.push((name, *wanted));
+                    "done"
+                }
+                End::Returned => {
+                    let ending = tale.endings.get_mut(place).context("a request")?;
+                    // A bank declines after its payer was told; whoever brings something back hears so at once.
+                    if flow == Flow::Repayment && Ending::from_u64(*ending) != Ending::Unknown {
+                        *ending = refunded;
+                    }
+                    "refunded"
+                }
+                End::Open => {
+                    let ending = tale.endings.get_mut(place).context("a request")?;
+                    *ending = Ending::Unknown.to_u64();
+                    tale.ended.broken(|| format!("request {n}"));
+                    "open"
+                }
+            };
+            let count = tale.counts.entry(what).or_default();
+            *count = count.saturating_add(1);
+        }
+        Ok(tale)
+    }
+}
+
+impl Judge<'_, Customer> {
+    /// How each of them ended, once all have, or nobody can wait any longer.
+    async fn ends(&self, flow: Flow, again: &[Again]) -> BTreeMap<u64, End> {
+        let began = Instant::now();
+        let mut ends = BTreeMap::new();
+        let named = again.iter().filter(|again| !again.made.name.is_empty());
+        let mut open: Vec<(u64, &str)> =
+            named.map(|again| (again.n, again.made.name.as_str())).collect();
+        while !open.is_empty() {
+            let reading = open.iter().map(|(n, name)| async move {
+                (*n, self.end(flow, name).await.unwrap_or(End::Open))
+            });
+            let mut reading = stream::iter(reading).buffer_unordered(CONCURRENT);
+            while let Some((n, end)) = reading.next().await {
+                ends.insert(n, end);
+            }
+            drop(reading);
+            open.retain(|(n, _)| ends.get(n) == Some(&End::Open));
+            if began.elapsed() > BANKS_TAKE {
+                break;
+            }
+            if !open.is_empty() {
+                tokio::time::sleep(LOOK_AGAIN).await;
+            }
+        }
+        ends
+    }
+
+    async fn end(&self, flow: Flow, name: &str) -> anyhow::Result<End> {
+        let minor = |money: &Option<v1::Money>| money.as_ref().map_or(0, |money| money.units_minor);
+        match flow {
+            Flow::Checkout => {
+                let charge = self.reader.charge(name).await?.context("a charge that was made")?;
+                let refunded = minor(&charge.refunded);
+                let is_back = refunded > 0 && refunded == minor(&charge.amount);
+                match charge.state() {
+                    // One that went back whole is settled like all others, when its day is over.
+                    v1::ChargeState::Paid | v1::ChargeState::Settled if is_back => {
+                        Ok(End::Returned)
+                    }
+                    v1::ChargeState::Settled => Ok(End::Moved(Wanted {
+                        debit: self.account(&charge.payer_account)?,
+                        credit: self.account(&charge.merchant_account)?,
+                        amount: u64::try_from(minor(&charge.amount).saturating_sub(refunded))?,
+                    })),
+                    v1::ChargeState::Paid
+                    | v1::ChargeState::Unpaid
+                    | v1::ChargeState::Closed
+                    | v1::ChargeState::Unspecified => Ok(End::Open),
+                }
+            }
+            Flow::Offer => self.end_of_offer(name).await,
+            Flow::Repayment => {
+                let found = self.reader.repayment(name).await?;
+                let found = found.context("a repayment that was made")?;
+                let card = found.card.rsplit_once("tok_").map(|(_, card)| card.parse());
+                match found.state() {
+                    v1::RepaymentState::Done => Ok(End::Moved(Wanted {
+                        debit: self.account(&found.payer_account)?,
+                        credit: card.context("a card of the run's")??,
+                        amount: u64::try_from(minor(&found.amount))?,
+                    })),
+                    v1::RepaymentState::Refunded => Ok(End::Returned),
+                    v1::RepaymentState::UnderWay
+                    | v1::RepaymentState::Unpaid
+                    | v1::RepaymentState::Unspecified => Ok(End::Open),
+                }
+            }
+        }
+    }
+
+    async fn end_of_offer(&self, name: &str) -> anyhow::Result<End> {
+        let offer = self.reader.offer(name).await?.context("an offer that was made")?;
+        Ok(match offer.state() {
+            v1::OfferState::Accepted => End::Moved(Wanted {
+                debit: self.account(&offer.sender_account)?,
+                credit: self.account(&offer.receiver_account)?,
+                amount: u64::try_from(offer.amount.context("an offer's amount")?.units_minor)?,
+            }),
+            v1::OfferState::Returned => End::Returned,
+            v1::OfferState::Open | v1::OfferState::Unpaid | v1::OfferState::Unspecified => {
+                End::Open
+            }
+        })
+    }
+
+    fn account(&self, name: &str) -> anyhow::Result<u32> {
+        let id = name.strip_prefix("accounts/").unwrap_or(name).parse()?;
+        self.load.intents.number(id).context("an account from outside the run")
+    }
+
+    /// Reads what every account has, once that follows from the journal or nobody can wait any longer.
+    async fn read_accounts(
+        &self,
+        flow: Flow,
+        journal: &[(TransferNumber, Wanted)],
+    ) -> anyhow::Result<Vec<(u32, i128)>> {
+        let intents = self.load.intents;
+        let mut expected = vec![i64::try_from(OPENING)?; usize::try_from(intents.accounts)?];
+        let mut add = |account: u32, minor: i64| {
+            if let Some(has) = expected.get_mut(usize::try_from(account).unwrap_or(usize::MAX)) {
+                *has = has.saturating_add(minor);
+            }
+        };
+        for (_, Wanted { debit, credit, amount }) in journal {
+            let minor = i64::try_from(*amount)?;
+            add(*debit, minor.saturating_neg());
+            if flow != Flow::Repayment {
+                add(*credit, minor);
+            }
+        }
+        let found = balances(self.reader, intents, &expected).await;
+        let known = (0..).zip(found).filter_map(|(account, has)| Some((account, has?.into())));
+        Ok(known.collect())
+    }
+
+    /// Compares the bank's files with the books, and adds what its cards have. Gives whether the two agree, and what the bank
+    /// has paid although the payer had his money back.
+    async fn compare_bank(
+        &self,
+        (again, ends): (&[Again], &BTreeMap<u64, End>),
+        last: &mut Event,
+    ) -> anyhow::Result<(Check, Late)> {
+        let (mut agree, paid) = self.reconcile().await?;
+        let mut cards: BTreeMap<String, i64> =
+            Flow::Repayment.others().into_iter().map(|card| (card, 0)).collect();
+        let made_there = bank::sim::paid(&self.files.dir().join(BANK_DATA))?;
+        let (mut late, mut total) = (Late::default(), 0_i64);
+        for Again { n, made } in again {
+            let id = made.name.trim_start_matches("repayments/").parse::<RepaymentId>().ok();
+            let Some((id, amount)) = id.and_then(|id| Some((id, paid.get(&id)?))) else { continue };
+            let amount = i64::try_from(*amount)?;
+            total = total.saturating_add(amount);
+            if ends.get(n) == Some(&End::Returned) {
+                late.count = late.count.saturating_add(1);
+                if made_there.get(&(id, Bank::Cards)).is_some_and(|paid| paid.was_declined) {
+                    late.declined = late.declined.saturating_add(amount);
+                } else {
+                    agree.broken(|| format!("request {n} was paid, never declined, and refunded"));
+                }
+                continue;
+            }
+            let card = Flow::Repayment.payee(self.load.intents.wanted(*n).credit);
+            let has = cards.entry(card).or_default();
+            *has = has.saturating_add(amount);
+        }
+        let Event::Final { balances, .. } = last else {
+            return Err(anyhow!("books end a history"));
+        };
+        balances.extend(cards);
+
+        let audit = self.reader.audit().await?;
+        let sum = |of: fn(&v1::AuditSum) -> i64| audit.sums.iter().map(of).sum::<i64>();
+        let (owed, waits) = (sum(|sum| sum.banks_minor), sum(|sum| sum.orders_minor));
+        agree.looked_at(2);
+        if owed != total {
+            agree.broken(|| format!("the bank has paid {total}, and is owed {owed}"));
+        }
+        if waits != 0 {
+            agree.broken(|| format!("{waits} is still on its way to the bank"));
+        }
+        Ok((agree, late))
+    }
+}
+
+impl<M> Judge<'_, M> {
+    /// Has the bank's files compared with the books. Gives whether the two agree, and what the files list of each repayment.
+    pub(super) async fn reconcile(&self) -> anyhow::Result<(Check, BTreeMap<RepaymentId, u64>)> {
+        tokio::time::sleep(CONTRADICTED_AFTER).await;
+        let Reconciled { differences, paid, .. } = self.all_days().await?;
+        let mut agree = Check::of("the bank's files and the books say the same");
+        agree.looked_at(u64::try_from(paid.len())?);
+        for difference in differences.iter().filter(|difference| difference.what.is_open()) {
+            agree.broken(|| format!("{difference:?}"));
+        }
+        Ok((agree, paid))
+    }
+
+    /// Reconciles every business day of the run.
+    async fn all_days(&self) -> anyhow::Result<Reconciled> {
+        let (topology, gateway) = self.cluster;
+        let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
+        let bank = topology.banks.first().context("the run has a bank")?;
+        let client = client::Client::connect_lazy(format!("http://{gateway}"))?;
+        let reconciler = Reconciler::new(bank, topology.directory(), topology.shards(), client)?;
+        let today = BusinessDate::at(Time(u64::try_from(jiff::Timestamp::now().as_millisecond())?));
+        let first = BusinessDate::at(Time(self.load.intents.began_ms));
+        let days = std::iter::successors(Some(first), |date| Some(date.plus_days(1)));
+        let mut all = Reconciled::default();
+        for date in days.take_while(|date| *date <= today) {
+            all.add(reconciler.reconcile(date).await?);
+        }
+        Ok(all)
+    }
+}

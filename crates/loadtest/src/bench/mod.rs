@@ -1,0 +1,77 @@
+//! `paycore bench`: real load through the public door, and a verdict on what it left behind.
+//!
+//! A run is four things in a row: accounts are opened, requests are made for a while or a number of times
+//! ([`load`] decides which, [`session`] and [`unary`] carry them), the clock stops when the last answer is in, and then
+//! the ledger's own record is read back ([`statements`]) and compared with what callers were told. A number counts
+//! only with the verdict beside it.
+//!
+//! - Request `n` is a function of the run's seed ([`intents`]): nothing has to be remembered to know what was asked.
+//! - The loader is one thread on the `h2` crate ([`grpc`]): a ready-made client costs more than the gateway it measures.
+//! - Where envelopes are claimed, [`rush`] has what differs; where merchants are paid or cards repaid, [`flow`].
+//! - Requests that do not wait for each other have a [`rhythm`]; on New Year's Eve a person sees it [`live`], and may steer it ([`steering`]).
+//! - What it starts, it stops ([`cluster`]): nodes and gateway are children that do not outlive it.
+
+mod accounts;
+mod answers;
+mod args;
+mod baseline;
+mod batches;
+mod books;
+mod browser;
+mod chaos;
+mod cluster;
+mod codes;
+mod command;
+mod config;
+mod counters;
+mod coverage;
+mod environment;
+mod events;
+mod files;
+mod flow;
+mod gate;
+mod grpc;
+mod history;
+mod http;
+mod intents;
+mod keyboard;
+mod keys;
+mod lane;
+mod live;
+mod load;
+mod midnight;
+mod page;
+mod pauses;
+mod plan;
+mod process;
+mod record;
+mod replays;
+mod replicas;
+mod rhythm;
+mod run;
+mod rush;
+mod session;
+mod slo;
+mod stages;
+mod statements;
+mod status;
+mod steering;
+mod summary;
+mod tally;
+mod template;
+#[cfg(test)]
+mod tests;
+mod trace;
+mod trial;
+mod unary;
+mod watch;
+
+pub use args::{Args, Workload};
+pub use command::{run};
+pub(crate) use files::{Files};
+pub(crate) use intents::{Intents};
+pub use process::{PARENT, follow_parent};
+pub(crate) use record::{RunRecord};
+pub(crate) use rush::{Claim};
+#[cfg(test)]
+pub(crate) use rush::{Rush};

@@ -1,0 +1,345 @@
+//! What a run will do: the flags, with what they leave open filled in.
+
+use std::time::Duration;
+
+use super::args::{Args, Door, KeyOrder, Store, Workload};
+use super::chaos::{Blow, Fault};
+use super::flow::{Flow, wallet};
+use super::gate::Gate;
+use super::history::CALLS_MAX;
+use super::rhythm::Rhythm;
+use super::rush::{self, Rush};
+use app::config::settings::Client;
+use app::exit;
+
+/// How long a run makes requests when nothing is said.
+const DURATION_DEFAULT: Duration = Duration::from_secs(30);
+
+/// Requests a second at midnight when nothing is said.
+const FESTIVAL_RATE: u64 = 6_000;
+
+/// Transfers a second while very much falls due, when nothing is said; and how long they are made.
+const MIDNIGHT_RATE: u64 = 5_000;
+const MIDNIGHT_DURATION: Duration = Duration::from_secs(60);
+
+/// Bits that a seed of our own making leaves out: the rest is exact in every language that reads the summary.
+const SEED_SPARE_BITS: u32 = 16;
+
+/// A run's plan.
+#[derive(Clone, Debug)]
+pub(super) struct Plan {
+    /// What is done.
+    pub(super) workload: Workload,
+    /// Where.
+    pub(super) target: Target,
+    /// How many shards there are.
+    pub(super) shards: u16,
+    /// When requests end.
+    pub(super) until: Until,
+    /// How many accounts.
+    pub(super) accounts: u32,
+    /// Requests in one frame at the most.
+    pub(super) batch: usize,
+    /// How many connections.
+    pub(super) connections: usize,
+    /// How many frames or calls each keeps open.
+    pub(super) inflight: usize,
+    /// Requests a second; `None` for a closed loop.
+    pub(super) rate: Option<u64>,
+    /// Whether what was surely not done is sent again.
+    pub(super) retries: bool,
+    /// How many of a hundred transfers pay the merchant.
+    pub(super) hot: u8,
+    /// How many of a hundred transfers pay another shard; `None` for as many as chance has it.
+    pub(super) cross: Option<u8>,
+    /// How envelopes are claimed, if they are.
+    pub(super) rush: Option<Rush>,
+    /// What customers do, if a request takes more than a transfer.
+    pub(super) flow: Option<Flow>,
+    /// How many things fall due at once beside it, if any do.
+    pub(super) due: Option<u32>,
+    /// How requests are carried.
+    pub(super) door: Door,
+    /// What keys look like.
+    pub(super) keys: KeyOrder,
+    /// Whether every frame asks to be traced.
+    pub(super) is_traced: bool,
+    /// What goes wrong, in the order of time.
+    pub(super) chaos: Vec<Blow>,
+    /// What requests are made from.
+    pub(super) seed: u64,
+    /// How many calls may become a history; of more, only what the verdict needs is kept.
+    pub(super) calls_max: u64,
+}
+
+/// Where the load goes.
+#[derive(Clone, Debug)]
+pub(super) enum Target {
+    /// A cluster of the run's own.
+    Spawn {
+        /// How many nodes.
+        nodes: u8,
+        /// What they keep their checkpoints in.
+        store: Store,
+        /// How many of a hundred things the run's bank does wrong in each way, if it has one.
+        bank_errors: Option<u8>,
+    },
+    /// A cluster that is there.
+    Cluster {
+        /// One of its gateways.
+        gate: Gate,
+        /// Whether nobody else moves money there while the run goes on.
+        is_alone: bool,
+    },
+}
+
+/// When requests end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Until {
+    /// After this long.
+    Time(Duration),
+    /// After so many.
+    Count(u64),
+}
+
+impl Plan {
+    /// Fills in what the flags leave open; the settings say how a cluster is reached that is there.
+    ///
+    /// # Errors
+    /// When flags do not go together, or certificates cannot be read.
+    pub(super) fn of(args: &Args, settings: &Client) -> Result<Self, exit::Failure> {
+        let flow = flow(args)?;
+        let is_flow = flow.is_some() || args.workload == Workload::Wallet;
+        let single = args.workload == Workload::TransferSingle || is_flow;
+        let door = args.door.unwrap_or(if single { Door::Unary } else { Door::Session });
+        let one_each = single || door != Door::Session;
+        if one_each && args.batch.is_some_and(|batch| batch != 1) {
+            return Err(exit::Failure::usage(
+                "single requests are not sent in batches: leave --batch out",
+            ));
+        }
+        if door == Door::Http && (args.inflight != 1 || args.cluster.is_some()) {
+            return Err(exit::Failure::usage(
+                "--door http is for a cluster that the run starts, and its connections carry one call at a time",
+            ));
+        }
+        let is_rush = is_rush(args);
+        let (batch, connections) = match (is_rush, one_each) {
+            (true, _) => (64, 50),
+            (false, true) => (1, connections_single(is_flow, single)),
+            (false, false) => (8_192, 4),
+        };
+        let batch = args.batch.unwrap_or(batch);
+        let connections = args.connections.unwrap_or(connections);
+        let mut chaos = args.chaos.clone();
+        chaos.sort_by_key(|blow| blow.at);
+        let (length, mut rate) = length_and_rate(args)?;
+        let until = args.count.map_or(Until::Time(length), Until::Count);
+        if args.workload == Workload::SpringFestival {
+            if args.count.is_some() {
+                return Err(exit::Failure::usage("New Year's Eve has a length: say --duration"));
+            }
+            let midnight = *rate.get_or_insert(FESTIVAL_RATE);
+            if chaos.is_empty() && args.cluster.is_none() {
+                let at = Rhythm::festival(midnight, length).worst_moment();
+                chaos.push(Blow { fault: Fault::LeaderKill, at });
+            }
+        }
+        let late = |length| chaos.iter().any(|blow| blow.at >= length);
+        if matches!(until, Until::Time(length) if late(length)) {
+            return Err(exit::Failure::usage("a fault after the end of the run would not happen"));
+        }
+        check_bank(args)?;
+        check_cross(args)?;
+        let rush = rush(args, door)?;
+        Ok(Self {
+            workload: args.workload,
+            target: target(args, settings)?,
+            shards: args.shards,
+            until,
+            accounts: args.accounts,
+            batch: usize::from(batch),
+            connections: usize::from(connections),
+            inflight: usize::from(args.inflight),
+            rate,
+            retries: !args.no_retries,
+            hot: if args.workload == Workload::TransferHot { args.hot } else { 0 },
+            cross: args.cross,
+            rush,
+            flow,
+            due: (args.workload == Workload::Midnight).then_some(args.due),
+            door,
+            keys: args.keys,
+            is_traced: is_traced(args, door)?,
+            chaos,
+            seed: args.seed.unwrap_or_else(|| rand::random::<u64>() >> SEED_SPARE_BITS),
+            calls_max: CALLS_MAX,
+        })
+    }
+
+    /// How many requests there are at the most.
+    pub(super) const fn count_max(&self) -> u64 {
+        match self.until {
+            Until::Count(count) => count,
+            Until::Time(_) => u64::MAX,
+        }
+    }
+
+    /// When each request begins, if on time.
+    pub(super) fn rhythm(&self) -> Option<Rhythm> {
+        let rate = self.rate?;
+        Some(match self.until {
+            Until::Time(length) if self.is_festival() => Rhythm::festival(rate, length),
+            Until::Time(_) if self.due.is_some() => Rhythm::midnight(rate),
+            Until::Time(_) | Until::Count(_) => Rhythm::steady(rate),
+        })
+    }
+
+    /// Whether it is New Year's Eve.
+    pub(super) fn is_festival(&self) -> bool {
+        self.workload == Workload::SpringFestival
+    }
+
+    /// Whether customers do all sorts of things with their wallets.
+    pub(super) fn is_wallet(&self) -> bool {
+        self.workload == Workload::Wallet
+    }
+
+    /// Whether requests begin on time, whatever became of earlier ones.
+    pub(super) const fn is_open_loop(&self) -> bool {
+        self.rate.is_some()
+    }
+}
+
+/// How long requests are made, and how many a second, if they begin on time.
+fn length_and_rate(args: &Args) -> Result<(Duration, Option<u64>), exit::Failure> {
+    if args.workload != Workload::Midnight {
+        return Ok((args.duration.unwrap_or(DURATION_DEFAULT), args.rate));
+    }
+    if args.cluster.is_some() || args.count.is_some() {
+        return Err(exit::Failure::usage(
+            "midnight has a length, and is for a cluster that the run starts",
+        ));
+    }
+    let rate = args.rate.unwrap_or(MIDNIGHT_RATE);
+    Ok((args.duration.unwrap_or(MIDNIGHT_DURATION), Some(rate)))
+}
+
+/// Single calls come from many customers.
+const fn connections_single(is_flow: bool, single: bool) -> u16 {
+    match (is_flow, single) {
+        (true, _) => 64,
+        (false, true) => 256,
+        (false, false) => 4,
+    }
+}
+
+/// What customers do is judged with the help of what the run's own cluster and bank have written down.
+fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
+    let flow = match args.workload {
+        Workload::Checkout => Some(Flow::Checkout),
+        Workload::Offer => Some(Flow::Offer),
+        Workload::Repayment => Some(Flow::Repayment),
+        Workload::Wallet if args.accounts < wallet::ACCOUNTS_MIN => {
+            let why = format!("wallet needs {} --accounts at the least", wallet::ACCOUNTS_MIN);
+            return Err(exit::Failure::usage(why));
+        }
+        Workload::Wallet => None,
+        Workload::TransferUniform
+        | Workload::TransferHot
+        | Workload::TransferSingle
+        | Workload::EnvelopeRush
+        | Workload::SpringFestival
+        | Workload::Midnight => return Ok(None),
+    };
+    if args.cluster.is_some() || args.door.is_some_and(|door| door != Door::Unary) {
+        return Err(exit::Failure::usage(
+            "checkout, offer, repayment and wallet are for a cluster that the run starts, and know no other door than unary",
+        ));
+    }
+    if args.count.is_some_and(|count| count > CALLS_MAX) {
+        let why =
+            format!("checkout, offer, repayment and wallet make {CALLS_MAX} requests at the most");
+        return Err(exit::Failure::usage(why));
+    }
+    Ok(flow)
+}
+
+const fn is_rush(args: &Args) -> bool {
+    matches!(args.workload, Workload::EnvelopeRush | Workload::SpringFestival)
+}
+
+/// There must be more accounts than claim one envelope, so that nobody claims it twice or claims what he sent.
+fn rush(args: &Args, door: Door) -> Result<Option<Rush>, exit::Failure> {
+    if !is_rush(args) {
+        return Ok(None);
+    }
+    if door != Door::Session || args.cross.is_some() {
+        return Err(exit::Failure::usage(
+            "red envelopes know neither --cross nor other doors than a session",
+        ));
+    }
+    // On New Year's Eve shares are paid out all the time, and not most of them at the beginning.
+    let is_festival = args.workload == Workload::SpringFestival;
+    let (shares, together) = if is_festival { (10, 8) } else { (100, rush::TOGETHER) };
+    let rush = Rush {
+        shares: args.shares.unwrap_or(shares),
+        claims: args.claims,
+        views: args.views,
+        together,
+    };
+    if rush.claims_each() >= args.accounts {
+        let claims = rush.claims_each();
+        let why = format!("{claims} claim each envelope: there must be more --accounts than that");
+        return Err(exit::Failure::usage(why));
+    }
+    Ok(Some(rush))
+}
+
+fn is_traced(args: &Args, door: Door) -> Result<bool, exit::Failure> {
+    if args.trace && door != Door::Session {
+        let hint = "single calls are traced by the gateway's `trace.sample_ratio`";
+        return Err(exit::Failure::usage("--trace names the frames of a session").with_hint(hint));
+    }
+    Ok(args.trace)
+}
+
+fn check_bank(args: &Args) -> Result<(), exit::Failure> {
+    let has_bank = matches!(args.workload, Workload::Repayment | Workload::Wallet);
+    if !has_bank && args.chaos.iter().any(|blow| blow.fault == Fault::BankKill) {
+        return Err(exit::Failure::usage("only repayment and wallet have a bank to kill"));
+    }
+    Ok(())
+}
+
+/// There must be accounts to pay: in every shard two, or in two shards one each.
+fn check_cross(args: &Args) -> Result<(), exit::Failure> {
+    let Some(cross) = args.cross else { return Ok(()) };
+    if cross > 0 && args.shards < 2 {
+        return Err(exit::Failure::usage("with one shard, nobody pays another: say --shards"));
+    }
+    if args.accounts < u32::from(args.shards).saturating_mul(2) {
+        return Err(exit::Failure::usage("--cross needs two accounts for each shard"));
+    }
+    Ok(())
+}
+
+fn target(args: &Args, settings: &Client) -> Result<Target, exit::Failure> {
+    if args.cluster.is_none() {
+        let bank_errors = match args.workload {
+            Workload::Repayment | Workload::Wallet => Some(args.bank_errors),
+            Workload::Midnight => Some(0),
+            Workload::TransferUniform
+            | Workload::TransferHot
+            | Workload::TransferSingle
+            | Workload::EnvelopeRush
+            | Workload::SpringFestival
+            | Workload::Checkout
+            | Workload::Offer => None,
+        };
+        let nodes = args.spawn.unwrap_or(3);
+        return Ok(Target::Spawn { nodes, store: args.store, bank_errors });
+    }
+    let gate = Gate::of(settings).map_err(|why| exit::Failure::config(format!("{why:#}")))?;
+    Ok(Target::Cluster { gate, is_alone: args.alone })
+}

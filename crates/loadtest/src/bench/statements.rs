@@ -1,0 +1,547 @@
+//! The ledger's own record, read back through the public door: every line of every account of the run.
+//!
+//! The newest pages of many accounts come in one answer ([`batches`] says of which), and most statements end there. The
+//! others are read on, many at a time, page by page to their opening balances. Each page goes straight to the checkers;
+//! nothing is gathered but what the run's files keep.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail, ensure};
+use futures::StreamExt;
+use futures::stream;
+use ledger::AccountId;
+use prost::Message;
+use wire::convert::{EnvelopeId, account_id, envelope_name};
+use wire::limits::PAGE_SIZE_MAX;
+use wire::proto::v1;
+use wire::status::Said;
+
+use super::answers::read_transfer;
+use super::batches;
+use super::gate::Gate;
+use super::grpc::{CallError, MethodHead, encoded};
+use super::history::Books;
+use super::intents::{Intents, OPENING};
+use super::lane::{Lane, RECONNECT_AFTER};
+use super::load::LIVENESS;
+use super::trial::{self, Before};
+use app::exit::Failure;
+use app::output::Screen;
+use crate::verify::{
+    Balances, Chain, Check, Kept, Line, Once, Requests, StatementWriter, TransferIndex,
+    TransferNumber, Verdict, report_shared,
+};
+
+/// Where envelopes are read.
+pub(super) const ENVELOPE_PATH: &str = "/paycore.v1.Envelopes/GetEnvelope";
+
+/// Connections over which it is read.
+const CONNECTIONS: usize = 4;
+
+/// Accounts that are read at a time: enough to keep gateway and leader busy while each page makes its way.
+pub(super) const CONCURRENT: usize = 64;
+
+/// Accounts whose balance is also asked for by name; of more, evenly spread, as many. Statements of all are read.
+const BALANCES_MAX: u32 = 100_000;
+
+/// How often a person who waits is told how far the reading is.
+const PROGRESS_EVERY: Duration = Duration::from_secs(10);
+
+/// As `BatchListPostingsResponse`.
+#[derive(Clone, PartialEq, Message)]
+struct BatchAnswer {
+    #[prost(message, repeated, tag = "1")]
+    statements: Vec<StatementAnswer>,
+}
+
+/// As `AccountPostings`.
+#[derive(Clone, PartialEq, Message)]
+struct StatementAnswer {
+    #[prost(message, optional, tag = "1")]
+    page: Option<PageAnswer>,
+}
+
+/// As `ListPostingsResponse`, with what the checkers need.
+#[derive(Clone, PartialEq, Message)]
+struct PageAnswer {
+    #[prost(message, repeated, tag = "1")]
+    postings: Vec<PostingAnswer>,
+    #[prost(string, tag = "2")]
+    next_page_token: String,
+}
+
+/// As `Posting`.
+#[derive(Clone, PartialEq, Message)]
+struct PostingAnswer {
+    #[prost(string, tag = "1")]
+    transfer: String,
+    #[prost(int32, tag = "3")]
+    side: i32,
+    #[prost(message, optional, tag = "4")]
+    amount: Option<MinorAnswer>,
+    #[prost(message, optional, tag = "5")]
+    balance: Option<MinorAnswer>,
+    #[prost(string, tag = "6")]
+    counter_account: String,
+    #[prost(int32, tag = "8")]
+    kind: i32,
+}
+
+/// As `Account`.
+#[derive(Clone, PartialEq, Message)]
+struct AccountAnswer {
+    #[prost(message, optional, tag = "4")]
+    posted: Option<MinorAnswer>,
+}
+
+/// As `Money`, in the one currency of the run.
+#[derive(Clone, Copy, PartialEq, Message)]
+struct MinorAnswer {
+    #[prost(int64, tag = "2")]
+    units_minor: i64,
+}
+
+/// What of the record is kept.
+pub(super) enum Keep {
+    /// In memory, for the history.
+    Books(Books),
+    /// In a file of its own.
+    File(StatementWriter),
+}
+
+/// Whose record it is.
+#[derive(Clone, Copy)]
+pub(super) struct Whose<'a> {
+    /// Who reads it.
+    pub(super) reader: &'a Reader,
+    /// What the shards' own accounts had before, if the run has them for itself.
+    pub(super) before: Option<&'a Before>,
+}
+
+/// Reads the record, and adds to the verdict what is wrong with it. Gives back what was kept.
+pub(super) async fn check(
+    Whose { reader, before }: Whose<'_>,
+    kept: &Kept,
+    keep: Keep,
+    screen: Screen,
+    verdict: &mut Verdict,
+) -> anyhow::Result<Keep> {
+    let intents = kept.intents();
+    let openings = vec![i64::try_from(OPENING)?; usize::try_from(intents.accounts)?];
+    let findings = RefCell::new(Findings {
+        intents,
+        index: TransferIndex::of(kept),
+        once: Once::new(kept),
+        balances: Balances::new(openings, false),
+        chains: Check::of(
+            "every statement is unbroken from its newest line to the opening balance",
+        ),
+        named: Check::of("a balance asked for by name is the one the statement ends with"),
+        totals: BTreeMap::new(),
+        keep,
+        error: None,
+    });
+    let batches = batches::of(intents, kept.count());
+    // Where a shard has only a few accounts, more batches make up for it.
+    let longest = batches.iter().map(Vec::len).max().unwrap_or(1);
+    let at_once = CONCURRENT.div_ceil(longest).max(batches::CONCURRENT);
+    // Every batch's reader ends by itself; what it could not read is counted.
+    let reading = stream::iter(batches)
+        .for_each_concurrent(at_once, |batch| read_batch(reader, &findings, batch));
+    tokio::select! {
+        () = reading => {}
+        () = tell_progress(&findings, screen) => unreachable!("it tells until it is dropped"),
+    }
+
+    let findings = findings.into_inner();
+    let totals = findings.totals;
+    let unread = findings.balances.unread();
+    report_shared(&findings.index, kept.count(), verdict);
+    findings.once.finish().report(unread == 0, verdict);
+    verdict.add(findings.chains, |verdict| &mut verdict.broken_books);
+    verdict.add(findings.named, |verdict| &mut verdict.broken_books);
+    findings.balances.report(verdict);
+    if let (0, Some(before)) = (unread, before) {
+        trial::balance(reader, before, &totals, verdict).await;
+    }
+    if let Some(error) = findings.error {
+        bail!("the statements cannot be kept: {error:#}");
+    }
+    Ok(findings.keep)
+}
+
+struct Findings<'a> {
+    intents: Intents,
+    index: TransferIndex,
+    once: Once<'a, Kept>,
+    balances: Balances,
+    chains: Check,
+    named: Check,
+    /// What the accounts of each shard have.
+    totals: BTreeMap<u16, i128>,
+    keep: Keep,
+    error: Option<anyhow::Error>,
+}
+
+async fn tell_progress(findings: &RefCell<Findings<'_>>, screen: Screen) {
+    loop {
+        tokio::time::sleep(PROGRESS_EVERY).await;
+        let findings = findings.borrow();
+        let (all, lines) = (findings.intents.accounts, findings.chains.facts);
+        let read = u64::from(all).saturating_sub(findings.balances.unread());
+        screen.say(format_args!("read {read} of {all} statements, {lines} lines …"));
+    }
+}
+
+/// Reads some accounts. The balance of one that cannot be read is not taken, and so it counts as undecided.
+async fn read_batch(reader: &Reader, findings: &RefCell<Findings<'_>>, batch: Vec<u32>) {
+    let intents = findings.borrow().intents;
+    let mut left = batch.as_slice();
+    while !left.is_empty() {
+        let ids = left.iter().map(|account| intents.account(*account));
+        let Ok(pages) = reader.newest_pages(ids).await else { return };
+        // A tenant's rate may let only the first ones through.
+        let Some((answered, rest)) = left.split_at_checked(pages.len()) else { return };
+        left = rest;
+        stream::iter(answered.iter().zip(pages))
+            .for_each_concurrent(CONCURRENT / batches::CONCURRENT, |(account, newest)| {
+                read_account(reader, findings, *account, newest.page)
+            })
+            .await;
+    }
+}
+
+/// Reads one account on from its newest page; `None` when there is no such account.
+async fn read_account(
+    reader: &Reader,
+    findings: &RefCell<Findings<'_>>,
+    account: u32,
+    mut page: Option<PageAnswer>,
+) {
+    let intents = findings.borrow().intents;
+    let id = intents.account(account);
+    let mut statement =
+        Statement { account, chain: Chain::default(), lines: Vec::new(), opened: false };
+    loop {
+        let Some(PageAnswer { postings, next_page_token }) = page else {
+            let why = || format!("account {account} was opened, and is not there");
+            findings.borrow_mut().chains.broken(why);
+            return;
+        };
+        let taken = findings.borrow_mut().take(&mut statement, &postings);
+        if let Err(why) = taken {
+            findings.borrow_mut().chains.broken(|| format!("{why:#}"));
+            return;
+        }
+        if next_page_token.is_empty() {
+            break;
+        }
+        // On the heap: most accounts need no call of their own, and would be as large as one, and be copied so.
+        let Ok(next) = Box::pin(reader.page(id, next_page_token)).await else { return };
+        page = next;
+    }
+    let ask_balance = account.is_multiple_of(intents.accounts.div_ceil(BALANCES_MAX).max(1));
+    let named = if ask_balance { Box::pin(reader.balance(id)).await } else { Ok(None) };
+    if let Ok(named) = named {
+        findings.borrow_mut().end(&statement, named);
+    }
+}
+
+/// A statement on its way from the newest line to the oldest.
+struct Statement {
+    account: u32,
+    chain: Chain,
+    lines: Vec<(TransferNumber, Line)>,
+    opened: bool,
+}
+
+impl Findings<'_> {
+    fn take(
+        &mut self,
+        statement: &mut Statement,
+        postings: &[PostingAnswer],
+    ) -> anyhow::Result<()> {
+        for posting in postings {
+            ensure!(
+                !statement.opened,
+                "account {}: a line before its opening balance",
+                statement.account
+            );
+            let transfer = read_transfer(&posting.transfer).context("a transfer's name")?;
+            let minor = |money: Option<MinorAnswer>| money.map(|money| money.units_minor);
+            let amount = minor(posting.amount).and_then(|amount| u64::try_from(amount).ok());
+            let balance = minor(posting.balance).context("a line without its balance")?;
+            let side = v1::Side::try_from(posting.side).context("a line without its side")?;
+            let is_opening = posting.kind == i32::from(v1::JournalKind::Opening);
+            let counter = self.counter(&posting.counter_account)?;
+            let line = Line {
+                account: statement.account,
+                counter: counter.unwrap_or(u32::MAX),
+                amount: amount.context("a line without its amount")?,
+                is_debit: side == v1::Side::Debit,
+            };
+            self.chains.looked_at(1);
+            if let Err(why) = statement.chain.line(transfer, &line, i128::from(balance)) {
+                self.chains.broken(|| why);
+            }
+            if is_opening || counter.is_none() {
+                ensure!(
+                    is_opening && line.amount == OPENING && !line.is_debit,
+                    "account {}: money from outside the run: {line:?}",
+                    statement.account
+                );
+                statement.opened = true;
+                continue;
+            }
+            self.move_money(statement, transfer, line);
+        }
+        Ok(())
+    }
+
+    /// The number of the account on the other side. The bank's own accounts have none in the run.
+    fn counter(&self, name: &str) -> anyhow::Result<Option<u32>> {
+        Ok(self.intents.number(account_id("counter_account", name)?))
+    }
+
+    fn move_money(&mut self, statement: &mut Statement, transfer: TransferNumber, line: Line) {
+        self.balances.moved(&line);
+        match self.index.owner(transfer) {
+            Some(n) => self.once.known(n, &line),
+            None => self.once.stranger(transfer.to_u64(), &line),
+        }
+        match &mut self.keep {
+            Keep::Books(books) if line.is_debit => books.journal.push((transfer, line.transfer())),
+            Keep::Books(_) => {}
+            Keep::File(_) => statement.lines.push((transfer, line)),
+        }
+    }
+
+    fn end(&mut self, statement: &Statement, named: Option<i64>) {
+        let account = statement.account;
+        let balance = match statement.chain.finish(account) {
+            Ok(balance) => balance,
+            Err(why) => {
+                self.chains.broken(|| why);
+                return;
+            }
+        };
+        if let Some(named) = named {
+            self.named.looked_at(1);
+            if i128::from(named) != balance {
+                self.named.broken(|| {
+                    format!("account {account}: {named} by name, {balance} by statement")
+                });
+            }
+        }
+        self.balances.stands(account, balance);
+        let total = self.totals.entry(self.intents.shard(account)).or_default();
+        *total = total.saturating_add(balance);
+        let kept = match &mut self.keep {
+            Keep::Books(books) => {
+                books.balances.push((account, balance));
+                Ok(())
+            }
+            Keep::File(writer) => i64::try_from(balance)
+                .map_err(anyhow::Error::from)
+                .and_then(|balance| writer.put(account, balance, &statement.lines)),
+        };
+        if let Err(error) = kept {
+            self.error.get_or_insert(error);
+        }
+    }
+}
+
+/// What every account has, in their order, once that is what is expected of it, or nobody can wait any longer: money that has moved for
+/// good reaches an account on another shard a moment later. `None` where nobody says.
+pub(super) async fn balances(
+    reader: &Reader,
+    intents: Intents,
+    expected: &[i64],
+) -> Vec<Option<i64>> {
+    let began = Instant::now();
+    let reading = (0..).zip(expected).map(|(account, expected)| async move {
+        let id = intents.account(account);
+        loop {
+            let balance = reader.balance(id).await;
+            let is_there = balance.as_ref().is_ok_and(|has| has.as_ref() == Some(expected));
+            if is_there || balance.is_err() || began.elapsed() > LIVENESS {
+                return balance.ok().flatten();
+            }
+            tokio::time::sleep(RECONNECT_AFTER).await;
+        }
+    });
+    stream::iter(reading).buffered(CONCURRENT).collect().await
+}
+
+/// Asks questions until they are answered.
+pub(super) struct Reader {
+    lanes: Vec<Rc<Lane>>,
+    next: Cell<usize>,
+    /// How long a question is asked. Once nobody answered one for so long, the others are asked only once.
+    patience: Cell<Duration>,
+    postings: MethodHead,
+    batch: MethodHead,
+    account: MethodHead,
+    audit: MethodHead,
+    envelope: MethodHead,
+    charge: MethodHead,
+    offer: MethodHead,
+    repayment: MethodHead,
+    events: MethodHead,
+}
+
+impl Reader {
+    /// A reader at a door.
+    pub(super) fn to(gate: &Gate) -> anyhow::Result<Self> {
+        Ok(Self {
+            lanes: (0..CONNECTIONS).map(|_| Lane::to(gate)).collect(),
+            next: Cell::new(0),
+            patience: Cell::new(LIVENESS),
+            postings: MethodHead::new(gate, "/paycore.v1.Payments/ListPostings")?,
+            batch: MethodHead::new(gate, "/paycore.v1.Payments/BatchListPostings")?,
+            account: MethodHead::new(gate, "/paycore.v1.Payments/GetAccount")?,
+            audit: MethodHead::new(gate, "/paycore.v1.Admin/Audit")?,
+            envelope: MethodHead::new(gate, ENVELOPE_PATH)?,
+            charge: MethodHead::new(gate, "/paycore.v1.Charges/GetCharge")?,
+            offer: MethodHead::new(gate, "/paycore.v1.Offers/GetOffer")?,
+            repayment: MethodHead::new(gate, "/paycore.v1.Repayments/GetRepayment")?,
+            events: MethodHead::new(gate, "/paycore.v1.Events/ListEvents")?,
+        })
+    }
+
+    /// The newest page of each account, or of the first ones: of one at least.
+    async fn newest_pages(
+        &self,
+        ids: impl Iterator<Item = AccountId>,
+    ) -> anyhow::Result<Vec<StatementAnswer>> {
+        let question = v1::BatchListPostingsRequest {
+            parents: ids.map(|id| id.to_string()).collect(),
+            page_size: i32::try_from(PAGE_SIZE_MAX)?,
+            stale_ok: false,
+        };
+        let answer: Option<BatchAnswer> = self.ask(&self.batch, &question).await?;
+        let pages = answer.map(|answer| answer.statements);
+        pages.filter(|pages| !pages.is_empty()).context("an answer without a statement")
+    }
+
+    /// A page; `None` when there is no such account.
+    async fn page(&self, id: AccountId, page_token: String) -> anyhow::Result<Option<PageAnswer>> {
+        let question = v1::ListPostingsRequest {
+            parent: id.to_string(),
+            page_size: i32::try_from(PAGE_SIZE_MAX)?,
+            page_token,
+            stale_ok: false,
+            ..v1::ListPostingsRequest::default()
+        };
+        self.ask(&self.postings, &question).await
+    }
+
+    /// A balance; `None` when there is no such account.
+    pub(super) async fn balance(&self, id: AccountId) -> anyhow::Result<Option<i64>> {
+        let question = v1::GetAccountRequest { name: id.to_string(), stale_ok: false };
+        let answer: Option<AccountAnswer> = self.ask(&self.account, &question).await?;
+        Ok(answer.map(|answer| answer.posted.map_or(0, |money| money.units_minor)))
+    }
+
+    /// An envelope; `None` when there is no such one.
+    pub(super) async fn envelope(&self, id: EnvelopeId) -> anyhow::Result<Option<v1::Envelope>> {
+        let question = v1::GetEnvelopeRequest { name: envelope_name(id), stale_ok: false };
+        self.ask(&self.envelope, &question).await
+    }
+
+    /// A charge; `None` when there is no such one.
+    pub(super) async fn charge(&self, name: &str) -> anyhow::Result<Option<v1::Charge>> {
+        let question = v1::GetChargeRequest { name: name.to_owned(), stale_ok: false };
+        self.ask(&self.charge, &question).await
+    }
+
+    /// An offer; `None` when there is no such one.
+    pub(super) async fn offer(&self, name: &str) -> anyhow::Result<Option<v1::Offer>> {
+        let question = v1::GetOfferRequest { name: name.to_owned(), stale_ok: false };
+        self.ask(&self.offer, &question).await
+    }
+
+    /// A repayment; `None` when there is no such one.
+    pub(super) async fn repayment(&self, name: &str) -> anyhow::Result<Option<v1::Repayment>> {
+        let question = v1::GetRepaymentRequest { name: name.to_owned(), stale_ok: false };
+        self.ask(&self.repayment, &question).await
+    }
+
+    /// A page of an account's events: those after one, or from the first on.
+    pub(super) async fn events(
+        &self,
+        id: AccountId,
+        after: String,
+    ) -> anyhow::Result<Vec<v1::Event>> {
+        let (parent, page_size) = (id.to_string(), i32::try_from(PAGE_SIZE_MAX)?);
+        let question = v1::ListEventsRequest {
+            parent,
+            after,
+            page_size,
+            stale_ok: false,
+            without_postings: false,
+        };
+        let answer: Option<v1::ListEventsResponse> = self.ask(&self.events, &question).await?;
+        Ok(answer.context("there is no such account")?.events)
+    }
+
+    /// The live audit of the whole cluster, through whoever leads each shard now.
+    pub(super) async fn audit(&self) -> anyhow::Result<v1::AuditResponse> {
+        let answer = self.ask(&self.audit, &v1::AuditRequest {}).await?;
+        answer.context("there is no audit")
+    }
+
+    /// Asks until somebody answers; a question that is refused is not asked again.
+    async fn ask<A: Message + Default>(
+        &self,
+        method: &MethodHead,
+        question: &impl Message,
+    ) -> anyhow::Result<Option<A>> {
+        let message = encoded(question);
+        let began = Instant::now();
+        loop {
+            let turn = self.next.get();
+            self.next.set(turn.wrapping_add(1));
+            let lane = turn.checked_rem(self.lanes.len()).and_then(|at| self.lanes.get(at));
+            let lane = lane.context("a connection")?;
+            let why = match lane.call(method, message.clone()).await {
+                Ok(answer) => return Ok(Some(A::decode(answer)?)),
+                Err(CallError::Status(status)) if status.code() == tonic::Code::NotFound => {
+                    return Ok(None);
+                }
+                Err(CallError::Status(status)) if is_refusal(status.code()) => {
+                    return Err(refused(&status).into());
+                }
+                Err(why) => why,
+            };
+            if began.elapsed() > self.patience.get() {
+                self.patience.set(Duration::ZERO);
+                bail!("nobody answers: {why}");
+            }
+            tokio::time::sleep(RECONNECT_AFTER).await;
+        }
+    }
+}
+
+/// A refusal in the catalogue's words.
+fn refused(status: &tonic::Status) -> Failure {
+    match Said::read(status) {
+        Said::Coded { entry, message, .. } => Failure::coded(entry.code, message),
+        Said::NotConnected { message } | Said::Foreign { message } => Failure::internal(message),
+    }
+}
+
+/// Whether asking again would be answered the same.
+pub(super) fn is_refusal(code: tonic::Code) -> bool {
+    matches!(
+        code,
+        tonic::Code::InvalidArgument
+            | tonic::Code::FailedPrecondition
+            | tonic::Code::PermissionDenied
+            | tonic::Code::Unauthenticated
+            | tonic::Code::Unimplemented
+    )
+}

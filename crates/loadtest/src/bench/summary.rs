@@ -1,0 +1,371 @@
+//! `summary.json`: a run in numbers.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use hdrhistogram::Histogram;
+use ledger::Currency;
+use serde::Serialize;
+
+use super::args::flag;
+use super::baseline::{Baseline, Comparison};
+use super::books::Conserved;
+use super::chaos::Struck;
+use super::plan::{Plan, Target, Until};
+use super::process::Usage;
+use super::rhythm::Part;
+use super::rush::Expiry;
+use super::stages::StageLatency;
+use super::steering::{self, Steered};
+use super::tally::{Slow, Tally, per_second};
+use super::watch::{Leader, Seen, ms};
+use app::output::{Paint, Show, money};
+use crate::verify::Verdict;
+
+/// The form of the document.
+const SCHEMA: u32 = 1;
+
+/// A run in numbers. Fields are added, never renamed.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Summary {
+    schema: u32,
+    workload: String,
+    seed: u64,
+    duration_s: f64,
+    /// For how long requests were to be made, unless their number was said.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    planned_s: Option<f64>,
+    nodes: Option<u8>,
+    shards: u16,
+    batch: usize,
+    connections: usize,
+    inflight: usize,
+    accounts: u32,
+    door: String,
+    keys: String,
+    hot_percent: u8,
+    /// `open` when requests began on time, `closed` when each answer made room for the next.
+    r#loop: &'static str,
+    rate: Option<u64>,
+    sync: Option<&'static str>,
+    /// How many requests were made; each ended as posted, rejected, not done or unknown.
+    requests: u64,
+    /// How many times one was sent and answered, or plainly not answered.
+    attempts: u64,
+    posted: u64,
+    rejected: BTreeMap<String, u64>,
+    failed: BTreeMap<String, u64>,
+    pub(super) retries: u64,
+    not_done: u64,
+    pub(super) unknown: u64,
+    pub(super) posted_per_s: u64,
+    pub(super) attempts_per_s: u64,
+    pub(super) latency_us: Latency,
+    /// The same of those that did not pay the merchant whom most pay.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    latency_us_beside: Option<Latency>,
+    /// The same of those that should have been sent while nothing was broken on purpose, and nobody waited because something had been; if ever
+    /// something was.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) latency_us_calm: Option<Latency>,
+    /// The parts of New Year's Eve, or those around midnight.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    phases: Vec<Phase>,
+    /// Where the time went, by the metrics of a cluster of the run's own.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    stages: Vec<StageLatency>,
+    /// Those that took longest, the slowest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    slowest: Vec<Slow>,
+    /// The longest time for which a shard answered nobody who waited.
+    pub(super) pause_max_us: u64,
+    /// How many envelopes were sent in a rush.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    envelopes: Option<u64>,
+    /// How often somebody looked at one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    views: Option<u64>,
+    /// How large their shares were: how many had so many tenths of an equal one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) share_sizes: Vec<u64>,
+    /// The same of as many that the bench has drawn itself, by the same rule.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) share_sizes_expected: Vec<u64>,
+    /// What became of the envelopes that were left to expire at the end of New Year's Eve.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) expiry: Option<Expiry>,
+    /// Where the money of the whole cluster was at the end, by currency.
+    pub(super) conservation: Vec<Conserved>,
+    /// How many checkouts, repayments or deeds ended in which way, once banks had said what they did.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    ended: BTreeMap<&'static str, u64>,
+    rss_bytes_max: BTreeMap<String, u64>,
+    disk_bytes: BTreeMap<String, u64>,
+    cpu_s: BTreeMap<String, f64>,
+    checkpoints: Option<u64>,
+    history_indexed: Option<u64>,
+    leaders: Vec<Leader>,
+    faults: Vec<Struck>,
+    /// The keys that a person pressed while it went on. `rate`, `planned_s` and the phases' rates are what was planned.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) steered: Vec<Steered>,
+    /// The run beside an earlier one, if one was named.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    baseline: Option<Comparison>,
+    pub(super) verdict: Verdict,
+    #[serde(skip)]
+    calm: Latency,
+}
+
+/// One part of a run that has several.
+#[derive(Clone, Debug, Serialize)]
+struct Phase {
+    name: &'static str,
+    /// When it began, in milliseconds after the beginning.
+    at_ms: u64,
+    /// Requests a second that should have been sent.
+    rate: u64,
+    /// Requests that had a final outcome.
+    ended: u64,
+    latency_us: Latency,
+}
+
+/// From when a request should have been sent to its final outcome, in microseconds.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(super) struct Latency {
+    pub(super) p50: u64,
+    pub(super) p90: u64,
+    pub(super) p99: u64,
+    pub(super) p999: u64,
+    pub(super) max: u64,
+}
+
+/// What the machine gave to a run, between the first request and the last outcome.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Cost {
+    /// What each process used.
+    pub(super) usage: BTreeMap<String, Usage>,
+    /// What each node's data takes on disk.
+    pub(super) disk_bytes: BTreeMap<String, u64>,
+}
+
+impl Cost {
+    /// What was used since an earlier look. The most memory is the most there ever was.
+    pub(super) fn since(mut self, before: &Self) -> Self {
+        for (name, usage) in &mut self.usage {
+            let earlier = before.usage.get(name).copied().unwrap_or_default();
+            usage.cpu_ms = usage.cpu_ms.saturating_sub(earlier.cpu_ms);
+        }
+        self
+    }
+}
+
+/// The loader's name among the processes.
+pub(super) const LOADER: &str = "bench";
+
+impl Summary {
+    /// A run in numbers; its verdict is given later.
+    pub(super) fn of(plan: &Plan, requests: u64, tally: &Tally, cost: &Cost, seen: &Seen) -> Self {
+        let spawned = match &plan.target {
+            Target::Spawn { nodes, .. } => Some(*nodes),
+            Target::Cluster { .. } => None,
+        };
+        let length = Duration::from_nanos(tally.ended_at);
+        let length_ms = u64::try_from(length.as_millis()).unwrap_or(u64::MAX);
+        let usage = |of: fn(&Usage) -> u64| {
+            cost.usage
+                .iter()
+                .map(|(name, usage)| (name.clone(), of(usage)))
+                .collect::<BTreeMap<_, _>>()
+        };
+        let mut rss_bytes_max = usage(|usage| usage.rss_max);
+        rss_bytes_max.remove(LOADER);
+        let cpu_s = usage(|usage| usage.cpu_ms).into_iter();
+        Self {
+            schema: SCHEMA,
+            workload: flag(&plan.workload),
+            seed: plan.seed,
+            duration_s: length.as_secs_f64(),
+            planned_s: match plan.until {
+                Until::Time(planned) => Some(planned.as_secs_f64()),
+                Until::Count(_) => None,
+            },
+            nodes: spawned,
+            shards: plan.shards,
+            batch: plan.batch,
+            connections: plan.connections,
+            inflight: plan.inflight,
+            accounts: plan.accounts,
+            door: flag(&plan.door),
+            keys: flag(&plan.keys),
+            hot_percent: plan.hot,
+            r#loop: if plan.is_open_loop() { "open" } else { "closed" },
+            rate: plan.rate,
+            // A cluster that we did not start syncs as it was told; nodes that we start sync every append.
+            sync: spawned.map(|_| "fdatasync"),
+            requests,
+            attempts: tally.attempts,
+            posted: tally.posted,
+            rejected: tally.rejected().clone(),
+            failed: tally.failed().clone(),
+            retries: tally.retries,
+            not_done: tally.not_done,
+            unknown: tally.unknown,
+            posted_per_s: per_second(tally.posted, length_ms),
+            attempts_per_s: per_second(tally.attempts, length_ms),
+            latency_us: Latency::of(&tally.latency),
+            latency_us_beside: (!tally.latency_beside.is_empty())
+                .then(|| Latency::of(&tally.latency_beside)),
+            pause_max_us: tally.pause_max_us,
+            slowest: tally.slowest.clone(),
+            phases: phases(plan, tally),
+            stages: seen.histograms.stages(),
+            rss_bytes_max,
+            disk_bytes: cost.disk_bytes.clone(),
+            cpu_s: cpu_s
+                .map(|(name, ms)| (name, Duration::from_millis(ms).as_secs_f64()))
+                .collect(),
+            checkpoints: spawned.map(|_| seen.checkpoints),
+            history_indexed: seen.history_indexed,
+            leaders: seen.leaders.clone(),
+            calm: Latency::of(&tally.latency_calm),
+            ..Self::default()
+        }
+    }
+
+    /// The summary of a rush: with how many envelopes were sent, and how often somebody looked at one.
+    pub(super) fn of_rush(mut self, envelopes: u64, views: u64) -> Self {
+        (self.envelopes, self.views) = (Some(envelopes), Some(views));
+        self
+    }
+
+    /// The summary of checkouts or repayments: with how they ended.
+    pub(super) fn of_flow(mut self, ended: BTreeMap<&'static str, u64>) -> Self {
+        self.ended = ended;
+        self
+    }
+
+    /// The summary with what went wrong on purpose, and with the verdict.
+    pub(super) fn with(mut self, faults: Vec<Struck>, verdict: Verdict) -> Self {
+        self.latency_us_calm = (!faults.is_empty()).then_some(self.calm);
+        self.faults = faults;
+        self.verdict = verdict;
+        self
+    }
+
+    /// p99 at midnight, in hundredths of what it was before, rounded up; `None` of a run that lacks either.
+    pub(super) fn midnight_p99_percent(&self) -> Option<u64> {
+        let p99 = |name| {
+            let phase = self.phases.iter().find(|phase| phase.name == name && phase.ended > 0)?;
+            Some(phase.latency_us.p99.max(1))
+        };
+        Some(p99("midnight")?.saturating_mul(100).div_ceil(p99("before")?))
+    }
+
+    /// The summary beside an earlier run's, if there is one.
+    pub(super) fn beside(mut self, earlier: Option<&Baseline>) -> serde_json::Result<Self> {
+        if let Some(earlier) = earlier {
+            self.baseline = Some(earlier.compare(&serde_json::to_value(&self)?));
+        }
+        Ok(self)
+    }
+}
+
+fn phases(plan: &Plan, tally: &Tally) -> Vec<Phase> {
+    let rhythm = plan.rhythm().filter(|rhythm| rhythm.parts().len() > 1);
+    let parts = rhythm.iter().flat_map(|rhythm| rhythm.parts()).zip(&tally.parts);
+    let phase = |(part, latency): (&Part, &Histogram<u64>)| Phase {
+        name: part.name,
+        at_ms: part.begins / 1_000_000,
+        rate: part.rate,
+        ended: latency.len(),
+        latency_us: Latency::of(latency),
+    };
+    parts.map(phase).collect()
+}
+
+impl Latency {
+    /// Of what was recorded.
+    pub(super) fn of(latency: &Histogram<u64>) -> Self {
+        let at = |quantile| latency.value_at_quantile(quantile);
+        Self { p50: at(0.5), p90: at(0.9), p99: at(0.99), p999: at(0.999), max: latency.max() }
+    }
+
+    /// For a person.
+    pub(super) fn text(&self) -> String {
+        let [p50, p90, p99, p999, max] =
+            [self.p50, self.p90, self.p99, self.p999, self.max].map(ms);
+        format!("p50 {p50}  p90 {p90}  p99 {p99}  p99.9 {p999}  max {max} ms")
+    }
+}
+
+impl Show for Summary {
+    fn text(&self, paint: Paint) -> String {
+        let mut lines = vec![
+            paint.bold(&format!("{} · {} loop · seed {}", self.workload, self.r#loop, self.seed)),
+            format!("posted     {:>12}  {:>9}/s", self.posted, self.posted_per_s),
+            format!("attempts   {:>12}  {:>9}/s", self.attempts, self.attempts_per_s),
+            format!("latency    {}", self.latency_us.text()),
+            format!("pause      {} ms at the most on any shard", ms(self.pause_max_us)),
+        ];
+        if let Some(beside) = self.latency_us_beside {
+            lines.push(format!("beside     {}", beside.text()));
+        }
+        if let Some(calm) = self.latency_us_calm {
+            lines.push(format!("calm       {}", calm.text()));
+        }
+        for Phase { name, rate, ended, latency_us, .. } in &self.phases {
+            lines.push(format!("{name:<10} {ended:>12}  {rate:>9}/s  {}", latency_us.text()));
+        }
+        if let (Some(envelopes), Some(views)) = (self.envelopes, self.views) {
+            lines.push(format!("envelopes  {envelopes:>12}  looked at {views} times"));
+        }
+        if let Some(Expiry { envelopes, claimed, refunded }) = self.expiry {
+            let [claimed, refunded] =
+                [claimed, refunded].map(|fen| money(fen.into(), Currency::CNY));
+            lines.push(format!(
+                "expired    {envelopes:>12}  {claimed} claimed, {refunded} left for their senders"
+            ));
+        }
+        if !self.ended.is_empty() {
+            let ended = self.ended.iter().map(|(how, count)| format!("{how} {count}"));
+            lines.push(format!("ended      {}", ended.collect::<Vec<_>>().join(", ")));
+        }
+        for (what, counts) in [("rejected", &self.rejected), ("failed", &self.failed)] {
+            let counts: Vec<String> =
+                counts.iter().map(|(code, count)| format!("{code} {count}")).collect();
+            if !counts.is_empty() {
+                lines.push(format!("{what:<10} {}", counts.join(", ")));
+            }
+        }
+        if self.unknown > 0 {
+            lines.push(format!("unknown    {:>12}", self.unknown));
+        }
+        let cpu = self.cpu_s.iter().map(|(name, seconds)| format!("{name} {seconds:.2} s"));
+        lines.push(format!("cpu        {}", cpu.collect::<Vec<_>>().join("  ")));
+        for fault in &self.faults {
+            let victims = fault
+                .victims
+                .iter()
+                .map(|victim| format!("{} (pid {})", victim.process, victim.pid));
+            let name = serde_json::to_string(&fault.fault).unwrap_or_default();
+            let victims = victims.collect::<Vec<_>>().join(", ");
+            lines.push(format!(
+                "fault      {} ms {}: {victims}",
+                fault.at_ms,
+                name.trim_matches('"')
+            ));
+        }
+        lines.extend(steering::line(&self.steered));
+        lines.extend(self.baseline.iter().flat_map(Comparison::lines));
+        for line in self.verdict.lines() {
+            let painted = match line.split_whitespace().next() {
+                Some("PASS" | "OK:") => paint.good(&line),
+                Some("FAIL" | "VIOLATED:" | "UNDECIDED:") => paint.bad(&line),
+                Some(_) | None => line,
+            };
+            lines.push(painted);
+        }
+        lines.join("\n")
+    }
+}

@@ -1,0 +1,185 @@
+//! What is looked at while a run goes on: once a second the counters, and how the nodes say they do.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::Serialize;
+use wire::proto::v1;
+
+use super::cluster::Cluster;
+use super::live::Live;
+use super::load::{Clock, SharedLoad};
+use super::stages::{self, Histograms};
+use super::status;
+use super::tally::{Second, per_second};
+use app::output::Screen;
+use crate::verify::Check;
+
+/// How often.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+
+/// What was seen.
+#[derive(Debug, Default)]
+pub(super) struct Seen {
+    /// Who led shard 0, from when on.
+    pub(super) leaders: Vec<Leader>,
+    /// Checkpoints that were finished while somebody looked, on all nodes together.
+    pub(super) checkpoints: u64,
+    /// Lines that the run has written to customers' statements, and that could be read when its clock stopped. Unknown
+    /// where nodes are killed or not ours, or a shard changed its leader.
+    pub(super) history_indexed: Option<u64>,
+    /// How far each node was whenever it answered.
+    pub(super) applied: Vec<Applied>,
+    /// The replicas of shard 0 at the last look, by node; `None` for one that did not answer.
+    pub(super) replicas: BTreeMap<u64, Option<Progress>>,
+    /// Who was killed or started again, and when, in milliseconds after the beginning.
+    pub(super) blows: Vec<(u64, String)>,
+    /// What audits found while the run went on, if any was made.
+    pub(super) audits: Option<Check>,
+    /// What nodes and gateway have measured themselves.
+    pub(super) histograms: Histograms,
+    /// Each replica's newest checkpoint, by node and its place among the node's answers.
+    newest: BTreeMap<(u64, usize), u64>,
+}
+
+/// A reign.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct Leader {
+    /// When it was first seen, in milliseconds after the beginning.
+    pub(super) at_ms: u64,
+    /// The node.
+    pub(super) node: u64,
+    /// Its term.
+    pub(super) term: u64,
+}
+
+/// How far a node was.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct Applied {
+    /// When, in milliseconds after the beginning.
+    at_ms: u64,
+    node: u64,
+    /// Entries that it had applied, of all its shards together.
+    entries: u64,
+}
+
+/// How far a replica is in its log.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Progress {
+    /// The last entry that it knows a majority holds.
+    pub(super) committed: u64,
+    /// The last that it has applied.
+    pub(super) applied: u64,
+}
+
+/// Ends a second every second, and says what it was like, until dropped: in a line of its own, or drawn over the last.
+pub(super) async fn seconds(
+    load: SharedLoad,
+    seen: &RefCell<Seen>,
+    screen: Screen,
+    mut live: Option<Live>,
+) {
+    let mut every = tokio::time::interval(LOOK_EVERY);
+    every.tick().await;
+    loop {
+        every.tick().await;
+        let mut load = load.borrow_mut();
+        let now_ms = load.clock.now_ms();
+        let second = load.tally.tick(now_ms);
+        let seen = seen.borrow();
+        let line = line(&second, load.open(), seen.leaders.last().map(|leader| leader.node));
+        match &mut live {
+            Some(live) => screen.draw(&live.draw(&load, &seen), &line),
+            None => screen.say(format_args!("{line}")),
+        }
+    }
+}
+
+/// One second in fixed columns.
+fn line(second: &Second, open: u64, leader: Option<u64>) -> String {
+    let rate = |count| per_second(count, second.length_ms);
+    let leader = leader.map_or(String::new(), |node| format!("  leader n{node}"));
+    format!(
+        "{:>4} s  posted {:>8}/s  attempts {:>8}/s  rejected {:>6}/s  failed {:>6}/s  \
+         p50 {:>8} ms  p99 {:>8} ms  open {open:>6}{leader}",
+        second.at_ms / 1_000,
+        rate(second.posted),
+        rate(second.attempts),
+        rate(second.rejected),
+        rate(second.failed),
+        ms(second.p50_us),
+        ms(second.p99_us),
+    )
+}
+
+/// Microseconds as milliseconds with one digit behind the point.
+pub(super) fn ms(micros: u64) -> String {
+    format!("{}.{}", micros / 1_000, micros % 1_000 / 100)
+}
+
+/// Asks the nodes every second, if they are the run's own, until dropped. A node that does not answer is asked again later.
+/// Their metrics cost them more, and are read only for somebody who looks on.
+pub(super) async fn nodes(
+    cluster: Option<&Cluster>,
+    shards: u16,
+    clock: Clock,
+    seen: &RefCell<Seen>,
+    is_live: bool,
+) {
+    let Some(cluster) = cluster else { return std::future::pending().await };
+    let shards: Vec<u16> = (0..shards).collect();
+    let mut every = tokio::time::interval(LOOK_EVERY);
+    loop {
+        every.tick().await;
+        for (node, address) in cluster.addresses() {
+            let statuses = status::ask(address, &shards).await.unwrap_or_default();
+            let mut seen = seen.borrow_mut();
+            seen.replicas.entry(*node).and_modify(|progress| *progress = None);
+            if !statuses.is_empty() {
+                let entries = statuses.iter().map(|(_, status)| status.applied_index).sum();
+                seen.applied.push(Applied { at_ms: clock.now_ms(), node: *node, entries });
+            }
+            for (shard, status) in &statuses {
+                if *shard == 0 {
+                    let (committed, applied) = (status.committed_index, status.applied_index);
+                    seen.replicas.insert(*node, Some(Progress { committed, applied }));
+                }
+                if *shard == 0 && status.leads {
+                    seen.leads(clock.now_ms(), *node, status.term);
+                }
+                seen.checkpoint((*node, usize::from(*shard)), status.checkpoint_index);
+            }
+        }
+        if is_live {
+            stages::read(Some(cluster), seen).await;
+        }
+    }
+}
+
+impl Seen {
+    /// An audit was made while the run went on.
+    pub(super) fn audited(&mut self, found: &v1::AuditResponse) {
+        let claim = "while money moved, the books added up at every audit";
+        let audits = self.audits.get_or_insert_with(|| Check::of(claim));
+        audits.looked_at(1);
+        if let Some(first) = found.discrepancies.first() {
+            audits.broken(|| format!("cut {}: {}", found.cut, first.detail));
+        }
+    }
+
+    fn leads(&mut self, at_ms: u64, node: u64, term: u64) {
+        // Two may believe that they lead; the later term is right.
+        if self.leaders.last().is_none_or(|last| last.term < term) {
+            self.leaders.push(Leader { at_ms, node, term });
+        }
+    }
+
+    fn checkpoint(&mut self, replica: (u64, usize), index: u64) {
+        let before = self.newest.insert(replica, index);
+        // What was there when we first looked was not made now; a node that restarted may have gone back to an older.
+        if before.is_some_and(|before| index > before) {
+            self.checkpoints = self.checkpoints.saturating_add(1);
+        }
+    }
+}

@@ -1,0 +1,292 @@
+//! `bench` and `verify` on real processes: nodes and a gateway that are killed while money moves.
+
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
+use std::time::{Duration, Instant};
+
+use serde_json::Value;
+
+/// As long as anything here may take on a machine that has other work.
+const PATIENCE: Duration = Duration::from_secs(120);
+
+fn paycore(home: &Path, args: &[&str]) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_paycore"));
+    // Nobody's settings but the defaults.
+    command.env("HOME", home).env_remove("XDG_CONFIG_HOME").env_remove("PAYCORE_CONTEXT");
+    // And nobody's browser.
+    command.env("BROWSER", home.join("no-browser"));
+    command.args(args);
+    command
+}
+
+fn run(home: &Path, args: &[&str]) -> Output {
+    paycore(home, args).output().expect("the binary runs")
+}
+
+fn errors(output: &Output) -> String {
+    String::from_utf8_lossy(&output.stderr).into_owned()
+}
+
+/// How much a check has looked at, by the first words of its claim.
+fn facts(summary: &Value, claim: &str) -> u64 {
+    let checks = summary.pointer("/verdict/checks").and_then(Value::as_array);
+    let found = checks.into_iter().flatten().find(|check| {
+        check.get("claim").and_then(Value::as_str).is_some_and(|its| its.starts_with(claim))
+    });
+    found.and_then(|check| check.get("facts")?.as_u64()).expect(claim)
+}
+
+#[test]
+fn a_leader_and_a_gateway_killed_under_load_lose_nothing() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let dir = out.to_str().unwrap();
+    let load = ["bench", "transfer-hot", "--spawn", "3", "--duration", "8s", "--accounts", "100"];
+    let rest =
+        ["--batch", "50", "--chaos", "leader-kill@1s,gateway-kill@5s", "--seed", "7", "--out", dir];
+    let output = run(home.path(), &[&load[..], &rest[..], &["-o", "json"]].concat());
+    assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(summary["verdict"]["ok"], true);
+    assert!(summary["posted"].as_u64().unwrap() > 100, "{summary}");
+    for fault in summary["faults"].as_array().unwrap() {
+        let victim = &fault["victims"][0];
+        assert!(
+            victim["new_pid"].is_u64() && victim["new_pid"] != victim["pid"],
+            "it bit: {fault}"
+        );
+    }
+    assert!(facts(&summary, "replicas at the same entry") <= 2, "two beside the first");
+    let leaders = summary["leaders"].as_array().unwrap();
+    assert!(leaders.len() > 1, "another node led: {leaders:?}");
+    for process in ["n1", "n2", "n3"] {
+        assert!(summary["rss_bytes_max"][process].as_u64().unwrap() > 0);
+        assert!(summary["disk_bytes"][process].as_u64().unwrap() > 0);
+    }
+    for process in ["bench", "gateway", "n1", "n2", "n3"] {
+        assert!(summary["cpu_s"][process].is_f64());
+    }
+    let stages = summary["stages"].as_array().unwrap();
+    let stages: Vec<&str> = stages.iter().map(|stage| stage["name"].as_str().unwrap()).collect();
+    assert_eq!(stages.join(" "), "gateway leader queue propose commit fsync apply reply");
+
+    let again = run(home.path(), &["verify", dir]);
+    assert_eq!(again.status.code(), Some(0), "{}", errors(&again));
+    let history = std::fs::read_to_string(out.join("history.jsonl")).unwrap();
+    let forged = history.replacen("\"type\":\"ok\"", "\"type\":\"fail\"", 1);
+    std::fs::write(out.join("history.jsonl"), forged).unwrap();
+    assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(1), "refused, and done");
+    std::fs::write(out.join("history.jsonl"), "no history").unwrap();
+    assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(255));
+}
+
+#[test]
+fn a_rush_for_envelopes_outlives_its_leader() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let dir = out.to_str().unwrap();
+    let load = ["bench", "envelope-rush", "--spawn", "3", "--shards", "2", "--duration", "8s"];
+    // So few shares that most come too late however slow the machine is.
+    let rush = ["--shares", "2", "--claims", "5", "--views", "2", "--accounts", "400"];
+    let rest = ["--connections", "8", "--chaos", "leader-kill@2s", "--out", dir, "-o", "json"];
+    let output = run(home.path(), &[&load[..], &rush[..], &rest[..]].concat());
+    assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let number = |value: &Value| value.as_u64().unwrap();
+    let (paid, late) = (number(&summary["posted"]), number(&summary["rejected"]["ENVELOPE_EMPTY"]));
+    assert!(paid > 100 && late > 2 * paid, "{summary}");
+    assert_eq!(number(&summary["requests"]), paid + late);
+    assert!(number(&summary["views"]) >= 2 * paid);
+    assert!(facts(&summary, "every change of an order is reported once") > 100);
+    let yuan = |place: &str| number(&summary["conservation"][0][place]);
+    assert!(yuan("orders") > 0, "envelopes are sent ahead of their claims: {summary}");
+    assert_eq!(yuan("customers") + yuan("orders") + yuan("under_way"), yuan("opening"));
+    let page = std::fs::read_to_string(out.join("report.html")).unwrap();
+    assert!(page.contains("\"share_sizes_expected\":[") && page.contains("\"applied\":[{"));
+    assert!(summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "it bit");
+
+    let again = run(home.path(), &["verify", dir]);
+    assert_eq!(again.status.code(), Some(0), "{}", errors(&again));
+    // Somebody was told that he got ten times as much as he did.
+    let history = std::fs::read_to_string(out.join("history.jsonl")).unwrap();
+    let told = history.find("\"type\":\"ok\"").unwrap();
+    let amount = told + history[told..].find("\"amount\":").unwrap();
+    let end = amount + history[amount..].find([',', '}']).unwrap();
+    let forged = format!("{}0{}", &history[..end], &history[end..]);
+    std::fs::write(out.join("history.jsonl"), forged).unwrap();
+    assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(1));
+}
+
+#[test]
+fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
+    let home = tempfile::tempdir().unwrap();
+    let number = |value: &Value| value.as_u64().unwrap();
+    for (workload, chaos) in [
+        ("checkout", "leader-kill@500ms,gateway-kill@4s"),
+        ("offer", "leader-kill@500ms"),
+        ("repayment", "leader-kill@500ms,bank-kill@3s"),
+    ] {
+        let out = home.path().join(workload);
+        let dir = out.to_str().unwrap();
+        let demo = ["demo", "--bench", workload, "--open", "--"];
+        let load = ["--shards", "2", "--count", "600", "--accounts", "100"];
+        let rest = ["--connections", "8", "--chaos", chaos, "--out", dir, "-o", "json"];
+        let output = run(home.path(), &[&demo[..], &load[..], &rest[..]].concat());
+        assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+        let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert!(errors(&output).contains(&format!("the report is {dir}/report.html")));
+        let ended = &summary["ended"];
+        let (done, refunded) = (number(&ended["done"]), number(&ended["refunded"]));
+        assert!(done + refunded == 600 && done > 400 && refunded > 10, "{summary}");
+        let events = if workload == "offer" { 1_800 } else { 1_200 };
+        assert!(facts(&summary, "every change of an order is reported once") >= events);
+        assert!(summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "it bit");
+        assert_eq!(facts(&summary, "what customers are owed is covered"), 1);
+        if workload == "checkout" {
+            assert_eq!(facts(&summary, "every charge is refunded as its customer was told"), 600);
+        }
+
+        assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(0));
+        // Somebody was told that his money was back, and it is not.
+        let history = std::fs::read_to_string(out.join("history.jsonl")).unwrap();
+        let forged = history.replacen("\"type\":\"ok\"", "\"type\":\"fail\"", 1);
+        std::fs::write(out.join("history.jsonl"), forged).unwrap();
+        assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(1));
+    }
+}
+
+#[test]
+fn all_that_is_done_with_a_wallet_is_judged_with_its_fees_and_limits() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("wallet");
+    let dir = out.to_str().unwrap();
+    let load = ["bench", "wallet", "--shards", "2", "--count", "500", "--accounts", "30"];
+    let faults = ["--connections", "8", "--chaos", "leader-kill@500ms"];
+    let output = run(home.path(), &[&load[..], &faults, &["--out", dir, "-o", "json"]].concat());
+    assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let kinds = "top_up withdrawal repayment repayment_by_card card_payment online static_code \
+        dynamic_code payment_code sharing payroll declined refused";
+    for kind in kinds.split(' ') {
+        assert!(summary["ended"][kind].as_u64() > Some(0), "{kind}: {summary}");
+    }
+    assert!(summary["conservation"][0]["fees"].as_i64() > Some(0), "{summary}");
+    assert_eq!(facts(&summary, "what counts against a customer's limits"), 30);
+    assert!(facts(&summary, "an account's events lead from its opening") > 1_000);
+
+    assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(0));
+    // The service has a fee more than anybody has paid.
+    let history = std::fs::read_to_string(out.join("history.jsonl")).unwrap();
+    let (before, after) = history.rsplit_once("\"fees\":").unwrap();
+    std::fs::write(out.join("history.jsonl"), format!("{before}\"fees\":1{after}")).unwrap();
+    assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(1));
+}
+
+#[test]
+fn a_ledger_that_gives_somebody_two_shares_is_found_out() {
+    let program = crate::support::BINARY;
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let mut command = Command::new(program);
+    command.env("HOME", home.path()).env("PAYCORE_PLANT", "second-share");
+    command.args(["bench", "envelope-rush", "--spawn", "1", "--count", "2000"]);
+    command.args(["--shares", "5", "--claims", "3", "--accounts", "100", "--out"]).arg(out);
+    let output = command.output().unwrap();
+    assert_eq!(output.status.code(), Some(1), "{}", errors(&output));
+}
+
+#[test]
+fn a_missed_objective_is_not_a_broken_promise() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let load = ["bench", "transfer-single", "--spawn", "1", "--count", "50", "--connections", "2"];
+    let rest = ["--accounts", "10", "--shards", "2", "--cross", "50%", "--slo", "p50<1us"];
+    let rest = [&rest[..], &["--out", out.to_str().unwrap()]].concat();
+    let output = run(home.path(), &[&load[..], &rest[..]].concat());
+    assert_eq!(output.status.code(), Some(99), "{}", errors(&output));
+    assert!(errors(&output).contains("p50<1us was asked for"));
+    let summary = std::fs::read_to_string(out.join("summary.json")).unwrap();
+    let summary: Value = serde_json::from_str(&summary).unwrap();
+    assert_eq!((&summary["posted"], &summary["history_indexed"]), (&50.into(), &100.into()));
+    let used = run(home.path(), &[&load[..], &rest[..]].concat());
+    assert_eq!(used.status.code(), Some(64), "a run's folder is used once");
+}
+
+#[test]
+fn calls_over_http_are_judged_like_all_others() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let load = ["bench", "transfer-single", "--spawn", "1", "--door", "http", "--connections", "8"];
+    let rest = ["--count", "500", "--accounts", "10", "--out", out.to_str().unwrap(), "-o", "json"];
+    let output = run(home.path(), &[&load[..], &rest[..]].concat());
+    assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!((&summary["posted"], &summary["door"]), (&500.into(), &"http".into()));
+    let two_at_once = run(home.path(), &[&load[..], &["--inflight", "2"]].concat());
+    assert_eq!(two_at_once.status.code(), Some(64), "{}", errors(&two_at_once));
+}
+
+#[test]
+fn what_the_bench_started_ends_with_it_however_it_ends() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let load =
+        ["bench", "transfer-uniform", "--spawn", "1", "--duration", "1h", "--accounts", "10"];
+    for signal in ["-KILL", "-TERM"] {
+        let dir = out.join(signal);
+        let mut bench = paycore(home.path(), &load)
+            .args(["--out", dir.to_str().unwrap()])
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap();
+        let children = wait_for("a node and a gateway", || {
+            let children = children_of(bench.id());
+            (children.len() == 2).then_some(children)
+        });
+        let killed = Command::new("kill").args([signal, &bench.id().to_string()]).status().unwrap();
+        assert!(killed.success());
+        bench.wait().unwrap();
+        wait_for("their end", || children.iter().all(|child| !is_alive(*child)).then_some(()));
+    }
+}
+
+fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+    let began = Instant::now();
+    loop {
+        if let Some(seen) = look() {
+            return seen;
+        }
+        assert!(began.elapsed() < PATIENCE, "{what} did not come");
+        std::thread::sleep(Duration::from_millis(10));
+    }
+}
+
+/// Processes whose parent has this id, and which are what they were started as.
+fn children_of(parent: u32) -> Vec<u32> {
+    let processes = std::fs::read_dir("/proc").expect("there is a /proc").flatten();
+    let ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
+    let is_child = |id: &u32| {
+        let field =
+            |name| status(*id)?.lines().find_map(|line| line.strip_prefix(name).map(str::to_owned));
+        field("PPid:").is_some_and(|ppid| ppid.trim() == parent.to_string())
+            && field("Name:").is_some_and(|name| name.trim() == "paycore")
+    };
+    ids.filter(is_child).collect()
+}
+
+/// A dead process whose new parent has not noticed yet is dead all the same.
+fn is_alive(id: u32) -> bool {
+    let state = status(id).and_then(|status| {
+        status
+            .lines()
+            .find_map(|line| line.strip_prefix("State:").map(|state| state.trim().to_owned()))
+    });
+    state.is_some_and(|state| !state.starts_with('Z') && !state.starts_with('X'))
+}
+
+fn status(id: u32) -> Option<String> {
+    std::fs::read_to_string(format!("/proc/{id}/status")).ok()
+}

@@ -1,0 +1,37 @@
+//! The binary from outside: real processes, real disks, the command line and the public APIs.
+
+mod architecture;
+mod audit;
+mod backup;
+mod bench;
+mod bench_cluster;
+mod callbacks;
+mod cards;
+mod charges;
+mod cli;
+mod cli_cluster;
+mod cluster_failpoints;
+mod deploy;
+mod directory;
+mod disks;
+mod envelopes;
+mod failpoints;
+mod http;
+mod operations;
+mod payments;
+mod processes;
+mod read_all;
+mod repayments;
+mod replays;
+mod risk;
+mod storage;
+mod tenants;
+mod tls;
+mod traces;
+mod watched;
+
+#[expect(dead_code, reason = "tests read the table, not each name")]
+#[path = "../../../server/src/admin/series.rs"]
+mod series;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,0 +1,128 @@
+//! A risk engine of its own process's making, asked over HTTP: what it says counts, and what the topology says when it says nothing.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    reason = "a test that cannot go on has failed"
+)]
+
+use crate::support;
+
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::{TcpListener, TcpStream};
+
+use client::{Currency, Money, Request};
+use serde_json::{Value, json};
+
+use crate::support::Cluster;
+use crate::support::bank::Bank;
+
+/// What the engine says to an amount; to 5 it says nothing.
+fn verdict(payment: &Value) -> Option<&'static str> {
+    match (payment["units_minor"].as_u64().unwrap(), payment["proof"].as_str()) {
+        (1, _) | (2, Some("face")) => Some("allow"),
+        (2, _) => Some("challenge"),
+        (3, _) => Some("deny"),
+        (4, _) => Some("hold"),
+        _ => None,
+    }
+}
+
+fn serve(stream: &TcpStream) {
+    let mut reader = BufReader::new(stream);
+    loop {
+        let (mut length, mut line) = (0, String::new());
+        loop {
+            line.clear();
+            if reader.read_line(&mut line).unwrap_or(0) == 0 {
+                return;
+            }
+            let line = line.trim_end().to_ascii_lowercase();
+            if line.is_empty() {
+                break;
+            }
+            if let Some(said) = line.strip_prefix("content-length: ") {
+                length = said.parse().unwrap();
+            }
+        }
+        let mut body = vec![0; length];
+        reader.read_exact(&mut body).unwrap();
+        let question: Value = serde_json::from_slice(&body).unwrap();
+        let payments = question["payments"].as_array().unwrap();
+        let Some(verdicts) = payments.iter().map(verdict).collect::<Option<Vec<_>>>() else {
+            continue;
+        };
+        let answer = json!({ "verdicts": verdicts }).to_string();
+        let length = answer.len();
+        let mut stream = stream;
+        write!(stream, "HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n{answer}").unwrap();
+    }
+}
+
+fn engine() -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}/judge", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for stream in listener.incoming().map_while(Result::ok) {
+            std::thread::spawn(move || serve(&stream));
+        }
+    });
+    url
+}
+
+fn cluster(otherwise: &str) -> Cluster {
+    let url = engine();
+    let cluster = Cluster::prepared("dev-1.toml", (1, 1), |cluster| {
+        let text = std::fs::read_to_string(cluster.topology()).unwrap();
+        let risk = format!("\n[risk]\nurl = \"{url}\"\notherwise = \"{otherwise}\"\n");
+        std::fs::write(cluster.topology(), text + &risk).unwrap();
+        Vec::new()
+    });
+    cluster.introduced();
+    cluster
+}
+
+#[test]
+fn what_passed_in_silence_says_so_after_a_restart() {
+    let mut cluster = cluster("allow");
+    let open = || cluster.json("account open --currency CNY --opening 1.00")["account"].take();
+    let (lin, wang) = (open(), open());
+    let (lin, wang) = (lin.as_str().unwrap(), wang.as_str().unwrap());
+    cluster.json(&format!("transfer {lin} {wang} 0.05 --currency CNY"));
+    cluster.kill_node(1);
+    cluster.start_node(1);
+    let events = support::until("the node is back", || {
+        let (code, events, _) = cluster.run(&format!("event list {lin}"));
+        (code == 0).then_some(events)
+    });
+    assert!(events.contains("risk.allowed_by_default transfers/"), "{events}");
+}
+
+#[test]
+fn payments_are_judged_before_they_are_made() {
+    let cluster = cluster("deny");
+    let Bank { client, runtime, .. } = Bank::open(&cluster.endpoint);
+    let yuan = |fen| Money::minor(fen, Currency::CNY).unwrap();
+    let open = |request| runtime.block_on(client.send(&request)).unwrap().account.unwrap();
+    let lin = open(Request::open_account(Currency::CNY).with_opening(yuan(1_000).amount));
+    let wang = open(Request::open_account(Currency::CNY));
+    let pay = |fen| Request::transfer(lin, wang, yuan(fen));
+    let code = |client: &client::Client, request: &Request| {
+        let answer = runtime.block_on(client.send(request));
+        answer.err().map(|why| why.code().unwrap().to_owned())
+    };
+    assert_eq!(code(&client, &pay(1)), None);
+    let challenged = pay(2);
+    assert_eq!(code(&client, &challenged).as_deref(), Some("RISK_CHALLENGED"));
+    assert_eq!(code(&client.clone().with_proof("face").unwrap(), &challenged), None);
+    assert_eq!(code(&client, &pay(3)).as_deref(), Some("RISK_DENIED"));
+    let soon = client.clone().with_timeout(std::time::Duration::from_secs(10));
+    assert_eq!(code(&soon, &pay(4)).as_deref(), Some("RISK_HELD"));
+    assert_eq!(code(&client, &pay(5)).as_deref(), Some("RISK_DENIED"), "nothing was said");
+    let posted = runtime.block_on(client.account(wang, client::Freshness::default()));
+    assert_eq!(posted.unwrap().posted, 3);
+    let (_, events, _) = cluster.run(&format!("event list {lin}"));
+    for waited in ["risk.challenged requests/", "risk.held requests/"] {
+        assert_eq!(events.matches(waited).count(), 1, "{events}");
+    }
+}

@@ -1,0 +1,19 @@
+//! The product rules on real ledgers, one module for each product.
+
+mod buckets;
+mod charges;
+mod customers;
+mod encoding;
+mod endpoints;
+mod envelopes;
+mod next_level;
+mod offers;
+mod payments;
+mod repayments;
+mod senders;
+mod unclaimed;
+mod worked_examples;
+
+mod cluster;
+#[path = "../../../ledger/tests/world/mod.rs"]
+mod world;

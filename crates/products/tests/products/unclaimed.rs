@@ -1,0 +1,97 @@
+//! Money that its receiver can never take is released by the operator exactly once, on any shard.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    reason = "a test that panics has said what it had to say"
+)]
+
+
+use crate::cluster::{Cluster, SHARDS, person};
+use ledger::unclaimed::Action;
+use ledger::{
+    AccountId, AccountKind, Amount, Authority, Command, Currency, EventPlace, FreezeScope, OrderId,
+    Rejection,
+};
+use products::{Happened, offer};
+
+const OPENING: u64 = 500;
+
+/// Asks, and delivers all mail that follows.
+fn ask(cluster: &mut Cluster, command: Command) -> Result<(), Rejection> {
+    let key = cluster.ask(command);
+    for from in (0..SHARDS).chain(0..SHARDS) {
+        (0..SHARDS).for_each(|to| cluster.carry(from, to));
+    }
+    cluster.outcomes[&key].map(drop)
+}
+
+/// Person 1 offers all he has to person 0, who accepts after something has happened.
+fn offered(happened: Command) -> Cluster {
+    let mut cluster = Cluster::new(OPENING);
+    let (sender, receiver) = (person(1), person(0));
+    let (amount, currency) = (Amount::from_minor(OPENING).unwrap(), Currency::CNY);
+    let order = OrderId::new(AccountKind::Offer, 1 << 16, receiver.slot());
+    let terms = offer::Terms { sender, receiver, amount }.encode();
+    for command in [
+        // Whoever has nothing can close.
+        Command::Transfer { debit: receiver, credit: person(4), amount, currency },
+        happened,
+        Command::Make { order, currency, terms, chance: [0; 32] },
+        Command::Transfer { debit: sender, credit: order.payee(), amount, currency },
+        Command::Act { order, action: offer::Action::Accept { receiver }.encode() },
+    ] {
+        ask(&mut cluster, command).unwrap();
+    }
+    cluster
+}
+
+fn listed(cluster: &Cluster) -> Vec<OrderId> {
+    cluster.shards[0].ledger.unclaimed(OrderId::from_u128(0)).map(|order| order.id).collect()
+}
+
+/// How often an account has heard that the money was kept, and that it was paid.
+fn heard(cluster: &mut Cluster, account: AccountId) -> [usize; 2] {
+    let events = cluster.at(account.to_u128()).events(account, EventPlace::default());
+    let amount = Amount::from_minor(OPENING).unwrap();
+    [Happened::UnclaimedKept { amount }, Happened::UnclaimedPaid { amount }].map(|wanted| {
+        events.iter().filter(|(_, event)| Happened::read(&event.what) == Some(wanted)).count()
+    })
+}
+
+fn release(cluster: &mut Cluster, order: OrderId, to: AccountId) -> Result<(), Rejection> {
+    ask(cluster, Command::Act { order, action: Action::Release(to).encode() })
+}
+
+#[test]
+fn money_for_a_closed_account_is_released_once() {
+    for heir in [person(3), person(2)] {
+        let mut cluster = offered(Command::Close { account: person(0) });
+        cluster.shards[0].checkpoint();
+        cluster.shards[0].restart(0);
+        let first = listed(&cluster)[0];
+        let own = AccountKind::Fees.system_id(Currency::CNY, first.slot());
+        for nobody in [person(9), own, first.payee()] {
+            assert_eq!(release(&mut cluster, first, nobody), Err(Rejection::AccountNotFound));
+        }
+        // Another shard refuses it, and it comes back under a new name.
+        release(&mut cluster, first, person(10)).unwrap();
+        let second = listed(&cluster)[0];
+        release(&mut cluster, second, heir).unwrap();
+        for order in [first, second] {
+            assert_eq!(release(&mut cluster, order, heir), Err(Rejection::OrderNotFound));
+        }
+        assert_eq!(cluster.at(heir.to_u128()).ledger.account(&heir).unwrap().posted, 1_000);
+        assert_eq!(listed(&cluster), []);
+        assert_eq!([person(0), heir].map(|who| heard(&mut cluster, who)), [[1, 0], [0, 1]]);
+    }
+}
+
+#[test]
+fn money_for_a_frozen_account_stays_its_own() {
+    let (account, scope, authority) = (person(0), FreezeScope::All, Authority::Judicial);
+    let mut cluster = offered(Command::Freeze { account, scope, authority });
+    let order = listed(&cluster)[0];
+    assert_eq!(release(&mut cluster, order, person(3)), Err(Rejection::UnclaimedStillOwed));
+    assert_eq!(heard(&mut cluster, account), [1, 0]);
+}

@@ -1,0 +1,48 @@
+//! What a shard's leader does outside the cluster: it asks banks, and sends events to endpoints.
+
+use std::sync::Arc;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use ledger::{AccountKind, Event, EventId, Order};
+use products::ExternalResult;
+use shard::Errands;
+
+use bank::Banks;
+use crate::webhooks::Sender;
+use app::config::Topology;
+use app::exit::Failure;
+
+/// Who runs a node's errands.
+#[derive(Clone, Debug)]
+struct Runner {
+    banks: Banks,
+    /// Nobody sends events, when absent.
+    sender: Option<Sender>,
+}
+
+/// Who runs a node's errands; nobody, where its cluster has neither banks nor callbacks.
+///
+/// # Errors
+/// When a secret cannot be read.
+pub(crate) fn errands(topology: &Topology) -> Result<Option<Arc<dyn Errands>>, Failure> {
+    let banks = Banks::new(&topology.banks, topology.directory())?;
+    let sender = topology.callbacks()?.map(Sender::new).transpose()?;
+    let has_any = !banks.is_empty() || sender.is_some();
+    Ok(has_any.then(|| Arc::new(Runner { banks, sender }) as Arc<dyn Errands>))
+}
+
+impl Errands for Runner {
+    fn run(&self, order: Order, events: Vec<(EventId, Event)>) -> BoxFuture<'static, Vec<ExternalResult>> {
+        let Self { banks, sender } = self.clone();
+        async move {
+            match sender {
+                Some(sender) if order.kind() == AccountKind::Endpoint => {
+                    sender.send(order, events).await
+                }
+                Some(_) | None => banks.run(&order).await,
+            }
+        }
+        .boxed()
+    }
+}

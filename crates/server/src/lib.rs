@@ -1,0 +1,18 @@
+//! The processes of a cluster: a node and a gateway, each with its admin port.
+//!
+//! This crate wires `consensus`, `shard` and `gateway` to a topology file and to the outside: banks, webhook receivers,
+//! the risk engine and the key file.
+
+mod admin;
+mod errands;
+pub mod gateway;
+mod keys;
+mod life;
+mod memory;
+pub mod node;
+mod risk;
+mod sockets;
+mod webhooks;
+
+pub use admin::{Ports, Supervisor};
+pub use sockets::Sockets;

@@ -1,0 +1,40 @@
+//! The places where a test build may crash the process or plant a bug.
+//!
+//! The crate above installs a hook that decides what happens. Without the feature `planted` there is no hook, and a
+//! failpoint compiles to nothing.
+
+/// A place in the storage code that a test can act on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Failpoint {
+    /// Planted bug: the log does not sync a frame.
+    SkipSync,
+    /// Planted bug: recovery takes corruption in the middle of the log for a torn end.
+    CutCorruptMiddle,
+    /// A received snapshot is in place, and `CURRENT` does not name it yet.
+    SnapshotInstalled,
+    /// `CURRENT` names the snapshot, and the caller has not been told.
+    SnapshotNamed,
+}
+
+#[cfg(feature = "planted")]
+static HOOK: std::sync::OnceLock<fn(Failpoint) -> bool> = std::sync::OnceLock::new();
+
+/// Sets the process's hook, once. It may end the process, and returns whether a planted bug is on.
+#[cfg(feature = "planted")]
+pub fn set_hook(hook: fn(Failpoint) -> bool) {
+    HOOK.get_or_init(|| hook);
+}
+
+impl Failpoint {
+    /// Calls the hook, and returns whether this planted bug is on.
+    #[cfg(feature = "planted")]
+    pub(crate) fn hit(self) -> bool {
+        HOOK.get().is_some_and(|hook| hook(self))
+    }
+
+    #[cfg(not(feature = "planted"))]
+    #[inline]
+    pub(crate) const fn hit(self) -> bool {
+        false
+    }
+}

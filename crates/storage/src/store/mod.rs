@@ -1,0 +1,87 @@
+//! The durable store below the ledger: checkpoints, what left memory, snapshots.
+//!
+//! It knows nothing of consensus or of money. Keys and values are bytes, a digest is a number the caller
+//! computed, and what the caller keeps beside a checkpoint is opaque.
+//!
+//! ```text
+//! Checkpoints ── CURRENT names ──▶ generations (the whole state, behind StateStore: sled, redb)
+//!      │                     └───▶ volumes     (what left memory, sorted, immutable; merged at leisure)
+//!      ├── Cold: look-ups and statements over all volumes, from any thread
+//!      └── Snapshot ─ chunks ─▶ Install: the same files, on another replica
+//! ```
+//!
+//! The idea: **nothing is ever changed in place.** A file is written once, synced, named by `CURRENT`,
+//! read, and one day no longer named and removed. So a crash can only leave rubbish beside a whole
+//! checkpoint, and every byte that is read is proven by a checksum that was named before it.
+//!
+//! All functions block, none starts a thread. Everything that can fail in a crash passes through
+//! [`Files`], where tests cut the power.
+
+mod aside;
+mod checkpoint_writer;
+mod checkpoints;
+mod cold;
+mod current;
+mod disk_store;
+mod encoding;
+mod error;
+mod file_store;
+mod files;
+mod install;
+mod memory;
+mod merging;
+mod pages;
+mod redb;
+mod scrub;
+mod sled;
+mod snapshot;
+mod spill;
+mod state_store;
+mod sums;
+mod sweep;
+mod volume;
+
+#[cfg(test)]
+#[allow(clippy::arithmetic_side_effects, reason = "tests count small things")]
+mod conformance;
+#[cfg(test)]
+#[allow(clippy::arithmetic_side_effects, reason = "tests count small things")]
+mod crash_tests;
+#[cfg(test)]
+#[allow(clippy::arithmetic_side_effects, reason = "tests count small things")]
+mod sample;
+#[allow(
+    clippy::arithmetic_side_effects,
+    clippy::indexing_slicing,
+    reason = "what it counts is small, and what it looks up is its own"
+)]
+mod sim_files;
+
+pub use checkpoint_writer::{CheckpointWriter, Summary};
+pub use checkpoints::{Checkpoints, Opened, Parts, PassedOver, Published};
+pub use cold::Cold;
+pub use current::{Checkpoint, META_LEN_MAX, PagesFacts, named};
+pub use disk_store::{Backend, DiskStore};
+pub use encoding::{seal, unseal};
+pub use error::ADVICE_NEWER;
+pub use error::StoreError;
+pub use file_store::FileStore;
+pub use files::read_through;
+pub use files::{Entry, FileReader, FileWriter, Files, Pace, RealFiles};
+pub use install::{Install, Wanted};
+pub use memory::MemoryStore;
+pub use pages::FRAME_HEAD_LEN;
+pub use pages::Pages;
+pub use redb::RedbStore;
+pub use sim_files::{Fault, Lost, SimFiles};
+pub use sled::SledStore;
+pub use snapshot::{CHUNK_LEN_MAX, Chunk, FileNumber, Offer, OfferedFile, Snapshot};
+pub use snapshot::{frame, frame_lens};
+pub use spill::Earlier;
+pub use state_store::{
+    BATCH_LEN_MAX, GenerationReader, GenerationWriter, PAGE_LEN_MAX, Page, StateStore,
+};
+pub use volume::{
+    FilterItem, FilterOf, Interval, Left, LogIndex, LogTimeMs, MadeMs, Range, RangeRev, Sought,
+    Stretch, Volume, VolumeFacts, VolumePlan, VolumeWriter, at_once,
+};
