@@ -5,15 +5,15 @@ use std::process::ExitCode;
 use clap::error::ErrorKind;
 use clap::{ColorChoice, CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use app::{Invocation, bare_screen};
+use app::config::Flag;
+use app::exit::{Failure, USAGE};
 use app::options::Global;
+use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, audit, balance, bill, card, charge, cluster, code, config, directory, envelope,
     event, hold, import, keys, log, lookup, multi_transfer, offer, password, pay, payroll,
     read_all, repayment, reverse, statement, tables, tenants, transfer, unclaimed,
 };
-use app::config::Flag;
-use app::exit::{Failure, USAGE};
 
 /// A payment core: accounts, and money between them, exactly once.
 #[derive(Debug, Parser)]
@@ -205,5 +205,7 @@ fn shown(error: &clap::Error) -> ExitCode {
     if was_asked_for { ExitCode::SUCCESS } else { ExitCode::from(USAGE) }
 }
 
+#[cfg(test)]
+mod released;
 #[cfg(test)]
 mod tests;

@@ -1,5 +1,19 @@
 //! The two release promises: programs written against a release keep working, and its data keeps opening.
 
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    clippy::arithmetic_side_effects,
+    reason = "a test that cannot go on has failed"
+)]
+
+mod cli_json;
+mod config_keys;
+mod http;
+mod metrics;
+mod pin_rules;
+mod pins;
+mod protos;
 mod sdk;
 
 #[path = "../support/mod.rs"]
