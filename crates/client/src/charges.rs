@@ -1,7 +1,6 @@
 //! Payments to merchants, as merchants and their customers see them.
 
 use ledger::{AccountId, Amount, Currency, Time};
-use uuid::Uuid;
 use wire::convert::{ChargeId, account_id, account_name, charge_id, charge_name};
 use wire::proto::v1;
 
@@ -164,7 +163,7 @@ impl ChargeRequest {
     }
 
     fn fresh(wanted: Wanted) -> Self {
-        Self { wanted }.with_key(Uuid::now_v7().to_string())
+        Self { wanted }.with_key(crate::new_key())
     }
 }
 

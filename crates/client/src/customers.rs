@@ -3,7 +3,6 @@
 use std::fmt;
 
 use ledger::{AccountId, Amount, Currency, Time};
-use uuid::Uuid;
 use wire::convert::{CardId, account_id, account_name, card_name, named_card};
 use wire::proto::v1;
 
@@ -32,7 +31,7 @@ impl NewCard {
     #[must_use]
     pub fn new(account: AccountId, bank: impl Into<String>, number: impl Into<String>) -> Self {
         let message = v1::BindCardRequest {
-            idempotency_key: Uuid::now_v7().to_string(),
+            idempotency_key: crate::new_key(),
             account: account_name(account),
             bank: bank.into(),
             number: number.into(),
@@ -246,7 +245,7 @@ impl CustomerRequest {
     }
 
     fn fresh(wanted: Wanted) -> Self {
-        Self { wanted }.with_key(Uuid::now_v7().to_string())
+        Self { wanted }.with_key(crate::new_key())
     }
 }
 

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use ledger::{AccountId, Amount, Currency, Time};
-use uuid::Uuid;
 use wire::convert::{CardId, EnvelopeId, account_id, account_name, envelope_id, envelope_name};
 use wire::proto::v1;
 
@@ -45,7 +44,7 @@ impl NewEnvelope {
             units_minor: i64::try_from(amount.minor()).unwrap_or(i64::MAX),
         });
         let message = v1::CreateEnvelopeRequest {
-            idempotency_key: Uuid::now_v7().to_string(),
+            idempotency_key: crate::new_key(),
             sender_account: account_name(sender),
             amount: Some(amount.into()),
             share_count,

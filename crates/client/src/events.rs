@@ -3,7 +3,6 @@
 use futures::{Stream, TryStreamExt};
 use ledger::{AccountId, Currency, EventFilter, EventId, Time};
 use tonic::Status;
-use uuid::Uuid;
 use wire::convert::{account_id, account_name};
 use wire::proto::v1;
 
@@ -142,7 +141,7 @@ impl EndpointRequest {
     }
 
     fn fresh(wanted: Wanted) -> Self {
-        Self { wanted }.with_key(Uuid::now_v7().to_string())
+        Self { wanted }.with_key(crate::new_key())
     }
 }
 

@@ -38,6 +38,7 @@ mod directory;
 mod envelopes;
 mod error;
 mod events;
+mod key;
 mod money;
 mod offers;
 mod passwords;
@@ -70,6 +71,7 @@ pub use error::Error;
 pub use events::{
     Delivery, Endpoint, EndpointRequest, EndpointSecret, EndpointState, Event, Retry,
 };
+pub use key::new_key;
 pub use ledger::{
     AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Currency, EventFilter, EventId,
     FreezeScope, HoldId, HoldState, IdError, Leg, Operation, Rejection, Side, TenantId, Time,

@@ -1,7 +1,6 @@
 //! Transfers that their receiver confirms, as their senders and receivers see them.
 
 use ledger::{AccountId, Currency, Time};
-use uuid::Uuid;
 use wire::convert::{OfferId, account_id, account_name, offer_id, offer_name};
 use wire::proto::v1;
 
@@ -23,7 +22,7 @@ impl NewOffer {
     #[must_use]
     pub fn new(sender: AccountId, receiver: AccountId, amount: Money) -> Self {
         let message = v1::CreateOfferRequest {
-            idempotency_key: Uuid::now_v7().to_string(),
+            idempotency_key: crate::new_key(),
             sender_account: account_name(sender),
             receiver_account: account_name(receiver),
             amount: Some(amount.into()),

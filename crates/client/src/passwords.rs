@@ -3,7 +3,6 @@
 use std::fmt;
 
 use ledger::AccountId;
-use uuid::Uuid;
 use wire::convert::account_name;
 use wire::proto::v1;
 
@@ -40,7 +39,7 @@ impl PasswordRequest {
     pub fn set(account: AccountId, old: Option<&str>, new: Option<&str>) -> Self {
         Self {
             wanted: Wanted::Set(v1::SetPasswordRequest {
-                idempotency_key: Uuid::now_v7().to_string(),
+                idempotency_key: crate::new_key(),
                 account: account_name(account),
                 old_password: old.unwrap_or_default().to_owned(),
                 new_password: new.unwrap_or_default().to_owned(),
@@ -53,7 +52,7 @@ impl PasswordRequest {
     pub fn check(account: AccountId, password: &str) -> Self {
         Self {
             wanted: Wanted::Check(v1::CheckPasswordRequest {
-                idempotency_key: Uuid::now_v7().to_string(),
+                idempotency_key: crate::new_key(),
                 account: account_name(account),
                 password: password.to_owned(),
             }),

@@ -1,7 +1,6 @@
 //! What customers pay: by name, by a code that they read, by one that they show, and from their cards.
 
 use ledger::{AccountId, Time};
-use uuid::Uuid;
 use wire::convert::{CardId, account_name};
 use wire::proto::v1;
 
@@ -21,7 +20,7 @@ impl NewPayment {
     #[must_use]
     pub fn new(payer: AccountId, payee: impl Into<String>, amount: Money) -> Self {
         let message = v1::PayRequest {
-            idempotency_key: Uuid::now_v7().to_string(),
+            idempotency_key: crate::new_key(),
             payer_account: account_name(payer),
             payee: payee.into(),
             amount: Some(amount.into()),

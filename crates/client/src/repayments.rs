@@ -1,7 +1,6 @@
 //! Credit-card repayments, as their payers see them.
 
 use ledger::{AccountId, Currency, EventId, Time};
-use uuid::Uuid;
 use wire::convert::{
     CardId, Portion, RepaymentId, account_id, account_name, read_portion, repayment_id,
     repayment_name, write_portion,
@@ -28,7 +27,7 @@ impl NewRepayment {
     #[must_use]
     pub fn new(payer: AccountId, card: impl Into<String>, amount: Money) -> Self {
         let message = v1::CreateRepaymentRequest {
-            idempotency_key: Uuid::now_v7().to_string(),
+            idempotency_key: crate::new_key(),
             payer_account: account_name(payer),
             card: card.into(),
             amount: Some(amount.into()),
@@ -256,7 +255,7 @@ impl Client {
     ) -> Result<Posted, Error> {
         let verdict = if has_paid { v1::BankVerdict::Paid } else { v1::BankVerdict::NotPaid };
         let message = v1::ResolveRepaymentRequest {
-            idempotency_key: Uuid::now_v7().to_string(),
+            idempotency_key: crate::new_key(),
             name: repayment_name(id),
             verdict: verdict.into(),
             is_funding,
@@ -280,7 +279,7 @@ impl Client {
         is_funding: bool,
     ) -> Result<Posted, Error> {
         let message = v1::WriteDownPaymentRequest {
-            idempotency_key: Uuid::now_v7().to_string(),
+            idempotency_key: crate::new_key(),
             bank: bank.to_owned(),
             reference: reference.to_owned(),
             amount: Some(amount.into()),
@@ -305,7 +304,7 @@ impl Client {
         is_funding: bool,
     ) -> Result<Posted, Error> {
         let message = v1::SettleBankDayRequest {
-            idempotency_key: Uuid::now_v7().to_string(),
+            idempotency_key: crate::new_key(),
             bank: bank.to_owned(),
             date: date.to_owned(),
             amount: Some(amount.into()),
@@ -330,7 +329,7 @@ impl Client {
         listed_minor: u64,
     ) -> Result<Posted, Error> {
         let message = v1::CorrectRepaymentRequest {
-            idempotency_key: Uuid::now_v7().to_string(),
+            idempotency_key: crate::new_key(),
             bank: bank.to_owned(),
             name: repayment_name(id),
             is_funding,

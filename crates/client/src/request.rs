@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use ledger::{AccountId, Amount, Authority, Currency, FreezeScope, HoldId, Leg, TransferId};
-use uuid::Uuid;
 use wire::convert::{
     EnvelopeId, OfferId, account_name, envelope_name, hold_name, offer_name, transfer_name,
 };
@@ -255,7 +254,7 @@ impl Request {
     }
 
     fn fresh(command: Command) -> Self {
-        Self { command }.with_key(Uuid::now_v7().to_string())
+        Self { command }.with_key(crate::new_key())
     }
 
     /// What is sent by itself.

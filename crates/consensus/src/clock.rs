@@ -16,7 +16,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::Instant;
 
 use ledger::Time;
 
@@ -64,29 +64,11 @@ impl Default for SystemClocks {
 
 impl TimeSource for SystemClocks {
     fn read(&self) -> Reading {
-        let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let wall_ms = u64::try_from(wall.as_millis()).unwrap_or(u64::MAX);
         Reading {
-            wall_ms: wall_ms.saturating_add_signed(wrong_by_ms()),
+            wall_ms: ::runtime::wall_ms(),
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
         }
     }
-}
-
-/// How far this machine's wall clock is made to be wrong: nothing, but in planted builds.
-#[cfg(not(feature = "planted"))]
-const fn wrong_by_ms() -> i64 {
-    0
-}
-
-/// How far this process's wall clock is made to be wrong, in milliseconds: what stands in the file that
-/// `PAYCORE_CLOCK_FILE` names, when there is one and a number stands in it. The kernel has one wall clock for all
-/// processes, so a test cannot set one node's.
-#[cfg(feature = "planted")]
-fn wrong_by_ms() -> i64 {
-    let file = std::env::var_os("PAYCORE_CLOCK_FILE");
-    let text = file.and_then(|file| std::fs::read_to_string(file).ok());
-    text.and_then(|text| text.trim().parse().ok()).unwrap_or(0)
 }
 
 /// What an operator should look at. None of these stops the node.

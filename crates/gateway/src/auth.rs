@@ -5,7 +5,7 @@
 //! which knows no other tenant's.
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use ledger::{Authority, Command, Directory, TenantId};
 use tokio::sync::watch;
@@ -103,7 +103,7 @@ impl Access {
     ) -> Result<Grant, Refusal> {
         let unknown = Refusal::Unauthenticated(CredentialFault::Unknown);
         let key: &KeyEntry = keyring.find(&mac).ok_or(unknown)?;
-        if !key.is_good_at(SystemTime::now()) {
+        if !key.is_good_at(runtime::wall_time()) {
             return Err(Refusal::Unauthenticated(CredentialFault::Expired));
         }
         let tenant = named.unwrap_or(key.tenant);

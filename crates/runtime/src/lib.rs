@@ -12,6 +12,7 @@ mod late;
 mod real;
 #[cfg(feature = "simulated")]
 pub mod simulated;
+mod wall;
 
 pub use late::Late;
 #[cfg(not(feature = "simulated"))]
@@ -22,3 +23,4 @@ pub use real::{
 pub use simulated::seam::{
     Instant, JoinHandle, random_between, sleep, sleep_until, spawn, timeout, timeout_at,
 };
+pub use wall::{wall_ms, wall_time};

@@ -59,7 +59,7 @@ pub use events::{EventPage, event};
 pub use names::{
     ChargeId, EnvelopeId, OfferId, RepaymentId, UnclaimedId, account_name, card_name, charge_name,
     counter_name, envelope_name, hold_name, key, offer_name, read_counter, repayment_name,
-    transfer_name,
+    transfer_name, untimed_key,
 };
 pub(crate) use names::{plain_account, put_transfer_name, timed_key};
 pub use offers::{new_offer, offer, offer_id};

@@ -1,9 +1,8 @@
 //! The directory's doors: the operator's, and a tenant's for its own aliases.
 
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
-use ledger::{Key, Time};
+use ledger::Time;
 use tonic::{Request, Response, Status};
 use wire::convert::{Behalf, Refusal, ToIntent, account_name, named_account, read_alias};
 use wire::proto::v1;
@@ -30,8 +29,7 @@ impl Doors {
         deadline: runtime::Instant,
     ) -> Result<v1::Table, Status> {
         self.follower.look(deadline).await?;
-        let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let now = Time(u64::try_from(since.as_millis()).unwrap_or(u64::MAX));
+        let now = Time(runtime::wall_ms());
         wire::convert::table(&self.follower.known(), asked, now, self.tariff).map_err(refused)
     }
 }
@@ -100,7 +98,7 @@ impl Directory for DirectoryDoors {
         let secret = ApiKey::random();
         let secret = secret.map_err(|_| status::failure(wire::Failure::Overloaded, None))?;
         let mac = keyring.mac(&secret);
-        let key = Key::from_uuid_v7(uuid::Uuid::now_v7().as_u128()).expect("a UUIDv7 is a key");
+        let key = wire::convert::untimed_key();
         let wanted = call.into_inner().api_key.unwrap_or_default();
         let intent = wire::convert::api_key_intent(&wanted, *mac.bytes(), key);
         self.doors.carry_out(intent, deadline).await?;

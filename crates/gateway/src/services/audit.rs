@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use ledger::{AccountId, CUT_MS_MAX, Command, Cut, Key, Request as Asked, TenantId};
+use ledger::{AccountId, CUT_MS_MAX, Command, Cut, Request as Asked, TenantId};
 use runtime::{Instant, sleep};
 use tonic::{Request, Response, Status};
 use wire::convert::{Intent, Refusal, audit, wanted_currency};
@@ -113,9 +113,8 @@ impl AdminDoors {
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let cut = u64::try_from(since.as_micros()).unwrap_or(u64::MAX);
         let books = AccountId::in_slot(0, self.router.shards().first_slot(0));
-        let key = Key::from_uuid_v7(uuid::Uuid::now_v7().as_u128());
         let request = Asked {
-            key: key.expect("a UUIDv7 is a key"),
+            key: wire::convert::untimed_key(),
             tenant: TenantId(0),
             command: command(books, cut),
         };

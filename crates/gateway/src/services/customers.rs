@@ -185,7 +185,8 @@ impl Doors {
         let asked = self.card_banks()?.bill(card.bank, card.token);
         let said = in_time(asked, caller.deadline).await;
         let CardBill { bill, currency } = said.known("name")?;
-        Ok(convert::bill(named, (bill, currency), &self.reads.known()))
+        let now = ledger::Time(runtime::wall_ms());
+        Ok(convert::bill(named, (bill, currency), &self.reads.known(), now))
     }
 }
 

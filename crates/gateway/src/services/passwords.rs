@@ -2,7 +2,6 @@
 //! password, and nothing keeps it.
 
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use argon2::{Algorithm, Argon2, Params, Version};
 use ledger::{AccountId, Rejection, TenantId};
@@ -102,7 +101,7 @@ impl Doors {
             old => old,
         };
         let new = made(new).await?;
-        self.ask_once(owner.changes(old, new, SystemTime::now()), caller).await
+        self.ask_once(owner.changes(old, new, runtime::wall_time()), caller).await
     }
 
     /// Says whether a payment password is right.
@@ -117,7 +116,7 @@ impl Doors {
         let whose = (owner.tenant, owner.account);
         let proof = passwords.proof(whose, password, caller.deadline).await;
         let proof = proof.map_err(|failure| status::failure(failure, None))?;
-        let checked = self.ask_once(owner.proves(proof, SystemTime::now()), caller).await;
+        let checked = self.ask_once(owner.proves(proof, runtime::wall_time()), caller).await;
         checked.map_err(|status| {
             let unknown = Rejection::OrderNotFound.code();
             let is_unknown =

@@ -1,8 +1,9 @@
 //! What customers pay: by name, by a code that they read, by one that they show, and from their cards.
 
+use std::time::Duration;
+
 use ledger::{AccountId, Rejection, TenantId, Time};
 use runtime::Instant;
-use std::time::{Duration, SystemTime};
 use tonic::Status;
 use wire::catalogue::Kind;
 use wire::convert::{
@@ -19,7 +20,7 @@ use crate::call::Caller;
 use crate::grpc::{Doors, refused};
 
 /// For how long a payment code is good.
-const CODE_GOOD: Duration = Duration::from_secs(60);
+const CODE_GOOD_MS: u64 = 60_000;
 
 const PAYERS: &str = "payers/";
 
@@ -88,9 +89,7 @@ impl Doors {
     ) -> Result<v1::PaymentCode, Status> {
         let behalf = grant.behalf();
         let payer = named_account("account", &asked.account, behalf).map_err(refused)?;
-        let until = SystemTime::now().checked_add(CODE_GOOD).unwrap_or(SystemTime::UNIX_EPOCH);
-        let until = until.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-        let until = Time(u64::try_from(until.as_millis()).unwrap_or(0));
+        let until = Time(runtime::wall_ms()).plus_ms(CODE_GOOD_MS);
         let code = self.payment_codes()?.write(behalf.tenant, payer, until);
         Ok(v1::PaymentCode { code, expire_time: Some(timestamp(until)) })
     }

@@ -1,7 +1,5 @@
 //! Credit-card repayments at the gRPC door.
 
-use std::time::SystemTime;
-
 use ledger::{Rejection, Time};
 use products::repayment::Bank;
 use runtime::Instant;
@@ -92,8 +90,7 @@ impl Doors {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
-        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        let now = Time(u64::try_from(now.as_millis()).unwrap_or(0));
+        let now = Time(runtime::wall_ms());
         let intent = bank_settlement(asked, &self.banks, now);
         self.carry_out(intent, caller).await
     }

@@ -1,7 +1,6 @@
 //! Customers and their cards: what a caller wrote → what the ledger is asked, and what it keeps → what a reader sees.
 
 use std::fmt;
-use std::time::SystemTime;
 
 use ledger::{AccountId, Amount, Command, Currency, Directory, Key, Order, TenantId, Time};
 use products::BusinessDate;
@@ -468,17 +467,15 @@ pub fn bill(
     (account, card): (AccountId, CardId),
     (bill, currency): (Bill, Currency),
     directory: &Directory,
+    now: Time,
 ) -> v1::CardBill {
-    let now = SystemTime::now();
-    let since = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    let log_time = Time(u64::try_from(since.as_millis()).unwrap_or(u64::MAX));
     v1::CardBill {
         name: card_name(account, card),
         amount: Some(money(currency, bill.full)),
         minimum: Some(money(currency, bill.minimum)),
         due_date: bill.due.to_string(),
-        fetch_time: Some(now.into()),
-        value_date: BankDays::value_date(directory, log_time).to_string(),
+        fetch_time: Some(super::timestamp(now)),
+        value_date: BankDays::value_date(directory, now).to_string(),
     }
 }
 

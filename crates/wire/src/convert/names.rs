@@ -39,6 +39,12 @@ pub fn key(text: &str) -> Result<Key, Refusal> {
     Ok(Key::from_digest(half(Sha256::digest(text.as_bytes()).as_ref())))
 }
 
+/// A fresh key for a request that paycore makes itself. It carries no time, so it is accepted whatever the cluster clock shows.
+#[must_use]
+pub fn untimed_key() -> Key {
+    Key::from_digest(Uuid::now_v7().into_bytes())
+}
+
 /// Reads an idempotency key that is a UUIDv7.
 pub(crate) fn timed_key(text: &[u8]) -> Option<Key> {
     let uuid = Uuid::try_parse_ascii(text).ok().filter(|_| matches!(text.len(), 32 | 36))?;

@@ -1,0 +1,30 @@
+//! Fresh idempotency keys.
+
+use std::sync::Mutex;
+use std::time::Duration;
+
+use uuid::{ContextV7, Timestamp, Uuid};
+
+/// Keeps the keys that this process makes within one millisecond in order.
+static SEQUENCE: Mutex<ContextV7> = Mutex::new(ContextV7::new());
+
+/// Makes an idempotency key: a UUIDv7 with the present time. Every request gets one this way unless it is given a key.
+#[must_use]
+pub fn new_key() -> String {
+    let now = Duration::from_millis(runtime::wall_ms());
+    Uuid::new_v7(Timestamp::from_unix(&SEQUENCE, now.as_secs(), now.subsec_nanos())).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_are_distinct_ordered_and_carry_the_wall_clock() {
+        let before = runtime::wall_ms();
+        let keys: Vec<String> = (0..1_000).map(|_| new_key()).collect();
+        assert!(keys.is_sorted_by(|one, next| one < next));
+        let made = wire::convert::key(&keys[0]).unwrap().time().unwrap();
+        assert!((before..=runtime::wall_ms()).contains(&made.0), "{made:?}");
+    }
+}
