@@ -65,6 +65,11 @@ pub(crate) async fn beat(desk: Arc<Desk>, link: Arc<Link>, mut stop: watch::Rece
 pub(crate) async fn tend(desk: Arc<Desk>, peers: Arc<Peers>, mut stop: watch::Receiver<bool>) {
     let mut alarm_before = None;
     while !*stop.borrow() {
+        if let Some(newest) =
+            desk.hosts().iter().filter_map(|host| host.shard.state.log_time()).max()
+        {
+            desk.clock.observe(newest);
+        }
         // Reading the clock is what settles it.
         let _now = desk.clock.now();
         let is_drained = *desk.is_drained.borrow();

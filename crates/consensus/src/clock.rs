@@ -9,7 +9,8 @@
 //!   the monotonic clock;
 //! - a node whose own clock is more than a second off the median does not lead;
 //! - a jump of the median by more than a minute (at start: by more than seven days from the log) is not followed until
-//!   an operator accepts it.
+//!   an operator accepts it. A cluster that was just restored from a backup follows a jump forward at once;
+//! - a node that missed the acceptance learns of it from the log: once log time has made the jump, waiting protects nothing.
 //!
 //! All clocks are kept as offsets to this machine's monotonic clock, so they are compared without asking when each was
 //! heard. [`Clock`] is a plain value: readings come in as numbers, nothing here looks at a clock.
@@ -94,6 +95,20 @@ pub enum ClockAlarm {
     },
 }
 
+/// A jump of the median that the cluster clock has not followed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Jump {
+    /// What the cluster clock shows.
+    pub from: Time,
+    /// What the machines' clocks show.
+    pub to: Time,
+}
+
+/// The machines' clocks no longer show the time that the operator confirmed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the machines' clocks have moved again")]
+pub struct OtherJump;
+
 /// Another node's clock, as last heard.
 #[derive(Clone, Copy, Debug)]
 struct Heard {
@@ -127,15 +142,32 @@ pub struct Clock {
     shown: Option<Shown>,
     /// Log time when the node started, until the first reading is judged by it.
     started_from: Option<Time>,
+    /// The node's state comes from a backup, and nothing has been logged since.
+    is_restored: bool,
     jump_accepted: bool,
+    /// The newest log time that this node has applied.
+    log_time: Time,
+    /// Log time has moved since the clock was last compared with the median.
+    log_has_moved: bool,
+    /// Where the last jump landed.
+    jumped_to: Time,
 }
 
 impl Clock {
     /// A clock for a cluster of `nodes`.
     #[must_use]
     pub fn new(nodes: usize) -> Self {
-        let (peers, shown, started_from) = (BTreeMap::new(), None, None);
-        Self { nodes, peers, shown, started_from, jump_accepted: false }
+        Self {
+            nodes,
+            peers: BTreeMap::new(),
+            shown: None,
+            started_from: None,
+            is_restored: false,
+            jump_accepted: false,
+            log_time: Time(0),
+            log_has_moved: false,
+            jumped_to: Time(0),
+        }
     }
 
     /// The cluster has grown or shrunk.
@@ -145,7 +177,29 @@ impl Clock {
 
     /// Tells the newest log time of a cluster that was there before: the first reading is judged by it.
     pub fn start_from(&mut self, log_time: Time) {
+        // A status request during the start has read the clock without knowing the log. That reading must not count.
+        self.shown = None;
         self.started_from = Some(log_time);
+        self.log_time = log_time;
+    }
+
+    /// As [`Self::start_from`], for the first start after a restore: the backup may be of any age.
+    pub fn start_from_backup(&mut self, log_time: Time) {
+        self.start_from(log_time);
+        self.is_restored = true;
+    }
+
+    /// Takes in the log time of one of this node's replicas.
+    pub fn observe(&mut self, log_time: Time) {
+        if log_time > self.log_time {
+            (self.log_time, self.log_has_moved) = (log_time, true);
+        }
+    }
+
+    /// Whether a group with this log time has yet to log the last jump. Its leader then proposes an empty batch.
+    #[must_use]
+    pub fn needs_stamp(&self, log_time: Time) -> bool {
+        log_time < self.jumped_to
     }
 
     /// Takes in another node's wall clock: read by it sometime within the `round_trip_ms` before `now`.
@@ -197,11 +251,34 @@ impl Clock {
             Verdict::Median { own_off_ms, .. } if own_off_ms > APART_MS_MAX => {
                 Some(ClockAlarm::Off { by_ms: own_off_ms })
             }
-            Verdict::Median { offset_ms, .. } => {
-                let by_ms = carried(self.shown?, reading).abs_diff(at(offset_ms, reading));
-                (by_ms > JUMP_MS_MAX).then_some(ClockAlarm::Jump { by_ms })
+            Verdict::Median { .. } => {
+                let Jump { from, to } = self.jump(reading)?;
+                Some(ClockAlarm::Jump { by_ms: from.0.abs_diff(to.0) })
             }
         }
+    }
+
+    /// The jump that waits for an operator, if there is one.
+    #[must_use]
+    pub fn jump(&self, reading: Reading) -> Option<Jump> {
+        let Verdict::Median { offset_ms, .. } = self.verdict(reading) else { return None };
+        let (from, to) = (carried(self.shown?, reading), at(offset_ms, reading));
+        (from.abs_diff(to) > JUMP_MS_MAX).then_some(Jump { from: Time(from), to: Time(to) })
+    }
+
+    /// Follows the waiting jump, provided that it leads to about `to`. Returns whether there was one.
+    ///
+    /// # Errors
+    /// When it leads elsewhere.
+    pub fn accept_jump_to(&mut self, to: Time, reading: Reading) -> Result<bool, OtherJump> {
+        self.now(reading);
+        let Some(jump) = self.jump(reading) else { return Ok(false) };
+        if jump.to.0.abs_diff(to.0) > JUMP_MS_MAX {
+            return Err(OtherJump);
+        }
+        self.accept_jump();
+        self.now(reading);
+        Ok(true)
     }
 
     /// Whether another node has answered a beat lately.
@@ -246,7 +323,9 @@ impl Clock {
     /// The first value: the median, unless that is absurdly far from what the log says.
     fn first(&mut self, target: u64) -> u64 {
         match self.started_from.take() {
-            Some(from) if from.0.abs_diff(target) > START_JUMP_MS_MAX => from.0,
+            Some(from) if from.0.abs_diff(target) > START_JUMP_MS_MAX => {
+                if self.is_restored && from.0 < target { self.land(target) } else { from.0 }
+            }
             Some(_) | None => target,
         }
     }
@@ -254,12 +333,32 @@ impl Clock {
     fn next(&mut self, shown: Shown, target: u64, reading: Reading) -> u64 {
         // The operator's word is good for the jump he saw, not for a later one.
         let is_accepted = std::mem::take(&mut self.jump_accepted);
+        let log_has_moved = std::mem::take(&mut self.log_has_moved);
         let carried = carried(shown, reading);
         if carried.abs_diff(target) > JUMP_MS_MAX {
-            return if is_accepted { target } else { carried };
+            let log_has_jumped =
+                log_has_moved && self.log_time.0 > carried.saturating_add(JUMP_MS_MAX);
+            return match (is_accepted, log_has_jumped) {
+                (true, _) => self.land(target),
+                (false, true) => self.follow_log(target),
+                (false, false) => carried,
+            };
         }
         let elapsed = reading.uptime_ms.saturating_sub(shown.uptime_ms);
         target.clamp(shown.time_ms, carried.saturating_add(elapsed))
+    }
+
+    /// Another node has logged a jump. This node goes as far forward as it would if it were started now.
+    fn follow_log(&mut self, target: u64) -> u64 {
+        let logged = self.log_time.0;
+        let is_near = logged <= target.saturating_add(JUMP_MS_MAX)
+            && target <= logged.saturating_add(START_JUMP_MS_MAX);
+        if is_near { self.land(target) } else { logged }
+    }
+
+    fn land(&mut self, target: u64) -> u64 {
+        self.jumped_to = Time(target);
+        target
     }
 }
 
@@ -330,14 +429,40 @@ impl ClusterClock {
         self.clock().has_heard(peer, reading)
     }
 
-    /// An operator says that the clocks are right after a jump.
-    pub fn accept_jump(&self) {
-        self.clock().accept_jump();
+    /// The jump that waits for an operator, if there is one.
+    #[must_use]
+    pub fn jump(&self) -> Option<Jump> {
+        let reading = self.source.read();
+        self.clock().jump(reading)
     }
 
-    /// Tells the newest log time on this node's disk, before anybody asks for the time.
-    pub(crate) fn start_from(&self, log_time: Time) {
-        self.clock().start_from(log_time);
+    /// See [`Clock::accept_jump_to`].
+    ///
+    /// # Errors
+    /// When the jump leads elsewhere.
+    pub fn accept_jump_to(&self, to: Time) -> Result<bool, OtherJump> {
+        let reading = self.source.read();
+        self.clock().accept_jump_to(to, reading)
+    }
+
+    /// Takes in the log time of one of this node's replicas.
+    pub fn observe(&self, log_time: Time) {
+        self.clock().observe(log_time);
+    }
+
+    /// Whether the leader of a group with this log time should propose an empty batch to bring it up to the clock.
+    #[must_use]
+    pub fn needs_stamp(&self, log_time: Time) -> bool {
+        self.clock().needs_stamp(log_time)
+    }
+
+    /// Tells the newest log time on this node's disk, and whether that disk was just restored from a backup.
+    pub(crate) fn start_from(&self, log_time: Time, is_restored: bool) {
+        if is_restored {
+            self.clock().start_from_backup(log_time);
+        } else {
+            self.clock().start_from(log_time);
+        }
     }
 
     /// The cluster has grown or shrunk.

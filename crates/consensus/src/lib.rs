@@ -66,7 +66,9 @@ mod transport;
 mod witness;
 
 pub use checkpoint::CheckpointOptions;
-pub use clock::{Clock, ClockAlarm, ClusterClock, Reading, SystemClocks, TimeSource};
+pub use clock::{
+    Clock, ClockAlarm, ClusterClock, Jump, OtherJump, Reading, SystemClocks, TimeSource,
+};
 pub use config::{NodeConfig, ScrubOptions, SpaceOptions, StoreKind, Timing};
 pub use leadership::Leadership;
 pub use mail::{Mail, MailError, Mailbox};

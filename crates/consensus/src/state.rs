@@ -79,6 +79,11 @@ impl State {
         self.ledger.lock().expect("a ledger that panicked stops the node")
     }
 
+    /// The ledger's log time; nothing when the ledger has panicked.
+    pub(crate) fn log_time(&self) -> Option<ledger::Time> {
+        self.ledger.lock().ok().map(|ledger| ledger.now())
+    }
+
     pub(crate) fn mark(&self) -> Option<Mark> {
         self.mark.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }

@@ -20,7 +20,9 @@ pub enum Failure {
     #[error("the shard's disks are nearly full")]
     DiskFull,
     /// No log holds the request. Set the clock of whoever makes the keys.
-    #[error("the key's time is more than 10 minutes ahead of the cluster's clock")]
+    #[error(
+        "the key's time is more than 10 minutes ahead of the cluster's clock; if the cluster's clock is behind, an operator runs `paycore cluster accept-clock`"
+    )]
     KeyFromFuture,
     /// No log holds the request. Operators: compare the digests of the shard's replicas.
     #[error("the shard's replicas differ, and it has stopped writing")]

@@ -145,3 +145,72 @@ fn of_two_halves_nobody_can_say_which_is_wrong() {
     clock.heard(5, reading(10_000, 3).wall_ms, 0, now);
     assert!(clock.now(now).0.abs_diff(now.wall_ms) <= 5 && clock.may_lead(now));
 }
+
+/// A node of its own that starts with a log `slept_ms` old.
+fn after_sleeping(slept_ms: u64) -> (Clock, Reading) {
+    let now = reading(1_000, 0);
+    let mut clock = Clock::new(1);
+    clock.start_from(Time(now.wall_ms - slept_ms));
+    (clock, now)
+}
+
+#[test]
+fn an_operator_accepts_only_the_jump_that_was_shown() {
+    let (mut clock, now) = after_sleeping(30 * DAY_MS);
+    let (old, present) = (Time(now.wall_ms - 30 * DAY_MS), Time(now.wall_ms));
+    assert_eq!(clock.accept_jump_to(present.minus_ms(DAY_MS), now), Err(OtherJump));
+    assert_eq!(clock.jump(now), Some(Jump { from: old, to: present }));
+    assert!(!clock.needs_stamp(old));
+
+    assert_eq!(clock.accept_jump_to(present.minus_ms(5_000), now), Ok(true));
+    assert_eq!((clock.now(now), clock.jump(now)), (present, None));
+    assert!(clock.needs_stamp(old) && !clock.needs_stamp(present));
+
+    assert_eq!(clock.accept_jump_to(present, now), Ok(false));
+    let jumped_again = reading(2_000, DAY_MS as i64);
+    assert_eq!(clock.now(jumped_again), present.plus_ms(1_000), "a repeat accepts no later jump");
+}
+
+#[test]
+fn a_node_that_missed_the_acceptance_follows_the_log() {
+    let (mut clock, now) = after_sleeping(30 * DAY_MS);
+    let old = clock.now(now);
+    clock.observe(old.plus_ms(500));
+    assert_eq!(clock.now(now), old, "the others are still waiting too");
+    clock.observe(old.plus_ms(DAY_MS));
+    assert_eq!(clock.now(now), old.plus_ms(DAY_MS), "no further than the log vouches for");
+    assert!(clock.jump(now).is_some());
+    clock.observe(Time(now.wall_ms - 600_000));
+    assert_eq!((clock.now(now).0, clock.alarm(now)), (now.wall_ms, None));
+}
+
+#[test]
+fn log_time_that_was_ahead_all_along_accepts_no_jump() {
+    let now = reading(1_000, 0);
+    let mut clock = Clock::new(1);
+    clock.start_from(Time(now.wall_ms + DAY_MS));
+    assert_eq!(clock.now(now).0, now.wall_ms);
+    clock.observe(Time(now.wall_ms + DAY_MS));
+    assert_eq!(clock.now(reading(1_000, 2 * DAY_MS as i64)).0, now.wall_ms);
+}
+
+#[test]
+fn a_restored_cluster_starts_at_the_present_but_never_goes_back_by_itself() {
+    let now = reading(1_000, 0);
+    let (old, future) = (Time(now.wall_ms - 400 * DAY_MS), Time(now.wall_ms + 400 * DAY_MS));
+    for (backup, shown) in [(old, Time(now.wall_ms)), (future, future)] {
+        let mut clock = Clock::new(1);
+        clock.start_from_backup(backup);
+        assert_eq!(clock.now(now), shown);
+        assert_eq!(clock.needs_stamp(backup), backup == old);
+    }
+}
+
+#[test]
+fn a_reading_before_the_log_is_known_settles_nothing() {
+    let now = reading(1_000, 0);
+    let mut clock = Clock::new(1);
+    clock.now(now);
+    clock.start_from(Time(now.wall_ms - 30 * DAY_MS));
+    assert_eq!(clock.now(now).0, now.wall_ms - 30 * DAY_MS);
+}

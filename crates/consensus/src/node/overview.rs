@@ -1,7 +1,7 @@
 //! How a node does, for those who operate it.
 
 use super::Node;
-use crate::clock::ClockAlarm;
+use crate::clock::{ClockAlarm, Jump};
 use crate::raft::DiskId;
 use crate::space;
 use crate::transport::Lane;
@@ -23,6 +23,8 @@ pub struct Overview {
     pub clock_ms: u64,
     /// What is wrong with the clocks, if anything.
     pub clock_alarm: Option<ClockAlarm>,
+    /// The jump of the clocks that waits for an operator, if there is one.
+    pub clock_jump: Option<Jump>,
     /// Bytes free on its disk; nothing when the disk does not say.
     pub free_bytes: Option<u64>,
     /// Bytes of its disk.
@@ -62,6 +64,7 @@ impl Node {
             is_restarting: self.is_restarting(),
             clock_ms: site.clock.now().0,
             clock_alarm: site.clock.alarm(),
+            clock_jump: site.clock.jump(),
             free_bytes: space.map(|space| space.free_bytes),
             total_bytes: space.map(|space| space.total_bytes),
             peers: peers.collect(),

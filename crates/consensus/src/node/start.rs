@@ -68,6 +68,7 @@ impl Node {
         let is_new = site.log.groups().is_empty() && site.peers.roster.is_settled();
         site.recollect(is_new).await?;
         let mut groups = Vec::new();
+        let mut is_restored = true;
         for (log, shard) in site.take_found().into_values() {
             let group = shard.number;
             let rebuild = Rebuild::of(&log, &shard);
@@ -76,12 +77,15 @@ impl Node {
                 site.begin_rebuild(rebuild);
                 continue;
             }
+            // A restored group begins in term 0, and its first leader ends that term.
+            is_restored = is_restored
+                && log.last_log_id().await.is_ok_and(|last| last.map(codec::term) == Some(0));
             let raft = Box::pin(site.build_group(log.clone(), shard.clone())).await?;
             groups.push((raft, log, shard));
         }
         let log_time = groups.iter().map(|(_, _, shard)| shard.state.ledger().now()).max();
         if let Some(log_time) = log_time.filter(|time| *time > Time(0)) {
-            site.clock.start_from(log_time);
+            site.clock.start_from(log_time, is_restored);
         }
         for (raft, log, shard) in groups {
             site.run_group(raft, log, shard);
