@@ -20,6 +20,7 @@ const PACKAGES: [(&[&str], &str); 2] = [
             "paycore/v1/bills.proto",
             "paycore/v1/admin.proto",
             "paycore/v1/directory.proto",
+            "paycore/v1/clock.proto",
         ],
         "public.bin",
     ),

@@ -13,7 +13,7 @@ use wire::proto::v1::request::Command;
 use wire::status;
 
 use crate::credentials::{
-    AdminDoor, BillsDoor, ChargesDoor, Credentials, CustomersDoor, DirectoryDoor, Door,
+    AdminDoor, BillsDoor, ChargesDoor, ClockApi, Credentials, CustomersDoor, DirectoryDoor, Door,
     EnvelopesDoor, EventsDoor, OffersDoor, RepaymentsDoor,
 };
 use crate::error::Error;
@@ -248,6 +248,10 @@ impl Client {
 
     pub(crate) fn directory_door(&self) -> DirectoryDoor {
         self.credentials.directory_over(self.channel.clone())
+    }
+
+    pub(crate) fn clock_api(&self) -> ClockApi {
+        self.credentials.clock_over(self.channel.clone())
     }
 
     pub(crate) fn inner(&self) -> Door {

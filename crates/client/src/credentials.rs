@@ -11,6 +11,7 @@ use wire::limits::MESSAGE_BYTES_MAX;
 use wire::proto::v1::admin_client::AdminClient;
 use wire::proto::v1::bills_client::BillsClient;
 use wire::proto::v1::charges_client::ChargesClient;
+use wire::proto::v1::clock_client::ClockClient;
 use wire::proto::v1::customers_client::CustomersClient;
 use wire::proto::v1::directory_client::DirectoryClient;
 use wire::proto::v1::envelopes_client::EnvelopesClient;
@@ -51,6 +52,9 @@ pub(crate) type BillsDoor = BillsClient<InterceptedService<Channel, Credentials>
 
 /// The events' door.
 pub(crate) type EventsDoor = EventsClient<InterceptedService<Channel, Credentials>>;
+
+/// The clock service.
+pub(crate) type ClockApi = ClockClient<InterceptedService<Channel, Credentials>>;
 
 /// What a client shows with every call. The key is marked as sensitive: nothing writes it into a log.
 #[derive(Clone, Debug, Default)]
@@ -123,6 +127,11 @@ impl Credentials {
     /// The events' door there.
     pub(crate) fn events_over(&self, channel: Channel) -> EventsDoor {
         EventsClient::with_interceptor(channel, self.clone())
+    }
+
+    /// The clock service there.
+    pub(crate) fn clock_over(&self, channel: Channel) -> ClockApi {
+        ClockClient::with_interceptor(channel, self.clone())
     }
 
     /// The directory's door there.

@@ -31,6 +31,7 @@ mod bills;
 mod buckets;
 mod charges;
 mod client;
+mod clock;
 mod credentials;
 mod customers;
 mod dial;
@@ -61,6 +62,7 @@ pub use bills::{BillKind, BillPart, Summary as StatementSummary, SummaryLine};
 pub use buckets::{Bucket, PendingBalance};
 pub use charges::{Charge, ChargeRequest, ChargeState};
 pub use client::Client;
+pub use clock::ClockReading;
 pub use customers::{
     Autopay, AutopayEnd, Card, CardBill, Customer, CustomerRequest, Identity, NewCard, Part,
     Schedule,

@@ -14,12 +14,18 @@
 //!
 //! All clocks are kept as offsets to this machine's monotonic clock, so they are compared without asking when each was
 //! heard. [`Clock`] is a plain value: readings come in as numbers, nothing here looks at a clock.
+//!
+//! A cluster that was created with a test clock stamps with that instead (`test_clock`).
+
+mod test_clock;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use ledger::Time;
+
+use self::test_clock::TestClock;
 
 /// How far two clocks may be apart before one of them counts as wrong.
 const APART_MS_MAX: u64 = 1_000;
@@ -386,20 +392,42 @@ fn middle(sorted: &[i64]) -> (i64, i64) {
 pub struct ClusterClock {
     source: Arc<dyn TimeSource>,
     clock: Mutex<Clock>,
+    /// Replaces the time of `clock`, which then only decides whether this node may lead.
+    test_clock: Option<Mutex<TestClock>>,
 }
 
 impl ClusterClock {
     /// A clock that reads this source.
     #[must_use]
     pub fn new(source: Arc<dyn TimeSource>, clock: Clock) -> Self {
-        Self { source, clock: Mutex::new(clock) }
+        Self { source, clock: Mutex::new(clock), test_clock: None }
+    }
+
+    /// The same with a test clock that starts at `start`, if that is given.
+    pub(crate) fn with_test_clock(self, start: Option<Time>) -> Self {
+        let test_clock = start.map(|start| Mutex::new(TestClock::new(start, self.source.read())));
+        Self { test_clock, ..self }
+    }
+
+    /// Whether the cluster has a test clock.
+    #[must_use]
+    pub const fn is_test_clock(&self) -> bool {
+        self.test_clock.is_some()
+    }
+
+    /// Moves a test clock forward to `to`. The real clock does not move.
+    pub fn advance_to(&self, to: Time) {
+        if let Some(mut test_clock) = self.test_clock() {
+            test_clock.advance_to(to, self.source.read());
+        }
     }
 
     /// The cluster's time: what a leader stamps with.
     #[must_use]
     pub fn now(&self) -> Time {
         let reading = self.source.read();
-        self.clock().now(reading)
+        let real = self.clock().now(reading);
+        self.test_clock().map_or(real, |test_clock| test_clock.now(reading))
     }
 
     /// This machine's own clocks.
@@ -419,7 +447,8 @@ impl ClusterClock {
     #[must_use]
     pub fn alarm(&self) -> Option<ClockAlarm> {
         let reading = self.source.read();
-        self.clock().alarm(reading)
+        let alarm = self.clock().alarm(reading);
+        alarm.filter(|alarm| !(self.is_test_clock() && matches!(alarm, ClockAlarm::Jump { .. })))
     }
 
     /// Whether another node has answered a beat lately.
@@ -433,7 +462,7 @@ impl ClusterClock {
     #[must_use]
     pub fn jump(&self) -> Option<Jump> {
         let reading = self.source.read();
-        self.clock().jump(reading)
+        self.clock().jump(reading).filter(|_| !self.is_test_clock())
     }
 
     /// See [`Clock::accept_jump_to`].
@@ -447,18 +476,26 @@ impl ClusterClock {
 
     /// Takes in the log time of one of this node's replicas.
     pub fn observe(&self, log_time: Time) {
-        self.clock().observe(log_time);
+        match self.test_clock() {
+            Some(mut test_clock) => test_clock.observe(log_time, self.source.read()),
+            None => self.clock().observe(log_time),
+        }
     }
 
     /// Whether the leader of a group with this log time should propose an empty batch to bring it up to the clock.
     #[must_use]
     pub fn needs_stamp(&self, log_time: Time) -> bool {
-        self.clock().needs_stamp(log_time)
+        match self.test_clock() {
+            Some(test_clock) => test_clock.needs_stamp(log_time, self.source.read()),
+            None => self.clock().needs_stamp(log_time),
+        }
     }
 
     /// Tells the newest log time on this node's disk, and whether that disk was just restored from a backup.
     pub(crate) fn start_from(&self, log_time: Time, is_restored: bool) {
-        if is_restored {
+        if self.is_test_clock() {
+            self.observe(log_time);
+        } else if is_restored {
             self.clock().start_from_backup(log_time);
         } else {
             self.clock().start_from(log_time);
@@ -475,6 +512,10 @@ impl ClusterClock {
         let reading = self.source.read();
         let round_trip_ms = reading.uptime_ms.saturating_sub(sent.uptime_ms);
         self.clock().heard(peer, wall_ms, round_trip_ms, reading);
+    }
+
+    fn test_clock(&self) -> Option<std::sync::MutexGuard<'_, TestClock>> {
+        Some(self.test_clock.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     fn clock(&self) -> std::sync::MutexGuard<'_, Clock> {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::{Products, Shards};
+use ledger::{Products, Shards, Time};
 
 use crate::checkpoint::CheckpointOptions;
 use storage::log;
@@ -30,6 +30,8 @@ pub struct NodeConfig {
     pub replicas: usize,
     /// The cluster exists, and the node joins it: it keeps nothing before a leader sends it something, and makes no group.
     pub joins: bool,
+    /// The cluster has a test clock. In a new cluster it starts at this time.
+    pub test_clock: Option<Time>,
     /// Where checkpoints are kept.
     pub store: StoreKind,
     /// When checkpoints are made.
@@ -66,6 +68,7 @@ impl NodeConfig {
             products,
             replicas: REPLICAS,
             joins: false,
+            test_clock: None,
             store: StoreKind::default(),
             checkpoint: CheckpointOptions::default(),
             log: log::Options::default(),

@@ -75,7 +75,7 @@ pub use mail::{Mail, MailError, Mailbox};
 pub use meter::Meter;
 pub use node::{
     AddressBook, Change, ChangeError, Changed, DrainError, Ground, Node, OpenError, Overview,
-    PeerOverview, Replicas, Vitals,
+    PeerOverview, Replicas, Vitals, has_test_clock,
 };
 pub use offload::Offload;
 pub use raft::DiskId;

@@ -5,6 +5,7 @@
 //! kept it all. [`Node::initialize`] makes a new cluster out of nodes that have nothing.
 
 mod change;
+mod clock_kind;
 mod drain;
 mod links;
 mod open;
@@ -37,6 +38,7 @@ use crate::transport::proto::peer_server::PeerServer;
 use crate::transport::{PeerService, Peers, Roads};
 
 pub use change::{Change, ChangeError, Changed};
+pub use clock_kind::has_test_clock;
 pub use drain::DrainError;
 pub(crate) use open::group_dir;
 pub use open::{Ground, OpenError};

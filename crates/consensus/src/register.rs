@@ -17,7 +17,7 @@ use crate::failpoint::Operation;
 use crate::roster::{Known, Roster};
 use storage::store::{Files, StoreError, seal, unseal};
 
-const NAME: &str = "ROSTER";
+pub(crate) const NAME: &str = "ROSTER";
 const NAME_NEW: &str = "ROSTER.new";
 const MAGIC: [u8; 7] = *b"PAYROST";
 

@@ -48,6 +48,9 @@ pub(crate) enum TurnedAway {
     /// The nodes are not of one cluster, or not of one release.
     #[error("another cluster, or another release")]
     OtherCluster,
+    /// One of the nodes has a test clock and the other has not. Give all nodes the same topology.
+    #[error("only one of the two nodes has a test clock")]
+    OtherClock,
 }
 
 /// What memberships have told this node, and what it has made of it.
@@ -75,6 +78,7 @@ pub(crate) struct Roster {
     pub(crate) node: u64,
     pub(crate) disk: DiskId,
     shards: Shards,
+    has_test_clock: bool,
     configured: BTreeMap<u64, String>,
     /// Addresses that an operator named, of nodes that no membership names yet.
     introduced: RwLock<BTreeMap<u64, String>>,
@@ -94,7 +98,12 @@ impl Roster {
     ) -> Self {
         let (introduced, known) = (RwLock::default(), RwLock::new(known));
         let (levels, changes) = (RwLock::default(), watch::Sender::new(0));
-        Self { node, disk, shards, configured, introduced, known, levels, changes }
+        Self { node, disk, shards, has_test_clock: false, configured, introduced, known, levels, changes }
+    }
+
+    /// The same for a node with or without a test clock. It admits only nodes of its own kind.
+    pub(crate) fn with_test_clock(self, has_test_clock: bool) -> Self {
+        Self { has_test_clock, ..self }
     }
 
     /// Tells of every change of what is known.
@@ -284,6 +293,7 @@ impl Roster {
             shards: self.shards.count().into(),
             protocol: PROTOCOL,
             level_max: LEVEL_MAX,
+            has_test_clock: self.has_test_clock,
         }
     }
 
@@ -317,6 +327,9 @@ impl Roster {
         let disk = DiskId::try_from(&greeting.disk[..]).map_err(|_| TurnedAway::OtherCluster)?;
         if greeting.protocol != PROTOCOL || greeting.shards != u32::from(self.shards.count()) {
             return Err(TurnedAway::OtherCluster);
+        }
+        if greeting.has_test_clock != self.has_test_clock {
+            return Err(TurnedAway::OtherClock);
         }
         let is_strange = self.address(node).is_none() && !self.waits_to_join();
         if is_strange || node == self.node {
@@ -474,5 +487,13 @@ mod tests {
         assert_eq!(one.address(2).as_deref(), Some("host-2:7000"));
         assert_eq!(one.address(4).as_deref(), Some("old-4:1"));
         assert_eq!((one.address(5), one.peers()), (None, vec![2, 3, 4]));
+    }
+
+    #[test]
+    fn a_test_clock_and_the_real_clock_do_not_mix() {
+        let (real, test) = (roster(1), roster(2).with_test_clock(true));
+        assert_eq!(real.admit_dialler(&test.greeting(1, LANE)), Err(TurnedAway::OtherClock));
+        assert_eq!(test.admit_listener(1, &real.greeting(2, LANE)), Err(TurnedAway::OtherClock));
+        assert!(test.admit_dialler(&roster(3).with_test_clock(true).greeting(2, LANE)).is_ok());
     }
 }

@@ -18,6 +18,7 @@ use wire::proto::gateway::payments_server::{PaymentsServer, SERVICE_NAME};
 use wire::proto::v1::admin_server::AdminServer;
 use wire::proto::v1::bills_server::BillsServer;
 use wire::proto::v1::charges_server::ChargesServer;
+use wire::proto::v1::clock_server::ClockServer;
 use wire::proto::v1::customers_server::CustomersServer;
 use wire::proto::v1::directory_server::DirectoryServer;
 use wire::proto::v1::envelopes_server::EnvelopesServer;
@@ -81,6 +82,7 @@ pub struct Gateway {
     callbacks: Option<Callbacks>,
     risk: Option<Arc<dyn RiskEngine>>,
     passwords: Option<Passwords>,
+    has_test_clock: bool,
 }
 
 /// Why a gateway stopped that was not told to.
@@ -135,6 +137,7 @@ impl Gateway {
             callbacks: None,
             risk: None,
             passwords: None,
+            has_test_clock: false,
         })
     }
 
@@ -172,6 +175,12 @@ impl Gateway {
     #[must_use]
     pub fn with_risk(self, engine: Arc<dyn RiskEngine>) -> Self {
         Self { risk: Some(engine), ..self }
+    }
+
+    /// The same for a cluster with or without a test clock. With one, the gateway takes its times from the cluster.
+    #[must_use]
+    pub fn with_test_clock(self, has_test_clock: bool) -> Self {
+        Self { has_test_clock, ..self }
     }
 
     /// Serves HTTP/JSON too, on this listener.
@@ -261,6 +270,7 @@ impl Gateway {
             .add_service(CustomersServer::from_arc(Arc::clone(&doors)))
             .add_service(EventsServer::from_arc(Arc::clone(&doors)))
             .add_service(BillsServer::from_arc(Arc::clone(&doors)))
+            .add_service(ClockServer::from_arc(Arc::clone(&doors)))
             .add_service(directory(doors))
             .add_service(admin(&parts))
             .add_service(health)
@@ -338,6 +348,7 @@ impl Gateway {
             callbacks,
             passwords,
             risk,
+            has_test_clock: self.has_test_clock,
             watchers,
             merchants: Merchants::default(),
         })

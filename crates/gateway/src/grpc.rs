@@ -55,6 +55,8 @@ pub(crate) struct Doors {
     pub(crate) passwords: Option<Passwords>,
     /// Who judges payments before they are made, if anybody does.
     pub(crate) risk: Option<RiskDesk>,
+    /// Whether the cluster has a test clock.
+    pub(crate) has_test_clock: bool,
     /// Who watches events.
     pub(crate) watchers: Arc<Watchers>,
     /// Who has buckets, as far as anybody has charged here.

@@ -29,6 +29,7 @@ mod banks;
 mod batch;
 mod bills;
 mod charges;
+mod clock;
 mod customers;
 mod envelopes;
 mod events;

@@ -24,9 +24,9 @@ use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_client::ShardClient;
 use wire::proto::cluster::{
-    AccountQuestion, CutPage, CutPageQuestion, CutQuestion, DirectoryPage, DirectoryQuestion,
-    EventsQuestion, HoldQuestion, Leader, OrderQuestion, OutcomeQuestion, PendingBucket, ReadReply,
-    ReadRequest, StatementQuestion, UnclaimedQuestion,
+    AccountQuestion, ClockAnswer, ClockQuestion, CutPage, CutPageQuestion, CutQuestion,
+    DirectoryPage, DirectoryQuestion, EventsQuestion, HoldQuestion, Leader, OrderQuestion,
+    OutcomeQuestion, PendingBucket, ReadReply, ReadRequest, StatementQuestion, UnclaimedQuestion,
 };
 use wire::proto::v1;
 use wire::status::Said;
@@ -484,6 +484,26 @@ impl Reads {
         let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
         let Some(Answer::Directory(page)) = reply.answer else { return read(None) };
         Ok(page)
+    }
+
+    /// The clock of a group's leader. A test clock is first moved forward to `advance_to`.
+    pub(crate) async fn clock(
+        &self,
+        group: u16,
+        advance_to: Option<Time>,
+        deadline: Instant,
+    ) -> Result<ClockAnswer, Status> {
+        let shards = self.router.shards();
+        let link = if group == shards.meta() {
+            Arc::clone(self.router.meta())
+        } else {
+            self.link(shards.first_slot(group))
+        };
+        let advance_to_ms = advance_to.map_or(0, |time| time.0);
+        let question = Question::Clock(ClockQuestion { advance_to_ms });
+        let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
+        let Some(Answer::Clock(clock)) = reply.answer else { return read(None) };
+        Ok(clock)
     }
 
     fn link(&self, slot: Slot) -> Arc<Link> {

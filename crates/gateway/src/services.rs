@@ -4,6 +4,7 @@ pub(crate) mod audit;
 pub(crate) mod bills;
 pub(crate) mod buckets;
 pub(crate) mod charges;
+mod clock;
 pub(crate) mod customers;
 mod dispatch;
 pub(crate) mod envelopes;

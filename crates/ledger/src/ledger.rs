@@ -251,6 +251,12 @@ impl Ledger {
         self.channels.get(peer).map_or(0, |channel| channel.acked_beside(number))
     }
 
+    /// The number of the last message that was sent to a peer.
+    #[must_use]
+    pub fn last_sent(&self, peer: u16) -> u64 {
+        self.channels.get(peer).map_or(0, Channel::last)
+    }
+
     /// The last message of a peer's that was applied here.
     #[must_use]
     pub fn inbox(&self, peer: u16) -> u64 {

@@ -9,6 +9,7 @@ mod audit;
 mod behalf;
 mod buckets;
 mod charges;
+mod clock;
 mod customers;
 mod derive;
 mod directory;
@@ -41,6 +42,7 @@ pub use audit::audit;
 pub use behalf::{Behalf, read_alias};
 pub use buckets::{FundedRefund, pending_balance};
 pub use charges::{ChargeTariff, charge, charge_id, new_charge};
+pub use clock::advance_target;
 pub use products::customer::{CardId, Portion};
 
 pub use customers::{

@@ -58,6 +58,11 @@ pub enum RestoreError {
     /// The configuration does not name the node, or keeps its checkpoints in memory.
     #[error("node {0} of this configuration cannot be restored")]
     NotANode(u64),
+    /// The configuration has a test clock, which only a new cluster can have.
+    #[error(
+        "a backup cannot be restored into a cluster with a test clock; remove [test_clock] from the topology"
+    )]
+    TestClock,
     /// The disk, or the backup; see there.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -92,6 +97,9 @@ pub fn restore_node(
     let node = config.node_id;
     if !config.peers.contains_key(&node) || config.store == StoreKind::Memory {
         return Err(RestoreError::NotANode(node));
+    }
+    if config.test_clock.is_some() {
+        return Err(RestoreError::TestClock);
     }
     let dir = &config.data_dir;
     if !RealFiles.list(dir)?.is_empty() {

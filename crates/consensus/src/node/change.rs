@@ -343,6 +343,7 @@ fn refused(node: u64, away: TurnedAway) -> ChangeError {
         TurnedAway::WrongNode(_)
         | TurnedAway::UnknownNode(_)
         | TurnedAway::OtherCertificate { .. }
+        | TurnedAway::OtherClock
         | TurnedAway::OtherCluster => ChangeError::Stranger(node),
     }
 }

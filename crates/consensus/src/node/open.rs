@@ -37,6 +37,14 @@ pub enum OpenError {
     /// The data directory was to be made from a backup, and that was never finished. Empty it, and restore it again.
     #[error("the restoration of the data directory was not finished")]
     HalfRestored,
+    /// The configuration asks for a test clock, but the data directory was created without one.
+    #[error(
+        "the data directory was created with the real clock, and a test clock cannot be switched on for existing data"
+    )]
+    CreatedWithRealClock,
+    /// The configuration asks for the real clock, but the data directory was created with a test clock.
+    #[error("the data directory was created with a test clock, which cannot be switched off")]
+    CreatedWithTestClock,
     /// The data directory cannot be used: another process has it, or the system refuses. Look at the message.
     #[error("the data directory: {0}")]
     Disk(#[from] io::Error),
@@ -76,6 +84,12 @@ impl OpenError {
         match self {
             Self::NotAPeer(_) => "compare --id with the topology",
             Self::HalfRestored => "empty the directory, and restore it again",
+            Self::CreatedWithRealClock => {
+                "start it without a test clock, or use an empty data directory"
+            }
+            Self::CreatedWithTestClock => {
+                "add [test_clock] to the topology, or use an empty data directory"
+            }
             Self::Disk(_) => "is another process using it, and may this one?",
             Self::Log(error) => error.advice(),
             Self::LogMissing { .. } | Self::LogGone => log::ADVICE_NEW_ID,
@@ -149,7 +163,8 @@ impl Node {
             return Err(OpenError::LogGone);
         }
         let configured = (config.shards, config.peers.clone());
-        let roster = Arc::new(Roster::new(config.node_id, disk_id, configured, known));
+        let roster = Roster::new(config.node_id, disk_id, configured, known);
+        let roster = Arc::new(roster.with_test_clock(config.test_clock.is_some()));
         if config.joins {
             roster.settle();
         }
@@ -162,7 +177,8 @@ impl Node {
         if let Some((_, shard)) = has_checkpoint.filter(|_| is_new_log) {
             return Err(OpenError::LogMissing { shard: shard.number });
         }
-        let clock = Arc::new(ClusterClock::new(clocks, Clock::new(roster.members().len())));
+        let clock = ClusterClock::new(clocks, Clock::new(roster.members().len()));
+        let clock = Arc::new(clock.with_test_clock(config.test_clock));
         let witness = Arc::new(Witness::default());
         let going_down = watch::Sender::new(false);
         let (desk, calls) = Desk::new(
@@ -212,6 +228,7 @@ pub(super) fn ground(config: &NodeConfig, offload: Offload) -> Result<Ground, Op
         return Err(OpenError::HalfRestored);
     }
     let disk = RealDisk::new(config.data_dir.join("log"))?;
+    super::clock_kind::check_or_mark(&config.data_dir, config.test_clock.is_some())?;
     let (wal, recovered) = Wal::open(disk, config.log, rand::rng().random())?;
     let Recovered { disk_id, is_new, cut, frames, bytes, .. } = recovered;
     tracing::info!(node = config.node_id, is_new, ?cut, frames, bytes, "log opened");

@@ -194,6 +194,8 @@ fn opened_badly(shard: u16, error: OpenError) -> StopReason {
         OpenError::Log(error) => StopReason::Log(error),
         other @ (OpenError::NotAPeer(_)
         | OpenError::HalfRestored
+        | OpenError::CreatedWithRealClock
+        | OpenError::CreatedWithTestClock
         | OpenError::Disk(_)
         | OpenError::LogMissing { .. }
         | OpenError::LogGone) => StopReason::Raft { shard, error: other.to_string().into() },

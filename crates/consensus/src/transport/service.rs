@@ -85,6 +85,7 @@ impl Peer for PeerService {
                 }
                 TurnedAway::WrongNode(_)
                 | TurnedAway::UnknownNode(_)
+                | TurnedAway::OtherClock
                 | TurnedAway::OtherCluster => Status::failed_precondition(away.to_string()),
             }
         })?;

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ledger::Time;
 use tonic::{Request, Response, Status};
 use wire::convert::{Behalf, Refusal, ToIntent, account_name, named_account, read_alias};
 use wire::proto::v1;
@@ -29,7 +28,7 @@ impl Doors {
         deadline: runtime::Instant,
     ) -> Result<v1::Table, Status> {
         self.follower.look(deadline).await?;
-        let now = Time(runtime::wall_ms());
+        let now = self.now(deadline).await?;
         wire::convert::table(&self.follower.known(), asked, now, self.tariff).map_err(refused)
     }
 }

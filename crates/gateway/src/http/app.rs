@@ -15,9 +15,9 @@ use super::batch::Batches;
 use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
-    accounts, banks, batch, bills, charges, customers, envelopes, events, holds, offers, openapi,
-    outcome, pages, passwords, payments, payroll, pending, reconciliation, repayments, statement,
-    suspense, tables, transfers, unclaimed,
+    accounts, banks, batch, bills, charges, clock, customers, envelopes, events, holds, offers,
+    openapi, outcome, pages, passwords, payments, payroll, pending, reconciliation, repayments,
+    statement, suspense, tables, transfers, unclaimed,
 };
 use crate::grpc::Doors;
 
@@ -133,6 +133,8 @@ fn businesses(config: &mut ServiceConfig) {
 /// The part of it that is the operator's.
 fn operations(config: &mut ServiceConfig) {
     config
+        .service(get("/v1/clock", clock::show_clock))
+        .service(post("/v1/clock:advance", clock::advance_clock))
         .service(get("/v1/suspense", suspense::list_suspense))
         .service(post("/v1/suspense:clear", suspense::clear_suspense))
         .service(post("/v1/repayments/{id:[^/:]+}:resolve", suspense::resolve_repayment))

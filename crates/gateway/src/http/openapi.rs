@@ -19,7 +19,7 @@ use wire::catalogue::{CATALOGUE, Entry};
 
 use super::problem::{self, PROBLEM_JSON};
 use super::{
-    accounts, batch, bills, charges, customers, envelopes, events, holds, offers, outcome,
+    accounts, batch, bills, charges, clock, customers, envelopes, events, holds, offers, outcome,
     passwords, payments, payroll, pending, reconciliation, repayments, statement, suspense, tables,
     transfers, unclaimed,
 };
@@ -53,7 +53,7 @@ use super::{
         bills::balance, bills::summary, bills::describe, bills::download,
         events::list, events::show, events::secret, events::set, events::stop, events::rotate, events::replay,
         batch::submit, payroll::pay_all, outcome::look_up,
-        tables::show_table,
+        tables::show_table, clock::show_clock, clock::advance_clock,
         unclaimed::list_unclaimed, unclaimed::release_unclaimed,
     ),
     components(schemas(problem::Document, outcome::Operation, bills::BillKind)),
@@ -95,10 +95,13 @@ impl Modify for Conventions {
                     }
                     Some(_) | None => {}
                 }
-                // A payment code is made anew each time, a batch has a key for each request, and a question needs none.
+                // A payment code is made anew each time, a batch has a key for each request, and a question or the clock needs none.
                 let is_batch = ["/v1/batches", "/v1/payrolls", "/v1/postings:batch-list"]
                     .contains(&path.as_str());
-                if !is_batch && !path.ends_with(":create-payment-code") {
+                if !is_batch
+                    && !path.ends_with(":create-payment-code")
+                    && path != "/v1/clock:advance"
+                {
                     parameters(operation).push(idempotency_key().into());
                     replayed(operation);
                 }

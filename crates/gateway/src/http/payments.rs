@@ -123,7 +123,7 @@ pub(super) async fn create_code(call: Call, id: Id, _: Body<CreatePaymentCode>) 
     call.charge()?;
     let asked = v1::CreatePaymentCodeRequest { account: id.0 };
     let v1::PaymentCode { code, expire_time } =
-        call.doors.create_payment_code(&call.grant, &asked)?;
+        call.doors.create_payment_code(&call.grant, &asked, call.deadline).await?;
     Ok(HttpResponse::Ok().json(PaymentCode { code, expire_time: time(expire_time) }))
 }
 

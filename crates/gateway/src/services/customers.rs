@@ -185,7 +185,7 @@ impl Doors {
         let asked = self.card_banks()?.bill(card.bank, card.token);
         let said = in_time(asked, caller.deadline).await;
         let CardBill { bill, currency } = said.known("name")?;
-        let now = ledger::Time(runtime::wall_ms());
+        let now = self.now(caller.deadline).await?;
         Ok(convert::bill(named, (bill, currency), &self.reads.known(), now))
     }
 }
@@ -201,8 +201,8 @@ impl Customers for Doors {
         &self,
         call: Request<v1::CreatePaymentCodeRequest>,
     ) -> Result<Response<v1::PaymentCode>, Status> {
-        let (grant, _) = self.moving(&call)?;
-        self.create_payment_code(&grant, call.get_ref()).map(Response::new)
+        let (grant, caller) = self.moving(&call)?;
+        self.create_payment_code(&grant, call.get_ref(), caller.deadline).await.map(Response::new)
     }
 
     async fn bind_card(

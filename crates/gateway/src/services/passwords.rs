@@ -101,7 +101,8 @@ impl Doors {
             old => old,
         };
         let new = made(new).await?;
-        self.ask_once(owner.changes(old, new, runtime::wall_time()), caller).await
+        let now = self.now(caller.deadline).await?;
+        self.ask_once(owner.changes(old, new, now), caller).await
     }
 
     /// Says whether a payment password is right.
@@ -116,7 +117,8 @@ impl Doors {
         let whose = (owner.tenant, owner.account);
         let proof = passwords.proof(whose, password, caller.deadline).await;
         let proof = proof.map_err(|failure| status::failure(failure, None))?;
-        let checked = self.ask_once(owner.proves(proof, runtime::wall_time()), caller).await;
+        let now = self.now(caller.deadline).await?;
+        let checked = self.ask_once(owner.proves(proof, now), caller).await;
         checked.map_err(|status| {
             let unknown = Rejection::OrderNotFound.code();
             let is_unknown =

@@ -82,14 +82,15 @@ impl Doors {
     }
 
     /// Makes a payment code for an account.
-    pub(crate) fn create_payment_code(
+    pub(crate) async fn create_payment_code(
         &self,
         grant: &Grant,
         asked: &v1::CreatePaymentCodeRequest,
+        deadline: Instant,
     ) -> Result<v1::PaymentCode, Status> {
         let behalf = grant.behalf();
         let payer = named_account("account", &asked.account, behalf).map_err(refused)?;
-        let until = Time(runtime::wall_ms()).plus_ms(CODE_GOOD_MS);
+        let until = self.now(deadline).await?.plus_ms(CODE_GOOD_MS);
         let code = self.payment_codes()?.write(behalf.tenant, payer, until);
         Ok(v1::PaymentCode { code, expire_time: Some(timestamp(until)) })
     }

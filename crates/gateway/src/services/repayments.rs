@@ -1,6 +1,6 @@
 //! Credit-card repayments at the gRPC door.
 
-use ledger::{Rejection, Time};
+use ledger::Rejection;
 use products::repayment::Bank;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
@@ -90,7 +90,7 @@ impl Doors {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
-        let now = Time(runtime::wall_ms());
+        let now = self.now(caller.deadline).await?;
         let intent = bank_settlement(asked, &self.banks, now);
         self.carry_out(intent, caller).await
     }

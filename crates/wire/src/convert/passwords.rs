@@ -1,9 +1,9 @@
 //! Payment passwords: what a caller wrote → what the ledger is asked.
 
 use std::fmt;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use ledger::{AccountId, Command, Key, TenantId};
+use ledger::{AccountId, Command, Key, TenantId, Time};
 use products::customer::{Action, Proof};
 use sha2::{Digest, Sha256};
 
@@ -71,23 +71,18 @@ pub struct NewPassword {
 impl PasswordOwner {
     /// Asks whether a password is right.
     #[must_use]
-    pub fn proves(self, proof: Proof, now: SystemTime) -> PasswordIntent {
+    pub fn proves(self, proof: Proof, now: Time) -> PasswordIntent {
         self.asks(&Action::Prove(proof), now)
     }
 
     /// Sets another password, or takes it away. Without the one so far, nobody asks for it.
     #[must_use]
-    pub fn changes(
-        self,
-        old: Option<Proof>,
-        new: Option<Proof>,
-        now: SystemTime,
-    ) -> PasswordIntent {
+    pub fn changes(self, old: Option<Proof>, new: Option<Proof>, now: Time) -> PasswordIntent {
         self.asks(&Action::Password { old, new }, now)
     }
 
-    fn asks(self, action: &Action, now: SystemTime) -> PasswordIntent {
-        let now = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    fn asks(self, action: &Action, now: Time) -> PasswordIntent {
+        let now = Duration::from_millis(now.0);
         let (period, before) = (self.period(now), self.period(now.saturating_sub(SAME_FOR)));
         let before = (before != period).then(|| self.asks_in(action, before));
         PasswordIntent { now: self.asks_in(action, period), before }
@@ -183,7 +178,7 @@ mod tests {
     fn asked(key: Key, later_ms: u64) -> PasswordIntent {
         let owner = PasswordOwner { tenant: TenantId(1), account: AccountId::from_u128(1), key };
         let since = Duration::from_millis(FIRST_MS.saturating_add(later_ms));
-        owner.proves(Proof([1; 32]), SystemTime::UNIX_EPOCH.checked_add(since).unwrap())
+        owner.proves(Proof([1; 32]), Time(u64::try_from(since.as_millis()).unwrap()))
     }
 
     #[test]

@@ -52,6 +52,9 @@ pub enum Refusal {
     /// Operators: add that part to the topology.
     #[error("this cluster does not do that: its topology has no `{0}`")]
     NotConfigured(&'static str),
+    /// Create a new cluster with a test clock.
+    #[error("this cluster runs on the real clock, which cannot be advanced")]
+    TestClockAbsent,
     /// Look the path up.
     #[error("nothing is served under this path")]
     RouteNotFound,
@@ -135,6 +138,7 @@ impl Refusal {
             Self::PermissionDenied(_) => "PERMISSION_DENIED",
             Self::KeysAbsent => "KEYS_ABSENT",
             Self::NotConfigured(_) => "NOT_CONFIGURED",
+            Self::TestClockAbsent => "TEST_CLOCK_ABSENT",
             Self::RouteNotFound => "ROUTE_NOT_FOUND",
             Self::MethodNotAllowed => "METHOD_NOT_ALLOWED",
             Self::BodyTooLarge(_) => "BODY_TOO_LARGE",
@@ -176,6 +180,7 @@ impl Refusal {
             | Self::PermissionDenied(_)
             | Self::KeysAbsent
             | Self::NotConfigured(_)
+            | Self::TestClockAbsent
             | Self::RouteNotFound
             | Self::MethodNotAllowed
             | Self::BodyTooLarge(_)
@@ -185,7 +190,7 @@ impl Refusal {
 
     /// One of each, for tests of the catalogue.
     #[must_use]
-    pub fn every() -> [Self; 16] {
+    pub fn every() -> [Self; 17] {
         [
             Self::field("amount", "wrong"),
             Self::MissingKey,
@@ -199,6 +204,7 @@ impl Refusal {
             Self::PermissionDenied(Forbidden::ReadOnly),
             Self::KeysAbsent,
             Self::NotConfigured("callbacks"),
+            Self::TestClockAbsent,
             Self::RouteNotFound,
             Self::MethodNotAllowed,
             Self::BodyTooLarge(0),

@@ -178,6 +178,10 @@ impl Doors {
             }
             Question::Statement(asked) => statement(&ledger, &asked).map(Told::Statement),
             Question::Statements(asked) => Some(Told::Statements(statements(&ledger, &asked))),
+            Question::Clock(_) => Some(Told::Clock(wire::proto::cluster::ClockAnswer {
+                now_ms: ledger.now().0,
+                ..Default::default()
+            })),
             Question::Cut(asked) => {
                 put_cold(ledger.cut_of(asked.cut)?, &mut bytes);
                 Some(Told::Cut(bytes.into()))

@@ -1,0 +1,35 @@
+//! Whether a data directory belongs to a cluster with a test clock. That is decided once, when the directory is created.
+//!
+//! An empty file marks such a directory. It is written before the roster, so a directory that has a roster and no mark was
+//! created with the real clock.
+
+use std::io;
+use std::path::Path;
+
+use super::OpenError;
+use crate::register;
+
+const MARK: &str = "TEST_CLOCK";
+
+/// Whether a node's data directory was created with a test clock.
+#[must_use]
+pub fn has_test_clock(data_dir: &Path) -> bool {
+    data_dir.join(MARK).exists()
+}
+
+/// Marks a new directory if it is to have a test clock, and refuses one that was created with the other kind of clock.
+pub(super) fn check_or_mark(data_dir: &Path, wants_test_clock: bool) -> Result<(), OpenError> {
+    match (wants_test_clock, data_dir.join(MARK).try_exists()?) {
+        (true, true) | (false, false) => Ok(()),
+        (false, true) => Err(OpenError::CreatedWithTestClock),
+        (true, false) if data_dir.join(register::NAME).try_exists()? => {
+            Err(OpenError::CreatedWithRealClock)
+        }
+        (true, false) => Ok(mark(data_dir)?),
+    }
+}
+
+fn mark(data_dir: &Path) -> io::Result<()> {
+    std::fs::File::create(data_dir.join(MARK))?.sync_all()?;
+    std::fs::File::open(data_dir)?.sync_all()
+}
