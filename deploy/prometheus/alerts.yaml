@@ -137,7 +137,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "node {{ $labels.instance }}: clock alarm `{{ $labels.alarm }}`"
-          action: "off: repair this machine's time service, it does not lead until then. disagree: one of the two machines left is wrong. jump: most clocks moved; find out why."
+          action: "off: repair this machine's time service, it does not lead until then. disagree: one of the two machines left is wrong. jump: most clocks moved, or the cluster was down for over seven days; if the clocks are right, run `paycore cluster accept-clock`."
       - alert: PaycoreScrubLate
         expr: time() - paycore_scrub_pass_timestamp_seconds > 7 * 86400
         for: 10m

@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use gateway::BankSaid;
 use ledger::{AccountKind, Order, TenantId, Time};
 use products::BusinessDate;
+use products::ExternalResult;
 use products::bank::{Fate, Word};
 use products::customer::{self, Card, bills};
 use products::repayment::{Action, Bank, Errand, errand};
-use products::ExternalResult;
 use wire::convert::key;
 
 use super::client::BankClient;
@@ -58,7 +57,7 @@ impl Banks {
     }
 
     /// Asks a bank what an order wants to know.
-    pub async fn run(&self, order: &Order) -> Vec<ExternalResult> {
+    pub async fn run(&self, order: &Order, now: Time) -> Vec<ExternalResult> {
         if order.kind() == AccountKind::Customer {
             return self.bills(order).await;
         }
@@ -70,7 +69,7 @@ impl Banks {
         let words = ask(bank, &errand, order.tenant).await;
         let is_certain =
             |word: &Word| matches!(word, Word::Paid | Word::Declined | Word::NotInFile);
-        if !words.iter().any(is_certain) && errand.payment.manual_since(now()).is_some() {
+        if !words.iter().any(is_certain) && errand.payment.manual_since(now).is_some() {
             let repayment = reference(errand.reference, errand.side);
             tracing::warn!(%repayment, tenant = order.tenant.0, "its bank has not said for days what it did: ask, and `paycore repayment resolve` it");
         }
@@ -93,12 +92,6 @@ impl Banks {
         }
         heard
     }
-}
-
-/// What this machine's clock shows.
-pub(super) fn now() -> Time {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    Time(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }
 
 async fn ask(bank: &BankClient, errand: &Errand, tenant: TenantId) -> Vec<Word> {

@@ -19,13 +19,15 @@
 
 mod cards;
 mod client;
+mod clock;
 mod errands;
 mod protocol;
 mod reconcile;
 mod signature;
 pub mod sim;
 
-pub use cards::{card_banks};
-pub use errands::{Banks};
+pub use cards::card_banks;
+pub use clock::Clock;
+pub use errands::Banks;
 pub use reconcile::{Difference, Reconciled, Reconciler, What};
-pub use signature::{Secret};
+pub use signature::Secret;

@@ -25,9 +25,9 @@ use serde::Serialize;
 use wire::convert::{correction_ids, late_id, unasked_id};
 
 use super::client::BankClient;
-use super::errands::now;
 use super::protocol::{DayFile, FUNDING, Listed, read_reference, reference};
 use super::signature::Secret;
+use crate::clock::Clock;
 use app::config::BankSpec;
 use app::exit::Failure;
 
@@ -65,6 +65,7 @@ pub struct Reconciler {
     client: Client,
     /// Reads the shards' own accounts, which are the operator's.
     books: Client,
+    clock: Clock,
 }
 
 /// What a day's reconciliation came to.
@@ -197,7 +198,18 @@ impl Reconciler {
         let bank = BankClient::new(spec.address.clone(), secret);
         let (name, number) = (spec.name.clone(), spec.number);
         let books = client.clone().for_tenant(TenantId(0));
-        Ok(Self { bank, name, number, shards, client, books })
+        Ok(Self { bank, name, number, shards, client, books, clock: Clock::Wall })
+    }
+
+    /// The same for a cluster with or without a test clock. With one, days end by that clock.
+    #[must_use]
+    pub fn with_test_clock(self, has_test_clock: bool) -> Self {
+        let clock = if has_test_clock {
+            Clock::Cluster(Box::new(self.client.clone()))
+        } else {
+            Clock::Wall
+        };
+        Self { clock, ..self }
     }
 
     /// Compares a day, and tells the ledger what it had not heard.
@@ -206,7 +218,7 @@ impl Reconciler {
     /// When the bank has no whole file of the day, or the ledger cannot be asked.
     pub async fn reconcile(&self, date: BusinessDate) -> Result<Reconciled, Failure> {
         let (file, end) = (self.file(date).await?, date.plus_days(1).start());
-        let is_over = now() >= end;
+        let is_over = self.clock.now().await? >= end;
         if is_over && Time(file.through_ms) < end {
             return Err(no_file(date));
         }
@@ -495,7 +507,15 @@ mod tests {
         tokio::spawn(sim::serve(listener, sim::polite_with(secret, &home.join("book"))));
         let client = Client::connect_lazy("http://127.0.0.1:1".to_owned()).unwrap();
         let (name, shards) = ("sim".to_owned(), Shards::new(1).unwrap());
-        Reconciler { bank, name, number: 1, shards, books: client.clone(), client }
+        Reconciler {
+            clock: Clock::Wall,
+            bank,
+            name,
+            number: 1,
+            shards,
+            books: client.clone(),
+            client,
+        }
     }
 
     #[tokio::test]

@@ -10,9 +10,9 @@ use app::exit::{Failure, USAGE};
 use app::options::Global;
 use app::{Invocation, bare_screen};
 use cli::commands::{
-    account, alias, audit, balance, bill, card, charge, cluster, code, config, directory, envelope,
-    event, hold, import, keys, log, lookup, multi_transfer, offer, password, pay, payroll,
-    read_all, repayment, reverse, statement, tables, tenants, transfer, unclaimed,
+    account, alias, audit, balance, bill, card, charge, clock, cluster, code, config, directory,
+    envelope, event, hold, import, keys, log, lookup, multi_transfer, offer, password, pay,
+    payroll, read_all, repayment, reverse, statement, tables, tenants, transfer, unclaimed,
 };
 
 /// A payment core: accounts, and money between them, exactly once.
@@ -43,6 +43,7 @@ pub(crate) enum Command {
     Bill(bill::Args),
     Card(card::Args),
     Charge(charge::Args),
+    Clock(clock::Args),
     Cluster(cluster::Args),
     Code(code::Args),
     Config(config::Args),
@@ -85,6 +86,7 @@ impl Command {
             Self::Bill(args) => Some(args.reach().flags()),
             Self::Card(args) => Some(args.reach().flags()),
             Self::Charge(args) => Some(args.reach().flags()),
+            Self::Clock(args) => Some(args.reach().flags()),
             Self::Code(args) => Some(args.reach().flags()),
             Self::Config(_) => Some(Vec::new()),
             Self::Directory(args) => Some(args.reach().flags()),
@@ -108,8 +110,8 @@ impl Command {
             Self::Tenants(args) => Some(args.reach().flags()),
             Self::Transfer(args) => Some(args.reach.flags()),
             Self::Unclaimed(args) => Some(args.reach().flags()),
-            Self::BankSim(_)
-            | Self::Cluster(_)
+            Self::BankSim(args) => args.flags(),
+            Self::Cluster(_)
             | Self::Log(_)
             | Self::Demo(_)
             | Self::Gateway(_)
@@ -154,6 +156,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Bill(args) => bill::run(args, around),
         Command::Card(args) => card::run(args, around),
         Command::Charge(args) => charge::run(args, around),
+        Command::Clock(args) => clock::run(args, around),
         Command::Cluster(args) => cluster::run(args, around),
         Command::Code(args) => code::run(args, around),
         Command::Config(args) => config::run(args, around),

@@ -11,7 +11,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use gateway::MacKey;
-use ledger::AccountId;
+use ledger::{AccountId, Time};
 use tokio::sync::watch;
 use tonic::transport::{Channel, Endpoint};
 use wire::proto::cluster::read_reply::Answer;
@@ -22,12 +22,12 @@ use wire::proto::v1::directory_client::DirectoryClient;
 use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::{Alias, Money, OpenAccountRequest, PutAliasRequest};
 
-use bank::{self, Secret};
-use loadtest::bench::Workload;
 use app::Invocation;
 use app::config::{Topology, Trace};
 use app::context::{self, Aliases};
 use app::exit::Failure;
+use bank::{self, Secret};
+use loadtest::bench::Workload;
 use server::gateway::Guests;
 use server::{Ports, Sockets, Supervisor, gateway as door, node};
 
@@ -71,9 +71,17 @@ pub(crate) struct Args {
     /// Keep the data here instead of removing it on exit
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
+    /// Give a new demo a clock that `paycore clock advance` can move. START is a date (midnight UTC) or an RFC 3339 time, and the
+    /// present when absent. Kept data keeps its clock
+    #[arg(long, value_name = "START", num_args = 0..=1, require_equals = true, default_missing_value = "now", value_parser = test_clock_start, conflicts_with = "bench")]
+    test_clock: Option<Time>,
     /// Flags for the bench, such as `-- --duration 10s`
     #[arg(last = true, value_name = "BENCH_FLAGS", requires = "bench")]
     bench_flags: Vec<String>,
+}
+
+fn test_clock_start(text: &str) -> Result<Time, String> {
+    if text == "now" { Ok(Time(runtime::wall_ms())) } else { app::config::test_time(text) }
 }
 
 /// Runs the demo until it is asked to stop.
@@ -93,7 +101,7 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let data = args.data.clone().unwrap_or_else(|| temporary.path().to_owned());
     std::fs::create_dir_all(&data).map_err(|why| Failure::io(data.display(), &why))?;
     let (ports, sockets) = open_ports(args)?;
-    let topology = topology(&data, &ports)?;
+    let topology = topology(&data, &ports, args.test_clock)?;
 
     let (stop, stopping) = watch::channel(false);
     let threads = start(&topology, &data, &sockets, &stopping)?;
@@ -137,7 +145,7 @@ fn open_ports(args: &Args) -> Result<(Vec<u16>, Sockets), Failure> {
 }
 
 /// Writes the demo's topology where its data is, and reads it like any other.
-fn topology(data: &Path, ports: &[u16]) -> Result<Topology, Failure> {
+fn topology(data: &Path, ports: &[u16], test_clock: Option<Time>) -> Result<Topology, Failure> {
     use std::fmt::Write as _;
     let mut text = String::from("# The demo's own.\nname = \"demo\"\nshards = 1\n");
     let [doors @ .., http, bank] = ports else {
@@ -159,6 +167,10 @@ fn topology(data: &Path, ports: &[u16]) -> Result<Topology, Failure> {
     text.push_str(&format!("\n[[banks]]\nname = \"sim\"\nnumber = 1\n{bank}\n"));
     text.push_str("\n[callbacks]\nsecret = \"callbacks.secret\"\nprivate = true\n");
     text.push_str("\n[passwords]\nsecret = \"passwords.secret\"\n");
+    if consensus::has_test_clock(&data.join("n1")) || test_clock.is_some() {
+        text.push_str("\n[test_clock]\n");
+        text.extend(test_clock.map(|start| format!("start = \"{}\"\n", app::output::time(start))));
+    }
     for name in ["bank.secret", "callbacks.secret", "passwords.secret"] {
         let secret = MacKey::random().map_err(|why| Failure::internal(why.to_string()))?.reveal();
         let path = data.join(name);
@@ -200,9 +212,15 @@ fn start(
     if let Some(spec) = topology.banks.first() {
         let bank = bank::sim::polite(Secret::read(&spec.secret(data))?);
         let (address, sockets) = (spec.address.clone(), sockets.clone());
+        let clock_at =
+            topology.has_test_clock().then(|| format!("http://{}", gateway_address(topology)));
         let asked = asked(stopping.clone());
         let thread = name("bank").spawn(move || {
             app::block_on(async {
+                let bank = match clock_at.map(client::Client::connect_lazy).transpose()? {
+                    Some(cluster) => bank.with_clock(bank::Clock::Cluster(Box::new(cluster))),
+                    None => bank,
+                };
                 let listener = sockets.listen(&address).await;
                 let listener = listener.map_err(|why| Failure::io(&address, &why))?;
                 tokio::select! {
@@ -281,6 +299,7 @@ async fn status(address: &str) -> Option<ReplicaStatus> {
         | Answer::Order(_)
         | Answer::Events(_)
         | Answer::Bucket(_)
+        | Answer::Clock(_)
         | Answer::Statements(_) => None,
     }
 }
@@ -377,6 +396,12 @@ fn show(
         "account open --alias acc_chen --currency CNY",
     ] {
         screen.line(&format!("  {program} {line}{door}"))?;
+    }
+    if topology.has_test_clock() {
+        screen.line("\nThis demo has a test clock:\n")?;
+        for line in ["clock show", "clock advance 40d"] {
+            screen.line(&format!("  {program} {line}{door}"))?;
+        }
     }
     screen.line("\nUnder load, each on a cluster of its own, with a verdict and a report:\n")?;
     for workload in ["spring-festival", "envelope-rush", "checkout", "repayment", "wallet"] {

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use ledger::{AccountKind, Event, EventId, Order};
+use ledger::{AccountKind, Event, EventId, Order, Time};
 use products::ExternalResult;
 use shard::Errands;
 
-use bank::Banks;
 use crate::webhooks::Sender;
 use app::config::Topology;
 use app::exit::Failure;
+use bank::Banks;
 
 /// Who runs a node's errands.
 #[derive(Clone, Debug)]
@@ -33,14 +33,19 @@ pub(crate) fn errands(topology: &Topology) -> Result<Option<Arc<dyn Errands>>, F
 }
 
 impl Errands for Runner {
-    fn run(&self, order: Order, events: Vec<(EventId, Event)>) -> BoxFuture<'static, Vec<ExternalResult>> {
+    fn run(
+        &self,
+        order: Order,
+        events: Vec<(EventId, Event)>,
+        now: Time,
+    ) -> BoxFuture<'static, Vec<ExternalResult>> {
         let Self { banks, sender } = self.clone();
         async move {
             match sender {
                 Some(sender) if order.kind() == AccountKind::Endpoint => {
-                    sender.send(order, events).await
+                    sender.send(order, events, now).await
                 }
-                Some(_) | None => banks.run(&order).await,
+                Some(_) | None => banks.run(&order, now).await,
             }
         }
         .boxed()

@@ -103,6 +103,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 /// The same gateway, which knows whom its cluster asks and tells outside.
 fn with_outside(gateway: Gateway, topology: &Topology) -> Result<Gateway, Failure> {
     let gateway = gateway.with_banks(topology.known_banks()).with_tariff(topology.tariff());
+    let gateway = gateway.with_test_clock(topology.has_test_clock());
     let gateway = match bank::card_banks(&topology.banks, topology.directory())? {
         Some(banks) => gateway.with_card_banks(banks),
         None => gateway,

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use consensus::failpoint::Operation;
 use consensus::{
-    Certified, CheckpointOptions, Node, NodeConfig, PeerTls, Replica, ReplicaStatus, Replicas,
-    ScrubOptions, SpaceOptions, StopReason, Timing,
+    Certified, CheckpointOptions, Node, NodeConfig, OpenError, PeerTls, Replica, ReplicaStatus,
+    Replicas, ScrubOptions, SpaceOptions, StopReason, Timing,
 };
 use gateway::Shown;
 use gateway::tls::{Door, Guests, Identity, Role};
@@ -132,9 +132,16 @@ impl Plan {
 
     fn config(&self, metrics: &Metrics, tls: Option<PeerTls>) -> NodeConfig {
         let peers = self.topology.peers();
-        let mut config = NodeConfig::new(self.id, self.data.clone(), peers, self.topology.shards(), &products::Business);
+        let mut config = NodeConfig::new(
+            self.id,
+            self.data.clone(),
+            peers,
+            self.topology.shards(),
+            &products::Business,
+        );
         config.replicas = self.topology.replication();
         config.joins = self.joins;
+        config.test_clock = self.topology.test_clock_start();
         let (consensus, store) = (self.topology.consensus, self.topology.store);
         config.timing = Timing {
             heartbeat_ms: consensus.heartbeat_ms,
@@ -234,7 +241,7 @@ pub async fn serve(
     // The admin port is there before the disk is read, which takes what it takes.
     let _admin = life.open_admin(&plan.ports, &metrics, &supervisor)?;
     let node = Node::open(plan.config(&metrics, tls)).await;
-    let node = node.map_err(|why| Failure::internal(why.to_string()).with_hint(why.advice()));
+    let node = node.map_err(|why| not_opened(&why));
     let node = Arc::new(node?);
     tracing::info!(node = plan.id, address = %spec.grpc, data = %plan.data.display(), "opened");
     life.opened(node.vitals());
@@ -381,6 +388,14 @@ impl Porter {
         let actor = Shard::start(Arc::clone(replica), place, &self.around, meter);
         ShardDoors { actor, replica: Arc::clone(replica), depth }
     }
+}
+
+fn not_opened(why: &OpenError) -> Failure {
+    let is_config =
+        matches!(why, OpenError::CreatedWithRealClock | OpenError::CreatedWithTestClock);
+    let message = why.to_string();
+    let failure = if is_config { Failure::config(message) } else { Failure::internal(message) };
+    failure.with_hint(why.advice())
 }
 
 fn stopped(reason: &StopReason) -> Failure {

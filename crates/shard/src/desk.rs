@@ -110,6 +110,8 @@ pub struct Desk {
     /// The latest time by which a key was judged. Look-ups pass over what ended ten minutes before a key's time, so what was
     /// let in by a clock must not be executed before that clock, even when it is set back meanwhile.
     judged_at: Time,
+    /// Whether a key whose time is far ahead of the clock is refused.
+    refuses_future_keys: bool,
     group: GroupCommit<Run>,
     frames: Frames,
     flights: Flights,
@@ -129,6 +131,7 @@ impl Desk {
             reign,
             place: (shards, shard),
             judged_at: Time(0),
+            refuses_future_keys: true,
             group: GroupCommit::new(LIMITS),
             frames: Frames::default(),
             flights: Flights::default(),
@@ -139,6 +142,13 @@ impl Desk {
             effects: Vec::new(),
             tally: Tally::default(),
         }
+    }
+
+    /// Accepts keys of any time from now on: under a test clock, clients still make their keys by the real one.
+    ///
+    /// Look-ups compare a key's time only with other keys' times, so such a key is still executed once.
+    pub const fn accept_future_keys(&mut self) {
+        self.refuses_future_keys = false;
     }
 
     /// What requests came to since this was last asked.
@@ -426,7 +436,8 @@ impl Desk {
         if request.command.is_internal() {
             return Err(Failure::InvalidRecord);
         }
-        if request.key.time().is_some_and(|made| made > now.plus_ms(KEY_SKEW_MS)) {
+        let is_future = request.key.time().is_some_and(|made| made > now.plus_ms(KEY_SKEW_MS));
+        if is_future && self.refuses_future_keys {
             return Err(Failure::KeyFromFuture);
         }
         let away = outgoing::away(&request.command, self.place, books);

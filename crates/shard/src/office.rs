@@ -164,6 +164,11 @@ impl Office {
         if self.leadership.leads && self.desk.is_none() {
             self.reigns = self.reigns.saturating_add(1);
             let mut desk = Desk::open(self.reigns, self.place.0, self.place.1);
+            // The log may hold a jump or an advance of the clock that this node has not noticed yet.
+            self.replica.clock().observe(self.replica.with_ledger(Ledger::now));
+            if self.replica.clock().is_test_clock() {
+                desk.accept_future_keys();
+            }
             let effects = desk.begin(self.unread());
             self.desk = Some(desk);
             tracing::info!(shard = self.place.1, term = self.leadership.term, "leads the shard");
@@ -473,11 +478,12 @@ impl Office {
         refuse(frame, failure)
     }
 
-    /// Proposes an empty batch when something has fallen due and no request carries the time into the log.
+    /// Proposes an empty batch when something has fallen due or the clock has jumped, and no request carries the time into the log.
     fn let_time_pass(&mut self, now: Time) {
-        let is_due =
-            self.replica.with_ledger(|ledger| ledger.next_timer()).is_some_and(|due| due <= now);
-        if !is_due {
+        let (timer, log_time) =
+            self.replica.with_ledger(|ledger| (ledger.next_timer(), ledger.now()));
+        let is_due = timer.is_some_and(|due| due <= now);
+        if !is_due && !self.replica.clock().needs_stamp(log_time) {
             return;
         }
         self.ticking = true;

@@ -8,7 +8,7 @@ use consensus::failpoint::Operation;
 use consensus::{
     Change, ChangeError, Changed, DrainError, Node, Overview, PeerOverview, Replica, ReplicaStatus,
 };
-use ledger::{LEVEL_MAX, Shards};
+use ledger::{LEVEL_MAX, Ledger, Shards, Time};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::sleep;
 use tokio_stream::wrappers::ReceiverStream;
@@ -16,9 +16,9 @@ use tonic::{Request, Response, Status};
 use wire::convert::Refusal;
 use wire::proto::cluster::cluster_server::{Cluster as ClusterDoor, ClusterServer};
 use wire::proto::cluster::{
-    AddLearnerRequest, ChangeReply, ChangeVotersRequest, GetNodeRequest, Leader, MemberState,
-    NodeStatus, PeerState, ReadStateRequest, RemoveLearnerRequest, ReplicaState,
-    RestartNodeRequest, RetireNodeRequest, Role, SetDrainedRequest, StatePiece,
+    AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, GetNodeRequest,
+    Leader, MemberState, NodeStatus, PeerState, ReadStateRequest, RemoveLearnerRequest,
+    ReplicaState, RestartNodeRequest, RetireNodeRequest, Role, SetDrainedRequest, StatePiece,
     TransferLeaderRequest, state_piece,
 };
 use wire::{Failure, Obstacle};
@@ -214,6 +214,24 @@ impl ClusterDoor for Operations {
         Ok(Response::new(ChangeReply { is_new: true }))
     }
 
+    async fn accept_clock(
+        &self,
+        request: Request<AcceptClockRequest>,
+    ) -> Result<Response<ChangeReply>, Status> {
+        let to_ms = request.into_inner().to_ms;
+        let is_new = self.node.clock().accept_jump_to(Time(to_ms)).map_err(|_| {
+            wrong("to_ms", "the machines' clocks show another time now; look at the jump again")
+        })?;
+        if is_new {
+            tracing::warn!(
+                node = self.node.id(),
+                to_ms,
+                "an operator accepted a jump of the clock"
+            );
+        }
+        Ok(Response::new(ChangeReply { is_new }))
+    }
+
     async fn read_state(
         &self,
         request: Request<ReadStateRequest>,
@@ -328,6 +346,8 @@ fn node_status(overview: Overview) -> NodeStatus {
         is_restarting: overview.is_restarting,
         clock_ms: overview.clock_ms,
         clock_alarm: overview.clock_alarm.map(|alarm| alarm.to_string()).unwrap_or_default(),
+        clock_jump_to_ms: overview.clock_jump.map_or(0, |jump| jump.to.0),
+        can_accept_clock: true,
         free_bytes: overview.free_bytes.unwrap_or(0),
         total_bytes: overview.total_bytes.unwrap_or(0),
         peers: peers.collect(),
@@ -366,5 +386,6 @@ fn replica_state(replica: &Replica) -> ReplicaState {
         checkpoint_index: status.checkpoint.unwrap_or(0),
         purged_index: status.purged.unwrap_or(0),
         log_bytes: status.log_bytes,
+        log_time_ms: replica.with_ledger(Ledger::now).0,
     }
 }

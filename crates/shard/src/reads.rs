@@ -10,10 +10,11 @@ use wire::convert::{EventPage, Page, batch_page_size, get_cursor};
 use wire::proto::cluster::read_reply::Answer as ReplyAnswer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{
-    AccountQuestion, CutPage, CutPageQuestion, CutQuestion, CutRows, DirectoryHeard, DirectoryPage,
-    DirectoryQuestion, EventsPage, EventsQuestion, HoldQuestion, Leader, NewestPage, OrderQuestion,
-    OutcomeQuestion, PendingBucket, ReadReply, ReadRequest, ReplicaStatus, StatementPage,
-    StatementPages, StatementQuestion, StatementsQuestion, UnclaimedQuestion,
+    AccountQuestion, ClockAnswer, ClockQuestion, CutPage, CutPageQuestion, CutQuestion, CutRows,
+    DirectoryHeard, DirectoryPage, DirectoryQuestion, EventsPage, EventsQuestion, HoldQuestion,
+    Leader, NewestPage, OrderQuestion, OutcomeQuestion, PendingBucket, ReadReply, ReadRequest,
+    ReplicaStatus, StatementPage, StatementPages, StatementQuestion, StatementsQuestion,
+    UnclaimedQuestion,
 };
 use wire::{Failure, Reply};
 
@@ -48,9 +49,35 @@ pub async fn answer(
         Question::Events(question) => events(replica, &question).await?,
         Question::Unclaimed(question) => Some(unclaimed(replica, &question)?),
         Question::Bucket(question) => Some(bucket(replica, &question)?),
+        Question::Clock(question) => Some(clock(replica, question)?),
         Question::Statements(question) => Some(statements(replica, &question).await?),
     };
     Ok(ReadReply { index, time_ms: time.0, answer })
+}
+
+/// Moves a test clock forward if that is asked for, and says how far the group has caught up. The leader's next tick logs the
+/// new time.
+fn clock(replica: &Replica, question: ClockQuestion) -> Result<ReplyAnswer, Failure> {
+    if question.advance_to_ms > wire::limits::TEST_CLOCK_MS_MAX {
+        return Err(Failure::InvalidRecord);
+    }
+    let (clock, target) = (replica.clock(), Time(question.advance_to_ms));
+    clock.observe(replica.with_ledger(Ledger::now));
+    if target > Time(0) {
+        clock.advance_to(target);
+    }
+    let (now_ms, is_test_clock) = (clock.now().0, clock.is_test_clock());
+    Ok(ReplyAnswer::Clock(replica.with_ledger(|ledger| {
+        let groups = || ledger.books().shards.groups();
+        ClockAnswer {
+            now_ms,
+            is_test_clock,
+            has_caught_up: ledger.now() >= target
+                && ledger.next_timer().is_none_or(|due| due > target),
+            sent: groups().map(|peer| ledger.last_sent(peer)).collect(),
+            applied: groups().map(|peer| ledger.inbox(peer)).collect(),
+        }
+    })))
 }
 
 fn account(replica: &Replica, question: &AccountQuestion) -> Result<Option<ReplyAnswer>, Failure> {

@@ -2,7 +2,7 @@
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use ledger::{AccountKind, Event, EventId, Order};
+use ledger::{AccountKind, Event, EventId, Order, Time};
 use shard::{Errands, Heard};
 
 use crate::bank::Bank;
@@ -16,7 +16,12 @@ pub(crate) struct Outside {
 }
 
 impl Errands for Outside {
-    fn run(&self, order: Order, events: Vec<(EventId, Event)>) -> BoxFuture<'static, Vec<Heard>> {
+    fn run(
+        &self,
+        order: Order,
+        events: Vec<(EventId, Event)>,
+        _now: Time,
+    ) -> BoxFuture<'static, Vec<Heard>> {
         let Self { bank, receiver } = self.clone();
         async move {
             if order.kind() == AccountKind::Endpoint {

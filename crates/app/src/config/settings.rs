@@ -115,6 +115,47 @@ impl Client {
         Ok(Some(tls.showing(&read(cert)?, &read(key)?)))
     }
 
+    /// Connects to the gateway.
+    ///
+    /// # Errors
+    /// When the endpoint does not answer, a TLS file cannot be read, or the API key is malformed.
+    pub async fn connect(&self) -> Result<client::Client, Failure> {
+        let tls = self.tls()?;
+        let connecting = async {
+            match tls {
+                None => client::Client::connect(&self.endpoint).await,
+                Some(tls) => client::Client::connect_tls(&self.endpoint, tls).await,
+            }
+        };
+        let Ok(client) = tokio::time::timeout(self.timeout(), connecting).await else {
+            let message = format!("{} does not answer", self.endpoint);
+            return Err(client::Error::NotConnected { message }.into());
+        };
+        self.configure(client?)
+    }
+
+    /// A client that connects when it is first used. Needs a runtime around it.
+    ///
+    /// # Errors
+    /// When the endpoint is no address, a TLS file cannot be read, or the API key is malformed.
+    pub fn connect_lazy(&self) -> Result<client::Client, Failure> {
+        self.configure(match self.tls()? {
+            None => client::Client::connect_lazy(&self.endpoint)?,
+            Some(tls) => client::Client::connect_lazy_tls(&self.endpoint, tls)?,
+        })
+    }
+
+    fn configure(&self, client: client::Client) -> Result<client::Client, Failure> {
+        let mut client = client.with_timeout(self.timeout());
+        if let Some(key) = &self.api_key {
+            client = client.with_api_key(key.reveal())?;
+        }
+        if let Some(tenant) = self.tenant {
+            client = client.for_tenant(ledger::TenantId(tenant));
+        }
+        Ok(client)
+    }
+
     /// How long one call may take.
     pub const fn timeout(&self) -> Duration {
         Duration::from_millis(self.timeout_ms)

@@ -9,7 +9,7 @@ use std::path::Path;
 use figment::Figment;
 use figment::providers::{Format as _, Toml};
 use gateway::Callbacks;
-use ledger::{SHARDS_MAX, Shards};
+use ledger::{SHARDS_MAX, Shards, Time};
 use serde::Deserialize;
 use wire::convert::{Banks, ChargeTariff};
 
@@ -19,6 +19,7 @@ use super::charges::Charges;
 use super::passwords::PasswordSpec;
 use super::problem::{Problem, check_toml};
 use super::risk::RiskSpec;
+use super::test_clock::TestClockSpec;
 use super::tls::Tls;
 use crate::exit::Failure;
 
@@ -75,6 +76,9 @@ pub struct Topology {
     /// Who judges money before it moves; nobody, when absent.
     #[serde(default)]
     pub risk: Option<RiskSpec>,
+    /// Its test clock; the real clock when absent. A cluster keeps the kind of clock it was created with.
+    #[serde(default)]
+    test_clock: Option<TestClockSpec>,
 }
 
 /// One node.
@@ -232,6 +236,22 @@ impl Topology {
         self.callbacks.as_ref().map(|spec| spec.read(self.directory())).transpose()
     }
 
+    /// Whether it has a test clock.
+    #[must_use]
+    pub const fn has_test_clock(&self) -> bool {
+        self.test_clock.is_some()
+    }
+
+    /// Where the test clock of a new cluster starts; nothing with the real clock.
+    ///
+    /// # Panics
+    /// Never: the start was checked when the topology was read.
+    #[must_use]
+    pub fn test_clock_start(&self) -> Option<Time> {
+        let spec = self.test_clock.as_ref()?;
+        Some(spec.start().expect("checked when the topology was read"))
+    }
+
     /// Where its file is: what it names lies beside it.
     pub fn directory(&self) -> &Path {
         &self.tls.directory
@@ -290,6 +310,7 @@ impl Topology {
             wrong.push(format!("`replicas` is {}; a shard has 1 to {NODES_MAX}", self.replicas));
         }
         wrong.extend(self.risk.as_ref().and_then(RiskSpec::wrong));
+        wrong.extend(self.test_clock.as_ref().and_then(|spec| spec.start().err()));
         wrong.extend(self.wrong_members());
         wrong.extend(self.consensus.wrong());
         wrong.extend(self.tls.wrong());

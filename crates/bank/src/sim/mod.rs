@@ -18,10 +18,13 @@ use tokio::net::TcpListener;
 use self::book::Book;
 pub use self::book::{Paid, paid};
 use self::manners::Manners;
-pub use self::serve::{serve};
+pub use self::serve::serve;
 use super::signature::Secret;
+use crate::clock::Clock;
 use app::Invocation;
+use app::config::Flag;
 use app::exit::Failure;
+use app::options::Reach;
 
 /// Run a bank that misbehaves as it is told to, for tests
 #[derive(Debug, clap::Args)]
@@ -43,6 +46,19 @@ pub struct Args {
     /// Have a day's file at any time, and not only from 10:00 of the next day
     #[arg(long)]
     files_at_once: bool,
+    /// Keep the days by the test clock of the cluster at --endpoint instead of this machine's clock
+    #[arg(long)]
+    test_clock: bool,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+impl Args {
+    /// The flags that are settings too; none when the bank does not call a cluster.
+    #[must_use]
+    pub fn flags(&self) -> Option<Vec<Flag>> {
+        self.test_clock.then(|| self.reach.flags())
+    }
 }
 
 /// Runs the bank until it is asked to stop.
@@ -57,6 +73,11 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         })?;
         tracing::info!(address = args.listen, payments = book.len(), "opened");
         let bank = serve::Bank::new(secret, book, args.manners.clone(), args.files_at_once);
+        let bank = if args.test_clock {
+            bank.with_clock(Clock::Cluster(Box::new(around.settings.client.connect_lazy()?)))
+        } else {
+            bank
+        };
         tokio::select! {
             () = serve(listener, bank) => Ok(()),
             asked = app::signals::asked_to_stop() => asked,

@@ -1,7 +1,7 @@
 //! The bank's door.
 
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use http::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue};
 use http_body_util::{BodyExt, Full, Limited};
@@ -19,6 +19,7 @@ use tokio::sync::Semaphore;
 use super::book::{Book, Reused};
 use super::manners::{LATER_MS_MAX, Manners, Moods};
 use super::news::Telephone;
+use crate::clock::Clock;
 use crate::protocol::{ANSWER_BYTES_MAX, Answer, Named, Payment, SIGNATURE, Status, Token};
 use crate::signature::Secret;
 
@@ -42,6 +43,7 @@ pub struct Bank {
     moods: Mutex<Moods>,
     files_at_once: bool,
     telephone: Telephone,
+    clock: Clock,
 }
 
 /// The bank hangs up and says nothing.
@@ -54,14 +56,29 @@ type Said = Response<Full<Bytes>>;
 impl Bank {
     pub(super) fn new(secret: Secret, book: Book, manners: Manners, files_at_once: bool) -> Self {
         let (book, moods) = (Mutex::new(book), Mutex::new(Moods::new(manners)));
-        Self { secret, book, moods, files_at_once, telephone: Telephone::new() }
+        Self { secret, book, moods, files_at_once, telephone: Telephone::new(), clock: Clock::Wall }
+    }
+
+    /// The same bank, which keeps its days by this clock.
+    #[must_use]
+    pub fn with_clock(self, clock: Clock) -> Self {
+        Self { clock, ..self }
+    }
+
+    /// A bank that does not know the time says nothing.
+    async fn now_ms(&self) -> Result<u64, HungUp> {
+        self.clock.now().await.map(|now| now.0).map_err(|why| {
+            tracing::warn!(%why, "the cluster's test clock cannot be read");
+            HungUp
+        })
     }
 
     async fn answer(self: &Arc<Self>, request: Request<Incoming>) -> Result<Said, HungUp> {
         let (head, body) = request.into_parts();
         let path = head.uri.path();
         if let Some(card) = path.strip_prefix("/cards/").filter(|_| head.method == Method::GET) {
-            let card = lock(&self.book).card(card, now_ms());
+            let now_ms = self.now_ms().await?;
+            let card = lock(&self.book).card(card, now_ms);
             return Ok(json(StatusCode::OK, &card));
         }
         let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
@@ -76,9 +93,10 @@ impl Bank {
         if mishap.is_unheard {
             return Err(HungUp);
         }
-        let answer = self.act(&head.method, path, &body);
+        let now_ms = self.now_ms().await?;
+        let answer = self.act(&head.method, path, &body, now_ms);
         if at == ("POST", "/payments") {
-            self.call_back(&body).await;
+            self.call_back(&body, now_ms).await;
         }
         if !mishap.delay.is_zero() {
             tokio::time::sleep(mishap.delay).await;
@@ -86,8 +104,7 @@ impl Bank {
         if mishap.is_untold { Err(HungUp) } else { Ok(self.sign(answer, &nonce).await) }
     }
 
-    fn act(&self, method: &Method, path: &str, body: &Bytes) -> Said {
-        let now_ms = now_ms();
+    fn act(&self, method: &Method, path: &str, body: &Bytes, now_ms: u64) -> Said {
         if (method, path) == (&Method::POST, "/payments") {
             let Ok(payment) = serde_json::from_slice::<Payment>(body) else {
                 return said(StatusCode::BAD_REQUEST, "no payment\n");
@@ -121,7 +138,7 @@ impl Bank {
     }
 
     /// Tells of a payment before anybody has an answer; or, when it is made later, then.
-    async fn call_back(self: &Arc<Self>, body: &Bytes) {
+    async fn call_back(self: &Arc<Self>, body: &Bytes, now_ms: u64) {
         let payment = serde_json::from_slice::<Payment>(body).ok();
         let Some((reference, url)) = payment.and_then(|it| Some((it.reference, it.notify_url?)))
         else {
@@ -130,14 +147,15 @@ impl Bank {
         if !lock(&self.moods).calls_back() {
             return;
         }
-        let status = lock(&self.book).inquire(&reference, now_ms());
+        let status = lock(&self.book).inquire(&reference, now_ms);
         if status != Status::Processing {
             return self.telephone.tell(&self.secret, &url, &Answer { reference, status }).await;
         }
         let bank = Arc::clone(self);
         tokio::spawn(async move {
             tokio::time::sleep(Duration::from_millis(LATER_MS_MAX)).await;
-            let status = lock(&bank.book).inquire(&reference, now_ms());
+            let Ok(now_ms) = bank.now_ms().await else { return };
+            let status = lock(&bank.book).inquire(&reference, now_ms);
             bank.telephone.tell(&bank.secret, &url, &Answer { reference, status }).await;
         });
     }
@@ -161,11 +179,6 @@ impl Bank {
 
 fn lock<T>(shared: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn now_ms() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
 fn answered(reference: String, status: Status) -> Said {

@@ -4,6 +4,7 @@
 //! that the cluster may be left at: who is killed in between is started again, and plans the rest. Nothing is kept here.
 
 mod backup;
+mod clock;
 mod confirm;
 mod door;
 mod drive;
@@ -23,10 +24,10 @@ use std::time::Duration;
 use clap::Subcommand;
 use jiff::Timestamp;
 
-use app::{Invocation, block_on};
 use app::config::Topology;
 use app::exit::Failure;
 use app::output::duration;
+use app::{Invocation, block_on};
 use consensus::backup::Birth;
 use door::Doors;
 use drive::Operator;
@@ -216,6 +217,17 @@ enum Command {
         #[command(flatten)]
         change: Change,
     },
+    /// Let the cluster's clock follow a jump of the machines' clocks, as after more than seven days of downtime
+    ///
+    /// Shows the jump and asks first. Everything that came due in between then expires or runs, and that cannot be undone, so
+    /// check the machines' clocks before. Safe to repeat. A node that is down follows by itself when it is back.
+    #[command(
+        after_help = "Example:\n  paycore cluster accept-clock --topology cluster-config/dev-3.toml"
+    )]
+    AcceptClock {
+        #[command(flatten)]
+        change: Change,
+    },
     /// Give a hold another deadline, counted from now
     #[cfg(next_level)]
     #[command(
@@ -308,6 +320,7 @@ impl Command {
             | Self::Undrain { change, .. }
             | Self::ReplaceNode { change, .. }
             | Self::RaiseLevel { change, .. }
+            | Self::AcceptClock { change }
             | Self::RemoveNode { change, .. } => &change.around,
         };
         Some(around)
@@ -352,6 +365,7 @@ fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
         | Command::Restart { .. }
         | Command::Upgrade { .. }
         | Command::RaiseLevel { .. }
+        | Command::AcceptClock { .. }
         | Command::RemoveNode { .. } => Err(Failure::internal("it needs a cluster")),
         #[cfg(next_level)]
         Command::ExtendHold { .. } => Err(Failure::internal("it needs a cluster")),
@@ -388,6 +402,7 @@ async fn dispatch(command: &Command, mut operator: Operator, cluster: &str) -> R
             let roll = rolling.roll(&[], Due::Below(*level));
             operator.upgrade((*level, *stay), &roll, rolling.change.yes).await
         }
+        Command::AcceptClock { change } => operator.accept_clock(change.yes).await,
         Command::RaiseLevel { level, change } => operator.raise_level(*level, change.yes).await,
         #[cfg(next_level)]
         Command::ExtendHold { hold, time, tenant, .. } => {

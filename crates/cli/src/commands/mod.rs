@@ -12,6 +12,7 @@ pub mod bill;
 pub mod card;
 mod certs;
 pub mod charge;
+pub mod clock;
 pub mod cluster;
 pub mod code;
 pub mod config;

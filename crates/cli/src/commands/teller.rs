@@ -5,13 +5,13 @@ use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use client::{Account, AccountId, Client, Freshness, Money, Posted, Request};
-use ledger::{Blocker, Currency, Rejection, TenantId};
+use ledger::{Blocker, Currency, Rejection};
 use serde::Serialize;
 
 use app::Invocation;
-use app::options::KeyArg;
 use app::context::Aliases;
 use app::exit::Failure;
+use app::options::KeyArg;
 use app::output::{Screen, money, time};
 
 /// How long the balances may take that are shown with what was done. Whoever waits for a yes should not wait for them.
@@ -89,8 +89,7 @@ impl<'a> Teller<'a> {
     where
         F: Future<Output = Result<Posted, client::Error>>,
     {
-        let made = || uuid::Uuid::now_v7().to_string();
-        let key = key.idempotency_key.clone().unwrap_or_else(made);
+        let key = key.idempotency_key.clone().unwrap_or_else(client::new_key);
         let asked = app::block_on(async { Ok(ask(self.connect().await?, key.clone()).await?) });
         let posted = asked.map_err(|failure| failure.with_key(&key))?;
         self.screen().show(&Asked {
@@ -133,26 +132,7 @@ impl<'a> Teller<'a> {
     /// # Errors
     /// When nobody answers at the endpoint, or the API key cannot be one.
     pub(super) async fn connect(&self) -> Result<Client, Failure> {
-        let settings = &self.around.settings.client;
-        let tls = settings.tls()?;
-        let connecting = async {
-            match tls {
-                None => Client::connect(&settings.endpoint).await,
-                Some(tls) => Client::connect_tls(&settings.endpoint, tls).await,
-            }
-        };
-        let Ok(client) = tokio::time::timeout(settings.timeout(), connecting).await else {
-            let message = format!("{} does not answer", settings.endpoint);
-            return Err(client::Error::NotConnected { message }.into());
-        };
-        let mut client = client?.with_timeout(settings.timeout());
-        if let Some(key) = &settings.api_key {
-            client = client.with_api_key(key.reveal())?;
-        }
-        if let Some(tenant) = settings.tenant {
-            client = client.for_tenant(TenantId(tenant));
-        }
-        Ok(client)
+        self.around.settings.client.connect().await
     }
 
     /// Sends a request under the key that was given, or one of its own. A refusal names amounts in `currency`.
@@ -188,7 +168,7 @@ impl<'a> Teller<'a> {
         send: impl AsyncFnOnce(&Client, &str) -> Result<Posted, client::Error>,
     ) -> Result<Sent, Failure> {
         let made = key.idempotency_key.clone();
-        let made = made.unwrap_or_else(|| uuid::Uuid::now_v7().to_string());
+        let made = made.unwrap_or_else(client::new_key);
         let named = made.clone();
         let send = async |client: &Client| send(client, &named).await;
         self.tell((made, key), currency.into(), send).await

@@ -1,3 +1,5 @@
+use std::time::SystemTime;
+
 use std::collections::BTreeMap;
 
 use wire::proto::v1;

@@ -661,6 +661,15 @@ pub(crate) fn post(address: &str, path: &str, key: &str, body: &str) -> Option<(
     ask(address, &head, body)
 }
 
+/// The same without an idempotency key.
+pub(crate) fn post_without_key(address: &str, path: &str, body: &str) -> Option<(u16, String)> {
+    let length = body.len();
+    let head = format!(
+        "POST {path} HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n"
+    );
+    ask(address, &head, body)
+}
+
 fn ask(address: &str, head: &str, body: &str) -> Option<(u16, String)> {
     let mut stream = TcpStream::connect(address).ok()?;
     stream.set_read_timeout(Some(PATIENCE)).unwrap();

@@ -10,6 +10,7 @@ mod cards;
 mod charges;
 mod cli;
 mod cli_cluster;
+mod clock;
 mod cluster_failpoints;
 mod deploy;
 mod directory;

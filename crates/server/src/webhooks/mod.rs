@@ -22,11 +22,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use futures::{StreamExt, stream};
 use gateway::{Callbacks, CloudEvent, EndpointKeys};
 use ledger::{Currency, Event, EventId, Order, Time};
-use products::endpoint::{Action, Attempt, Body};
 use products::ExternalResult;
+use products::endpoint::{Action, Attempt, Body};
 use standardwebhooks::Webhook;
-use uuid::Uuid;
-use wire::convert::key;
+use wire::convert::untimed_key;
 
 use self::http::{Answer, Http};
 use self::seal::seal;
@@ -53,30 +52,39 @@ impl Sender {
     }
 
     /// Sends an endpoint its events, and says how that went.
-    pub(crate) async fn send(&self, order: Order, events: Vec<(EventId, Event)>) -> Vec<ExternalResult> {
+    pub(crate) async fn send(
+        &self,
+        order: Order,
+        events: Vec<(EventId, Event)>,
+        now: Time,
+    ) -> Vec<ExternalResult> {
         if events.is_empty() {
             return Vec::new();
         }
         let sender = self.clone();
-        let sent = self.http.run(async move { sender.send_all(&order, events).await }).await;
+        let sent = self.http.run(async move { sender.send_all(&order, events, now).await }).await;
         sent.unwrap_or_default()
     }
 
-    async fn send_all(&self, order: &Order, events: Vec<(EventId, Event)>) -> Vec<ExternalResult> {
+    async fn send_all(
+        &self,
+        order: &Order,
+        events: Vec<(EventId, Event)>,
+        now: Time,
+    ) -> Vec<ExternalResult> {
         let body = Body::of(order);
-        let signed_by = self.signed_by(order, &body);
+        let signed_by = self.signed_by(order, &body, now);
         let about = (&body, order.currency);
         let sent = events.into_iter().map(|event| self.send_one(event, about, &signed_by));
         let attempts = stream::iter(sent).buffered(AT_ONCE).collect().await;
         // The round says what counts, and nobody can have used this key.
-        let name = Uuid::now_v7().to_string();
         let action = Action::Sent { round: body.round, attempts }.encode();
-        key(&name).ok().map(|key| ExternalResult { action, key }).into_iter().collect()
+        vec![ExternalResult { action, key: untimed_key() }]
     }
 
     /// The keys that an endpoint's messages are signed with, the present one first.
-    fn signed_by(&self, order: &Order, body: &Body) -> Vec<EndpointKeys> {
-        let old = body.secret.checked_sub(1).filter(|_| now() < body.old_until);
+    fn signed_by(&self, order: &Order, body: &Body, now: Time) -> Vec<EndpointKeys> {
+        let old = body.secret.checked_sub(1).filter(|_| now < body.old_until);
         let numbers = std::iter::once(body.secret).chain(old);
         numbers.map(|number| self.callbacks.keys(order.id, number)).collect()
     }
@@ -91,7 +99,7 @@ impl Sender {
         let message = written(shown.into(), signed_by);
         let Answer { status, pause_s } = match message {
             Some(message) => {
-                let (time, name) = (now().0 / 1_000, id.to_string());
+                let (time, name) = (real_time_s(), id.to_string());
                 let signature = sign(signed_by, (&name, time), &message);
                 self.http.post(&endpoint.url, (name, time, signature), message).await
             }
@@ -120,8 +128,7 @@ fn sign(keys: &[EndpointKeys], (id, time): (&str, u64), message: &[u8]) -> Strin
     keys.iter().filter_map(sign).collect::<Vec<_>>().join(" ")
 }
 
-/// What this machine's clock shows.
-fn now() -> Time {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    Time(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+/// The time of a signature. The receiver compares it with its own clock, so it is never the cluster's.
+fn real_time_s() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
 }

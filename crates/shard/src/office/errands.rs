@@ -17,7 +17,7 @@ use futures::future::BoxFuture;
 use ledger::batch::put_record;
 use ledger::{
     AccountId, AccountKind, Command, Event, EventFilter, EventId, Order, OrderId, Request,
-    TenantId,
+    TenantId, Time,
 };
 use products::endpoint::{Wanted, wanted};
 use products::{ExternalResult, repayment};
@@ -41,8 +41,13 @@ const NOBODY: SessionId = SessionId(u64::MAX);
 /// Runs errands.
 pub trait Errands: Debug + Send + Sync {
     /// Asks outside what an order wants to know, or sends an endpoint its events, each with its name. Says what is then to be asked of the
-    /// order, one after the other; nothing when nobody has said anything certain.
-    fn run(&self, order: Order, events: Vec<(EventId, Event)>) -> BoxFuture<'static, Vec<ExternalResult>>;
+    /// order, one after the other; nothing when nobody has said anything certain. `now` is the cluster's time.
+    fn run(
+        &self,
+        order: Order,
+        events: Vec<(EventId, Event)>,
+        now: Time,
+    ) -> BoxFuture<'static, Vec<ExternalResult>>;
 }
 
 /// The errands of a reign. Receivers of events may be as slow as they like: no bank waits for them.
@@ -173,13 +178,14 @@ impl Office {
                 self.meter.inquired_after_manual();
             }
             let (reign, tenant, runner) = (self.reigns, order.tenant, runner.clone());
-            let (replica, wanted) = (self.replica.clone(), wanted(&order, self.log_now()));
+            let now = self.log_now();
+            let (replica, wanted) = (self.replica.clone(), wanted(&order, now));
             self.work(async move {
                 let events = match wanted {
                     Some(wanted) => events(&replica, wanted).await,
                     None => Vec::new(),
                 };
-                let heard = runner.run(order, events).await;
+                let heard = runner.run(order, events, now).await;
                 End::Errand(Errand { reign, order: id, tenant, heard })
             });
         }
@@ -220,7 +226,12 @@ impl Office {
             && self.replica.with_ledger(|ledger| ledger.order(&id).is_none_or(are_ignored))
     }
 
-    fn ask(&mut self, reign: u64, (order, tenant): (OrderId, TenantId), heard: Vec<ExternalResult>) {
+    fn ask(
+        &mut self,
+        reign: u64,
+        (order, tenant): (OrderId, TenantId),
+        heard: Vec<ExternalResult>,
+    ) {
         let (now_ms, now) = (self.now_ms(), self.log_now());
         let Some(desk) = self.desk.as_mut().filter(|desk| desk.reign() == reign) else { return };
         let (mut records, mut count) = (Vec::new(), 0_u32);

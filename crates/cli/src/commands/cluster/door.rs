@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use ledger::batch::put_record;
-use ledger::{AccountId, Answer, Command, Key, Request, Shards, TenantId};
+use ledger::{AccountId, Answer, Command, Request, Shards, TenantId, Time};
 use tonic::Streaming;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
 use wire::Reply;
 use wire::proto::cluster::cluster_client::ClusterClient;
 use wire::proto::cluster::shard_client::ShardClient;
 use wire::proto::cluster::{
-    AddLearnerRequest, ChangeReply, ChangeVotersRequest, Frame, GetNodeRequest, NodeStatus,
-    ReadStateRequest, RemoveLearnerRequest, RestartNodeRequest, RetireNodeRequest,
+    AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, Frame, GetNodeRequest,
+    NodeStatus, ReadStateRequest, RemoveLearnerRequest, RestartNodeRequest, RetireNodeRequest,
     SetDrainedRequest, StatePiece, TransferLeaderRequest,
 };
 use wire::status::Said;
@@ -130,10 +130,9 @@ impl Doors {
         shards: Shards,
         cut: u64,
     ) -> Result<(), Failure> {
-        let key = Key::from_uuid_v7(uuid::Uuid::now_v7().as_u128());
         let books = AccountId::in_slot(0, shards.first_slot(0));
         let request = Request {
-            key: key.expect("a UUIDv7 is a key"),
+            key: wire::convert::untimed_key(),
             tenant: TenantId(0),
             command: Command::StateCut { books, cut },
         };
@@ -178,6 +177,12 @@ impl Doors {
     ) -> Result<bool, Failure> {
         let mut client = self.connect(address, CHANGE_MAX).await?;
         said(client.set_drained(SetDrainedRequest { is_drained, for_restart: true }).await)
+    }
+
+    /// Has a node follow the jump of the clocks that ends at `to`.
+    pub(super) async fn accept_clock(&self, address: &str, to: Time) -> Result<bool, Failure> {
+        let mut client = self.connect(address, CHANGE_MAX).await?;
+        said(client.accept_clock(AcceptClockRequest { to_ms: to.0 }).await)
     }
 
     /// Ends one run of a node's process.

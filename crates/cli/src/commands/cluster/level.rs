@@ -1,7 +1,7 @@
 //! Raises the cluster's feature level, and rolls a release out.
 
 use ledger::directory::{Name, Record};
-use ledger::{AccountId, Command, Key, Request, TenantId};
+use ledger::{AccountId, Command, Request, TenantId};
 
 use super::confirm::confirm;
 use super::drive::Operator;
@@ -85,7 +85,7 @@ impl Operator {
                 record: Record::Level(level),
             };
             // What was refused once is refused for ever under its key.
-            let request = Request { key: new_key(), tenant: OPERATOR, command };
+            let request = Request { key: wire::convert::untimed_key(), tenant: OPERATOR, command };
             if let Err(failure) = self.doors.decide(&leader.address, meta, &request).await {
                 self.later(&step, failure, &mut perhaps_until).await?;
             }
@@ -114,10 +114,6 @@ fn is_known(view: &View, level: u32) -> Result<(), Failure> {
     Ok(())
 }
 
-fn new_key() -> Key {
-    Key::from_uuid_v7(uuid::Uuid::now_v7().as_u128()).expect("a UUIDv7 is a key")
-}
-
 #[cfg(next_level)]
 impl Operator {
     /// Gives a hold of a tenant's another deadline: what the next release brings.
@@ -134,7 +130,8 @@ impl Operator {
         let Some(leader) = leader else { return self.pause("a shard has no leader").await };
         let timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
         let command = Command::Extend { hold, timeout_ms };
-        let request = Request { key: new_key(), tenant: TenantId(tenant), command };
+        let request =
+            Request { key: wire::convert::untimed_key(), tenant: TenantId(tenant), command };
         self.doors.decide(&leader.address, shard, &request).await?;
         self.finish(&[format!("hold {hold} is extended")])
     }

@@ -139,8 +139,10 @@ fn config(order: &Order<'_>, topology: &Topology) -> Result<NodeConfig, Failure>
         ));
     }
     let (peers, shards) = (topology.peers(), topology.shards());
-    let mut config = NodeConfig::new(order.node, order.data.to_path_buf(), peers, shards, &products::Business);
+    let mut config =
+        NodeConfig::new(order.node, order.data.to_path_buf(), peers, shards, &products::Business);
     config.replicas = topology.replication();
+    config.test_clock = topology.test_clock_start();
     Ok(config)
 }
 
@@ -165,7 +167,7 @@ fn folders(dir: &Path, manifest: &Manifest) -> Result<Vec<Folder>, Failure> {
 fn not_restored(why: &RestoreError) -> Failure {
     match why {
         RestoreError::NotEmpty(_) => Failure::coded("DIRECTORY_NOT_EMPTY", why.to_string()),
-        RestoreError::NotANode(_) => Failure::config(why.to_string()),
+        RestoreError::NotANode(_) | RestoreError::TestClock => Failure::config(why.to_string()),
         RestoreError::Store(_) => Failure::coded("BACKUP_DAMAGED", why.to_string()),
         RestoreError::Log(_) | RestoreError::Disk(_) => {
             Failure::new(app::exit::IO, why.to_string())

@@ -13,6 +13,9 @@ use app::output::{Paint, Show};
 pub(super) struct Status {
     nodes: Vec<NodeLine>,
     shards: Vec<ShardLine>,
+    /// What to do about a jump of the clocks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    clock_advice: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -64,7 +67,11 @@ impl Status {
     pub(super) fn of(view: &View) -> Self {
         let nodes = view.nodes.iter().map(|(node, seen)| NodeLine::of(view, *node, seen));
         let shards = view.shards.keys().map(|shard| ShardLine::of(view, *shard));
-        Self { nodes: nodes.collect(), shards: shards.collect() }
+        Self {
+            nodes: nodes.collect(),
+            shards: shards.collect(),
+            clock_advice: super::clock::advice(view),
+        }
     }
 }
 
@@ -179,6 +186,9 @@ impl Show for Status {
             if let Some(alarm) = &node.clock_alarm {
                 let _ = write!(text, "\n{} node {}: {alarm}", paint.warn("clock:"), node.node);
             }
+        }
+        if let Some(advice) = &self.clock_advice {
+            let _ = write!(text, "\n{} {advice}", paint.warn("clock:"));
         }
         text
     }

@@ -6,13 +6,13 @@ use ledger::Currency;
 use products::BusinessDate;
 use serde::Serialize;
 
-use app::options::Reach;
 use super::super::teller::Teller;
-use bank::{Reconciled, Reconciler};
 use app::Invocation;
 use app::config::Topology;
 use app::exit::{Failure, Verdict};
+use app::options::Reach;
 use app::output::{Paint, Show, money};
+use bank::{Reconciled, Reconciler};
 
 /// Compare a bank's file of a day with the books
 ///
@@ -50,7 +50,8 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let found = app::block_on(async {
         let client = teller.connect().await?;
         let (directory, shards) = (topology.directory(), topology.shards());
-        Reconciler::new(bank, directory, shards, client)?.reconcile(args.date).await
+        let reconciler = Reconciler::new(bank, directory, shards, client)?;
+        reconciler.with_test_clock(topology.has_test_clock()).reconcile(args.date).await
     })?;
     let open = found.differences.iter().filter(|difference| difference.what.is_open()).count();
     let is_settled = found.settled.iter().all(|settled| settled.is_booked);

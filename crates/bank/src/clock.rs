@@ -1,0 +1,22 @@
+//! The time by which bank days begin and end.
+
+use client::Client;
+use ledger::Time;
+
+/// Where the time comes from.
+#[derive(Clone, Debug)]
+pub enum Clock {
+    /// This machine's wall clock.
+    Wall,
+    /// The test clock of the cluster behind this client.
+    Cluster(Box<Client>),
+}
+
+impl Clock {
+    pub(crate) async fn now(&self) -> Result<Time, client::Error> {
+        match self {
+            Self::Wall => Ok(Time(runtime::wall_ms())),
+            Self::Cluster(client) => Ok(client.clock().await?.time),
+        }
+    }
+}
