@@ -15,6 +15,8 @@ mod pin_rules;
 mod pins;
 mod protos;
 mod sdk;
+mod stored;
+mod upgrade;
 
 #[path = "../support/mod.rs"]
 mod support;

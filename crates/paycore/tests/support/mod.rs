@@ -173,12 +173,26 @@ impl Cluster {
     /// The same, with variables in every process's environment.
     pub(crate) fn prepared_in(
         file: &str,
+        size: (u64, u16),
+        environment: &[(&str, &str)],
+        prepare: impl FnOnce(&Self) -> Vec<String>,
+    ) -> Self {
+        Self::prepared_with(None, file, size, environment, prepare)
+    }
+
+    /// The same, running `program` instead of the binary under test if it is given.
+    pub(crate) fn prepared_with(
+        program: Option<&Path>,
+        file: &str,
         (nodes, shards): (u64, u16),
         environment: &[(&str, &str)],
         prepare: impl FnOnce(&Self) -> Vec<String>,
     ) -> Self {
         let many = format!("shards = {shards}\n");
         let mut cluster = Self::lay_out(file, |text| text.replace("shards = 1\n", &many));
+        if let Some(program) = program {
+            cluster.set_program(program);
+        }
         let first = u64::try_from(cluster.addresses.len()).unwrap() + 1;
         for id in first..=nodes {
             cluster.name_node(id);

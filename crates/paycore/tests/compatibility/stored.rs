@@ -1,0 +1,174 @@
+//! Data that the released binary (commit 314703a) wrote opens in this one, and means the same.
+//!
+//! The fixture is a data directory and a backup of one cluster, with open and ended orders of every
+//! product. The scenario ran twice in it. The first round lies in checkpoints and volumes, so it
+//! tests their formats. The second lies only in the log, so it tests that apply still gives the
+//! same results at feature level 1.
+
+pub(crate) mod api;
+pub(crate) mod deployment;
+mod fixture;
+pub(crate) mod products;
+mod record;
+pub(crate) mod recording;
+pub(crate) mod round;
+
+use std::path::{Path, PathBuf};
+
+use jiff::{SignedDuration, Timestamp};
+
+use self::deployment::{Deployment, SHARDS, offline_bank};
+use self::fixture::{BACKUP, DATA, Fixture, GroupLog, Source, archive};
+use self::recording::{assert_replayed, compare};
+use self::round::time;
+use crate::support::until;
+
+const DAY: SignedDuration = SignedDuration::from_hours(24);
+
+/// Days for which a cluster promises to remember an idempotency key.
+const KEY_RETENTION_DAYS: i32 = 400;
+
+/// Days after which every deadline that `products::expire` waits for has passed.
+const OVERDUE_DAYS: i32 = 32;
+
+#[test]
+fn the_fixture_has_checkpoints_volumes_and_a_log_tail() {
+    assert!(archive().metadata().unwrap().len() < 1_000_000);
+    let fixture = Fixture::unpack();
+    let root = fixture.directory.path();
+    for (group, log) in fixture.manifest.groups.iter().enumerate() {
+        assert!(0 < log.purged && log.purged <= log.checkpoint, "group {group}: {log:?}");
+        assert!(log.checkpoint < log.applied, "group {group} has no tail: {log:?}");
+    }
+    let has = |directory: PathBuf, prefix: &str| {
+        let files = files_under(&directory);
+        files.iter().any(|file| file.file_name().unwrap().to_str().unwrap().starts_with(prefix))
+    };
+    let shards = (0..SHARDS).map(|shard| format!("shard-{shard:02}"));
+    for group in shards.chain(["meta".to_owned()]) {
+        for (copy, prefix) in
+            [(DATA, "CURRENT"), (DATA, "vol-"), (BACKUP, "pages"), (BACKUP, "vol-")]
+        {
+            assert!(has(root.join(copy).join(&group), prefix), "no {prefix} in {copy}/{group}");
+        }
+    }
+    assert!(has(root.join(DATA), "db"), "no checkpoint in sled");
+    assert!(has(root.join(DATA), "pages.redb"), "no checkpoint in redb");
+}
+
+#[test]
+fn the_data_directory_opens_on_its_own_day() {
+    continue_on_the_same_day(Source::DataDirectory);
+}
+
+#[test]
+fn the_backup_restores_on_its_own_day() {
+    continue_on_the_same_day(Source::Backup);
+}
+
+#[test]
+fn the_data_directory_opens_today() {
+    resume_at(Source::DataDirectory, Timestamp::now());
+}
+
+#[test]
+fn the_backup_restores_today() {
+    resume_at(Source::Backup, Timestamp::now());
+}
+
+/// By then the refund windows have closed and the keys' retention is over.
+#[test]
+fn the_data_directory_opens_in_five_years() {
+    resume_at(Source::DataDirectory, Timestamp::now() + DAY * 5 * 365);
+}
+
+fn continue_on_the_same_day(source: Source) {
+    let mut fixture = Fixture::unpack();
+    fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
+    let mut deployment = fixture.start(source);
+    if source == Source::DataDirectory {
+        assert_checkpoints_loaded(&deployment, &fixture);
+    }
+    assert_unchanged(&deployment, &fixture);
+    deployment.raise_to_newest_level();
+    assert_unchanged(&deployment, &fixture);
+
+    // An open payment is sent to its bank again within the hour.
+    start_offline_banks(&mut deployment, &fixture);
+    deployment.restart(|_| fixture.set_clock(fixture.now() + SignedDuration::from_hours(1)));
+    products::finish(&deployment, &fixture.manifest.recording);
+    assert_nothing_lost(&deployment, &fixture);
+}
+
+fn resume_at(source: Source, now: Timestamp) {
+    let mut fixture = Fixture::unpack();
+    let age = now.duration_since(fixture.ended_at());
+    assert!(age > DAY * OVERDUE_DAYS, "this machine's clock is wrong: it shows {now}");
+    fixture.set_clock(now);
+    let mut deployment = fixture.start(source);
+    let recording = &fixture.manifest.recording;
+    start_offline_banks(&mut deployment, &fixture);
+    if source == Source::DataDirectory {
+        // The cluster's clock stays on the fixture's day until the operator accepts the jump.
+        recording.assert_same_reads(&deployment.api);
+        until("the status names the command", || {
+            deployment.operate("status").contains("cluster accept-clock").then_some(())
+        });
+        deployment.operate("accept-clock --yes");
+    }
+    products::expire(&deployment, recording);
+
+    let names = &recording.rounds[0].names;
+    let (payer, payee) = (&names["transfer payer"], &names["remote payee"]);
+    let before = fixture.now();
+    let posted = deployment.cli(&format!("transfer {payer} {payee} 1.00 --currency CNY"));
+    let slack = SignedDuration::from_secs(5);
+    let posted_at = time(&posted["post_time"]);
+    assert!(before - slack <= posted_at && posted_at <= fixture.now() + slack, "{posted}");
+
+    if age < DAY * (KEY_RETENTION_DAYS - 1) {
+        assert_replayed(&deployment.api, recording.writes());
+    }
+    assert_nothing_lost(&deployment, &fixture);
+}
+
+/// The node runs on the stored checkpoints, and has applied the log behind them.
+fn assert_checkpoints_loaded(deployment: &Deployment, fixture: &Fixture) {
+    for (now, recorded) in GroupLog::of_all(deployment).iter().zip(&fixture.manifest.groups) {
+        assert_eq!(now.checkpoint, recorded.checkpoint);
+        assert!(now.applied >= recorded.applied, "{now:?}, recorded {recorded:?}");
+    }
+    let files = files_under(&deployment.cluster.data(1));
+    let set_aside = |file: &&PathBuf| file.components().any(|part| part.as_os_str() == "bad");
+    assert_eq!(files.iter().find(set_aside), None, "the node took a file for damaged");
+}
+
+/// Reads give the recorded answers, and so do the old keys, without moving any money.
+fn assert_unchanged(deployment: &Deployment, fixture: &Fixture) {
+    let recording = &fixture.manifest.recording;
+    recording.assert_same_reads(&deployment.api);
+    assert_replayed(&deployment.api, recording.writes());
+    recording.assert_same_reads(&deployment.api);
+    assert_eq!(compare("sums", &fixture.manifest.sums, &deployment.audit()), [""; 0]);
+}
+
+/// The recorded history is still there, and the books balance on the same opening total.
+fn assert_nothing_lost(deployment: &Deployment, fixture: &Fixture) {
+    fixture.manifest.recording.assert_history_kept(&deployment.api);
+    let recorded = &fixture.manifest.sums[0]["opening"];
+    assert!(recorded["amount"].is_i64(), "{recorded}");
+    assert_eq!(compare("opening", recorded, &deployment.audit()[0]["opening"]), [""; 0]);
+}
+
+fn start_offline_banks(deployment: &mut Deployment, fixture: &Fixture) {
+    for round in &fixture.manifest.recording.rounds {
+        deployment.start_bank(&offline_bank(round.number));
+    }
+}
+
+fn files_under(path: &Path) -> Vec<PathBuf> {
+    if !path.is_dir() {
+        return vec![path.to_owned()];
+    }
+    path.read_dir().unwrap().flat_map(|entry| files_under(&entry.unwrap().path())).collect()
+}

@@ -1,0 +1,219 @@
+//! A cluster with everything that its products need: API keys, banks and a webhook receiver.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Stdio};
+
+use serde_json::Value;
+
+use super::api::{Api, eventually};
+use crate::support::receiver::Receiver;
+use crate::support::{Cluster, free, until};
+
+pub(crate) const SHARDS: u16 = 3;
+
+/// The bank that makes every payment.
+pub(crate) const PAYING_BANK: &str = "paying";
+
+/// The bank that declines every payment.
+pub(crate) const DECLINING_BANK: &str = "declining";
+
+/// Rounds that one deployment can hold. Each has a bank of its own in the topology.
+const ROUNDS_MAX: u16 = 4;
+
+/// The gateway's key file, and the file with the operator's API key.
+pub(crate) const KEY_FILES: [&str; 2] = ["keys.toml", "operator.key"];
+
+/// The bank that a round stops, so that its orders stay open.
+pub(crate) fn offline_bank(round: u16) -> String {
+    format!("offline-{round}")
+}
+
+/// The binary of commit 314703a.
+pub(crate) fn released_binary() -> PathBuf {
+    let path = std::env::var_os("PAYCORE_RELEASED");
+    let path = path.expect("set PAYCORE_RELEASED to a paycore binary built from commit 314703a");
+    std::fs::canonicalize(path).expect("PAYCORE_RELEASED names a file")
+}
+
+/// Creates the [`KEY_FILES`] of a new cluster.
+pub(crate) fn create_operator_key(cluster: &Cluster) {
+    let [keys, operator] = KEY_FILES;
+    let (code, key, err) =
+        cluster.run(&format!("keys new --tenant 0 --scope admin --name root --file {keys}"));
+    assert_eq!(code, 0, "{err}");
+    std::fs::write(cluster.home.path().join(operator), key.trim()).unwrap();
+}
+
+/// The processes of one test. They are killed when it is dropped.
+pub(crate) struct Deployment {
+    pub(crate) cluster: Cluster,
+    pub(crate) api: Api,
+    pub(crate) receiver: Receiver,
+    operator_key: String,
+    bank_addresses: BTreeMap<String, String>,
+    banks: BTreeMap<String, Child>,
+}
+
+impl Deployment {
+    /// Starts `nodes` nodes, a gateway, and the paying and declining banks. `prepare` runs first,
+    /// and must put the [`KEY_FILES`] into the cluster's directory.
+    pub(crate) fn start(
+        program: Option<&Path>,
+        nodes: u64,
+        environment: &[(&str, &str)],
+        prepare: impl FnOnce(&Cluster),
+    ) -> Self {
+        let names = [PAYING_BANK, DECLINING_BANK].map(str::to_owned).into_iter();
+        let names = names.chain((1..=ROUNDS_MAX).map(offline_bank));
+        let banks: Vec<_> = names.map(|name| (name, free())).collect();
+        let [keys, operator] = KEY_FILES;
+        let size = (nodes, SHARDS);
+        let cluster = Cluster::prepared_with(program, "dev-1.toml", size, environment, |cluster| {
+            configure(cluster, &banks);
+            prepare(cluster);
+            vec!["--keys".to_owned(), keys.to_owned()]
+        });
+        let operator_key = std::fs::read_to_string(cluster.home.path().join(operator)).unwrap();
+        let mut deployment = Self {
+            api: Api::new(&cluster.http, &operator_key),
+            receiver: Receiver::start(|_, _| 200),
+            cluster,
+            operator_key,
+            bank_addresses: banks.into_iter().collect(),
+            banks: BTreeMap::new(),
+        };
+        deployment.start_bank(PAYING_BANK);
+        deployment.start_bank(DECLINING_BANK);
+        deployment.await_leaders();
+        deployment
+    }
+
+    /// Another connection to the gateway, for another thread.
+    pub(crate) fn connect(&self) -> Api {
+        Api::new(&self.cluster.http, &self.operator_key)
+    }
+
+    pub(crate) fn start_bank(&mut self, name: &str) {
+        let address = &self.bank_addresses[name];
+        let decline = if name == DECLINING_BANK { 100 } else { 0 };
+        let mut command = self.cluster.command(&format!(
+            "bank-sim --listen {address} --secret bank.secret --files-at-once --decline {decline}"
+        ));
+        let log = std::fs::File::create(self.cluster.home.path().join(format!("{name}.log")));
+        let bank = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log.unwrap());
+        assert!(self.banks.insert(name.to_owned(), bank.spawn().unwrap()).is_none());
+        until("the bank listens", || TcpStream::connect(address).ok());
+    }
+
+    pub(crate) fn stop_bank(&mut self, name: &str) {
+        let mut bank = self.banks.remove(name).unwrap();
+        bank.kill().unwrap();
+        bank.wait().unwrap();
+    }
+
+    /// Stops the nodes and the gateway, calls `meanwhile`, and starts them again.
+    pub(crate) fn restart(&mut self, meanwhile: impl FnOnce(&Cluster)) {
+        assert!(self.cluster.stop_gateway().success());
+        for id in self.cluster.ids() {
+            assert!(self.cluster.stop_node(id).success());
+        }
+        meanwhile(&self.cluster);
+        for id in self.cluster.ids() {
+            self.cluster.start_node(id);
+        }
+        self.cluster.start_gateway();
+        self.await_leaders();
+    }
+
+    /// Waits until every shard and the meta group have a leader. Fails at once if a node exits.
+    fn await_leaders(&mut self) {
+        for group in 0..=u32::from(SHARDS) {
+            until("every group has a leader", || {
+                assert_eq!(self.cluster.ended(), None, "a node has exited");
+                let leads =
+                    |id: &u64| self.cluster.status_of(*id, group).is_some_and(|at| at.leads);
+                self.cluster.ids().into_iter().find(leads)
+            });
+        }
+    }
+
+    /// Runs a command as the operator until it succeeds, and returns its JSON.
+    pub(crate) fn cli(&self, words: &str) -> Value {
+        let words = format!("{words} --api-key {} -o json", self.operator_key);
+        eventually(&words, || match self.cluster.run(&words) {
+            (0, out, _) => Ok(serde_json::from_str(&out).unwrap()),
+            // A temporary failure, or an unknown outcome.
+            (75 | 76, _, err) => Err(err),
+            (code, out, err) => panic!("{words}: exit code {code}: {err}{out}"),
+        })
+    }
+
+    /// Runs `paycore cluster ...`, which must succeed, and returns its output.
+    pub(crate) fn operate(&self, words: &str) -> String {
+        let (code, out, err) =
+            self.cluster.run(&format!("cluster {words} --topology cluster.toml"));
+        assert_eq!(code, 0, "cluster {words}: {err}{out}");
+        out
+    }
+
+    /// The feature level in force on each node, and the newest that the node supports.
+    pub(crate) fn levels(&self) -> Vec<(u64, u64)> {
+        let status: Value = serde_json::from_str(&self.operate("status -o json")).unwrap();
+        let levels =
+            |node: &Value| (node["level"].as_u64().unwrap(), node["level_max"].as_u64().unwrap());
+        status["nodes"].as_array().unwrap().iter().map(levels).collect()
+    }
+
+    /// Raises the feature level from 1 to the newest, one level at a time.
+    pub(crate) fn raise_to_newest_level(&self) {
+        let (level, newest) = self.levels()[0];
+        assert_eq!(level, 1, "only the operator raises the level");
+        assert!(newest > 1, "the binary under test supports no level above 1");
+        for level in 2..=newest {
+            // Refused until every node has reported its release to the directory.
+            let words = format!("cluster raise-level {level} --topology cluster.toml --yes");
+            eventually(&words, || match self.cluster.run(&words) {
+                (0, ..) => Ok(()),
+                (_, _, err) => Err(err),
+            });
+        }
+        until("the level is in force", || {
+            self.levels().iter().all(|(level, _)| *level == newest).then_some(())
+        });
+    }
+
+    /// Runs the audit, which fails unless the books balance, and returns its totals.
+    pub(crate) fn audit(&self) -> Value {
+        self.cli("audit")["sums"].take()
+    }
+}
+
+impl Drop for Deployment {
+    fn drop(&mut self) {
+        for bank in self.banks.values_mut() {
+            drop(bank.kill());
+            drop(bank.wait());
+        }
+    }
+}
+
+/// Writes the secrets and adds the products' sections to the topology. Stored data depends on the
+/// secrets and on the banks' numbers, so neither may change.
+fn configure(cluster: &Cluster, banks: &[(String, String)]) {
+    for (name, digits) in [("bank", "b1"), ("passwords", "a2"), ("callbacks", "c3")] {
+        let file = cluster.home.path().join(format!("{name}.secret"));
+        std::fs::write(file, digits.repeat(32)).unwrap();
+    }
+    let mut topology = std::fs::read_to_string(cluster.topology()).unwrap();
+    topology.push_str("\n[passwords]\nsecret = \"passwords.secret\"\n");
+    topology.push_str("\n[callbacks]\nsecret = \"callbacks.secret\"\nprivate = true\n");
+    for (number, (name, address)) in (1..).zip(banks) {
+        let bank = format!("name = \"{name}\"\nnumber = {number}\naddress = \"{address}\"");
+        writeln!(topology, "\n[[banks]]\n{bank}\nsecret = \"bank.secret\"\nwindow_s = 86400")
+            .unwrap();
+    }
+    std::fs::write(cluster.topology(), topology).unwrap();
+}

@@ -1,0 +1,131 @@
+//! The archive that the released binary wrote, and clusters that start from it.
+//!
+//! | in the archive | what it is |
+//! | --- | --- |
+//! | `n1/` | the data directory of a one-node cluster with three shards, killed with SIGKILL |
+//! | `backup/` | a backup of the same state |
+//! | `keys.toml`, `operator.key` | the gateway's key file and the operator's API key |
+//! | `recorded.json` | the [`Manifest`]: every request with its key and answer, and the reads |
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use jiff::{SignedDuration, Timestamp};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::deployment::{Deployment, KEY_FILES, SHARDS};
+use super::recording::Recording;
+
+pub(super) const DATA: &str = "n1";
+pub(super) const BACKUP: &str = "backup";
+pub(super) const MANIFEST: &str = "recorded.json";
+
+pub(super) fn archive() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility/released/cluster.tar.gz")
+}
+
+/// What the recorder saw.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Manifest {
+    /// Log time at the end of the recording, in milliseconds since 1970.
+    pub(super) ended_at_ms: i64,
+    /// The shards, then the meta group.
+    pub(super) groups: Vec<GroupLog>,
+    /// The audit's totals.
+    pub(super) sums: Value,
+    pub(super) recording: Recording,
+}
+
+/// Log indexes of one Raft group.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct GroupLog {
+    pub(super) purged: u64,
+    pub(super) checkpoint: u64,
+    pub(super) applied: u64,
+}
+
+impl GroupLog {
+    /// Those of all groups on node 1.
+    pub(super) fn of_all(deployment: &Deployment) -> Vec<Self> {
+        let of = |group| {
+            let at = deployment.cluster.status_of(1, group).unwrap();
+            Self {
+                purged: at.purged_index,
+                checkpoint: at.checkpoint_index,
+                applied: at.applied_index,
+            }
+        };
+        (0..=u32::from(SHARDS)).map(of).collect()
+    }
+}
+
+/// What a cluster starts from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Source {
+    DataDirectory,
+    Backup,
+}
+
+/// The unpacked archive, and the wall clock of the cluster that starts from it.
+pub(super) struct Fixture {
+    pub(super) directory: TempDir,
+    pub(super) manifest: Manifest,
+    clock_offset: SignedDuration,
+}
+
+impl Fixture {
+    pub(super) fn unpack() -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let mut tar = Command::new("tar");
+        tar.arg("-xzf").arg(archive()).arg("-C").arg(directory.path());
+        assert!(tar.status().expect("tar is installed").success());
+        let manifest = std::fs::read(directory.path().join(MANIFEST)).unwrap();
+        let manifest = serde_json::from_slice(&manifest).unwrap();
+        Self { directory, manifest, clock_offset: SignedDuration::ZERO }
+    }
+
+    pub(super) fn ended_at(&self) -> Timestamp {
+        Timestamp::from_millisecond(self.manifest.ended_at_ms).unwrap()
+    }
+
+    /// What the cluster's wall clock shows.
+    pub(super) fn now(&self) -> Timestamp {
+        Timestamp::now() + self.clock_offset
+    }
+
+    /// Sets the wall clock of the cluster's processes. It runs on from there.
+    pub(super) fn set_clock(&mut self, time: Timestamp) {
+        self.clock_offset = time.duration_since(Timestamp::now());
+        // Renamed into place, so that a running process never reads an empty file.
+        let new = self.directory.path().join("clock.new");
+        std::fs::write(&new, self.clock_offset.as_millis().to_string()).unwrap();
+        std::fs::rename(new, self.clock_file()).unwrap();
+    }
+
+    fn clock_file(&self) -> PathBuf {
+        self.directory.path().join("clock")
+    }
+
+    /// Starts a cluster of the binary under test. Call it once: it moves the files.
+    pub(super) fn start(&self, source: Source) -> Deployment {
+        let (clock, files) = (self.clock_file(), self.directory.path());
+        let environment = [("PAYCORE_CLOCK_FILE", clock.to_str().unwrap())];
+        Deployment::start(None, 1, &environment, |cluster| {
+            let home = cluster.home.path();
+            let stored = if source == Source::Backup { BACKUP } else { DATA };
+            for name in KEY_FILES.into_iter().chain([stored]) {
+                std::fs::rename(files.join(name), home.join(name)).unwrap();
+            }
+            if source == Source::Backup {
+                let restore =
+                    format!("restore {BACKUP} --topology cluster.toml --node 1 --data {DATA}");
+                for words in [format!("check-backup {BACKUP}"), restore] {
+                    let (code, out, err) = cluster.run(&format!("cluster {words}"));
+                    assert_eq!(code, 0, "{words}: {err}{out}");
+                }
+            }
+        })
+    }
+}

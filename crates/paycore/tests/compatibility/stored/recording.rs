@@ -1,0 +1,145 @@
+//! What a cluster was asked and what it answered, and the checks that it still answers the same.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::api::{Api, Exchange, Request, eventually};
+use super::deployment::Deployment;
+use super::products;
+use super::round::RoundWriter;
+
+/// Fields that change without any request: the log position of a read, and the number of times
+/// that a bank was asked about an open payment.
+const VOLATILE: [&str; 2] = ["position", "inquiries"];
+
+/// One pass through every product, on accounts of its own.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Round {
+    /// From 1 on.
+    pub(crate) number: u16,
+    /// Resource names, such as `accounts/acc_...`, by the label that the product gave them.
+    pub(crate) names: BTreeMap<String, String>,
+    pub(crate) writes: Vec<Exchange>,
+    /// The reads that show what the round left behind.
+    pub(crate) reads: Vec<Request>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Recording {
+    pub(crate) rounds: Vec<Round>,
+    /// The answers to all rounds' reads after the last round.
+    pub(crate) reads: Vec<Exchange>,
+}
+
+impl Recording {
+    /// Adds a round to the cluster, and records all reads again.
+    pub(crate) fn add_round(&mut self, deployment: &mut Deployment) {
+        let number = u16::try_from(self.rounds.len()).unwrap() + 1;
+        let mut writer = RoundWriter::new(deployment, number);
+        products::fill(&mut writer);
+        self.rounds.push(writer.into_round());
+        let read_all =
+            || deployment.api.send_all(self.rounds.iter().flat_map(|round| &round.reads));
+        // Events for other shards may still be on their way.
+        self.reads = eventually("two passes read the same", || {
+            let (first, second) = (read_all(), read_all());
+            let changed: Vec<_> = first.iter().zip(&second).flat_map(differences).collect();
+            if changed.is_empty() { Ok(second) } else { Err(changed) }
+        });
+        for read in &self.reads {
+            assert!(read.is_success(), "{read:?}");
+        }
+    }
+
+    /// The recorded answer to a read.
+    pub(crate) fn read(&self, path: &str) -> &Value {
+        let read = self.reads.iter().find(|read| read.request.path == path);
+        &read.unwrap_or_else(|| panic!("{path} was not recorded")).answer
+    }
+
+    pub(crate) fn writes(&self) -> impl Iterator<Item = &Exchange> {
+        self.rounds.iter().flat_map(|round| &round.writes)
+    }
+
+    /// Every read gives its recorded answer.
+    pub(crate) fn assert_same_reads(&self, api: &Api) {
+        assert_same_answers("reads have changed", api, &self.reads);
+    }
+
+    /// Every statement and event list still has its recorded entries, in order.
+    pub(crate) fn assert_history_kept(&self, api: &Api) {
+        let is_history = |read: &&Exchange| {
+            ["/postings?", "/events?"].iter().any(|list| read.request.path.contains(list))
+        };
+        for old in self.reads.iter().filter(is_history) {
+            let new = api.send(&old.request).success();
+            let entries = new["data"].as_array().unwrap();
+            let mut entries = entries.iter();
+            for recorded in old.answer["data"].as_array().unwrap() {
+                let is_kept = entries.any(|entry| compare("", recorded, entry).is_empty());
+                assert!(is_kept, "{} has lost {recorded}: {new}", old.request.path);
+            }
+        }
+    }
+}
+
+/// Sends requests again under their keys. Each must get its first answer, marked as a replay.
+pub(crate) fn assert_replayed<'a>(api: &Api, writes: impl IntoIterator<Item = &'a Exchange>) {
+    let mut expected: Vec<_> = writes.into_iter().cloned().collect();
+    for write in &mut expected {
+        mark_replayed(&mut write.answer);
+    }
+    assert_same_answers("old keys get other answers", api, &expected);
+}
+
+fn mark_replayed(answer: &mut Value) {
+    if let Some(replayed) = answer.get_mut("replayed") {
+        *replayed = Value::Bool(true);
+    } else if let Some(fields) = answer.as_object_mut() {
+        fields.values_mut().for_each(mark_replayed);
+    } else if let Some(items) = answer.as_array_mut() {
+        items.iter_mut().for_each(mark_replayed);
+    }
+}
+
+fn assert_same_answers(failure: &str, api: &Api, expected: &[Exchange]) {
+    let answers = api.send_all(expected.iter().map(|exchange| &exchange.request));
+    let changed: Vec<_> = expected.iter().zip(&answers).flat_map(differences).collect();
+    assert!(changed.is_empty(), "{failure}:\n{}", changed.join("\n"));
+}
+
+/// How a new answer differs from an old one. A rejection's wording may change; its code may not.
+fn differences((old, new): (&Exchange, &Exchange)) -> Vec<String> {
+    let place = format!("{} {}", old.request.path, old.request.key.as_deref().unwrap_or(""));
+    if old.status != new.status {
+        vec![format!("{place}: status {} became {}: {}", old.status, new.status, new.answer)]
+    } else if old.is_success() {
+        compare(&place, &old.answer, &new.answer)
+    } else {
+        compare(&place, &old.answer["code"], &new.answer["code"])
+    }
+}
+
+/// Lists what `new` lacks or has changed of `old`. Added fields are allowed.
+pub(crate) fn compare(place: &str, old: &Value, new: &Value) -> Vec<String> {
+    match (old, new) {
+        (Value::Object(old), Value::Object(new)) => {
+            let stable = old.iter().filter(|(name, _)| !VOLATILE.contains(&name.as_str()));
+            let field = |(name, old): (&String, &Value)| match new.get(name) {
+                Some(new) => compare(&format!("{place}.{name}"), old, new),
+                None => vec![format!("{place}.{name} is missing")],
+            };
+            stable.flat_map(field).collect()
+        }
+        (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
+            let items = old.iter().zip(new).enumerate();
+            items
+                .flat_map(|(at, (old, new))| compare(&format!("{place}[{at}]"), old, new))
+                .collect()
+        }
+        _ if old == new => Vec::new(),
+        _ => vec![format!("{place}: {old} became {new}")],
+    }
+}
