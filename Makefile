@@ -1,101 +1,137 @@
-.PHONY: verify fix seeds simulator sim loom planted safety plants next-level upgrade membership failpoints bench instructions jepsen
+# `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
+.PHONY: fix lint ignored failpoints simulator seeds sim loom jepsen-short chaos \
+	full release matrix-short next-level released upgrade membership instructions deny jepsen bench
 
-# The simulator is always built with the planted bugs, none of which does anything until it is named: one build finds what is
-# broken and proves that it would. It is optimised, because a simulated cluster is all computation: a seed takes a ninth of the time.
-PLANTED = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/planted
-OPTIMISED = --config profile.dev.package.ledger.opt-level=2 --config profile.dev.package.shard.opt-level=1 \
-	--config profile.dev.package.gateway.opt-level=1 --config profile.dev.package.sim.opt-level=1
-# Consensus has all of openraft compiled into it: the second level costs a minute more, which thousands of elections win back and
-# a few real nodes do not.
-SIMULATED = $(OPTIMISED) --config profile.dev.package.consensus.opt-level=2
-PLANTED_NODES = $(OPTIMISED) --config profile.dev.package.consensus.opt-level=1
+# Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
+TEST = cargo test --workspace
 
-# Changes nothing; of what CI runs, that which takes minutes.
-verify: seeds
-	cargo fmt --all --check
-	cargo clippy --workspace --all-targets --features sim/run -- -D warnings
-	cargo test --workspace
-	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps
+# A simulated cluster is all computation, so the simulator is optimised: a seed takes a ninth of the time.
+SIMULATED = --features sim/run \
+	$(foreach crate,ledger storage consensus,--config profile.dev.package.$(crate).opt-level=2) \
+	$(foreach crate,shard gateway sim,--config profile.dev.package.$(crate).opt-level=1)
 
-# Repairs what can be repaired without thinking.
+# Compiles the workspace's own crates as a future release, whose feature level is one higher.
+NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
+
+# The commit of the oldest release. Upgrades from it must always work.
+RELEASED = 314703a
+
+# Ignored tests that `make ignored` does not run: those of `make full`, recorders, and one that another test starts.
+NOT_IN_CI = operations:: upgrade:: record store::sled::
+
 fix:
 	cargo fmt --all
 	cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged
+
+# Clippy runs twice: on the tests and the simulator, and on the code as it ships, without failpoints.
+lint:
+	cargo fmt --all --check
+	cargo clippy --workspace --all-targets --features sim/run -- -D warnings
+	cargo clippy --workspace -- -D warnings
+	RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" cargo doc --workspace --no-deps
+	.ci/lint-python
+	bench/run --check
+
+# The ignored tests, or those that TESTS names: failpoints, real disks, real data and third-party tools.
+ignored:
+	$(TEST) --no-fail-fast --lib --bins --tests -- --ignored $(addprefix --skip ,$(NOT_IN_CI)) $(TESTS)
+
+# Kills a process at every step of a cross-shard payment, and of every cluster operation.
+failpoints:
+	$(TEST) --test system -- --ignored failpoints::
+
+simulator:
+	$(TEST) $(SIMULATED) --test seeds --test planted --no-run
+
+# The seeds that once failed, equal traces in different processes, and a seed that catches each planted bug.
+seeds:
+	$(TEST) $(SIMULATED) --no-fail-fast --test seeds --test planted -- $(TESTS)
+
+# Fresh seeds: SEEDS of them, or as many as fit into FOR (and AT_LEAST that count), or the one SEED with its trace.
+# OUT is a directory for the reports.
+SEEDS ?= 50
+sim: simulator
+	target/debug/sim $(if $(SEED),--seed $(SEED) --print,$(if $(FOR),--for $(FOR) $(if $(AT_LEAST),--at-least $(AT_LEAST)),--seeds $(SEEDS)) $(if $(OUT),--out $(OUT)))
 
 # Every interleaving of the group commit.
 loom:
 	RUSTFLAGS="--cfg loom" CARGO_TARGET_DIR=target/loom cargo test -p group-commit --release
 
-# The binary with failpoints and planted bugs, beside the ordinary one, and the black box. With a test beside them, cargo gives what
-# they are made of the features that tests have, and does not compile that once more.
+# Naming a test gives these binaries the features of the test build: nothing is compiled twice, and paycore has failpoints.
+.PHONY: planted
 planted:
-	$(PLANTED) cargo build --workspace --bin paycore --bin jepsen --test failpoints $(PLANTED_NODES)
+	cargo build --workspace --bin paycore --bin jepsen --test system
 	mkdir -p target/planted
 	install -C target/debug/paycore target/debug/jepsen target/planted/
 
-# The tests that look for lost and doubled money where everything fails, compiled as that binary is.
-safety: simulator planted
-	PAYCORE_PLANTED=$(CURDIR)/target/planted/paycore PAYCORE_TEST_BINARY=$(CURDIR)/target/planted/paycore \
-		PAYCORE_PLANTED_SIM=$(CURDIR)/target/planted/sim $(PLANTED) .ci/tests safety $(PLANTED_NODES)
+# Real processes under four kinds of fault, judged from outside.
+jepsen-short: planted
+	rm -rf runs/jepsen-short
+	target/planted/jepsen short --binary target/planted/paycore --out runs/jepsen-short
 
-# The next release's binary, beside the ordinary one.
+# Load over three nodes while the leader is killed, then all nodes at once, and again while they start.
+chaos: planted
+	rm -rf runs/chaos
+	target/planted/paycore bench transfer-uniform --spawn 3 --shards 4 --cross 50% --duration 30s --batch 100 --rate 2000 \
+		--chaos leader-kill@3s,all-kill@10s,all-kill@12300ms,all-kill@20s,all-kill@22100ms --out runs/chaos
+	target/planted/paycore verify runs/chaos
+
+# What is too long for CI. Run it before a release; it takes hours.
+full:
+	$(MAKE) release
+	$(MAKE) sim SEEDS=1000
+	$(MAKE) matrix-short
+	$(MAKE) upgrade
+	$(MAKE) membership
+	$(MAKE) instructions
+	$(MAKE) deny
+
+release:
+	cargo build --release --workspace --bin paycore --bin jepsen
+
+# Every jepsen workload under every family of faults: ten seconds each, or a minute each.
+matrix-short: planted release
+	target/release/jepsen matrix --duration 10s --planted target/planted/paycore --out runs/matrix-short
+
+jepsen: planted release
+	target/release/jepsen matrix --planted target/planted/paycore --out runs/jepsen
+
 next-level:
-	RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level cargo build --workspace --bin paycore
+	$(NEXT_LEVEL) cargo build --workspace --bin paycore
 	mkdir -p target/next-level
 	cp target/debug/paycore target/next-level/
 
-# What the next release brings; and it is rolled out, back and out again over a cluster under load.
-upgrade: next-level
-	RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level cargo test --workspace --test next_level
-	PAYCORE_NEXT_LEVEL=$(CURDIR)/target/next-level/paycore cargo test --workspace --test operations release -- --nocapture
+released: target/released/paycore
+target/released/paycore:
+	mkdir -p target/released/source
+	git archive $(RELEASED) | tar -x -C target/released/source
+	cd target/released/source && cargo build --locked --bin paycore
+	cp target/released/source/target/debug/paycore $@
 
-# Random steps of operating a cluster under load, STEPS of them at the least, and the next release at the end.
+# Rolling upgrades under load: from the oldest release to this one, and from this one to the next and back.
+upgrade: released next-level
+	$(NEXT_LEVEL) $(TEST) --test ledger --test products next_level::
+	PAYCORE_RELEASED=$(CURDIR)/target/released/paycore PAYCORE_NEXT_LEVEL=$(CURDIR)/target/next-level/paycore \
+		$(TEST) --test compatibility --test system -- --ignored --nocapture upgrade::
+
+# At least STEPS random cluster operations under load, then an upgrade.
 STEPS ?= 24
 membership: next-level
 	PAYCORE_MEMBERSHIP_STEPS=$(STEPS) PAYCORE_NEXT_LEVEL=$(CURDIR)/target/next-level/paycore \
-		cargo test --workspace --test operations random_steps -- --nocapture
+		$(TEST) --test system -- --ignored --nocapture random_steps
 
-# A process dies at every step of money between shards, and of every operation of a cluster. Both mostly wait for elections,
-# so they run beside each other.
-failpoints: planted
-	cargo test --workspace --test failpoints --test cluster_failpoints --no-run
-	PAYCORE_PLANTED=$(CURDIR)/target/planted/paycore; export PAYCORE_PLANTED; \
-		cargo test --workspace --test failpoints & money=$$!; \
-		cargo test --workspace --test cluster_failpoints; cluster=$$?; wait $$money && exit $$cluster
-
-# Each planted bug is caught: tests are proven before they are trusted.
-plants: simulator planted
-	PAYCORE_PLANTED_SIM=$(CURDIR)/target/planted/sim cargo test --workspace --test planted -- --nocapture
-	PAYCORE_PLANTED=$(CURDIR)/target/planted/paycore cargo test --workspace --test replays found_out -- --nocapture
-
-# The same work by us and by peers, in turn: all rows, or those named in ROWS. Hours; the machine must be quiet.
-bench:
-	cargo build --profile dist --package paycore
-	-bench/peers/install
-	bench/run $(ROWS)
-
-# What a transfer costs in instructions, against what was accepted. ACCEPT=1 keeps the new numbers; the commit says why.
+# The instructions that a transfer takes, against the accepted count. ACCEPT=1 keeps the new count; say why in the commit.
 instructions:
 	cargo build --release -p micro --bin micro
 	bench/micro/count $(if $(ACCEPT),--accept)
 
-# The seeds that failed once, some that never did, and equal traces in different processes; or those TESTS that are named.
-seeds:
-	$(PLANTED) cargo test --workspace --features sim/run --test seeds $(SIMULATED) -- $(TESTS)
+# Licences, duplicate versions and advisories. The advisory database is fetched from the network.
+deny:
+	command -v cargo-deny > /dev/null || cargo install --locked cargo-deny
+	cargo deny check
 
-# The simulator's binary, which `sim` runs; with a test beside it, for the same reason as above.
-simulator:
-	$(PLANTED) cargo build --workspace --features sim/run --bin sim --test seeds $(SIMULATED)
-	mkdir -p target/planted
-	install -C target/debug/sim target/planted/
-
-# Whole clusters from seeds, in one thread each: SEEDS of them; or as many as fit into FOR, and AT_LEAST so many that count; or
-# the one SEED, and what it does. OUT is a directory for what came of each.
-SEEDS ?= 50
-sim: simulator
-	target/planted/sim $(if $(SEED),--seed $(SEED) --print,$(if $(FOR),--for $(FOR) $(if $(AT_LEAST),--at-least $(AT_LEAST)),--seeds $(SEEDS)) $(if $(OUT),--out $(OUT)))
-
-# Real processes under faults, from outside: everything, for hours. `jepsen short` is CI's two minutes.
-jepsen: planted
-	cargo build --release --workspace --bin paycore --bin jepsen
-	target/release/jepsen matrix --planted target/planted/paycore --out runs/jepsen
+# The comparison with peers: all rows, or those in ROWS. It takes hours, and the machine must be quiet.
+bench:
+	cargo build --profile dist --package paycore
+	-bench/peers/install
+	bench/run $(ROWS)

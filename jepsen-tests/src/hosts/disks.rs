@@ -297,7 +297,7 @@ mod tests {
 
     /// A write is taken and its sync fails, and what was synced before is there when the disk works again.
     #[test]
-    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
+    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
     fn a_disk_takes_writes_that_it_cannot_sync() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(obstacle(dir.path()), None);
@@ -316,7 +316,7 @@ mod tests {
 
     /// The power is cut just after a full disk has room again: what was removed is there again, and must go again.
     #[test]
-    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
+    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
     fn a_disk_whose_power_was_cut_is_not_full_of_what_filled_it_before() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(obstacle(dir.path()), None);
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
+    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
     fn a_disk_is_copied_and_put_back() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(obstacle(dir.path()), None);
@@ -367,7 +367,7 @@ mod tests {
     /// What was synced is there when the power is back, what was not is gone; a full disk takes nothing, until there is
     /// room.
     #[test]
-    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
+    #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
     fn a_disk_forgets_what_was_not_synced_and_is_full_until_there_is_room() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(obstacle(dir.path()), None);

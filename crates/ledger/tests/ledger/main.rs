@@ -1,5 +1,12 @@
 //! The ledger through its public API: scripts, a model, encodings, channels and cuts.
 
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    clippy::arithmetic_side_effects,
+    reason = "a test that panics has failed"
+)]
+
 mod bad_inputs;
 mod channels;
 mod denials;

@@ -1,6 +1,6 @@
 //! Every operation of a cluster, with a process that dies at every step of it while money moves.
 //!
-//! Needs a build of the binary that has failpoints: `make failpoints` makes it and runs this.
+//! `make failpoints` runs this.
 
 #![allow(
     clippy::unwrap_used,

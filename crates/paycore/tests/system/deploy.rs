@@ -262,7 +262,7 @@ fn units_start_what_there_is() {
 }
 
 #[test]
-#[ignore = "needs systemd-analyze; run by `make outside`"]
+#[ignore = "needs systemd-analyze; run by `make ignored`"]
 fn systemd_accepts_the_units() {
     let dir = tempfile::tempdir().unwrap();
     for unit in UNITS {
@@ -421,7 +421,7 @@ fn alerts_and_dashboards_name_series_that_there_are() {
 }
 
 #[test]
-#[ignore = "needs promtool; run by `make outside`"]
+#[ignore = "needs promtool; run by `make ignored`"]
 fn prometheus_accepts_the_alerts_and_what_dashboards_ask() {
     let alerts = deploy("prometheus/alerts.yaml");
     let (ok, said) = run("promtool", &["check", "rules", alerts.to_str().unwrap()]);

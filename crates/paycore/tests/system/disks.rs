@@ -158,7 +158,7 @@ fn checkpoints(cluster: &Cluster) -> u64 {
 }
 
 #[test]
-#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
+#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
 fn no_power_cut_takes_what_was_acknowledged_and_none_keeps_a_node_from_starting() {
     let rounds = number("PAYCORE_POWER_CUTS").unwrap_or(10);
     // What each round's load makes stays.
@@ -243,7 +243,7 @@ fn a_kill_at_any_moment_of_a_start_does_no_harm() {
 }
 
 #[test]
-#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
+#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
 fn a_node_with_a_full_disk_refuses_reads_on_and_recovers() {
     let (_dir, disk) = disk(160);
     let cluster = Cluster::start_prepared("dev-1.toml", OFTEN, |home| disk.give(home, &[1]));
@@ -268,7 +268,7 @@ fn a_node_with_a_full_disk_refuses_reads_on_and_recovers() {
 }
 
 #[test]
-#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
+#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
 fn leaders_leave_a_node_whose_disk_is_full() {
     let (_dir, disk) = disk(160);
     let cluster = Cluster::start_prepared("dev-3.toml", OFTEN, |home| disk.give(home, &[1]));
@@ -286,7 +286,7 @@ fn leaders_leave_a_node_whose_disk_is_full() {
 
 /// No bound is kept: so a write fails in the end, and the node with it.
 #[test]
-#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
+#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
 fn a_disk_that_has_no_byte_left_stops_its_node_until_there_is_room() {
     let (_dir, disk) = disk(160);
     let unbounded = OFTEN.replace("8388608", "0") + "free_percent_min = 0\n";
@@ -309,7 +309,7 @@ fn a_disk_that_has_no_byte_left_stops_its_node_until_there_is_room() {
 }
 
 #[test]
-#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make disks`"]
+#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
 fn a_disk_that_fails_stops_its_node_and_nobody_else() {
     let (_dir, disk) = disk(300);
     let mut cluster = Cluster::start_prepared("dev-3.toml", OFTEN, |home| disk.give(home, &[2]));

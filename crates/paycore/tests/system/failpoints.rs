@@ -1,6 +1,6 @@
 //! Every way in which money crosses between two shards, with a node that dies at every step of its way.
 //!
-//! Needs a build of the binary that has failpoints: `make failpoints` makes it and runs this.
+//! `make failpoints` runs this.
 
 #![allow(
     clippy::unwrap_used,

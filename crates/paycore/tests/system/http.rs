@@ -97,7 +97,7 @@ fn money_moves_over_http_once() {
 
 /// `PAYCORE_TEST_PYTHON` names a Python that has `outside/requirements.txt`.
 #[test]
-#[ignore = "needs PAYCORE_TEST_PYTHON; run by `make outside`"]
+#[ignore = "needs PAYCORE_TEST_PYTHON; run by `make ignored`"]
 fn schemathesis_finds_no_answer_that_the_description_does_not_have() {
     let python = std::env::var_os("PAYCORE_TEST_PYTHON").expect("PAYCORE_TEST_PYTHON is set");
     let demo = Demo::start();

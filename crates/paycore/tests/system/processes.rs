@@ -189,7 +189,7 @@ fn noise_at_any_port_changes_nothing() {
 
 /// A real bank's standing orders for a year. The data are not ours to ship: the test runs where they are.
 #[test]
-#[ignore = "needs berka/fin_order.tsv in PAYCORE_TEST_DATA; run by `make real-data`"]
+#[ignore = "needs berka/fin_order.tsv in PAYCORE_TEST_DATA; run by `make ignored`"]
 fn a_year_of_standing_orders_outlives_its_importer_and_its_leader() {
     let data = std::env::var_os("PAYCORE_TEST_DATA").expect("PAYCORE_TEST_DATA is set");
     let file = Path::new(&data).join("berka/fin_order.tsv");
@@ -237,7 +237,7 @@ fn a_year_of_standing_orders_outlives_its_importer_and_its_leader() {
 
 /// `PAYCORE_TEST_PYTHON` names a Python that has `outside/requirements.txt`.
 #[test]
-#[ignore = "needs PAYCORE_TEST_PYTHON; run by `make outside`"]
+#[ignore = "needs PAYCORE_TEST_PYTHON; run by `make ignored`"]
 fn a_python_client_made_by_reflection_moves_money() {
     let python = std::env::var_os("PAYCORE_TEST_PYTHON").expect("PAYCORE_TEST_PYTHON is set");
     let cluster = Cluster::start("dev-3.toml", "");

@@ -5,7 +5,7 @@
 
 macro_rules! series {
     ($($name:ident = $series:literal, $help:literal;)*) => {
-        $(pub const $name: &str = $series;)*
+        $(pub(crate) const $name: &str = $series;)*
 
         /// All of them: name, and what it says.
         pub(crate) const SERIES: &[(&str, &str)] = &[$(($series, $help)),*];
