@@ -8,17 +8,17 @@ use std::time::Instant;
 
 use actix::{Actor, Context, Handler, Message, System};
 use bytes::Bytes;
-use storage::log::{LogWriter, Options, RealDisk, Wal, WriterOptions};
-use storage::store::{
-    Backend, Checkpoints, DiskStore, Files, FilterItem, Interval, LogIndex, LogTimeMs, Parts,
-    RealFiles, Sought, Summary,
-};
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use group_commit::{GroupCommit, Limits, Weight};
 use ledger::batch::put_record;
 use ledger::{AccountId, Batch, Decided, Image, Ledger, Request, Shards, posting_filter};
 use micro::{NOW, TRANSFERS_PER_BATCH, bank, records, transfers};
-use shard::{Desk, Effect, FrameIn, SessionId};
+use shard::{Effect, FrameIn, LeaderState, SessionId};
+use storage::log::{LogWriter, Options, RealDisk, Wal, WriterOptions};
+use storage::store::{
+    Backend, Checkpoints, DiskStore, Files, FilterItem, Interval, LogIndex, LogTimeMs, Parts,
+    RealFiles, Sought, Summary,
+};
 use tempfile::TempDir;
 
 #[global_allocator]
@@ -94,7 +94,7 @@ fn gather(criterion: &mut Criterion) {
 }
 
 /// A frame through a shard's desk: sorted, sealed into an entry, landed, answered.
-fn desk(criterion: &mut Criterion) {
+fn leader_state(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("desk");
     group.throughput(Throughput::Elements(TRANSFERS_PER_BATCH));
     let (mut books, index) = bank();
@@ -109,12 +109,12 @@ fn desk(criterion: &mut Criterion) {
         arrived: Instant::now(),
         in_parts: true,
     };
-    let mut desk = Desk::open(1, Shards::new(1).expect("one shard"), 0);
+    let mut leader_state = LeaderState::open(1, Shards::new(1).expect("one shard"), 0);
     group.bench_function("a frame there and back", |bencher| {
         bencher.iter(|| {
-            for effect in desk.take(&frame, NOW, &books) {
+            for effect in leader_state.take(&frame, NOW, &books) {
                 let Effect::Propose(entry) = effect else { unreachable!("nothing waits") };
-                let told = desk.landed(entry, Ok(&decided), NOW);
+                let told = leader_state.landed(entry, Ok(&decided), NOW);
                 assert!(matches!(told.as_slice(), [Effect::Answer { .. }]), "one answer");
             }
         });
@@ -287,5 +287,5 @@ fn hop(criterion: &mut Criterion) {
     });
 }
 
-criterion_group!(steps, codec, ledger, gather, desk, hop, log, volumes);
+criterion_group!(steps, codec, ledger, gather, leader_state, hop, log, volumes);
 criterion_main!(steps);

@@ -1,9 +1,9 @@
 //! What surrounds one invocation: the screen, and the settings that hold.
 
-use crate::options::Global;
 use crate::config::{Flag, Layers, Problem, Settings};
 use crate::context::{self, Aliases};
 use crate::exit::Failure;
+use crate::options::Global;
 use crate::output::{Color, Format, Screen, Streams};
 
 /// What surrounds one invocation.

@@ -30,7 +30,7 @@ pub struct Global {
 /// How a command reaches the cluster.
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Cluster")]
-pub struct Reach {
+pub struct Connection {
     /// A gateway's gRPC door [default: client.endpoint of the settings]
     #[arg(short, long, visible_alias = "cluster", value_name = "URL")]
     pub endpoint: Option<String>,
@@ -85,7 +85,7 @@ impl Global {
     }
 }
 
-impl Reach {
+impl Connection {
     /// These flags as settings.
     pub fn flags(&self) -> Vec<Flag> {
         let endpoint = self.endpoint.iter().map(|endpoint| reach("--endpoint", endpoint));

@@ -17,7 +17,7 @@ mod money;
 mod paint;
 
 pub use money::{duration, money, time};
-pub use paint::{Paint};
+pub use paint::Paint;
 
 /// How data is written on stdout.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]

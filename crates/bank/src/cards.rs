@@ -13,7 +13,7 @@ use products::repayment::Action;
 use wire::convert::{CardNumber, key};
 
 use super::client::BankClient;
-use super::errands::clients;
+use super::external_calls::clients;
 use super::protocol::{Answer, Status, read_reference};
 use app::config::BankSpec;
 use app::exit::Failure;

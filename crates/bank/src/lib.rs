@@ -14,13 +14,13 @@
 //! depends on that, and it may come twice, or before the bank has answered.
 //!
 //! Each request and each answer is signed (`signature.rs`), so that whoever stands between can neither pay nor say that something was
-//! paid. The shard's leader asks (`errands.rs`, `client.rs`), and gateways ask about cards (`cards.rs`); `paycore bank-sim` answers (`sim/`), and as badly as it is told to. The next
+//! paid. The shard's leader asks (`external_calls.rs`, `client.rs`), and gateways ask about cards (`cards.rs`); `paycore bank-sim` answers (`sim/`), and as badly as it is told to. The next
 //! day the bank's file and the ledger's books are compared (`reconcile.rs`).
 
 mod cards;
 mod client;
 mod clock;
-mod errands;
+mod external_calls;
 mod protocol;
 mod reconcile;
 mod signature;
@@ -28,6 +28,6 @@ pub mod sim;
 
 pub use cards::card_banks;
 pub use clock::Clock;
-pub use errands::Banks;
-pub use reconcile::{Difference, Reconciled, Reconciler, What};
+pub use external_calls::Banks;
+pub use reconcile::{Difference, DifferenceKind, Reconciled, Reconciler};
 pub use signature::Secret;

@@ -105,7 +105,7 @@ pub struct Difference {
     /// In what.
     pub currency: String,
     /// What is the matter.
-    pub what: What,
+    pub what: DifferenceKind,
     /// Under which name this run has booked the difference to suspense.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub suspense: Option<String>,
@@ -114,7 +114,7 @@ pub struct Difference {
 /// What is the matter with a payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum What {
+pub enum DifferenceKind {
     /// The bank has made it, and the ledger had not heard of it: it is booked now.
     Unheard,
     /// The bank has paid although the payer had his money back: booked apart.
@@ -133,7 +133,7 @@ pub enum What {
     Unlisted,
 }
 
-impl What {
+impl DifferenceKind {
     /// Whether somebody has to see to it.
     pub const fn is_open(self) -> bool {
         match self {
@@ -231,7 +231,9 @@ impl Reconciler {
         let mut differences: Vec<Difference> = told.try_collect().await?;
         self.see_whether_booked(&mut differences, (from, &currencies)).await?;
         let repeated = file.repeated.iter().filter_map(|name| file.payments.get_key_value(name));
-        differences.extend(repeated.map(|(name, listed)| difference(name, listed, What::Repeated)));
+        differences.extend(
+            repeated.map(|(name, listed)| difference(name, listed, DifferenceKind::Repeated)),
+        );
         differences.extend(self.unlisted(date, &file, &before).await?);
         self.correct_all((date, &file), &mut differences).await?;
         differences.sort_by(|one, other| one.reference.cmp(&other.reference));
@@ -254,8 +256,8 @@ impl Reconciler {
             let booked = correct::corrected(reference, booked.copied(), before);
             match booked.map(|entry| entry.is(listed)) {
                 Some(true) => matched = matched.saturating_add(1),
-                Some(false) => others.push(difference(reference, listed, What::Altered)),
-                None => others.push(difference(reference, listed, What::Unheard)),
+                Some(false) => others.push(difference(reference, listed, DifferenceKind::Altered)),
+                None => others.push(difference(reference, listed, DifferenceKind::Unheard)),
             }
         }
         (matched, others)
@@ -331,10 +333,10 @@ impl Reconciler {
 
     /// Tells the ledger that the bank has made a payment, if it is one that this bank was asked for.
     async fn tell(&self, other: Difference) -> Result<Difference, Failure> {
-        if other.what != What::Unheard {
+        if other.what != DifferenceKind::Unheard {
             return Ok(other);
         }
-        let unasked = Difference { what: What::Unasked, ..other.clone() };
+        let unasked = Difference { what: DifferenceKind::Unasked, ..other.clone() };
         let Some((id, side)) = read_reference(&other.reference) else {
             return self.write_down(other).await;
         };
@@ -353,7 +355,7 @@ impl Reconciler {
         let is_same =
             u64::try_from(amount) == Ok(other.amount) && found.currency.code() == other.currency;
         if !is_same {
-            return Ok(Difference { what: What::Altered, ..other });
+            return Ok(Difference { what: DifferenceKind::Altered, ..other });
         }
         match self.client.resolve_repayment((id, side == Bank::Payers), true).await {
             Ok(_) => {}
@@ -362,18 +364,18 @@ impl Reconciler {
         }
         // The bank may have said something else meanwhile: what counts is how it is now.
         let what = match self.client.repayment(id, Freshness::Linearizable).await?.state {
-            RepaymentState::Refunded if side == Bank::Cards => What::Late,
+            RepaymentState::Refunded if side == Bank::Cards => DifferenceKind::Late,
             RepaymentState::Unpaid
             | RepaymentState::UnderWay
             | RepaymentState::Done
-            | RepaymentState::Refunded => What::Unheard,
+            | RepaymentState::Refunded => DifferenceKind::Unheard,
         };
         Ok(Difference { what, ..other })
     }
 
     /// Money that moved under a name that is none of ours is written down, once.
     async fn write_down(&self, other: Difference) -> Result<Difference, Failure> {
-        let unasked = Difference { what: What::Unasked, ..other.clone() };
+        let unasked = Difference { what: DifferenceKind::Unasked, ..other.clone() };
         let amount = Amount::from_minor(other.amount).ok();
         let Some((amount, currency)) = amount.zip(Currency::from_code(&other.currency).ok()) else {
             return Ok(unasked);
@@ -381,9 +383,9 @@ impl Reconciler {
         let (named, is_funding) =
             ((self.name.as_str(), other.reference.as_str()), is_taken(&other.reference));
         match self.books.write_down_payment(named, Money { amount, currency }, is_funding).await {
-            Ok(_) => Ok(Difference { what: What::WrittenDown, ..other }),
+            Ok(_) => Ok(Difference { what: DifferenceKind::WrittenDown, ..other }),
             Err(why) if why.code() == Some("ORDER_EXISTS") => {
-                Ok(Difference { what: What::WrittenDown, ..other })
+                Ok(Difference { what: DifferenceKind::WrittenDown, ..other })
             }
             // A name that the ledger cannot keep.
             Err(Error::Rejected { .. } | Error::Refused { .. }) => Ok(unasked),
@@ -406,7 +408,9 @@ impl Reconciler {
         differences: &mut [Difference],
         (from, currencies): (Time, &BTreeSet<Currency>),
     ) -> Result<(), Failure> {
-        let is_told = |other: &Difference| matches!(other.what, What::Unheard | What::Late);
+        let is_told = |other: &Difference| {
+            matches!(other.what, DifferenceKind::Unheard | DifferenceKind::Late)
+        };
         if !differences.iter().any(is_told) {
             return Ok(());
         }
@@ -414,7 +418,7 @@ impl Reconciler {
         for told in differences.iter_mut().filter(|other| is_told(other)) {
             let name = &told.reference;
             if !after.contains_key(name) && !after.contains_key(&self.written_as(name)) {
-                told.what = What::Unbooked;
+                told.what = DifferenceKind::Unbooked;
             }
         }
         Ok(())
@@ -458,7 +462,13 @@ impl Reconciler {
         }
         let unlisted = |(reference, Entry { amount, currency, .. })| {
             let currency = currency.code().to_owned();
-            Difference { reference, amount, currency, what: What::Unlisted, suspense: None }
+            Difference {
+                reference,
+                amount,
+                currency,
+                what: DifferenceKind::Unlisted,
+                suspense: None,
+            }
         };
         Ok(missing.into_iter().map(unlisted).collect())
     }
@@ -482,7 +492,7 @@ fn no_file(date: BusinessDate) -> Failure {
     Failure::coded("OVERLOADED", what).with_hint("it has one from 10:00 of the next day on")
 }
 
-fn difference(reference: &str, listed: &Listed, what: What) -> Difference {
+fn difference(reference: &str, listed: &Listed, what: DifferenceKind) -> Difference {
     let Listed { amount_minor: amount, currency } = listed.clone();
     Difference { reference: reference.to_owned(), amount, currency, what, suspense: None }
 }
@@ -504,7 +514,7 @@ mod tests {
         let secret = Secret::read(&home.join("secret")).unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let bank = BankClient::new(listener.local_addr().unwrap().to_string(), secret.clone());
-        tokio::spawn(sim::serve(listener, sim::polite_with(secret, &home.join("book"))));
+        tokio::spawn(sim::serve(listener, sim::without_faults_with(secret, &home.join("book"))));
         let client = Client::connect_lazy("http://127.0.0.1:1".to_owned()).unwrap();
         let (name, shards) = ("sim".to_owned(), Shards::new(1).unwrap());
         Reconciler {

@@ -8,10 +8,10 @@ use std::time::Duration;
 use ledger::{Products, Shards, Time};
 
 use crate::checkpoint::CheckpointOptions;
-use storage::log;
 use crate::meter::Meter;
-use storage::store::{Backend, DiskStore, Files, MemoryStore, StateStore};
 use crate::transport::PeerTls;
+use storage::log;
+use storage::store::{Backend, DiskStore, Files, MemoryStore, StateStore};
 
 /// How a node of a cluster runs its groups.
 #[derive(Clone, Debug)]

@@ -24,9 +24,9 @@ use crate::rebuild::Rebuilds;
 use crate::roster::Roster;
 use crate::snapshot::{InstallRequest, Receiver};
 use crate::stop::StopReason;
-use storage::store::StoreError;
 use crate::transport::{Kind, Refusal};
 use crate::witness::{Promise, Witness};
+use storage::store::StoreError;
 
 /// A group that runs on this node.
 pub(crate) struct Host {

@@ -17,9 +17,9 @@ use tokio::sync::oneshot;
 
 use crate::codec;
 use crate::failpoint::{Crew, Moment, Plant, Shift, Traffic};
-use storage::log::{Done, GroupLog};
 use crate::offload::Offload;
 use crate::raft::{Entry, Group, LogId, Vote};
+use storage::log::{Done, GroupLog};
 
 /// Bytes of entries that are read at once to be sent or applied: enough to keep a link busy, and one message.
 pub(crate) const READ_BYTES_MAX: u64 = 4 << 20;

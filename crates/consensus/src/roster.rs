@@ -98,7 +98,17 @@ impl Roster {
     ) -> Self {
         let (introduced, known) = (RwLock::default(), RwLock::new(known));
         let (levels, changes) = (RwLock::default(), watch::Sender::new(0));
-        Self { node, disk, shards, has_test_clock: false, configured, introduced, known, levels, changes }
+        Self {
+            node,
+            disk,
+            shards,
+            has_test_clock: false,
+            configured,
+            introduced,
+            known,
+            levels,
+            changes,
+        }
     }
 
     /// The same for a node with or without a test clock. It admits only nodes of its own kind.

@@ -23,8 +23,8 @@ use crate::machine::Shard;
 use crate::offload::Offload;
 use crate::raft::{Group, Snapshot, Vote};
 use crate::runtime;
-use storage::store::{CHUNK_LEN_MAX, Checkpoints, Chunk, FileNumber, Offer, StoreError, Wanted};
 use crate::transport::{CallError, Kind, Lane, Link, Message};
+use storage::store::{CHUNK_LEN_MAX, Checkpoints, Chunk, FileNumber, Offer, StoreError, Wanted};
 
 /// How long one piece may take: the receiver writes at most a megabyte, and syncs at the end of a file.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(10);

@@ -286,7 +286,11 @@ mod tests {
     use super::*;
 
     fn state() -> State {
-        State::new(Ledger::new(Books { shard: 0, shards: Shards::new(1).unwrap() }), None, &ledger::NoProducts)
+        State::new(
+            Ledger::new(Books { shard: 0, shards: Shards::new(1).unwrap() }),
+            None,
+            &ledger::NoProducts,
+        )
     }
 
     #[test]

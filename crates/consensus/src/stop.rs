@@ -5,9 +5,9 @@ use std::sync::Arc;
 use ledger::{BatchError, Corrupt, LevelUnknown};
 use tokio::sync::watch;
 
+use crate::witness::Forgotten;
 use storage::log::{ADVICE_NEW_ID, LogError};
 use storage::store::{ADVICE_NEWER, StoreError};
-use crate::witness::Forgotten;
 
 /// A bug, corruption, or a disk that said no: nothing that a node may go on from.
 #[derive(Clone, Debug, thiserror::Error)]

@@ -26,13 +26,10 @@ use wire::proto::v1::events_server::EventsServer;
 use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::repayments_server::RepaymentsServer;
 
-use crate::services::audit::AdminDoors;
 use crate::auth::Access;
-use crate::services::buckets::Merchants;
 use crate::budget::Budget;
 use crate::callbacks::Callbacks;
 use crate::config::{ConfigError, GatewayConfig};
-use crate::services::customers::CardBanks;
 use crate::dial::Dial;
 use crate::directory::{DirectoryDoors, Follower};
 use crate::grpc::Doors;
@@ -43,14 +40,17 @@ use crate::keys::Keys;
 use crate::link::{self, Link};
 use crate::meter::{Meter, Standing, Vitals};
 use crate::nodes::Nodes;
-use crate::services::passwords::Passwords;
 use crate::reads::Reads;
 use crate::risk::{RiskDesk, RiskEngine};
 use crate::router::Router;
 use crate::services::Services;
+use crate::services::audit::AdminDoors;
+use crate::services::buckets::Merchants;
+use crate::services::customers::CardBanks;
+use crate::services::passwords::Passwords;
+use crate::services::turn::Turns;
 use crate::tls::{Door, Guests, Identity, TlsError};
 use crate::trace::Sampling;
-use crate::services::turn::Turns;
 
 /// How long a gateway that was told to stop waits for what is under way: below the 30 s that a supervisor grants.
 const DRAIN_MAX: Duration = Duration::from_secs(15);

@@ -21,17 +21,17 @@ use wire::session::Frame;
 use wire::{Failure, status};
 
 use crate::auth::{Access, Grant};
-use crate::services::buckets::Merchants;
 use crate::call::Caller;
 use crate::callbacks::Callbacks;
-use crate::services::customers::CardBanks;
 use crate::deadline;
 use crate::directory::Follower;
-use crate::services::events::Watchers;
-use crate::services::passwords::Passwords;
 use crate::reads::Reads;
 use crate::risk::{PROOF, RiskDesk};
 use crate::router::{Halt, Router};
+use crate::services::buckets::Merchants;
+use crate::services::customers::CardBanks;
+use crate::services::events::Watchers;
+use crate::services::passwords::Passwords;
 use crate::session::{self, Answers, read_all};
 use crate::trace::About;
 

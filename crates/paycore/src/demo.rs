@@ -29,7 +29,7 @@ use app::exit::Failure;
 use bank::{self, Secret};
 use loadtest::bench::Workload;
 use server::gateway::Guests;
-use server::{Ports, Sockets, Supervisor, gateway as door, node};
+use server::{Ports, Sockets, Supervisor, gateway as gateway_process, node};
 
 const NODES: u16 = 3;
 
@@ -148,10 +148,10 @@ fn open_ports(args: &Args) -> Result<(Vec<u16>, Sockets), Failure> {
 fn topology(data: &Path, ports: &[u16], test_clock: Option<Time>) -> Result<Topology, Failure> {
     use std::fmt::Write as _;
     let mut text = String::from("# The demo's own.\nname = \"demo\"\nshards = 1\n");
-    let [doors @ .., http, bank] = ports else {
+    let [listeners @ .., http, bank] = ports else {
         return Err(Failure::internal("the demo has too few ports"));
     };
-    for (number, [grpc, admin]) in doors.as_chunks::<2>().0.iter().enumerate() {
+    for (number, [grpc, admin]) in listeners.as_chunks::<2>().0.iter().enumerate() {
         let head = match number {
             0 => format!("[[gateways]]\nhttp = \"127.0.0.1:{http}\""),
             id => format!("[[nodes]]\nid = {id}"),
@@ -210,7 +210,7 @@ fn start(
         threads.push(thread.map_err(|why| Failure::io("a thread", &why))?);
     }
     if let Some(spec) = topology.banks.first() {
-        let bank = bank::sim::polite(Secret::read(&spec.secret(data))?);
+        let bank = bank::sim::without_faults(Secret::read(&spec.secret(data))?);
         let (address, sockets) = (spec.address.clone(), sockets.clone());
         let clock_at =
             topology.has_test_clock().then(|| format!("http://{}", gateway_address(topology)));
@@ -234,10 +234,11 @@ fn start(
     let (topology, sockets) = (topology.clone(), sockets.clone());
     let asked = asked(stopping.clone());
     let thread = name("gateway").spawn(move || {
-        let Some(doors) = topology.gateways.first().cloned() else { return Ok(()) };
+        let Some(listeners) = topology.gateways.first().cloned() else { return Ok(()) };
         let (guests, trace) = (Guests::ThisMachine, Trace::default());
-        let plan = door::Plan { topology, doors, trace, sockets, guests, files: None };
-        app::block_on(door::serve(plan, Supervisor::none(), asked))
+        let plan =
+            gateway_process::Plan { topology, listeners, trace, sockets, guests, files: None };
+        app::block_on(gateway_process::serve(plan, Supervisor::none(), asked))
     });
     threads.push(thread.map_err(|why| Failure::io("a thread", &why))?);
     Ok(threads)
@@ -375,7 +376,7 @@ fn show(
     screen.line(&format!("{data}\n"))?;
     screen.line("Try in a second terminal:\n")?;
     let program = program();
-    let door = if gateway_address(topology) == "127.0.0.1:7100" {
+    let endpoint_flag = if gateway_address(topology) == "127.0.0.1:7100" {
         String::new()
     } else {
         format!(" --endpoint http://{}", gateway_address(topology))
@@ -395,12 +396,12 @@ fn show(
         "pay acc_lin acc_wang 5.20 --currency CNY",
         "account open --alias acc_chen --currency CNY",
     ] {
-        screen.line(&format!("  {program} {line}{door}"))?;
+        screen.line(&format!("  {program} {line}{endpoint_flag}"))?;
     }
     if topology.has_test_clock() {
         screen.line("\nThis demo has a test clock:\n")?;
         for line in ["clock show", "clock advance 40d"] {
-            screen.line(&format!("  {program} {line}{door}"))?;
+            screen.line(&format!("  {program} {line}{endpoint_flag}"))?;
         }
     }
     screen.line("\nUnder load, each on a cluster of its own, with a verdict and a report:\n")?;

@@ -28,9 +28,9 @@ mod used;
 
 pub use appended::Appended;
 pub use business::{Business, receivers, told_of};
-pub use external::ExternalResult;
 pub use calendar::{BusinessDate, Month};
 pub use event::Happened;
+pub use external::ExternalResult;
 pub use rate::{Fee, PPM, Rate, RateError};
 pub use refused::Refused;
 pub use risk::Judged;

@@ -19,15 +19,15 @@ use std::thread::JoinHandle;
 
 use tokio::sync::oneshot;
 
+use crate::Sockets;
 use app::config::Trace;
 use app::exit::Failure;
-use crate::Sockets;
 
-pub(crate) use metrics::{Metrics};
-pub use notify::{Supervisor};
+pub(crate) use metrics::Metrics;
+pub use notify::Supervisor;
 pub(crate) use process::{flag, float};
-pub(crate) use pulse::{answer};
-pub(crate) use pulse::{Pulse, Reading, Sample};
+pub(crate) use pulse::answer;
+pub(crate) use pulse::{LivenessProbe, Reading, Sample};
 
 /// The admin thread. Dropped, it ends.
 pub(crate) struct Admin {
@@ -55,7 +55,7 @@ impl Admin {
     pub(crate) fn open(
         ports: &Ports,
         metrics: Metrics,
-        pulse: Pulse,
+        pulse: LivenessProbe,
         supervisor: Supervisor,
     ) -> Result<Self, Failure> {
         let address = ports.admin.as_deref();

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use gateway::{Gateway, GatewayConfig, Meter, Standing, Vitals};
 use tokio::net::TcpListener;
 
-use super::admin::{self, Admin, Metrics, Pulse, Reading, Sample, flag, float, series};
+use super::admin::{self, Admin, LivenessProbe, Metrics, Reading, Sample, flag, float, series};
 use super::{Ports, Sockets, Supervisor};
 
 use app::Invocation;
@@ -52,7 +52,7 @@ pub struct Plan {
     /// Its cluster.
     pub topology: Topology,
     /// Where it listens.
-    pub doors: GatewaySpec,
+    pub listeners: GatewaySpec,
     /// Where its traces go.
     pub trace: Trace,
     /// What of it is open already.
@@ -94,9 +94,9 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let files = app::config::tls::files(&topology, &process, args.plaintext)?;
     let http = args.http.clone().or_else(|| spec.and_then(|spec| spec.http.clone()));
     let admin = args.admin.clone().or_else(|| spec.and_then(|spec| spec.admin.clone()));
-    let (doors, trace) = (GatewaySpec { grpc, http, admin }, settings.trace.clone());
+    let (listeners, trace) = (GatewaySpec { grpc, http, admin }, settings.trace.clone());
     let sockets = Sockets::default();
-    let plan = Plan { topology, doors, trace, sockets, guests, files };
+    let plan = Plan { topology, listeners, trace, sockets, guests, files };
     app::block_on(serve(plan, Supervisor::of_environment(), app::signals::asked_to_stop()))
 }
 
@@ -131,7 +131,7 @@ pub async fn serve(
     supervisor: Supervisor,
     asked: impl Future<Output = Result<(), Failure>>,
 ) -> Result<(), Failure> {
-    let Plan { topology, doors, trace, sockets, guests, files } = plan;
+    let Plan { topology, listeners, trace, sockets, guests, files } = plan;
     let mut asked = std::pin::pin!(asked);
     // The first look begins to listen: who is told that the door is open may ask to close it at once.
     if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
@@ -139,8 +139,8 @@ pub async fn serve(
     }
     let identity = files.map(Files::follow).transpose()?;
     let with_tls = identity.is_some();
-    let listener = listen(&sockets, &doors.grpc).await?;
-    let web = match &doors.http {
+    let listener = listen(&sockets, &listeners.grpc).await?;
+    let web = match &listeners.http {
         Some(address) => Some(listen(&sockets, address).await?),
         None => None,
     };
@@ -175,12 +175,12 @@ pub async fn serve(
         Some(_) => gateway.with_traces(trace.sample_ratio),
         None => gateway,
     };
-    let (pulse, asked_how) = Pulse::new();
+    let (pulse, asked_how) = LivenessProbe::new();
     let vitals = gateway.vitals();
     tokio::spawn(admin::answer(asked_how, move || sample(&vitals)));
-    let ports = Ports { admin: doors.admin, trace, sockets };
+    let ports = Ports { admin: listeners.admin, trace, sockets };
     let _admin = Admin::open(&ports, metrics, pulse, supervisor.share())?;
-    tracing::info!(grpc = doors.grpc, http = doors.http, tls = with_tls, "opened");
+    tracing::info!(grpc = listeners.grpc, http = listeners.http, tls = with_tls, "opened");
     supervisor.ready();
     let shutdown = async {
         if let Err(why) = asked.await {

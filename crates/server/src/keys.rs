@@ -7,8 +7,8 @@ use std::time::Duration;
 use gateway::Keyring;
 use tokio::sync::watch;
 
-use app::key_file::load;
 use app::exit::Failure;
+use app::key_file::load;
 use app::stamp::Stamp;
 
 /// How often the file is looked at: a key that was taken out is void this much later at the latest.

@@ -4,10 +4,10 @@
 //! the risk engine and the key file.
 
 mod admin;
-mod errands;
+mod external_calls;
 pub mod gateway;
 mod keys;
-mod life;
+mod lifecycle;
 mod memory;
 pub mod node;
 mod risk;

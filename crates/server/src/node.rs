@@ -18,7 +18,7 @@ use gateway::Shown;
 use gateway::tls::{Door, Guests, Identity, Role};
 use ledger::Shards;
 use shard::{
-    Drain, Process, Registrar, Shard, ShardDoors, Surroundings, cluster_server, shard_server,
+    Drain, NodeContext, Process, Registrar, Shard, ShardHandle, cluster_server, shard_server,
 };
 use tokio::sync::watch;
 use tonic::service::Interceptor;
@@ -28,7 +28,7 @@ use tonic::{Request, Status};
 use tracing::Instrument as _;
 
 use super::admin::Metrics;
-use super::life::Life;
+use super::lifecycle::Lifecycle;
 use super::{Ports, Supervisor};
 use app::Invocation;
 use app::config::tls::Files;
@@ -194,11 +194,11 @@ impl Plan {
 /// Lets nodes alone to the lanes between nodes, and says which node's certificate was shown: who may ask a shard is not
 /// thereby a replica of it, and one replica is not another.
 #[derive(Clone, Copy, Debug)]
-struct NodesAlone {
+struct NodesOnly {
     with_tls: bool,
 }
 
-impl Interceptor for NodesAlone {
+impl Interceptor for NodesOnly {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
         let shown = request.extensions().get::<Shown>().copied().unwrap_or_default();
         let Shown { role, node } = shown;
@@ -234,10 +234,10 @@ pub async fn serve(
         Failure::io(format!("node {}: cannot listen on {address}", plan.id), &why)
     })?;
     let (door, tls) = plan.tls()?;
-    let errands = crate::errands::errands(&plan.topology)?;
-    let alone = NodesAlone { with_tls: door.is_tls() };
+    let external_calls = crate::external_calls::external_calls(&plan.topology)?;
+    let alone = NodesOnly { with_tls: door.is_tls() };
     let metrics = Metrics::new(&plan.about())?;
-    let life = Arc::new(Life::default());
+    let life = Arc::new(Lifecycle::default());
     // The admin port is there before the disk is read, which takes what it takes.
     let _admin = life.open_admin(&plan.ports, &metrics, &supervisor)?;
     let node = Node::open(plan.config(&metrics, tls)).await;
@@ -246,16 +246,16 @@ pub async fn serve(
     tracing::info!(node = plan.id, address = %spec.grpc, data = %plan.data.display(), "opened");
     life.opened(node.vitals());
 
-    let (keeper, doors) = watch::channel(BTreeMap::new());
+    let (keeper, handles) = watch::channel(BTreeMap::new());
     let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
     let shards = plan.topology.shards();
-    let registrar = Registrar::new(Arc::clone(&node), shards, doors.clone());
+    let registrar = Registrar::new(Arc::clone(&node), shards, handles.clone());
     let replication = u32::try_from(plan.topology.replicas).unwrap_or(u32::MAX);
     let (ends, to_end) = watch::channel(false);
     let process = Process::begun(plan.hands_over.then_some(ends));
     let server = consensus::tune(Server::builder())
         .add_service(InterceptedService::new(node.peer_service(), alone))
-        .add_service(shard_server(plan.id, doors.clone(), node.addresses()))
+        .add_service(shard_server(plan.id, handles.clone(), node.addresses()))
         .add_service(cluster_server(
             (Arc::clone(&node), process),
             shards,
@@ -270,17 +270,17 @@ pub async fn serve(
     actix::spawn(registrar.run());
     supervisor.ready();
     let asked = asked_anywhere(asked, to_end.clone());
-    let around = Surroundings {
+    let around = NodeContext {
         addresses: node.addresses(),
         mail: node.mail(),
         shards: keeper.subscribe(),
-        errands,
+        external_calls,
     };
     let ended = live(&plan, (&node, &life), (keeper, &metrics, around), asked).await;
     life.drain();
     supervisor.stopping();
     if ended.is_ok() && plan.hands_over {
-        hand_over(&node, &doors).await;
+        hand_over(&node, &handles).await;
     }
     let is_to_restart = *to_end.borrow();
     if is_to_restart {
@@ -315,25 +315,25 @@ fn to_be_restarted() -> Failure {
 }
 
 /// Holds the doors of all shards; whoever else has them watches.
-type Keeper = watch::Sender<BTreeMap<u32, ShardDoors>>;
+type ShardRegistry = watch::Sender<BTreeMap<u32, ShardHandle>>;
 
 /// The node's life between its start and its end.
 async fn live(
     plan: &Plan,
-    (node, life): (&Node, &Life),
-    (keeper, metrics, around): (Keeper, &Metrics, Surroundings),
+    (node, life): (&Node, &Lifecycle),
+    (keeper, metrics, around): (ShardRegistry, &Metrics, NodeContext),
     asked: impl Future<Output = Result<(), Failure>>,
 ) -> Result<(), Failure> {
     let mut must_stop = node.stopped();
     let work = async {
         node.start().await.map_err(|reason| stopped(&reason))?;
         node.read_mail(shard::mailbox(keeper.subscribe()));
-        let doors = keeper.subscribe();
+        let handles = keeper.subscribe();
         let shards = plan.topology.shards();
-        let porter = Porter { shards, around, metrics: metrics.clone(), doors: keeper };
+        let porter = ReplicaWatcher { shards, around, metrics: metrics.clone(), handles: keeper };
         let replicas = node.watch_replicas();
         porter.open_and_close(&replicas.borrow());
-        life.takes_part(doors);
+        life.takes_part(handles);
         actix::spawn(porter.keep(replicas));
         node.initialize().await.map_err(|reason| stopped(&reason))?;
         tracing::info!(node = plan.id, "takes part");
@@ -350,14 +350,14 @@ async fn live(
 }
 
 /// Opens the doors of each replica that comes, and closes those of each that goes.
-struct Porter {
+struct ReplicaWatcher {
     shards: Shards,
-    around: Surroundings,
+    around: NodeContext,
     metrics: Metrics,
-    doors: Keeper,
+    handles: ShardRegistry,
 }
 
-impl Porter {
+impl ReplicaWatcher {
     /// Goes on until the node has gone.
     async fn keep(self, mut replicas: watch::Receiver<Replicas>) {
         loop {
@@ -370,23 +370,23 @@ impl Porter {
     }
 
     fn open_and_close(&self, kept: &BTreeMap<u16, Arc<Replica>>) {
-        self.doors.send_modify(|doors| {
-            doors.retain(|_, door| {
+        self.handles.send_modify(|handles| {
+            handles.retain(|_, door| {
                 let is_same = |kept: &Arc<Replica>| Arc::ptr_eq(kept, &door.replica);
                 kept.get(&door.replica.shard()).is_some_and(is_same)
             });
             for replica in kept.values() {
-                doors.entry(replica.shard().into()).or_insert_with(|| self.door(replica));
+                handles.entry(replica.shard().into()).or_insert_with(|| self.door(replica));
             }
         });
     }
 
-    fn door(&self, replica: &Arc<Replica>) -> ShardDoors {
+    fn door(&self, replica: &Arc<Replica>) -> ShardHandle {
         let place = (self.shards, replica.shard());
         let meter = shard::Meter::new(self.metrics.recorder());
         let depth = meter.depth().clone();
         let actor = Shard::start(Arc::clone(replica), place, &self.around, meter);
-        ShardDoors { actor, replica: Arc::clone(replica), depth }
+        ShardHandle { actor, replica: Arc::clone(replica), depth }
     }
 }
 
@@ -403,13 +403,13 @@ fn stopped(reason: &StopReason) -> Failure {
 }
 
 /// Takes nothing new, and lets another node lead, so that nobody has to wait for an election.
-async fn hand_over(node: &Node, doors: &watch::Receiver<BTreeMap<u32, ShardDoors>>) {
-    let doors = doors.borrow().clone();
-    for door in doors.values() {
+async fn hand_over(node: &Node, handles: &watch::Receiver<BTreeMap<u32, ShardHandle>>) {
+    let handles = handles.borrow().clone();
+    for door in handles.values() {
         door.actor.do_send(Drain);
     }
     let handing_over = async {
-        for door in doors.values() {
+        for door in handles.values() {
             bequeath(&door.replica).await;
         }
     };
@@ -447,7 +447,7 @@ mod tests {
         let passes = |with_tls, shown: Option<Shown>| {
             let mut request = Request::new(());
             shown.map(|shown| request.extensions_mut().insert(shown));
-            let passed = NodesAlone { with_tls }.call(request).ok()?;
+            let passed = NodesOnly { with_tls }.call(request).ok()?;
             Some(passed.extensions().get::<Certified>()?.node)
         };
         let shown = |role| Some(Shown { role, node: Some(2) });

@@ -8,19 +8,19 @@ use std::collections::VecDeque;
 use actix::{Actor, ActorContext, Addr, Context, Handler, Message};
 
 use crate::actor::Shard;
-use crate::places::{Order, WAITING_MAX};
+use crate::places::{QueuedRequest, WAITING_MAX};
 
 /// The queue of a contended account.
 pub(crate) struct AccountActor {
     account: u128,
     shard: Addr<Shard>,
-    queue: VecDeque<Order>,
-    reign: u64,
+    queue: VecDeque<QueuedRequest>,
+    leader_term: u64,
 }
 
 impl AccountActor {
-    pub(crate) fn new(account: u128, shard: Addr<Shard>, reign: u64) -> Self {
-        Self { account, shard, queue: VecDeque::new(), reign }
+    pub(crate) fn new(account: u128, shard: Addr<Shard>, leader_term: u64) -> Self {
+        Self { account, shard, queue: VecDeque::new(), leader_term }
     }
 }
 
@@ -28,7 +28,7 @@ impl Actor for AccountActor {
     type Context = Context<Self>;
 
     fn started(&mut self, context: &mut Self::Context) {
-        // Each message carries a frame's worth of orders, and the desk bounds the orders: this bounds the messages.
+        // Each message carries a frame's worth of orders, and the leader state bounds the orders: this bounds the messages.
         context.set_mailbox_capacity(usize::try_from(WAITING_MAX).unwrap_or(usize::MAX));
     }
 }
@@ -36,7 +36,7 @@ impl Actor for AccountActor {
 /// More for a contended account.
 #[derive(Message)]
 #[rtype(result = "()")]
-pub(crate) struct Enqueue(pub(crate) Vec<Order>);
+pub(crate) struct Enqueue(pub(crate) Vec<QueuedRequest>);
 
 impl Handler<Enqueue> for AccountActor {
     type Result = ();
@@ -59,10 +59,10 @@ impl Handler<Room> for AccountActor {
 
     fn handle(&mut self, Room { orders, last }: Room, context: &mut Self::Context) {
         let count = usize::try_from(orders).unwrap_or(usize::MAX).min(self.queue.len());
-        let orders: Vec<Order> = self.queue.drain(..count).collect();
-        self.shard.do_send(Admit { reign: self.reign, orders });
+        let orders: Vec<QueuedRequest> = self.queue.drain(..count).collect();
+        self.shard.do_send(Admit { leader_term: self.leader_term, orders });
         if last {
-            assert!(self.queue.is_empty(), "the desk lost count of {:032x}", self.account);
+            assert!(self.queue.is_empty(), "the leader state lost count of {:032x}", self.account);
             context.stop();
         }
     }
@@ -72,6 +72,6 @@ impl Handler<Room> for AccountActor {
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct Admit {
-    pub(crate) reign: u64,
-    pub(crate) orders: Vec<Order>,
+    pub(crate) leader_term: u64,
+    pub(crate) orders: Vec<QueuedRequest>,
 }

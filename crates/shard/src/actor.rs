@@ -1,4 +1,4 @@
-//! The office's shell: an actix actor that hears of frames, landings, leadership and time, and does what the office says.
+//! The shard runtime's shell: an actix actor that hears of frames, landings, leadership and time, and does what the shard runtime says.
 //!
 //! All actors of a node's shards run on one thread, beside the node's gRPC server: a frame crosses no thread between the
 //! socket and the log.
@@ -18,10 +18,10 @@ use tokio::sync::mpsc;
 use wire::proto::cluster::{Frame, FrameAnswer};
 
 use crate::account::{AccountActor, Admit, Enqueue, Room};
-use crate::desk::SessionId;
-use crate::mail::Carrier;
+use crate::leader_state::SessionId;
 use crate::meter::Meter;
-use crate::office::{Deed, Errands, Office, Ways};
+use crate::shard_runtime::{ExternalCalls, Outbound, RuntimeEffect, ShardRuntime};
+use crate::transport::ShardTransport;
 
 /// How often deadlines and timers are looked at. A late look delays a notice, never a decision.
 const TICK: Duration = Duration::from_millis(20);
@@ -29,25 +29,25 @@ const TICK: Duration = Duration::from_millis(20);
 /// Messages that may wait for the shard: frames of all its gateways' streams, each of which has a bound of its own.
 const MAILBOX_MAX: usize = 16_384;
 
-/// Where the other nodes' doors are, as the cluster changes.
+/// Where the other nodes' APIs are, as the cluster changes.
 pub type Addresses = consensus::AddressBook;
 
 /// What the shards of a node share.
 #[derive(Clone)]
-pub struct Surroundings {
-    /// Where the other nodes' doors are.
+pub struct NodeContext {
+    /// Where the other nodes' APIs are.
     pub addresses: Addresses,
-    /// Where letters to other shards go.
+    /// Where cross-shard batches to other shards go.
     pub mail: Mail,
     /// The node's shards.
     pub shards: crate::service::Shards,
     /// Who asks outside the cluster for the ledger's orders; nobody when absent.
-    pub errands: Option<Arc<dyn Errands>>,
+    pub external_calls: Option<Arc<dyn ExternalCalls>>,
 }
 
 /// One shard on this node.
 pub struct Shard {
-    office: Office,
+    shard_runtime: ShardRuntime,
     replica: Arc<Replica>,
     accounts: HashMap<u128, Addr<AccountActor>>,
 }
@@ -61,37 +61,37 @@ impl Shard {
     pub fn start(
         replica: Arc<Replica>,
         place: (Shards, u16),
-        around: &Surroundings,
+        around: &NodeContext,
         meter: Meter,
     ) -> Addr<Self> {
-        let ways = Ways {
+        let outbound = Outbound {
             addresses: around.addresses.clone(),
-            carrier: Carrier::of_node(around.mail.clone(), around.shards.clone()),
-            errands: around.errands.clone(),
+            transport: ShardTransport::of_node(around.mail.clone(), around.shards.clone()),
+            external_calls: around.external_calls.clone(),
         };
-        let office = Office::new(Arc::clone(&replica), place, ways, meter);
-        Actor::start(Self { office, replica, accounts: HashMap::new() })
+        let shard_runtime = ShardRuntime::new(Arc::clone(&replica), place, outbound, meter);
+        Actor::start(Self { shard_runtime, replica, accounts: HashMap::new() })
     }
 
-    fn perform(&mut self, deeds: Vec<Deed>, context: &mut Context<Self>) {
-        for deed in deeds {
-            match deed {
-                Deed::Work(work) => {
+    fn perform(&mut self, runtime_effects: Vec<RuntimeEffect>, context: &mut Context<Self>) {
+        for runtime_effect in runtime_effects {
+            match runtime_effect {
+                RuntimeEffect::Work(work) => {
                     let ends = work.into_actor(self).map(|done, shard, context| {
-                        let deeds = shard.office.done(done);
-                        shard.perform(deeds, context);
+                        let runtime_effects = shard.shard_runtime.done(done);
+                        shard.perform(runtime_effects, context);
                     });
                     context.spawn(ends);
                 }
-                Deed::Wait { account, orders, reign } => {
+                RuntimeEffect::Wait { account, orders, leader_term } => {
                     let shard = context.address();
                     let actor = self
                         .accounts
                         .entry(account)
-                        .or_insert_with(|| AccountActor::new(account, shard, reign).start());
+                        .or_insert_with(|| AccountActor::new(account, shard, leader_term).start());
                     actor.do_send(Enqueue(orders));
                 }
-                Deed::Room { account, orders, last } => {
+                RuntimeEffect::Room { account, orders, last } => {
                     if let Some(actor) = self.accounts.get(&account) {
                         actor.do_send(Room { orders, last });
                     }
@@ -99,7 +99,7 @@ impl Shard {
                         self.accounts.remove(&account);
                     }
                 }
-                Deed::Forget => self.accounts.clear(),
+                RuntimeEffect::Forget => self.accounts.clear(),
             }
         }
     }
@@ -126,8 +126,8 @@ impl Actor for Shard {
             }
         });
         context.run_interval(TICK, |shard, context| {
-            let deeds = shard.office.tick();
-            shard.perform(deeds, context);
+            let runtime_effects = shard.shard_runtime.tick();
+            shard.perform(runtime_effects, context);
         });
     }
 }
@@ -141,8 +141,8 @@ impl Handler<Led> for Shard {
     type Result = ();
 
     fn handle(&mut self, Led(leadership): Led, context: &mut Self::Context) {
-        let deeds = self.office.led_by(leadership);
-        self.perform(deeds, context);
+        let runtime_effects = self.shard_runtime.led_by(leadership);
+        self.perform(runtime_effects, context);
     }
 }
 
@@ -155,8 +155,8 @@ impl Handler<Ended> for Shard {
     type Result = ();
 
     fn handle(&mut self, _: Ended, context: &mut Self::Context) {
-        let deeds = self.office.end();
-        self.perform(deeds, context);
+        let runtime_effects = self.shard_runtime.end();
+        self.perform(runtime_effects, context);
         context.stop();
     }
 }
@@ -173,7 +173,7 @@ impl Handler<Begin> for Shard {
     type Result = ();
 
     fn handle(&mut self, Begin { session, out }: Begin, _: &mut Self::Context) {
-        self.office.begin_session(session, out);
+        self.shard_runtime.begin_session(session, out);
     }
 }
 
@@ -186,7 +186,7 @@ impl Handler<End> for Shard {
     type Result = ();
 
     fn handle(&mut self, End(session): End, _: &mut Self::Context) {
-        self.office.end_session(session);
+        self.shard_runtime.end_session(session);
     }
 }
 
@@ -202,12 +202,12 @@ impl Handler<Execute> for Shard {
     type Result = ();
 
     fn handle(&mut self, Execute { session, frame }: Execute, context: &mut Self::Context) {
-        let deeds = self.office.execute(session, frame);
-        self.perform(deeds, context);
+        let runtime_effects = self.shard_runtime.execute(session, frame);
+        self.perform(runtime_effects, context);
     }
 }
 
-/// A letter has come from another shard.
+/// A cross-shard batch has come from another shard.
 #[derive(Message)]
 #[rtype(result = "Bytes")]
 pub(crate) struct Deliver(pub(crate) Bytes);
@@ -215,9 +215,13 @@ pub(crate) struct Deliver(pub(crate) Bytes);
 impl Handler<Deliver> for Shard {
     type Result = ResponseFuture<Bytes>;
 
-    fn handle(&mut self, Deliver(letter): Deliver, context: &mut Self::Context) -> Self::Result {
-        let (deeds, answer) = self.office.deliver(&letter);
-        self.perform(deeds, context);
+    fn handle(
+        &mut self,
+        Deliver(cross_shard_batch): Deliver,
+        context: &mut Self::Context,
+    ) -> Self::Result {
+        let (runtime_effects, answer) = self.shard_runtime.deliver(&cross_shard_batch);
+        self.perform(runtime_effects, context);
         answer
     }
 }
@@ -225,9 +229,9 @@ impl Handler<Deliver> for Shard {
 impl Handler<Admit> for Shard {
     type Result = ();
 
-    fn handle(&mut self, Admit { reign, orders }: Admit, context: &mut Self::Context) {
-        let deeds = self.office.admit(reign, orders);
-        self.perform(deeds, context);
+    fn handle(&mut self, Admit { leader_term, orders }: Admit, context: &mut Self::Context) {
+        let runtime_effects = self.shard_runtime.admit(leader_term, orders);
+        self.perform(runtime_effects, context);
     }
 }
 
@@ -240,6 +244,6 @@ impl Handler<Drain> for Shard {
     type Result = ();
 
     fn handle(&mut self, _: Drain, _: &mut Self::Context) {
-        self.office.drain();
+        self.shard_runtime.drain();
     }
 }

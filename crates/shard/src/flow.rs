@@ -8,53 +8,53 @@ use wire::proto::cluster::FrameAnswer;
 /// Frames of one stream that the shard may work on at once: a gateway keeps a few in flight, never dozens.
 const FRAMES_MAX: usize = 64;
 
-/// Records of one stream that may linger beside them: as many payments as a channel between two shards holds.
-const LINGERING_MAX: usize = 65_536;
+/// Records of one stream that may are deferred beside them: as many payments as a channel between two shards holds.
+const DEFERRED_MAX: usize = 65_536;
 
-/// Answers of one stream that may wait to be sent: one for each frame, and one for each record that lingers or may yet.
-pub const ANSWERS_MAX: usize = LINGERING_MAX + FRAMES_MAX * (1 + FRAME_REQUESTS_MAX);
+/// Answers of one stream that may wait to be sent: one for each frame, and one for each record that is deferred or may yet.
+pub const ANSWERS_MAX: usize = DEFERRED_MAX + FRAMES_MAX * (1 + FRAME_REQUESTS_MAX);
 
 /// What is under way on one stream.
 #[derive(Debug, Default)]
 pub(crate) struct Flow {
     frames: BTreeMap<u64, Frame>,
     worked_on: usize,
-    lingering: usize,
+    deferred: usize,
 }
 
 #[derive(Debug)]
 struct Frame {
     missing: usize,
-    lingers: bool,
+    is_deferred: bool,
 }
 
 impl Flow {
     pub(crate) const fn has_room(&self) -> bool {
-        self.worked_on < FRAMES_MAX && self.lingering < LINGERING_MAX
+        self.worked_on < FRAMES_MAX && self.deferred < DEFERRED_MAX
     }
 
     pub(crate) const fn is_empty(&self) -> bool {
-        self.worked_on == 0 && self.lingering == 0
+        self.worked_on == 0 && self.deferred == 0
     }
 
     /// A frame of so many records was handed to its shard.
     pub(crate) fn began(&mut self, id: u64, records: usize) {
         self.worked_on = self.worked_on.saturating_add(1);
-        self.frames.insert(id, Frame { missing: records, lingers: false });
+        self.frames.insert(id, Frame { missing: records, is_deferred: false });
     }
 
     /// The shard has answered a frame, or a part of it.
     pub(crate) fn answered(&mut self, answer: &FrameAnswer) {
         let Some(frame) = self.frames.get_mut(&answer.id) else { return };
-        if frame.lingers {
-            self.lingering = self.lingering.saturating_sub(frame.missing);
+        if frame.is_deferred {
+            self.deferred = self.deferred.saturating_sub(frame.missing);
         } else {
             self.worked_on = self.worked_on.saturating_sub(1);
         }
         if answer.goes_on {
             frame.missing = frame.missing.saturating_sub(answer.places.len());
-            frame.lingers = true;
-            self.lingering = self.lingering.saturating_add(frame.missing);
+            frame.is_deferred = true;
+            self.deferred = self.deferred.saturating_add(frame.missing);
         } else {
             self.frames.remove(&answer.id);
         }
@@ -88,13 +88,13 @@ mod tests {
     #[test]
     fn what_lingers_has_a_bound() {
         let mut flow = Flow::default();
-        let lingers = |flow: &mut Flow, id| {
+        let is_deferred = |flow: &mut Flow, id| {
             flow.began(id, FRAME_REQUESTS_MAX);
             flow.answered(&answer(id, &[], true));
         };
-        (0..7).for_each(|id| lingers(&mut flow, id));
+        (0..7).for_each(|id| is_deferred(&mut flow, id));
         assert!(flow.has_room());
-        lingers(&mut flow, 7);
+        is_deferred(&mut flow, 7);
         assert!(!flow.has_room());
         flow.answered(&answer(3, &[1], true));
         assert!(flow.has_room());

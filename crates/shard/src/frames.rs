@@ -1,7 +1,7 @@
 //! Who waits: frames of which not every record is answered yet.
 //!
 //! A record is answered once; the first reply stands. A frame is answered when its last record is, or at its deadline. One
-//! that may be answered in parts says what it has as soon as all that is missing *lingers*: it waits for another shard, or
+//! that may be answered in parts says what it has as soon as all that is missing *is deferred*: it waits for another shard, or
 //! for its turn at an account, and whoever came beside it need not. From then on each reply goes as it comes.
 
 use std::collections::BTreeSet;
@@ -12,9 +12,9 @@ use hashbrown::HashMap;
 use wire::Reply;
 use wire::reply::{self, REPLY_BYTES};
 
-use crate::desk::{FrameIn, SessionId};
+use crate::leader_state::{FrameIn, SessionId};
 
-/// A frame's number on this desk.
+/// A frame's number on this leader state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct FrameNo(pub(crate) u64);
 
@@ -36,7 +36,7 @@ pub struct Answered {
     pub replies: Vec<u8>,
     /// To which records; nothing when it is all of them.
     pub places: Vec<u32>,
-    /// Whether more follows, and only for what lingers.
+    /// Whether more follows, and only for what is deferred.
     pub goes_on: bool,
     /// Whether a reply is NO_LEADER, so that the leader should be named.
     pub names_leader: bool,
@@ -47,14 +47,14 @@ pub struct Answered {
 enum Place {
     Missing,
     /// Missing, and waiting for something else than this shard's log.
-    Lingers,
+    Deferred,
     Heard(Reply),
 }
 
 impl Place {
     const fn heard(&self) -> Option<&Reply> {
         match self {
-            Self::Missing | Self::Lingers => None,
+            Self::Missing | Self::Deferred => None,
             Self::Heard(reply) => Some(reply),
         }
     }
@@ -68,8 +68,8 @@ struct Pending {
     /// By position.
     replies: Vec<Place>,
     missing: usize,
-    /// How many of the missing linger.
-    lingering: usize,
+    /// How many of the missing are deferred.
+    deferred: usize,
     in_parts: bool,
     /// Once a part has gone: what was answered since.
     since: Option<Vec<u32>>,
@@ -112,7 +112,7 @@ impl Frames {
             id,
             replies: vec![Place::Missing; count],
             missing: count,
-            lingering: 0,
+            deferred: 0,
             in_parts,
             since: None,
             is_touched: false,
@@ -147,15 +147,15 @@ impl Frames {
     }
 
     /// A record waits for something else than this shard's log.
-    pub(crate) fn linger(&mut self, waiter: Waiter) {
+    pub(crate) fn defer(&mut self, waiter: Waiter) {
         let Some(pending) = self.waiting.get_mut(&waiter.frame).filter(|frame| frame.in_parts)
         else {
             return;
         };
         let position = usize::try_from(waiter.position).unwrap_or(usize::MAX);
         if let Some(place @ Place::Missing) = pending.replies.get_mut(position) {
-            *place = Place::Lingers;
-            pending.lingering = pending.lingering.saturating_add(1);
+            *place = Place::Deferred;
+            pending.deferred = pending.deferred.saturating_add(1);
             pending.touch(waiter.frame, &mut self.touched);
         }
     }
@@ -167,7 +167,7 @@ impl Frames {
         let place = pending.replies.get_mut(position)?;
         match std::mem::replace(place, Place::Heard(*reply)) {
             Place::Missing => {}
-            Place::Lingers => pending.lingering = pending.lingering.saturating_sub(1),
+            Place::Deferred => pending.deferred = pending.deferred.saturating_sub(1),
             first @ Place::Heard(_) => {
                 *place = first;
                 return None;
@@ -179,7 +179,7 @@ impl Frames {
             since.push(waiter.position);
         }
         if pending.missing > 0 {
-            if pending.lingering > 0 {
+            if pending.deferred > 0 {
                 pending.touch(waiter.frame, &mut self.touched);
             }
             return None;
@@ -239,7 +239,7 @@ impl Pending {
     /// What may go before the last record is answered, if anything.
     fn part(&mut self) -> Option<Answered> {
         self.is_touched = false;
-        if self.lingering < self.missing {
+        if self.deferred < self.missing {
             return None;
         }
         let places = match self.since.replace(Vec::new()) {

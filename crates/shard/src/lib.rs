@@ -1,6 +1,6 @@
 //! A shard on its leader: account actors, proposer, waiters, relay, timer.
 //!
-//! A shard has two entrances, one door to money, and two exits. What lies between the entrance and the log is here.
+//! A shard has two entrances, one API to money, and two exits. What lies between the entrance and the log is here.
 //! Requests come in frames, one message a frame, and every record of a frame passes three places:
 //!
 //! 1. The *flights*: a request that is in flight already is joined, not proposed twice.
@@ -8,27 +8,25 @@
 //!    with a mailbox of its own, so that it cannot starve its shard.
 //! 3. The *group commit*, which turns whatever waits into one log entry after another.
 //!
-//! Beside clients, other shards come in: a letter is a run of one channel's messages, and joins the group commit like a
-//! frame's records. What this shard writes to others the *relay* (`relay.rs`) carries, one letter to each at a time.
+//! Beside clients, other shards come in: a cross-shard batch is a run of one channel's messages, and joins the group commit like a
+//! frame's records. What this shard writes to others the *relay* (`relay.rs`) carries, one cross-shard batch to each at a time.
 //!
-//! All of it is one plain value for each reign, the [`Desk`], which is told what happened and says what to do. The
-//! [`Office`] opens desks, and is a plain value too; actix is only its shell (`actor.rs`). Nothing here holds truth (A3): a
-//! reign ends, the desk is dropped, and no money has moved. Whoever waited then hears that the outcome is unknown, or that
+//! All of it is one plain value for each leader term, the [`LeaderState`], which is told what happened and says what to do. The
+//! [`ShardRuntime`] opens leader states, and is a plain value too; actix is only its shell (`actor.rs`). Nothing here holds truth (A3): a
+//! leader term ends, the leader state is dropped, and no money has moved. Whoever waited then hears that the outcome is unknown, or that
 //! nothing was proposed; never nothing.
 
 mod account;
 mod actor;
-mod desk;
+mod cross_shard_batch;
 mod flights;
 mod flow;
 mod frames;
-mod letter;
-mod mail;
+mod leader_state;
 pub mod meter;
 #[cfg(test)]
 #[path = "../../ledger/tests/mutants/mod.rs"]
 mod mutants;
-mod office;
 mod operations;
 mod outgoing;
 mod pending;
@@ -40,23 +38,25 @@ mod relay;
 mod run;
 mod search;
 mod service;
+mod shard_runtime;
 mod tally;
 mod trace;
+mod transport;
 
-pub use actor::{Addresses, Drain, Shard, Surroundings};
-pub use desk::{Desk, Effect, FrameIn, SessionId};
+pub use actor::{Addresses, Drain, NodeContext, Shard};
+pub use cross_shard_batch::CrossShardBatch;
 pub use flow::ANSWERS_MAX;
 pub use frames::Answered;
-pub use letter::Letter;
-pub use mail::{Carrier, mailbox, nobody_leads};
+pub use leader_state::{Effect, FrameIn, LeaderState, SessionId};
 pub use meter::{Depth, Meter};
-pub use office::{Deed, Done, Errands, Office, Ways};
 pub use operations::{Process, cluster_server};
 pub use outgoing::Books;
-pub use places::Order;
+pub use places::QueuedRequest;
 pub use proposer::Entry;
 pub use reads::answer as answer_read;
 pub use registrar::Registrar;
-pub use run::{LetterNo, Run};
-pub use service::{ShardDoors, Shards, shard_server};
+pub use run::{CrossShardBatchNo, Run};
+pub use service::{ShardHandle, Shards, shard_server};
+pub use shard_runtime::{Done, ExternalCalls, Outbound, RuntimeEffect, ShardRuntime};
 pub use tally::Tally;
+pub use transport::{ShardTransport, mailbox, nobody_leads};

@@ -1,6 +1,6 @@
 //! What a shard measures on its leader.
 //!
-//! Nothing here is done once a request: the desk counts into a plain [`Tally`], and the actor hands it on once a message.
+//! Nothing here is done once a request: the leader state counts into a plain [`Tally`], and the actor hands it on once a message.
 //! A batch's times are taken five times a batch. Each batch counts once for each kind of request in it, so a percentile
 //! over a kind is one over batches: a full batch weighs as much as one that held a single request.
 //!
@@ -12,7 +12,7 @@
 //! | apply   | … | the ledger had decided |
 //! | reply   | … | its answers were handed to their streams |
 //!
-//! Letters from other shards have the three stages in the middle alone: they came with no frame, and no stream waits.
+//! Cross-shard batches from other shards have the three stages in the middle alone: they came with no frame, and no stream waits.
 
 use std::fmt;
 use std::sync::Arc;
@@ -172,7 +172,7 @@ impl Meter {
         &self.depth
     }
 
-    /// Takes in what a desk has counted.
+    /// Takes in what a leader state has counted.
     pub(crate) fn take(&mut self, tally: &Tally) {
         for Cell { kind, outcome, requests } in tally.cells() {
             let recorder = &self.recorder;

@@ -1,4 +1,4 @@
-//! The operators' door as a gRPC service: how a node does, and changes of who keeps and leads its shards.
+//! The operators' API as a gRPC service: how a node does, and changes of who keeps and leads its shards.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -42,7 +42,7 @@ const PIECES_WAITING_MAX: usize = 2;
 /// How long a process that is to end goes on, so that its asker hears so.
 const ANSWER_FIRST: Duration = Duration::from_millis(100);
 
-/// A node's process, as its operators' door knows it.
+/// A node's process, as its operators' API knows it.
 #[derive(Clone, Debug)]
 pub struct Process {
     /// Another number after each start.
@@ -53,7 +53,7 @@ pub struct Process {
 }
 
 impl Process {
-    /// A process that began now. Without `ends` nobody would start it again, and it is not ended at this door.
+    /// A process that began now. Without `ends` nobody would start it again, and it is not ended at this API.
     #[must_use]
     pub fn begun(ends: Option<watch::Sender<bool>>) -> Self {
         // Two runs of one node never begin in the same nanosecond.
@@ -64,7 +64,7 @@ impl Process {
     }
 }
 
-/// The operators' door of a node.
+/// The operators' API of a node.
 struct Operations {
     node: Arc<Node>,
     process: Process,

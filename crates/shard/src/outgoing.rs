@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use consensus::Replica;
 use ledger::{AccountId, Command, HoldId, Ledger, Rejection, Request, Shards, Time, UNSETTLED_MAX};
 
-/// What the desk asks of the ledger.
+/// What the leader state asks of the ledger.
 pub trait Books {
     /// How many payments and notices to a peer are not settled.
     fn unsettled(&self, peer: u16) -> u64;

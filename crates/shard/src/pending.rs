@@ -1,6 +1,6 @@
 //! Who waits for another shard: requests that are in the ledger, and whose outcome is not final yet.
 //!
-//! Two entries' answers may reach the desk in another order than the log's, so a final outcome may be heard before the
+//! Two entries' answers may reach the leader state in another order than the log's, so a final outcome may be heard before the
 //! news that its request waits for it; it is kept for that moment.
 
 use hashbrown::HashMap;

@@ -18,9 +18,9 @@ pub(crate) const IN_FLIGHT_MAX: u32 = 2_048;
 /// Requests of one account that may wait at once: four full batches. More is refused as OVERLOADED.
 pub(crate) const WAITING_MAX: u32 = 8_192;
 
-/// One request on its way through the desk.
+/// One request on its way through the leader state.
 #[derive(Clone, Debug)]
-pub struct Order {
+pub struct QueuedRequest {
     pub(crate) waiter: Waiter,
     pub(crate) key: ScopedKey,
     /// The record with its length in front, as it will lie in the log.

@@ -19,8 +19,8 @@ const ENTRIES_IN_FLIGHT_MAX: usize = 4;
 /// Clients' requests that wait at the most: thirty-two full batches, a fraction of a second's work.
 pub(crate) const CLIENTS_WAITING_MAX: usize = 32 * BATCH_REQUESTS_MAX;
 
-/// What waits at the most, letters from other shards included: they have room of their own, so that no crowd of clients
-/// keeps out the answers that other clients wait for. A letter that finds none is written again.
+/// What waits at the most, cross-shard batches from other shards included: they have room of their own, so that no crowd of clients
+/// keeps out the answers that other clients wait for. A cross-shard batch that finds none is written again.
 const WAITING_REQUESTS_MAX: usize = CLIENTS_WAITING_MAX + 32 * BATCH_REQUESTS_MAX;
 
 /// Bytes that wait at the most.
@@ -34,8 +34,8 @@ pub(crate) const LIMITS: Limits = Limits {
 
 /// A batch on its way into the log, and whose records it carries.
 pub struct Entry {
-    /// The reign in which it was sealed: its outcome means nothing to a later one.
-    pub reign: u64,
+    /// The leader term in which it was sealed: its outcome means nothing to a later one.
+    pub leader_term: u64,
     /// What to propose.
     pub bytes: Bytes,
     pub(crate) sealed: Sealed<Run>,
@@ -47,7 +47,7 @@ pub struct Entry {
 
 impl Entry {
     /// Stamps a batch and lays it out.
-    pub(crate) fn new(reign: u64, at: Time, sealed: Sealed<Run>) -> Self {
+    pub(crate) fn new(leader_term: u64, at: Time, sealed: Sealed<Run>) -> Self {
         let size: usize = sealed.items.iter().map(|run| run.records.len()).sum();
         let count: usize = sealed.items.iter().map(|run| run.count).sum();
         let count = u32::try_from(count).expect("a batch has at most 2,048 requests");
@@ -57,10 +57,10 @@ impl Entry {
             bytes.put_slice(&run.records);
         }
         let arrived = sealed.items.iter().filter_map(Run::arrived).min();
-        Self { reign, bytes: bytes.freeze(), sealed, arrived, count }
+        Self { leader_term, bytes: bytes.freeze(), sealed, arrived, count }
     }
 
-    /// What it asks the ledger for, each kind once. What an answer in a letter brings to its end went in with another
+    /// What it asks the ledger for, each kind once. What an answer in a cross-shard batch brings to its end went in with another
     /// entry, and counts there.
     pub(crate) fn kinds(&self) -> Vec<Operation> {
         let mut kinds = Vec::new();
@@ -77,7 +77,7 @@ impl std::fmt::Debug for Entry {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let runs = self.sealed.items.len();
         f.debug_struct("Entry")
-            .field("reign", &self.reign)
+            .field("leader_term", &self.leader_term)
             .field("runs", &runs)
             .finish_non_exhaustive()
     }

@@ -1,6 +1,6 @@
 //! The registrar: what a node tells the meta group.
 //!
-//! A node that keeps something reports itself, and who keeps the shards that it leads. Each fact is said until a letter with
+//! A node that keeps something reports itself, and who keeps the shards that it leads. Each fact is said until a cross-shard batch with
 //! it was read, and again when it has changed; the meta group knows what it was told before, so saying it twice does nothing.
 //! What the directory says of all nodes comes back to every shard over its channel, so a node can say of a shard that it does
 //! not keep who does.
@@ -16,9 +16,9 @@ use ledger::directory::{MEMBERS_MAX, Name, NodeRecord, Placement, Record};
 use ledger::{LEVEL_MAX, Shards as Count};
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::letter;
-use crate::mail::Carrier;
+use crate::cross_shard_batch;
 use crate::service::Shards;
+use crate::transport::ShardTransport;
 
 /// How often facts are looked at: gateways that looked for a shard in vain ask everybody meanwhile.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
@@ -32,7 +32,7 @@ const RETURN_LOOK: Duration = Duration::from_millis(100);
 pub struct Registrar {
     node: Arc<Node>,
     meta: u16,
-    carrier: Carrier,
+    transport: ShardTransport,
     shards: Shards,
 }
 
@@ -40,8 +40,8 @@ impl Registrar {
     /// A registrar for a node that keeps these shards, of so many.
     #[must_use]
     pub fn new(node: Arc<Node>, count: Count, shards: Shards) -> Self {
-        let carrier = Carrier::of_node(node.mail(), shards.clone());
-        Self { node, meta: count.meta(), carrier, shards }
+        let transport = ShardTransport::of_node(node.mail(), shards.clone());
+        Self { node, meta: count.meta(), transport, shards }
     }
 
     /// Says what is so, as long as the node lives.
@@ -112,25 +112,25 @@ impl Registrar {
     fn newest(&self) -> Option<Arc<Replica>> {
         let version =
             |replica: &Arc<Replica>| replica.with_ledger(|ledger| ledger.directory().version());
-        let doors = self.shards.borrow();
-        doors.values().map(|doors| Arc::clone(&doors.replica)).max_by_key(version)
+        let handles = self.shards.borrow();
+        handles.values().map(|handles| Arc::clone(&handles.replica)).max_by_key(version)
     }
 
     async fn say(&self, reports: &BTreeMap<Name, Record>) -> bool {
-        self.carrier.carry(self.meta, letter::report(reports)).await.is_some()
+        self.transport.carry(self.meta, cross_shard_batch::report(reports)).await.is_some()
     }
 
     /// What this node says now.
     fn facts(&self) -> BTreeMap<Name, Record> {
         let id = self.node.id();
-        let doors = self.shards.borrow();
+        let handles = self.shards.borrow();
         // Who keeps nothing has not joined yet, or has been removed: it is not for it to say which.
-        let own = self.node.addresses().get(id).filter(|_| !doors.is_empty()).map(|address| {
+        let own = self.node.addresses().get(id).filter(|_| !handles.is_empty()).map(|address| {
             let disk = self.node.disk();
             let record = NodeRecord { disk, address, level_max: LEVEL_MAX, is_retired: false };
             (Name::Node(id), Record::Node(record))
         });
-        let led = doors.values().filter_map(|doors| placement(&doors.replica));
+        let led = handles.values().filter_map(|handles| placement(&handles.replica));
         own.into_iter().chain(led).collect()
     }
 }

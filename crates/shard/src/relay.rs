@@ -1,8 +1,8 @@
 //! The relay: when this shard's messages go to its peers.
 //!
-//! Each peer has one letter on its way at a time; what is written meanwhile goes with the next one, so that letters grow
+//! Each peer has one cross-shard batch on its way at a time; what is written meanwhile goes with the next one, so that cross-shard batches grow
 //! with the load and an idle channel waits for nothing. The relay keeps no state that matters: what a peer has applied
-//! it is told again by whoever takes the next letter, and a message that went twice is applied once.
+//! it is told again by whoever takes the next cross-shard batch, and a message that went twice is applied once.
 //!
 //! Invariants:
 //! - A peer with messages that it has not confirmed is carried to, or rests after a failure for a bounded time.
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use ledger::{PeerSet, Plant};
 
-/// The pause after a letter that was not answered, doubled with each more, up to the last: a new leader is there within
+/// The pause after a cross-shard batch that was not answered, doubled with each more, up to the last: a new leader is there within
 /// two seconds, and should not have to wait long for us then, who may have to ask a few nodes for him.
 const PAUSE_MIN_MS: u64 = 10;
 const PAUSE_MAX_MS: u64 = 160;
@@ -31,20 +31,20 @@ enum State {
     /// Nothing to carry.
     #[default]
     Idle,
-    /// A letter is on its way.
+    /// A cross-shard batch is on its way.
     Carrying,
-    /// The last letter was not answered.
+    /// The last cross-shard batch was not answered.
     Resting { until_ms: u64 },
 }
 
-/// Where the next letter to a peer begins: after which of its messages.
+/// Where the next cross-shard batch to a peer begins: after which of its messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Trip {
     pub(crate) peer: u16,
     pub(crate) after: u64,
 }
 
-/// The lanes of one reign.
+/// The lanes of one leader term.
 #[derive(Debug, Default)]
 pub(crate) struct Relay {
     lanes: BTreeMap<u16, Lane>,
@@ -63,7 +63,7 @@ impl Relay {
         trips
     }
 
-    /// A letter was answered: the peer has applied everything up to a message. Whatever came meanwhile goes next.
+    /// A cross-shard batch was answered: the peer has applied everything up to a message. Whatever came meanwhile goes next.
     pub(crate) fn answered(&mut self, peer: u16, applied: u64) -> Option<Trip> {
         let lane = self.lanes.get_mut(&peer)?;
         lane.known = lane.known.max(applied);
@@ -78,7 +78,7 @@ impl Relay {
         }
     }
 
-    /// A letter was not answered, or not taken.
+    /// A cross-shard batch was not answered, or not taken.
     pub(crate) fn failed(&mut self, peer: u16, now_ms: u64) {
         if let Some(lane) = self.lanes.get_mut(&peer) {
             let pause = PAUSE_MIN_MS.checked_shl(lane.failures).unwrap_or(PAUSE_MAX_MS);

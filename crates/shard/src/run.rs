@@ -1,4 +1,4 @@
-//! Records that are proposed together: neighbours of one gateway's frame, or one shard's letter.
+//! Records that are proposed together: neighbours of one gateway's frame, or one shard's cross-shard batch.
 
 use std::time::Instant;
 
@@ -8,12 +8,12 @@ use ledger::{Operation, ScopedKey};
 
 use crate::frames::Waiter;
 use crate::outgoing::Away;
-use crate::places::Order;
+use crate::places::QueuedRequest;
 use crate::proposer::ENTRY_BYTES_MAX;
 
-/// A letter's number on this desk.
+/// A cross-shard batch's number on this leader state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct LetterNo(pub u64);
+pub struct CrossShardBatchNo(pub u64);
 
 /// Records that are proposed together.
 #[derive(Debug)]
@@ -24,22 +24,22 @@ pub struct Run {
 }
 
 impl Run {
-    /// Since when a client waits for it; nobody waits for a letter.
+    /// Since when a client waits for it; nobody waits for a cross-shard batch.
     pub(crate) const fn arrived(&self) -> Option<Instant> {
         match &self.load {
             Load::Requests(requests) => requests.arrived,
-            Load::Letter(_) => None,
+            Load::CrossShardBatch(_) => None,
         }
     }
 
     /// What its records ask for, neighbours of one kind as one.
     pub(crate) fn kinds(&self) -> impl Iterator<Item = Operation> {
-        let (keys, letter) = match &self.load {
+        let (keys, cross_shard_batch) = match &self.load {
             Load::Requests(requests) => (requests.keys.as_slice(), None),
-            Load::Letter(_) => (&[][..], Some(Operation::Deliver)),
+            Load::CrossShardBatch(_) => (&[][..], Some(Operation::Deliver)),
         };
         let alike = keys.chunk_by(|one, next| one.operation == next.operation);
-        alike.filter_map(|keys| keys.first()).map(|key| key.operation).chain(letter)
+        alike.filter_map(|keys| keys.first()).map(|key| key.operation).chain(cross_shard_batch)
     }
 }
 
@@ -49,7 +49,7 @@ pub(crate) enum Load {
     /// Clients', each with who waits for it.
     Requests(Requests),
     /// Another shard's.
-    Letter(LetterNo),
+    CrossShardBatch(CrossShardBatchNo),
 }
 
 /// Clients' requests, in the order of their records.
@@ -71,7 +71,7 @@ pub(crate) struct Gathering {
 
 impl Gathering {
     /// Begins with an order, and with room for those of its frame that follow it.
-    pub(crate) fn new(first: Order, next: &[Order]) -> Self {
+    pub(crate) fn new(first: QueuedRequest, next: &[QueuedRequest]) -> Self {
         let beside = next.iter().take_while(|next| next.waiter.frame == first.waiter.frame);
         let orders = std::iter::once(&first).chain(beside).take(BATCH_REQUESTS_MAX);
         let (count, bytes) = orders.fold((0_usize, 0_usize), |(count, bytes), order| {
@@ -85,13 +85,13 @@ impl Gathering {
     }
 
     /// Whether an order may join: it is of the same frame, and there is room.
-    pub(crate) fn takes(&self, order: &Order) -> bool {
+    pub(crate) fn takes(&self, order: &QueuedRequest) -> bool {
         self.requests.waiters.first().is_some_and(|first| first.frame == order.waiter.frame)
             && self.requests.keys.len() < BATCH_REQUESTS_MAX
             && self.records.len().saturating_add(order.record.len()) <= ENTRY_BYTES_MAX
     }
 
-    pub(crate) fn push(&mut self, order: Order) {
+    pub(crate) fn push(&mut self, order: QueuedRequest) {
         self.requests.waiters.push(order.waiter);
         self.requests.keys.push(order.key);
         self.requests.away.extend(order.away);

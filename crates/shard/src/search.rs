@@ -1,11 +1,11 @@
-//! The search for a shard's leader, when letters to it go wrong.
+//! The search for a shard's leader, when cross-shard batches to it go wrong.
 //!
 //! Whoever is asked may name somebody, and is believed; but two nodes that have left a group can name one another for ever,
 //! and a group can have moved to nodes that nobody here has ever written to. So words are followed for a few steps, and then
 //! the next node is asked: those that probably keep the group, then one of all others, and so on. A cluster may know many
 //! nodes, most of them long gone; who has just been elected is found without asking them all.
 //!
-//! Invariant: as long as letters go wrong, every node is asked again and again.
+//! Invariant: as long as cross-shard batches go wrong, every node is asked again and again.
 
 /// How often one word after the other is followed: a leader that handed over names its heir, who may have handed over too.
 const WORDS_MAX: u8 = 3;
@@ -88,10 +88,10 @@ mod tests {
     #[test]
     fn a_new_leader_is_found_soon_however_many_nodes_there_have_ever_been() {
         let (keepers, all): ([u64; 3], Vec<u64>) = ([41, 42, 43], (1..=43).collect());
-        for letters_before in 0..100 {
+        for batches_before in 0..100 {
             let mut search = Search::default();
             search.found(41);
-            for _ in 0..letters_before {
+            for _ in 0..batches_before {
                 search.next(&keepers, &all);
                 search.missed(None);
             }
@@ -100,7 +100,7 @@ mod tests {
                 search.missed(Some(43).filter(|_| node == Some(42)));
                 node == Some(43)
             });
-            assert!(asked <= Some(4), "{asked:?} letters, after {letters_before}");
+            assert!(asked <= Some(4), "{asked:?} letters, after {batches_before}");
         }
     }
 

@@ -1,4 +1,4 @@
-//! The shard's doors as a gRPC service: frames in and out, and reads.
+//! The shard's APIs as a gRPC service: frames in and out, and reads.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,17 +16,17 @@ use wire::proto::cluster::shard_server::{Shard as ShardDoor, ShardServer};
 use wire::proto::cluster::{Frame, FrameAnswer, Leader, ReadReply, ReadRequest};
 
 use crate::actor::{Addresses, Begin, End, Execute, Shard};
-use crate::desk::SessionId;
 use crate::flow::{ANSWERS_MAX, Flow};
+use crate::leader_state::SessionId;
 use crate::meter::Depth;
 use crate::reads;
 
 /// Answers that may wait for the network. Behind them each stream's own wait ([`ANSWERS_MAX`]).
 const OUTGOING_MAX: usize = 64;
 
-/// One shard on this node, as the doors know it.
+/// One shard on this node, as the APIs know it.
 #[derive(Clone)]
-pub struct ShardDoors {
+pub struct ShardHandle {
     /// Its actor.
     pub actor: Addr<Shard>,
     /// Its replica.
@@ -35,11 +35,11 @@ pub struct ShardDoors {
     pub depth: Depth,
 }
 
-/// The shards that a node keeps now, as they come and go. Those of others have no door here: it says that nobody leads.
-pub type Shards = watch::Receiver<BTreeMap<u32, ShardDoors>>;
+/// The shards that a node keeps now, as they come and go. Those of others have no API here: it says that nobody leads.
+pub type Shards = watch::Receiver<BTreeMap<u32, ShardHandle>>;
 
-/// The doors of all shards on a node.
-struct Doors {
+/// The APIs of all shards on a node.
+struct ShardService {
     node_id: u64,
     shards: Shards,
     addresses: Addresses,
@@ -53,13 +53,13 @@ pub fn shard_server(
     shards: Shards,
     addresses: Addresses,
 ) -> ShardServer<impl ShardDoor> {
-    ShardServer::new(Doors { node_id, shards, addresses, sessions: AtomicU64::new(0) })
+    ShardServer::new(ShardService { node_id, shards, addresses, sessions: AtomicU64::new(0) })
         .max_decoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
         .max_encoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
 }
 
 #[tonic::async_trait]
-impl ShardDoor for Doors {
+impl ShardDoor for ShardService {
     type SessionStream = ReceiverStream<Result<FrameAnswer, Status>>;
 
     async fn session(
@@ -70,7 +70,7 @@ impl ShardDoor for Doors {
         let (replies, outgoing) = mpsc::channel(OUTGOING_MAX);
         let (out, answers) = mpsc::channel(ANSWERS_MAX);
         let shards = self.shards.clone();
-        let mut visit = Visit { session, shards, out, begun: BTreeMap::new() };
+        let mut visit = GatewayStream { session, shards, out, begun: BTreeMap::new() };
         tokio::spawn(async move {
             if let Err(status) = serve(&mut visit, request.into_inner(), answers, &replies).await {
                 // The stream may have ended already; then nobody is left to be told.
@@ -85,12 +85,12 @@ impl ShardDoor for Doors {
 
     async fn read(&self, request: Request<ReadRequest>) -> Result<Response<ReadReply>, Status> {
         let question = request.into_inner();
-        let doors = self.shards.borrow().get(&question.shard).cloned();
-        let doors = doors.ok_or_else(|| not_here(&self.shards, question.shard))?;
-        let leader = || self.leader(&doors.replica);
+        let handles = self.shards.borrow().get(&question.shard).cloned();
+        let handles = handles.ok_or_else(|| not_here(&self.shards, question.shard))?;
+        let leader = || self.leader(&handles.replica);
         let failed = |failure| wire::status::failure(failure, leader().as_ref());
         let limit = std::time::Duration::from_millis(u64::from(question.timeout_ms.max(1)));
-        let read = reads::answer((self.node_id, leader()), &doors.replica, question);
+        let read = reads::answer((self.node_id, leader()), &handles.replica, question);
         match tokio::time::timeout(limit, read).await {
             Ok(Ok(reply)) => Ok(Response::new(reply)),
             Ok(Err(failure)) => Err(failed(failure)),
@@ -99,7 +99,7 @@ impl ShardDoor for Doors {
     }
 }
 
-impl Doors {
+impl ShardService {
     fn leader(&self, replica: &Replica) -> Option<Leader> {
         let node_id = replica.leadership().borrow().leader?;
         let address = self.addresses.get(node_id)?;
@@ -108,20 +108,21 @@ impl Doors {
 }
 
 /// A stream, and the shards that it has spoken to.
-struct Visit {
+struct GatewayStream {
     session: SessionId,
     shards: Shards,
     out: mpsc::Sender<FrameAnswer>,
     begun: BTreeMap<u32, Addr<Shard>>,
 }
 
-impl Visit {
+impl GatewayStream {
     /// Hands a frame to its shard; answers it at once when the shard does not take it.
     async fn hand_on(&mut self, frame: Frame) -> Result<Option<FrameAnswer>, Status> {
         let (session, shard, id) = (self.session, frame.shard, frame.id);
         let count = usize::try_from(frame.count).unwrap_or(0);
-        let doors = self.shards.borrow().get(&shard).cloned();
-        let ShardDoors { actor, depth, .. } = doors.ok_or_else(|| not_here(&self.shards, shard))?;
+        let handles = self.shards.borrow().get(&shard).cloned();
+        let ShardHandle { actor, depth, .. } =
+            handles.ok_or_else(|| not_here(&self.shards, shard))?;
         if self.begun.get(&shard) != Some(&actor) {
             let begin = Begin { session, out: self.out.clone() };
             // Who has just ended keeps the shard no more.
@@ -141,7 +142,7 @@ impl Visit {
 
 /// Hands frames to their shards, as many at once as there is room for answers.
 async fn serve(
-    visit: &mut Visit,
+    visit: &mut GatewayStream,
     mut frames: Streaming<Frame>,
     mut answers: mpsc::Receiver<FrameAnswer>,
     replies: &mpsc::Sender<Result<FrameAnswer, Status>>,
@@ -204,10 +205,10 @@ fn not_here(shards: &Shards, shard: u32) -> Status {
 
 /// The nodes that keep a shard, as the newest directory here says; nobody, when it does not.
 pub(crate) fn keepers(shards: &Shards, shard: u16) -> Vec<Leader> {
-    let doors = shards.borrow();
+    let handles = shards.borrow();
     let version =
-        |doors: &&ShardDoors| doors.replica.with_ledger(|ledger| ledger.directory().version());
-    let Some(newest) = doors.values().max_by_key(version) else { return Vec::new() };
+        |handles: &&ShardHandle| handles.replica.with_ledger(|ledger| ledger.directory().version());
+    let Some(newest) = handles.values().max_by_key(version) else { return Vec::new() };
     newest.replica.with_ledger(|ledger| {
         let directory = ledger.directory();
         let placed = directory.placements().find(|(placed, _)| *placed == shard);

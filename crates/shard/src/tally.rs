@@ -1,4 +1,4 @@
-//! What became of requests, counted as a plain value: the desk writes it, the actor hands it on once a message.
+//! What became of requests, counted as a plain value: the leader state writes it, the actor hands it on once a message.
 //!
 //! One more request costs a look at the cell that was counted last, which almost always is the one: batches hold many
 //! requests of one kind with one outcome.

@@ -3,14 +3,14 @@
 //! Spans are written when a frame is answered, out of times that are taken anyway. A frame in which nothing is traced
 //! costs nothing; of one that went into several entries, the last one's stages are told.
 
-use std::collections::HashMap as Carrier;
+use std::collections::HashMap as ShardTransport;
 use std::time::{Instant, SystemTime};
 
 use hashbrown::HashMap;
 use opentelemetry::trace::{Span, SpanKind, TraceContextExt, Tracer};
 use opentelemetry::{Context, KeyValue, global};
 
-use crate::desk::SessionId;
+use crate::leader_state::SessionId;
 use crate::meter::Passage;
 
 /// The instrumentation's name in every span.
@@ -40,9 +40,9 @@ impl Traces {
     /// A frame arrived that carries these calls.
     pub(crate) fn begin(&mut self, id: FrameId, requests: u32, callers: Vec<String>) {
         let callers = callers.into_iter().take(PER_FRAME_MAX).map(|traceparent| {
-            let carrier = Carrier::from([("traceparent".to_owned(), traceparent)]);
+            let transport = ShardTransport::from([("traceparent".to_owned(), traceparent)]);
             global::get_text_map_propagator(|known| {
-                known.extract_with_context(&Context::new(), &carrier)
+                known.extract_with_context(&Context::new(), &transport)
             })
         });
         let sampled = |caller: &Context| caller.span().span_context().is_sampled();

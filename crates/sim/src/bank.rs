@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ledger::{AccountId, Order, OrderId, Time};
+use products::ExternalResult;
 use products::bank::Word;
 use products::repayment::{self, Action, Body, Errand, errand};
 use runtime::simulated;
-use shard::Heard;
 
 use crate::chance::Chance;
 use crate::machine::Calendar;
@@ -163,7 +163,7 @@ impl Bank {
     }
 
     /// Runs a leader's errand: it is asked, and may have something to say.
-    pub(crate) async fn run(self, order: &Order) -> Vec<Heard> {
+    pub(crate) async fn run(self, order: &Order) -> Vec<ExternalResult> {
         let Some(errand) = errand(order) else { return Vec::new() };
         let (reference, side) = (errand.reference, errand.side);
         let inquiries = errand.payment.inquiries();
@@ -173,7 +173,7 @@ impl Bank {
         let heard = self.answer(errand).await.into_iter().filter_map(|word| {
             let key =
                 wire::convert::key(&format!("{reference}{second} {inquiries} {word:?}")).ok()?;
-            Some(Heard { action: Action::Hear(side, word).encode(), key })
+            Some(ExternalResult { action: Action::Hear(side, word).encode(), key })
         });
         heard.collect()
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use consensus::Leadership;
 use runtime::simulated;
-use shard::{Deed, Done, Office, Order, SessionId};
+use shard::{Done, QueuedRequest, RuntimeEffect, SessionId, ShardRuntime};
 use tokio::sync::{mpsc, oneshot, watch};
 use wire::proto::cluster::{Frame, FrameAnswer};
 
@@ -28,7 +28,7 @@ pub(crate) enum Ask {
     /// The stream has ended.
     End(SessionId),
     /// A letter, and who wants to know what became of it.
-    Letter(Bytes, oneshot::Sender<Bytes>),
+    CrossShardBatch(Bytes, oneshot::Sender<Bytes>),
     /// Time has passed.
     Tick,
 }
@@ -38,14 +38,14 @@ pub(crate) type Door = mpsc::Sender<Ask>;
 
 /// Begins to drive an office within the life that is running now.
 pub(crate) fn drive(
-    office: Office,
+    shard_runtime: ShardRuntime,
     leadership: watch::Receiver<Leadership>,
     place: (u64, u16),
     (trace, reigns): (Trace, Reigns),
 ) -> Door {
     let (door, asks) = mpsc::channel(ASKS_MAX);
     let (ends, ended) = mpsc::unbounded_channel();
-    let driver = Driver { office, ends, queues: BTreeMap::new(), place, trace, reigns };
+    let driver = Driver { shard_runtime, ends, queues: BTreeMap::new(), place, trace, reigns };
     simulated::spawn(driver.run(leadership, asks, ended));
     let ticking = door.clone();
     simulated::spawn(async move {
@@ -57,11 +57,11 @@ pub(crate) fn drive(
 }
 
 struct Driver {
-    office: Office,
+    shard_runtime: ShardRuntime,
     /// Bounded by the works under way, which the office bounds.
     ends: mpsc::UnboundedSender<Done>,
     /// What waits for contended accounts, and since which reign.
-    queues: BTreeMap<u128, (u64, VecDeque<Order>)>,
+    queues: BTreeMap<u128, (u64, VecDeque<QueuedRequest>)>,
     place: (u64, u16),
     trace: Trace,
     reigns: Reigns,
@@ -81,7 +81,7 @@ impl Driver {
                 biased;
                 changed = leadership.changed() => {
                     if changed.is_err() {
-                        let deeds = self.office.end();
+                        let deeds = self.shard_runtime.end();
                         self.perform(deeds);
                         return;
                     }
@@ -89,7 +89,7 @@ impl Driver {
                     self.led_by(now);
                 }
                 Some(done) = ended.recv() => {
-                    let deeds = self.office.done(done);
+                    let deeds = self.shard_runtime.done(done);
                     self.perform(deeds);
                 }
                 Some(ask) = asks.recv() => self.take(ask),
@@ -103,63 +103,67 @@ impl Driver {
             self.trace.note(format_args!("node {node} leads shard {shard} in term {term}"));
             self.reigns.begin(shard, term, node);
         }
-        let deeds = self.office.led_by(leadership);
+        let deeds = self.shard_runtime.led_by(leadership);
         self.perform(deeds);
     }
 
     fn take(&mut self, ask: Ask) {
         let deeds = match ask {
             Ask::Begin(session, out) => {
-                self.office.begin_session(session, out);
+                self.shard_runtime.begin_session(session, out);
                 return;
             }
             Ask::End(session) => {
-                self.office.end_session(session);
+                self.shard_runtime.end_session(session);
                 return;
             }
-            Ask::Frame(session, frame) => self.office.execute(session, frame),
-            Ask::Letter(letter, writer) => {
-                let (deeds, answer) = self.office.deliver(&letter);
+            Ask::Frame(session, frame) => self.shard_runtime.execute(session, frame),
+            Ask::CrossShardBatch(letter, writer) => {
+                let (deeds, answer) = self.shard_runtime.deliver(&letter);
                 simulated::spawn(async move {
                     // A writer that is gone writes again.
                     let _gone = writer.send(answer.await);
                 });
                 deeds
             }
-            Ask::Tick => self.office.tick(),
+            Ask::Tick => self.shard_runtime.tick(),
         };
         self.perform(deeds);
     }
 
-    fn perform(&mut self, deeds: Vec<Deed>) {
+    fn perform(&mut self, deeds: Vec<RuntimeEffect>) {
         for deed in deeds {
             match deed {
-                Deed::Work(work) => {
+                RuntimeEffect::Work(work) => {
                     let ends = self.ends.clone();
                     simulated::spawn(async move {
                         // The office is gone.
                         let _gone = ends.send(work.await);
                     });
                 }
-                Deed::Wait { account, orders, reign } => {
-                    let (_, queue) =
-                        self.queues.entry(account).or_insert_with(|| (reign, VecDeque::new()));
+                RuntimeEffect::Wait { account, orders, leader_term } => {
+                    let (_, queue) = self
+                        .queues
+                        .entry(account)
+                        .or_insert_with(|| (leader_term, VecDeque::new()));
                     queue.extend(orders);
                 }
-                Deed::Room { account, orders, last } => self.make_room(account, orders, last),
-                Deed::Forget => self.queues.clear(),
+                RuntimeEffect::Room { account, orders, last } => {
+                    self.make_room(account, orders, last)
+                }
+                RuntimeEffect::Forget => self.queues.clear(),
             }
         }
     }
 
     fn make_room(&mut self, account: u128, orders: u32, last: bool) {
-        let Some((reign, queue)) = self.queues.get_mut(&account) else { return };
+        let Some((leader_term, queue)) = self.queues.get_mut(&account) else { return };
         let count = usize::try_from(orders).unwrap_or(usize::MAX).min(queue.len());
-        let (reign, go) = (*reign, queue.drain(..count).collect());
+        let (leader_term, go) = (*leader_term, queue.drain(..count).collect());
         if last {
             self.queues.remove(&account);
         }
-        let deeds = self.office.admit(reign, go);
+        let deeds = self.shard_runtime.admit(leader_term, go);
         self.perform(deeds);
     }
 }

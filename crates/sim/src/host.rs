@@ -9,7 +9,7 @@ use consensus::{Mailbox, Node, NodeConfig, OpenError, Replica, StopReason};
 use futures::FutureExt;
 use ledger::Shards;
 use runtime::simulated::{self, Life};
-use shard::{Carrier, Office, Ways};
+use shard::{Outbound, ShardRuntime, ShardTransport};
 use tokio::sync::oneshot;
 
 use crate::driver::{Ask, Door, drive};
@@ -147,14 +147,14 @@ fn door(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>) -> Door {
         let leader = keeper.replica(shard).and_then(|replica| replica.leadership().borrow().leader);
         leader.into_iter().collect()
     };
-    let carrier = Carrier::new(node.mail(), believes);
-    let ways = Ways {
+    let transport = ShardTransport::new(node.mail(), believes);
+    let ways = Outbound {
         addresses: node.addresses(),
-        carrier,
-        errands: Some(Arc::new(plan.outside.clone())),
+        transport,
+        external_calls: Some(Arc::new(plan.outside.clone())),
     };
     let place = (plan.shards, replica.shard());
-    let office = Office::new(Arc::clone(replica), place, ways, shard::Meter::default());
+    let office = ShardRuntime::new(Arc::clone(replica), place, ways, shard::Meter::default());
     let witness = (plan.trace.clone(), plan.reigns.clone());
     drive(office, replica.leadership(), (node.id(), replica.shard()), witness)
 }
@@ -167,7 +167,7 @@ fn mailbox(doors: &Doors) -> Mailbox {
         async move {
             let Some(door) = door else { return shard::nobody_leads() };
             let (writer, answer) = oneshot::channel();
-            let sent = door.send(Ask::Letter(letter, writer)).await;
+            let sent = door.send(Ask::CrossShardBatch(letter, writer)).await;
             let answered = if sent.is_ok() { answer.await.ok() } else { None };
             answered.unwrap_or_else(shard::nobody_leads)
         }

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use storage::log::sim_disk::{Keep, Operation};
-use storage::log::{DiskId, LogError, LogWriter, Options, SimDisk, Wal, WriterOptions};
 use consensus::simulated::SimNetwork;
-use storage::store::{Fault, FileStore, Lost, SimFiles};
 use consensus::{Ground, NodeConfig, Offload, OpenError, Reading, TimeSource};
 use runtime::simulated;
+use storage::log::sim_disk::{Keep, Operation};
+use storage::log::{DiskId, LogError, LogWriter, Options, SimDisk, Wal, WriterOptions};
+use storage::store::{Fault, FileStore, Lost, SimFiles};
 use tokio::sync::{Notify, watch};
 
 use crate::chance::Chance;

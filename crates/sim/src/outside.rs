@@ -3,7 +3,8 @@
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use ledger::{AccountKind, Event, EventId, Order, Time};
-use shard::{Errands, Heard};
+use products::ExternalResult;
+use shard::ExternalCalls;
 
 use crate::bank::Bank;
 use crate::receiver::Receiver;
@@ -15,13 +16,13 @@ pub(crate) struct Outside {
     pub(crate) receiver: Receiver,
 }
 
-impl Errands for Outside {
+impl ExternalCalls for Outside {
     fn run(
         &self,
         order: Order,
         events: Vec<(EventId, Event)>,
         _now: Time,
-    ) -> BoxFuture<'static, Vec<Heard>> {
+    ) -> BoxFuture<'static, Vec<ExternalResult>> {
         let Self { bank, receiver } = self.clone();
         async move {
             if order.kind() == AccountKind::Endpoint {

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ledger::{Event, EventId, EventPlace, Order, OrderId};
+use products::ExternalResult;
 use products::endpoint::{Action, Attempt, Body};
 use runtime::simulated;
-use shard::Heard;
 
 use crate::chance::Chance;
 
@@ -45,7 +45,11 @@ impl Receiver {
     }
 
     /// Runs a leader's errand: he is sent events, and the ledger perhaps hears how that went.
-    pub(crate) async fn run(self, order: &Order, events: Vec<(EventId, Event)>) -> Vec<Heard> {
+    pub(crate) async fn run(
+        self,
+        order: &Order,
+        events: Vec<(EventId, Event)>,
+    ) -> Vec<ExternalResult> {
         if events.is_empty() {
             return Vec::new();
         }
@@ -63,7 +67,7 @@ impl Receiver {
 }
 
 impl State {
-    fn take(&mut self, order: &Order, events: &[(EventId, Event)]) -> Vec<Heard> {
+    fn take(&mut self, order: &Order, events: &[(EventId, Event)]) -> Vec<ExternalResult> {
         let attempts = events.iter().map(|(event, _)| {
             let (is_refused, is_silent) =
                 (self.chance.happens(REFUSED), self.chance.happens(UNANSWERED));
@@ -85,6 +89,6 @@ impl State {
         // Nobody has used this key.
         let key = wire::convert::key(&format!("{} {}", order.id, self.rounds));
         let action = Action::Sent { round: Body::of(order).round, attempts }.encode();
-        key.ok().map(|key| Heard { action, key }).into_iter().collect()
+        key.ok().map(|key| ExternalResult { action, key }).into_iter().collect()
     }
 }

@@ -52,10 +52,7 @@ pub fn check_toml(file: &Path, text: &str) -> Result<(), Problem> {
 }
 
 /// The name among `known` that was probably meant by `written`.
-pub fn nearest<'a>(
-    written: &str,
-    known: impl IntoIterator<Item = &'a str>,
-) -> Option<&'a str> {
+pub fn nearest<'a>(written: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     known
         .into_iter()
         .map(|name| (strsim::jaro_winkler(written, name), name))

@@ -7,7 +7,7 @@ use client::{Error, Freshness};
 use products::BusinessDate;
 use products::repayment::Bank;
 
-use super::{Booked, DAYS_BEFORE, Difference, Entry, Reconciler, What, corrections};
+use super::{Booked, DAYS_BEFORE, Difference, DifferenceKind, Entry, Reconciler, corrections};
 use crate::protocol::{DayFile, read_reference};
 use app::exit::Failure;
 
@@ -35,13 +35,15 @@ impl Reconciler {
         Difference { reference, amount, currency, what, .. }: &Difference,
     ) -> Result<Option<String>, Error> {
         // What is unbooked may have been taken for missing on an earlier day.
-        let differs = matches!(what, What::Unlisted | What::Altered | What::Unbooked)
-            && !file.repeated.contains(reference);
+        let differs = matches!(
+            what,
+            DifferenceKind::Unlisted | DifferenceKind::Altered | DifferenceKind::Unbooked
+        ) && !file.repeated.contains(reference);
         let Some((id, side)) = read_reference(reference).filter(|_| differs) else {
             return Ok(None);
         };
         let found = self.client.repayment(id, Freshness::Linearizable).await?;
-        let listed = if *what == What::Unlisted {
+        let listed = if *what == DifferenceKind::Unlisted {
             let is_whole = file.through_ms >= date.plus_days(1).start().0;
             let were_read = |at| u64::from(date.days_since(BusinessDate::at(at))) < DAYS_BEFORE;
             (is_whole && found.paid_at.is_some_and(were_read)).then_some(0)

@@ -11,7 +11,7 @@ use products::repayment::Bank;
 use serde::{Deserialize, Serialize};
 use wire::convert::RepaymentId;
 
-use super::manners::Decision;
+use super::fault_profile::Decision;
 use crate::protocol::{Owed, Payment, Status, read_reference};
 use app::exit::Failure;
 

@@ -1,13 +1,13 @@
 //! `paycore bank-sim`: a bank that pays into credit cards, and misbehaves as it is told to.
 //!
 //! It is a process of its own and speaks what any bank is spoken to with. What it has promised it keeps in a file, if it is given one,
-//! so that it may be killed like a real one. Its manners are drawn from a seed: answers that never come, before the bank has acted or
+//! so that it may be killed like a real one. Its faults are drawn from a seed: answers that never come, before the bank has acted or
 //! after it, answers that take their time, payments that are declined, are paid a while later, or are declined and paid all the same, and of which
 //! it tells by itself before it answers, and twice.
 
 mod book;
-mod manners;
-mod news;
+mod fault_profile;
+mod notifier;
 mod serve;
 
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ use tokio::net::TcpListener;
 
 use self::book::Book;
 pub use self::book::{Paid, paid};
-use self::manners::Manners;
+use self::fault_profile::FaultProfile;
 pub use self::serve::serve;
 use super::signature::Secret;
 use crate::clock::Clock;
@@ -42,7 +42,7 @@ pub struct Args {
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
     #[command(flatten)]
-    manners: Manners,
+    fault_profile: FaultProfile,
     /// Have a day's file at any time, and not only from 10:00 of the next day
     #[arg(long)]
     files_at_once: bool,
@@ -72,7 +72,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             Failure::io(format!("the bank cannot listen on {}", args.listen), &why)
         })?;
         tracing::info!(address = args.listen, payments = book.len(), "opened");
-        let bank = serve::Bank::new(secret, book, args.manners.clone(), args.files_at_once);
+        let bank = serve::Bank::new(secret, book, args.fault_profile.clone(), args.files_at_once);
         let bank = if args.test_clock {
             bank.with_clock(Clock::Cluster(Box::new(around.settings.client.connect_lazy()?)))
         } else {
@@ -85,15 +85,15 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     })
 }
 
-/// A bank without bad manners, for looking.
-pub fn polite(secret: Secret) -> serve::Bank {
-    serve::Bank::new(secret, Book::default(), Manners::default(), true)
+/// A bank that injects no faults, for the demo.
+pub fn without_faults(secret: Secret) -> serve::Bank {
+    serve::Bank::new(secret, Book::default(), FaultProfile::default(), true)
 }
 
 /// The same with the payments of a file.
 #[cfg(test)]
-pub(super) fn polite_with(secret: Secret, data: &std::path::Path) -> serve::Bank {
-    serve::Bank::new(secret, Book::open(Some(data)).unwrap(), Manners::default(), true)
+pub(super) fn without_faults_with(secret: Secret, data: &std::path::Path) -> serve::Bank {
+    serve::Bank::new(secret, Book::open(Some(data)).unwrap(), FaultProfile::default(), true)
 }
 
 /// The longest time that an answer takes on purpose, unless it is said.

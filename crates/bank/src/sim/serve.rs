@@ -17,8 +17,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 
 use super::book::{Book, Reused};
-use super::manners::{LATER_MS_MAX, Manners, Moods};
-use super::news::Telephone;
+use super::fault_profile::{FaultProfile, FaultSource, LATER_MS_MAX};
+use super::notifier::Notifier;
 use crate::clock::Clock;
 use crate::protocol::{ANSWER_BYTES_MAX, Answer, Named, Payment, SIGNATURE, Status, Token};
 use crate::signature::Secret;
@@ -40,9 +40,9 @@ const FILE_AFTER_MS: u64 = 10 * 60 * 60 * 1_000;
 pub struct Bank {
     secret: Secret,
     book: Mutex<Book>,
-    moods: Mutex<Moods>,
+    faults: Mutex<FaultSource>,
     files_at_once: bool,
-    telephone: Telephone,
+    notifier: Notifier,
     clock: Clock,
 }
 
@@ -54,9 +54,14 @@ struct HungUp;
 type Said = Response<Full<Bytes>>;
 
 impl Bank {
-    pub(super) fn new(secret: Secret, book: Book, manners: Manners, files_at_once: bool) -> Self {
-        let (book, moods) = (Mutex::new(book), Mutex::new(Moods::new(manners)));
-        Self { secret, book, moods, files_at_once, telephone: Telephone::new(), clock: Clock::Wall }
+    pub(super) fn new(
+        secret: Secret,
+        book: Book,
+        fault_profile: FaultProfile,
+        files_at_once: bool,
+    ) -> Self {
+        let (book, faults) = (Mutex::new(book), Mutex::new(FaultSource::new(fault_profile)));
+        Self { secret, book, faults, files_at_once, notifier: Notifier::new(), clock: Clock::Wall }
     }
 
     /// The same bank, which keeps its days by this clock.
@@ -89,8 +94,8 @@ impl Bank {
         let Some(nonce) = nonce else {
             return Ok(said(StatusCode::UNAUTHORIZED, "not signed under this bank's secret\n"));
         };
-        let mishap = lock(&self.moods).mishap();
-        if mishap.is_unheard {
+        let fault = lock(&self.faults).fault();
+        if fault.is_unheard {
             return Err(HungUp);
         }
         let now_ms = self.now_ms().await?;
@@ -98,10 +103,10 @@ impl Bank {
         if at == ("POST", "/payments") {
             self.call_back(&body, now_ms).await;
         }
-        if !mishap.delay.is_zero() {
-            tokio::time::sleep(mishap.delay).await;
+        if !fault.delay.is_zero() {
+            tokio::time::sleep(fault.delay).await;
         }
-        if mishap.is_untold { Err(HungUp) } else { Ok(self.sign(answer, &nonce).await) }
+        if fault.is_untold { Err(HungUp) } else { Ok(self.sign(answer, &nonce).await) }
     }
 
     fn act(&self, method: &Method, path: &str, body: &Bytes, now_ms: u64) -> Said {
@@ -109,7 +114,7 @@ impl Bank {
             let Ok(payment) = serde_json::from_slice::<Payment>(body) else {
                 return said(StatusCode::BAD_REQUEST, "no payment\n");
             };
-            let decide = || lock(&self.moods).decision();
+            let decide = || lock(&self.faults).decision();
             return match lock(&self.book).pay(&payment, now_ms, decide) {
                 Ok(status) => answered(payment.reference, status),
                 Err(Reused) => said(StatusCode::CONFLICT, "the name of another payment\n"),
@@ -144,19 +149,19 @@ impl Bank {
         else {
             return;
         };
-        if !lock(&self.moods).calls_back() {
+        if !lock(&self.faults).calls_back() {
             return;
         }
         let status = lock(&self.book).inquire(&reference, now_ms);
         if status != Status::Processing {
-            return self.telephone.tell(&self.secret, &url, &Answer { reference, status }).await;
+            return self.notifier.tell(&self.secret, &url, &Answer { reference, status }).await;
         }
         let bank = Arc::clone(self);
         tokio::spawn(async move {
             tokio::time::sleep(Duration::from_millis(LATER_MS_MAX)).await;
             let Ok(now_ms) = bank.now_ms().await else { return };
             let status = lock(&bank.book).inquire(&reference, now_ms);
-            bank.telephone.tell(&bank.secret, &url, &Answer { reference, status }).await;
+            bank.notifier.tell(&bank.secret, &url, &Answer { reference, status }).await;
         });
     }
 
@@ -210,7 +215,7 @@ pub async fn serve(listener: TcpListener, bank: Bank) {
             Ok((socket, _)) => {
                 let bank = Arc::clone(&bank);
                 tokio::spawn(async move {
-                    // Whoever speaks nonsense is hung up on, and so is whom the bank's manners are meant for.
+                    // Whoever speaks nonsense is hung up on, and so is whom the bank's faults are meant for.
                     let _ended = one(socket, bank).await;
                     drop(place);
                 });

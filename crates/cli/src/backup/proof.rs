@@ -7,10 +7,10 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use consensus::backup::Folder;
-use storage::store::StoreError;
 use ledger::{AccountKind, Books, Currency, Cut, Shards, Standing};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
+use storage::store::StoreError;
 
 use super::manifest::{File, Group, Manifest, Sum, group_folder, hex};
 use app::exit::Failure;

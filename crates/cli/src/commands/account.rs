@@ -5,11 +5,11 @@ use client::{AccountId, Authority, Client, CustomerRequest, FreezeScope, Identit
 use ledger::IdError;
 
 use super::balance::freshness;
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Sent, Teller, read_currency, read_money};
+use super::context::{CliContext, Sent, read_currency, read_money};
 use super::views::{AccountView, Done};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 
 /// Open, show, freeze, unfreeze and close accounts
 #[derive(Debug, clap::Args)]
@@ -64,7 +64,7 @@ struct Open {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Show an account
@@ -78,7 +78,7 @@ struct Show {
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Freeze an account on somebody's authority
@@ -97,7 +97,7 @@ struct Freeze {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Lift the freeze of one authority
@@ -113,7 +113,7 @@ struct Unfreeze {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Close an account for ever, once nothing is left that would pay it or wait for it; what there is, it says
@@ -126,7 +126,7 @@ struct Close {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -149,7 +149,7 @@ enum By {
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Open(args) => &args.reach,
             Command::Show(args) => &args.reach,
@@ -162,29 +162,29 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
-        Command::Open(args) => open(args, &teller),
-        Command::Show(args) => show(args, &teller),
+        Command::Open(args) => open(args, &context),
+        Command::Show(args) => show(args, &context),
         Command::Freeze(Freeze { account, scope, authority, key, .. }) => {
             let request = Request::freeze_account(
-                teller.account(account)?,
+                context.account(account)?,
                 (*scope).into(),
                 (*authority).into(),
             );
-            change("frozen", request, key, &teller)
+            change("frozen", request, key, &context)
         }
         Command::Unfreeze(Unfreeze { account, authority, key, .. }) => {
-            let request = Request::unfreeze_account(teller.account(account)?, (*authority).into());
-            change("unfrozen", request, key, &teller)
+            let request = Request::unfreeze_account(context.account(account)?, (*authority).into());
+            change("unfrozen", request, key, &context)
         }
         Command::Close(Close { account, key, .. }) => {
-            change("closed", Request::close_account(teller.account(account)?), key, &teller)
+            change("closed", Request::close_account(context.account(account)?), key, &context)
         }
     }
 }
 
-fn open(args: &Open, teller: &Teller<'_>) -> Result<(), Failure> {
+fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
     let currency = read_currency(&args.currency)?;
     let identity = identity(args)?;
     let mut request = Request::open_account(currency);
@@ -200,13 +200,13 @@ fn open(args: &Open, teller: &Teller<'_>) -> Result<(), Failure> {
     if let Some(id) = args.id {
         request = request.with_account(id);
     }
-    let mut aliases = teller.aliases().clone();
+    let mut aliases = context.aliases().clone();
     // A repeated command finds the alias there, naming the account that it opened before; then `add` decides.
     if let (Some(alias), None) = (&args.alias, &args.key.idempotency_key) {
         aliases.check_new(alias)?;
     }
     app::block_on(async {
-        let sent = teller.send(request, None, &args.key).await?;
+        let sent = context.send(request, None, &args.key).await?;
         let named = match (&args.alias, sent.posted.account.or(args.id)) {
             (Some(alias), Some(account)) => aliases.add(alias, account),
             (Some(_), None) => {
@@ -216,10 +216,10 @@ fn open(args: &Open, teller: &Teller<'_>) -> Result<(), Failure> {
         };
         let alias = args.alias.as_deref().filter(|_| named.is_ok());
         let identified = match identity {
-            Some(identity) => Box::pin(identify(args, identity, &sent, teller)).await,
+            Some(identity) => Box::pin(identify(args, identity, &sent, context)).await,
             None => Ok(()),
         };
-        teller.screen().show(&Done::new("opened", &sent).with_alias(alias))?;
+        context.screen().show(&Done::new("opened", &sent).with_alias(alias))?;
         identified.and(named)
     })
 }
@@ -240,7 +240,7 @@ async fn identify(
     args: &Open,
     identity: Identity,
     opened: &Sent,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     let Some(account) = opened.posted.account.or(args.id) else {
         return Err(Failure::internal("the answer does not say which account was opened"));
@@ -250,17 +250,17 @@ async fn identify(
     let send =
         async |client: &Client, key: &str| client.change_customer(&request.with_key(key)).await;
     let key = KeyArg { idempotency_key: Some(opened.key.clone()), ..args.key.clone() };
-    teller.send_new(None, &key, send).await.map(drop).map_err(|failure| {
+    context.send_new(None, &key, send).await.map(drop).map_err(|failure| {
         let message = format!("the account is open; of its class: {}", failure.message());
         failure.saying(message)
     })
 }
 
-fn show(args: &Show, teller: &Teller<'_>) -> Result<(), Failure> {
-    let id = teller.account(&args.account)?;
+fn show(args: &Show, context: &CliContext<'_>) -> Result<(), Failure> {
+    let id = context.account(&args.account)?;
     app::block_on(async {
-        let account = teller.connect().await?.account(id, freshness(args.stale_ok)).await?;
-        teller.screen().show(&AccountView::new(&account, teller.aliases().alias_of(id)))
+        let account = context.connect().await?.account(id, freshness(args.stale_ok)).await?;
+        context.screen().show(&AccountView::new(&account, context.aliases().alias_of(id)))
     })
 }
 
@@ -269,11 +269,11 @@ fn change(
     what: &'static str,
     request: Request,
     key: &KeyArg,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     app::block_on(async {
-        let sent = teller.send(request, None, key).await?;
-        teller.screen().show(&Done::new(what, &sent))
+        let sent = context.send(request, None, key).await?;
+        context.screen().show(&Done::new(what, &sent))
     })
 }
 

@@ -6,10 +6,10 @@ use serde::Serialize;
 use wire::convert::account_name;
 use wire::proto::v1;
 
+use super::context::{Asked, CliContext};
 use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Asked, Teller};
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show};
 
 /// Give accounts readable names that everybody of the tenant can use
@@ -38,7 +38,7 @@ enum Command {
         #[command(flatten)]
         key: KeyArg,
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
     /// Take a name away
     #[command(after_help = "Example:\n  paycore alias drop acc_shop")]
@@ -49,7 +49,7 @@ enum Command {
         #[command(flatten)]
         key: KeyArg,
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
     /// Show which account a name stands for
     #[command(after_help = "Example:\n  paycore alias show acc_shop")]
@@ -58,13 +58,13 @@ enum Command {
         #[arg(value_name = "NAME")]
         alias: String,
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Put { reach, .. }
             | Command::Drop { reach, .. }
@@ -75,27 +75,27 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
         Command::Put { alias, account, key, .. } => {
-            let account = account_name(teller.account(account)?);
+            let account = account_name(context.account(account)?);
             let named = v1::Alias { alias: alias.clone(), account };
             let ask = |client: Client, idempotency_key| async move {
                 let alias = Some(named);
                 client.put_alias(v1::PutAliasRequest { idempotency_key, alias }).await
             };
-            teller.change(key, ask)
+            context.change(key, ask)
         }
         Command::Drop { alias, key, .. } => {
             let alias = alias.clone();
             let ask = |client: Client, idempotency_key| async move {
                 client.delete_alias(v1::DeleteAliasRequest { idempotency_key, alias }).await
             };
-            teller.change(key, ask)
+            context.change(key, ask)
         }
         Command::Show { alias, .. } => app::block_on(async {
-            let account = teller.connect().await?.alias(alias).await?;
-            teller.screen().show(&Named { alias, account: account.to_string() })
+            let account = context.connect().await?.alias(alias).await?;
+            context.screen().show(&Named { alias, account: account.to_string() })
         }),
     }
 }

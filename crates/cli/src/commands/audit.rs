@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 use client::{Audit, AuditSum, Client};
 use serde::Serialize;
 
-use app::Invocation;
-use app::options::Reach;
-use super::teller::Teller;
+use super::context::CliContext;
 use super::views::Amount;
+use app::Invocation;
 use app::exit::{Failure, Verdict};
+use app::options::Connection;
 use app::output::{Paint, Show, duration};
 
 /// The shortest time between two audits.
@@ -30,31 +30,31 @@ pub struct Args {
     length: Option<Duration>,
     /// How to connect to the cluster.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: Connection,
 }
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     app::block_on(async {
-        let client = teller.connect().await?;
+        let client = context.connect().await?;
         let (Some(every), Some(length)) = (args.every, args.length) else {
-            return audit(&client, &teller).await;
+            return audit(&client, &context).await;
         };
         let began = Instant::now();
         let mut turns = tokio::time::interval(every.max(EVERY_MIN));
         while began.elapsed() < length {
             turns.tick().await;
-            audit(&client, &teller).await?;
+            audit(&client, &context).await?;
         }
         Ok(())
     })
 }
 
-async fn audit(client: &Client, teller: &Teller<'_>) -> Result<(), Failure> {
+async fn audit(client: &Client, context: &CliContext<'_>) -> Result<(), Failure> {
     let began = Instant::now();
     let audit = client.audit().await?;
-    teller.screen().show(&Found::new(&audit, began.elapsed()))?;
+    context.screen().show(&Found::new(&audit, began.elapsed()))?;
     match audit.discrepancies.len() {
         0 => Ok(()),
         found => Err(Failure::verdict(Verdict::Violated, format!("{found} sums do not add up"))),

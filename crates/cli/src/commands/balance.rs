@@ -4,11 +4,11 @@ use client::{Freshness, Time};
 use jiff::Timestamp;
 use serde::Serialize;
 
-use app::Invocation;
-use app::options::Reach;
-use super::teller::Teller;
+use super::context::CliContext;
 use super::views::Amount;
+use app::Invocation;
 use app::exit::Failure;
+use app::options::Connection;
 use app::output::{Paint, Show, time};
 
 /// Show what an account has, what is held, and what is available
@@ -26,25 +26,25 @@ pub struct Args {
     stale_ok: bool,
     /// How to connect to the cluster.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: Connection,
 }
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
-    let account = teller.account(&args.account)?;
+    let context = CliContext::new(around)?;
+    let account = context.account(&args.account)?;
     if let Some(at) = args.at {
         let at = Time(u64::try_from(at.as_millisecond()).unwrap_or(0));
         return app::block_on(async {
-            let (minor, currency, since) = teller.connect().await?.balance_at(account, at).await?;
+            let (minor, currency, since) = context.connect().await?.balance_at(account, at).await?;
             let (balance, since) = (Amount::new(minor, currency), since.map(time));
-            teller.screen().show(&Then { account: account.to_string(), balance, since })
+            context.screen().show(&Then { account: account.to_string(), balance, since })
         });
     }
     app::block_on(async {
-        let read = teller.connect().await?.account(account, freshness(args.stale_ok)).await?;
+        let read = context.connect().await?.account(account, freshness(args.stale_ok)).await?;
         let amount = |minor: i64| Amount::new(minor, read.currency);
-        teller.screen().show(&Balance {
+        context.screen().show(&Balance {
             account: account.to_string(),
             balance: amount(read.posted),
             held: amount(read.held),

@@ -10,13 +10,13 @@ use futures::TryStreamExt;
 use products::BusinessDate;
 use serde::Serialize;
 
-use app::Invocation;
-use app::options::Reach;
+use super::context::CliContext;
 use super::repayment::word_of_kind;
 use super::statement::reason;
-use super::teller::Teller;
 use super::views::Amount;
+use app::Invocation;
 use app::exit::Failure;
+use app::options::Connection;
 use app::output::{Paint, Show};
 
 /// See what has become of an account in a month, and download files of a day
@@ -43,7 +43,7 @@ struct Month {
     #[arg(value_name = "YYYY-MM", value_parser = read_month)]
     month: (Time, Time),
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Download a file of a day that is over
@@ -67,7 +67,7 @@ struct Download {
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -80,7 +80,7 @@ enum Kind {
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Month(args) => &args.reach,
             Command::Download(args) => &args.reach,
@@ -90,21 +90,21 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
         Command::Month(args) => {
-            let account = teller.account(&args.account)?;
+            let account = context.account(&args.account)?;
             app::block_on(async {
-                let summary = teller.connect().await?.summary(account, args.month).await?;
-                teller.screen().show(&SummaryView::new(&summary))
+                let summary = context.connect().await?.summary(account, args.month).await?;
+                context.screen().show(&SummaryView::new(&summary))
             })
         }
-        Command::Download(args) => download(args, &teller),
+        Command::Download(args) => download(args, &context),
     }
 }
 
-fn download(args: &Download, teller: &Teller<'_>) -> Result<(), Failure> {
-    let account = teller.account(&args.account)?;
+fn download(args: &Download, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
     let (date, kind) = (
         args.date.to_string(),
         match args.kind {
@@ -113,7 +113,7 @@ fn download(args: &Download, teller: &Teller<'_>) -> Result<(), Failure> {
         },
     );
     app::block_on(async {
-        let client = teller.connect().await?;
+        let client = context.connect().await?;
         let mut parts = std::pin::pin!(client.bill(account, (&date, kind)).await?);
         let partial = args.out.as_ref().map(|out| out.with_added_extension("partial"));
         let mut file = match &partial {
@@ -137,7 +137,7 @@ fn download(args: &Download, teller: &Teller<'_>) -> Result<(), Failure> {
         if let (Some(partial), Some(out)) = (&partial, &args.out) {
             std::fs::rename(partial, out).map_err(|why| Failure::io(out.display(), &why))?;
         }
-        teller.screen().say(format_args!("{rows} rows, SHA-256 {sha256}"));
+        context.screen().say(format_args!("{rows} rows, SHA-256 {sha256}"));
         Ok(())
     })
 }

@@ -11,11 +11,11 @@ use ledger::Currency;
 
 use self::show::{BillView, CustomerView};
 use super::balance::freshness;
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Teller, read_money};
+use super::context::{CliContext, read_money};
 use super::views::Done;
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 
 /// Bind cards to accounts, see their bills, have them repaid by themselves
 #[derive(Debug, clap::Args)]
@@ -75,7 +75,7 @@ struct Bind {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Show an account's cards, and what may be repaid today
@@ -89,7 +89,7 @@ struct List {
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -106,7 +106,7 @@ struct Label {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -120,7 +120,7 @@ struct One {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -137,7 +137,7 @@ struct Money {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Have a card repaid by itself, once a month
@@ -173,7 +173,7 @@ struct Autopay {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Set or lift a limit of your own on what is paid and repaid in a day
@@ -189,7 +189,7 @@ struct Limit {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Say how far a customer is trusted
@@ -207,7 +207,7 @@ struct Level {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Say who a customer is known to be
@@ -235,7 +235,7 @@ struct Identify {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Have a customer reminded before a card's bill is due
@@ -253,7 +253,7 @@ struct Remind {
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Bind(args) => &args.reach,
             Command::List(args) => &args.reach,
@@ -271,88 +271,88 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
-        Command::Bind(args) => bind(args, &teller),
+        Command::Bind(args) => bind(args, &context),
         Command::List(args) => {
-            let account = teller.account(&args.account)?;
+            let account = context.account(&args.account)?;
             app::block_on(async {
-                let client = teller.connect().await?;
+                let client = context.connect().await?;
                 let customer = client.customer(account, freshness(args.stale_ok)).await?;
-                teller.screen().show(&CustomerView::new(&customer, &teller))
+                context.screen().show(&CustomerView::new(&customer, &context))
             })
         }
         Command::Label(args) => {
             let label = |card| CustomerRequest::label(card, &args.label);
-            change("labelled", (&args.account, &args.card), label, (&args.key, &teller))
+            change("labelled", (&args.account, &args.card), label, (&args.key, &context))
         }
         Command::Unbind(args) => {
             let named = (args.account.as_str(), args.card.as_str());
-            change("unbound", named, CustomerRequest::unbind, (&args.key, &teller))
+            change("unbound", named, CustomerRequest::unbind, (&args.key, &context))
         }
         Command::StopAutopay(args) => {
             let named = (args.account.as_str(), args.card.as_str());
-            change("stopped", named, CustomerRequest::stop_autopay, (&args.key, &teller))
+            change("stopped", named, CustomerRequest::stop_autopay, (&args.key, &context))
         }
         Command::Bill(args) => {
-            let account = teller.account(&args.account)?;
+            let account = context.account(&args.account)?;
             app::block_on(async {
-                let client = teller.connect().await?;
+                let client = context.connect().await?;
                 let card = find(&client, account, &args.card).await?;
                 let bill = client.card_bill((account, card)).await?;
                 if bill.full > 0 && bill.value_date > bill.due_date {
                     let CardBill { value_date, due_date, .. } = &bill;
-                    teller.screen().warn(format_args!(
+                    context.screen().warn(format_args!(
                         "the bank counts what is repaid now on {value_date}, and wants it by {due_date}"
                     ));
                 }
-                teller.screen().show(&BillView::new(card, &bill))
+                context.screen().show(&BillView::new(card, &bill))
             })
         }
-        Command::TopUp(args) => move_money("asked for", args, CustomerRequest::top_up, &teller),
+        Command::TopUp(args) => move_money("asked for", args, CustomerRequest::top_up, &context),
         Command::Withdraw(args) => {
-            move_money("withdrawn", args, CustomerRequest::withdraw, &teller)
+            move_money("withdrawn", args, CustomerRequest::withdraw, &context)
         }
         Command::Remind(Remind { days, one }) => {
             let remind = |card| CustomerRequest::remind(card, *days);
-            change("set", (&one.account, &one.card), remind, (&one.key, &teller))
+            change("set", (&one.account, &one.card), remind, (&one.key, &context))
         }
-        Command::Autopay(args) => autopay(args, &teller),
+        Command::Autopay(args) => autopay(args, &context),
         Command::Limit(args) => {
-            let account = teller.account(&args.account)?;
-            let currency = currency_of(&teller, account)?;
+            let account = context.account(&args.account)?;
+            let currency = currency_of(&context, account)?;
             let amount = args.amount.as_deref().map(|amount| read_money(amount, currency.code()));
             let amount = amount.transpose()?.map(|money| money.amount);
-            send("limited", &CustomerRequest::limit(account, amount), &args.key, &teller)
+            send("limited", &CustomerRequest::limit(account, amount), &args.key, &context)
         }
         Command::Level(args) => {
-            let account = teller.account(&args.account)?;
-            send("trusted", &CustomerRequest::level(account, args.level), &args.key, &teller)
+            let account = context.account(&args.account)?;
+            send("trusted", &CustomerRequest::level(account, args.level), &args.key, &context)
         }
         Command::Identity(args) => {
-            let account = teller.account(&args.account)?;
+            let account = context.account(&args.account)?;
             let (is_name_checked, is_face_checked) = (args.name_checked, args.face_checked);
             let identity = Identity { class: args.class, is_name_checked, is_face_checked };
             let owner = args.owner.as_deref().unwrap_or_default();
             let request = CustomerRequest::identity_of(account, identity, owner);
-            send("identified", &request, &args.key, &teller)
+            send("identified", &request, &args.key, &context)
         }
     }
 }
 
-fn bind(args: &Bind, teller: &Teller<'_>) -> Result<(), Failure> {
-    let account = teller.account(&args.account)?;
-    let number = teller.read_secret("the card's number")?;
+fn bind(args: &Bind, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
+    let number = context.read_secret("the card's number")?;
     let new = NewCard::new(account, &args.bank, number.trim()).with_label(&args.label);
     let new = if args.others { new.of_somebody_else() } else { new };
     let bind = async |client: &Client, key: &str| client.bind_card(&new.with_key(key)).await;
-    finish(("bound", None), &args.key, teller, bind)
+    finish(("bound", None), &args.key, context, bind)
 }
 
-fn autopay(args: &Autopay, teller: &Teller<'_>) -> Result<(), Failure> {
+fn autopay(args: &Autopay, context: &CliContext<'_>) -> Result<(), Failure> {
     let part = match &args.amount {
         Some(amount) => {
-            let currency = currency_of(teller, teller.account(&args.account)?)?;
+            let currency = currency_of(context, context.account(&args.account)?)?;
             Part::Fixed(read_money(amount, currency.code())?.amount)
         }
         None if args.minimum => Part::Minimum,
@@ -362,37 +362,37 @@ fn autopay(args: &Autopay, teller: &Teller<'_>) -> Result<(), Failure> {
     let (hour, minute) = args.at;
     let or_card = match &args.or_card {
         Some(other) => {
-            let account = teller.account(&args.account)?;
-            let find = async { find(&teller.connect().await?, account, other).await };
+            let account = context.account(&args.account)?;
+            let find = async { find(&context.connect().await?, account, other).await };
             Some(app::block_on(find)?)
         }
         None => None,
     };
     let schedule = Schedule { day: args.day.into(), hour, minute, part, or_card };
     let set = |card| CustomerRequest::autopay(card, schedule);
-    change("scheduled", (&args.account, &args.card), set, (&args.key, teller))
+    change("scheduled", (&args.account, &args.card), set, (&args.key, context))
 }
 
 fn move_money(
     what: &'static str,
     args: &Money,
     request: impl FnOnce((AccountId, CardId), client::Money) -> CustomerRequest,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<(), Failure> {
-    let account = teller.account(&args.account)?;
-    let currency = currency_of(teller, account)?;
+    let account = context.account(&args.account)?;
+    let currency = currency_of(context, account)?;
     let money = read_money(&args.amount, currency.code())?;
-    let card = async { find(&teller.connect().await?, account, &args.card).await };
+    let card = async { find(&context.connect().await?, account, &args.card).await };
     let request = request((account, app::block_on(card)?), money);
     let send = async |client: &Client, key: &str| {
         client.change_customer(&request.clone().with_key(key)).await
     };
-    finish((what, Some(currency)), &args.key, teller, send)
+    finish((what, Some(currency)), &args.key, context, send)
 }
 
-fn currency_of(teller: &Teller<'_>, account: AccountId) -> Result<Currency, Failure> {
+fn currency_of(context: &CliContext<'_>, account: AccountId) -> Result<Currency, Failure> {
     app::block_on(async {
-        let client = teller.connect().await?;
+        let client = context.connect().await?;
         Ok(client.account(account, Freshness::Linearizable).await?.currency)
     })
 }
@@ -428,35 +428,35 @@ fn change(
     what: &'static str,
     (account, card): (&str, &str),
     request: impl FnOnce((AccountId, CardId)) -> CustomerRequest,
-    (key, teller): (&KeyArg, &Teller<'_>),
+    (key, context): (&KeyArg, &CliContext<'_>),
 ) -> Result<(), Failure> {
-    let account = teller.account(account)?;
-    let card = app::block_on(async { find(&teller.connect().await?, account, card).await })?;
-    send(what, &request((account, card)), key, teller)
+    let account = context.account(account)?;
+    let card = app::block_on(async { find(&context.connect().await?, account, card).await })?;
+    send(what, &request((account, card)), key, context)
 }
 
 fn send(
     what: &'static str,
     request: &CustomerRequest,
     key: &KeyArg,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     let send = async |client: &Client, key: &str| {
         client.change_customer(&request.clone().with_key(key)).await
     };
-    finish((what, None), key, teller, send)
+    finish((what, None), key, context, send)
 }
 
 /// Sends a request, and says what was done. A refusal names amounts in the currency.
 fn finish(
     (what, currency): (&'static str, Option<Currency>),
     key: &KeyArg,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
     send: impl AsyncFnOnce(&Client, &str) -> Result<Posted, client::Error>,
 ) -> Result<(), Failure> {
     app::block_on(async {
-        let sent = teller.send_new(currency, key, send).await?;
-        teller.screen().show(&Done::new(what, &sent))
+        let sent = context.send_new(currency, key, send).await?;
+        context.screen().show(&Done::new(what, &sent))
     })
 }
 

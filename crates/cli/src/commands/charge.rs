@@ -8,11 +8,11 @@ use ledger::{Currency, IdError};
 use serde::Serialize;
 
 use super::balance::freshness;
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Teller, read_money};
+use super::context::{CliContext, read_money};
 use super::views::{Amount, Done, units};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show, time};
 
 /// Charge customers, pay charges, refund them, share them out
@@ -66,7 +66,7 @@ struct Create {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Charge whoever shows you a payment code (`paycore code payer`)
@@ -98,7 +98,7 @@ struct Collect {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Pay a charge
@@ -122,7 +122,7 @@ struct Pay {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -133,7 +133,7 @@ struct One {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Give a part of a payment back to whoever paid
@@ -156,7 +156,7 @@ struct Refund {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Pay parts of a payment to others
@@ -177,7 +177,7 @@ struct Share {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Give a share back, or a part of it
@@ -203,7 +203,7 @@ struct ReturnShare {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Show a charge
@@ -217,12 +217,12 @@ struct ShowOne {
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Create(args) => &args.reach,
             Command::Collect(args) => &args.reach,
@@ -239,63 +239,64 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
         Command::Create(args) => {
-            let merchant = teller.account(&args.merchant)?;
+            let merchant = context.account(&args.merchant)?;
             let money = read_money(&args.amount, &args.currency)?;
             let number = args.out_trade_no.as_deref().unwrap_or_default();
             let request =
                 ChargeRequest::create(merchant, money, args.shared).with_out_trade_no(number);
             let moved = Some((units(money.amount), money.currency));
-            send("charged", (request, moved), &args.key, &teller)
+            send("charged", (request, moved), &args.key, &context)
         }
         Command::Collect(args) => {
-            let merchant = teller.account(&args.merchant)?;
+            let merchant = context.account(&args.merchant)?;
             let money = read_money(&args.amount, &args.currency)?;
             let number = args.out_trade_no.as_deref().unwrap_or_default();
             let request =
                 ChargeRequest::collect(merchant, money, &args.code).with_out_trade_no(number);
             let request = if args.shared { request.shared() } else { request };
             let moved = Some((units(money.amount), money.currency));
-            send("collected", (request, moved), &args.key, &teller)
+            send("collected", (request, moved), &args.key, &context)
         }
         Command::Pay(args) => {
-            let payer = teller.account(&args.payer)?;
+            let payer = context.account(&args.payer)?;
             let money = read_money(&args.amount, &args.currency)?;
             let request = ChargeRequest::pay(args.charge, payer, money);
             let moved = Some((units(money.amount), money.currency));
-            send("paid", (request, moved), &args.key, &teller)
+            send("paid", (request, moved), &args.key, &context)
         }
         Command::Close(args) => {
-            send("closed", (ChargeRequest::close(args.charge), None), &args.key, &teller)
+            send("closed", (ChargeRequest::close(args.charge), None), &args.key, &context)
         }
         Command::Settle(args) => {
-            send("settled", (ChargeRequest::settle(args.charge), None), &args.key, &teller)
+            send("settled", (ChargeRequest::settle(args.charge), None), &args.key, &context)
         }
         Command::Refund(args) => {
             let money = read_money(&args.amount, &args.currency)?;
             let request = ChargeRequest::refund(args.charge, money.amount);
             let moved = Some((units(money.amount), money.currency));
-            send("refunded", (request, moved), &args.key, &teller)
+            send("refunded", (request, moved), &args.key, &context)
         }
         Command::Share(args) => {
-            let shares = args.shares.iter().map(|share| read_share(share, &args.currency, &teller));
+            let shares =
+                args.shares.iter().map(|share| read_share(share, &args.currency, &context));
             let shares = shares.collect::<Result<Vec<_>, Failure>>()?;
-            send("shared", (ChargeRequest::share(args.charge, &shares), None), &args.key, &teller)
+            send("shared", (ChargeRequest::share(args.charge, &shares), None), &args.key, &context)
         }
         Command::ReturnShare(args) => {
-            let partner = teller.account(&args.account)?;
+            let partner = context.account(&args.account)?;
             let money = read_money(&args.amount, &args.currency)?;
             let request = ChargeRequest::return_share(args.charge, partner, money);
             let moved = Some((units(money.amount), money.currency));
-            send("returned", (request, moved), &args.key, &teller)
+            send("returned", (request, moved), &args.key, &context)
         }
-        Command::Pending(args) => pending::run(args, &teller),
+        Command::Pending(args) => pending::run(args, &context),
         Command::Show(args) => app::block_on(async {
-            let client = teller.connect().await?;
+            let client = context.connect().await?;
             let charge = client.charge(args.charge, freshness(args.stale_ok)).await?;
-            teller.screen().show(&ChargeView::new(&charge, &teller))
+            context.screen().show(&ChargeView::new(&charge, &context))
         }),
     }
 }
@@ -304,31 +305,31 @@ fn send(
     what: &'static str,
     (request, moved): (ChargeRequest, Option<(i64, Currency)>),
     key: &KeyArg,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     app::block_on(async {
         let send =
             async |client: &Client, key: &str| client.send_charge(&request.with_key(key)).await;
         let currency = moved.map(|(_, currency)| currency);
-        let sent = teller.send_new(currency, key, send).await?;
+        let sent = context.send_new(currency, key, send).await?;
         let done = Done::new(what, &sent);
         let done = match moved {
             Some((minor, currency)) => done.with_amount(minor, currency),
             None => done,
         };
-        teller.screen().show(&done)
+        context.screen().show(&done)
     })
 }
 
 fn read_share(
     text: &str,
     currency: &str,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<(client::AccountId, client::Amount), Failure> {
     let (account, amount) = text.split_once('=').ok_or_else(|| {
         Failure::usage(format!("`{text}` says not who gets how much: write acc_wang=5.00"))
     })?;
-    Ok((teller.account(account)?, read_money(amount, currency)?.amount))
+    Ok((context.account(account)?, read_money(amount, currency)?.amount))
 }
 
 pub(super) fn read_charge(text: &str) -> Result<ChargeId, String> {
@@ -356,7 +357,7 @@ struct ChargeView {
 }
 
 impl ChargeView {
-    fn new(charge: &Charge, teller: &Teller<'_>) -> Self {
+    fn new(charge: &Charge, context: &CliContext<'_>) -> Self {
         let state = match charge.state {
             ChargeState::Unpaid => "unpaid",
             ChargeState::Closed => "closed",
@@ -376,7 +377,7 @@ impl ChargeView {
             fee: amount(charge.fee),
             expire_time: time(charge.expires_at),
             position: charge.position.index,
-            names: (teller.name(charge.merchant), charge.payer.map(|payer| teller.name(payer))),
+            names: (context.name(charge.merchant), charge.payer.map(|payer| context.name(payer))),
         }
     }
 }

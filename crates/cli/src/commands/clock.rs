@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use app::config::test_time;
 use app::exit::Failure;
-use app::options::Reach;
+use app::options::Connection;
 use app::output::{Paint, Show, duration, time};
 use app::{Invocation, block_on};
 use clap::Subcommand;
@@ -24,7 +24,7 @@ enum Command {
     #[command(after_help = "Example:\n  paycore clock show")]
     Show {
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
     /// Move a test clock forward, and wait until every shard has done what came due
     ///
@@ -38,14 +38,14 @@ enum Command {
         #[arg(long, value_name = "TIME", value_parser = test_time, conflicts_with = "by")]
         to: Option<Time>,
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
 }
 
 impl Args {
     /// How the command reaches the cluster.
     #[must_use]
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         let (Command::Show { reach } | Command::Advance { reach, .. }) = &self.command;
         reach
     }

@@ -3,10 +3,10 @@
 //! Every command looks at the whole cluster, plans from what it sees, and takes one step after the other, each a change
 //! that the cluster may be left at: who is killed in between is started again, and plans the rest. Nothing is kept here.
 
+mod admin_client;
 mod backup;
 mod clock;
 mod confirm;
-mod door;
 mod drive;
 mod hook;
 mod level;
@@ -24,12 +24,12 @@ use std::time::Duration;
 use clap::Subcommand;
 use jiff::Timestamp;
 
+use admin_client::AdminClient;
 use app::config::Topology;
 use app::exit::Failure;
 use app::output::duration;
 use app::{Invocation, block_on};
 use consensus::backup::Birth;
-use door::Doors;
 use drive::Operator;
 use hook::Hook;
 use roll::{Due, Roll};
@@ -334,8 +334,8 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let topology = load(topology.as_ref(), invocation)?;
     let files = app::config::tls::files(&topology, process, false)?;
     let identity = files.map(|files| files.read()).transpose()?;
-    let doors = Doors::new(identity.map(|identity| identity.dialler()));
-    let operator = Operator::new(topology.peers(), doors, invocation.screen, *timeout);
+    let admin = AdminClient::new(identity.map(|identity| identity.dialler()));
+    let operator = Operator::new(topology.peers(), admin, invocation.screen, *timeout);
     block_on(dispatch(&args.command, operator, &topology.name))
 }
 
@@ -350,7 +350,7 @@ fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
         Command::CheckBackup { dir } => offline::check(dir, invocation),
         Command::Restore { dir, topology, node, data, birth } => {
             let topology = load(topology.as_ref(), invocation)?;
-            let order = offline::Order { dir, node: *node, data, birth: *birth };
+            let order = offline::RestoreRequest { dir, node: *node, data, birth: *birth };
             offline::restore(&order, &topology, invocation)
         }
         Command::Status { .. }

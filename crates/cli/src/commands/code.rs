@@ -8,10 +8,10 @@ use serde::Serialize;
 use wire::convert::{CODE, account_name, charge_name};
 
 use super::charge::read_charge;
+use super::context::CliContext;
 use app::Invocation;
-use app::options::Reach;
-use super::teller::Teller;
 use app::exit::Failure;
+use app::options::Connection;
 use app::output::{Paint, Show, time};
 
 /// Show the QR codes of merchants, charges and payers
@@ -40,7 +40,7 @@ struct One {
     #[arg(value_name = "ACCOUNT")]
     account: String,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -49,12 +49,12 @@ struct OfCharge {
     #[arg(value_name = "CHARGE", value_parser = read_charge)]
     charge: ChargeId,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Merchant(args) | Command::Payer(args) => &args.reach,
             Command::Charge(args) => &args.reach,
@@ -64,23 +64,23 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     let (code, expire_time) = match &args.command {
         Command::Merchant(One { account, .. }) => {
-            (format!("{CODE}{}", account_name(teller.account(account)?)), None)
+            (format!("{CODE}{}", account_name(context.account(account)?)), None)
         }
         Command::Charge(OfCharge { charge, .. }) => {
             (format!("{CODE}{}", charge_name(*charge)), None)
         }
         Command::Payer(One { account, .. }) => {
-            let payer = teller.account(account)?;
+            let payer = context.account(account)?;
             app::block_on(async {
-                let made = teller.connect().await?.payment_code(payer).await?;
+                let made = context.connect().await?.payment_code(payer).await?;
                 Ok::<_, Failure>((made.code, Some(time(made.expires_at))))
             })?
         }
     };
-    teller.screen().show(&CodeView { code, expire_time })
+    context.screen().show(&CodeView { code, expire_time })
 }
 
 /// A code as it is shown.

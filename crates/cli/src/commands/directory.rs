@@ -5,11 +5,11 @@ use client::Client;
 use serde::Serialize;
 use wire::proto::v1;
 
-use app::Invocation;
-use app::options::{KeyArg, Reach};
+use super::context::CliContext;
 use super::tables::when;
-use super::teller::Teller;
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show};
 
 /// See what the cluster knows of itself, and raise its feature level
@@ -27,7 +27,7 @@ enum Command {
     #[command(after_help = "Example:\n  paycore directory show")]
     Show {
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
     /// Raise the feature level by one, once every node's release knows it; there is no way back
     #[command(after_help = "Example:\n  paycore directory raise-level 2")]
@@ -38,13 +38,13 @@ enum Command {
         #[command(flatten)]
         key: KeyArg,
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Show { reach } | Command::RaiseLevel { reach, .. } => reach,
         }
@@ -53,18 +53,18 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
         Command::Show { .. } => app::block_on(async {
-            let known = teller.connect().await?.directory().await?;
-            teller.screen().show(&Known::new(&known))
+            let known = context.connect().await?.directory().await?;
+            context.screen().show(&Known::new(&known))
         }),
         Command::RaiseLevel { level, key, .. } => {
             let level = *level;
             let ask = |client: Client, idempotency_key| async move {
                 client.raise_level(v1::RaiseLevelRequest { idempotency_key, level }).await
             };
-            teller.change(key, ask)
+            context.change(key, ask)
         }
     }
 }

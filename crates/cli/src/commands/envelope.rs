@@ -11,11 +11,11 @@ use ledger::IdError;
 use serde::Serialize;
 
 use super::balance::freshness;
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Teller, read_money};
+use super::context::{CliContext, read_money};
 use super::views::{Amount, Done, units};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show, duration, time};
 
 /// Send red envelopes, and claim shares of them
@@ -67,7 +67,7 @@ struct Send {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Claim a share for somebody
@@ -87,7 +87,7 @@ struct Claim {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Show an envelope, and who has claimed what
@@ -101,12 +101,12 @@ struct ShowOne {
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Send(args) => &args.reach,
             Command::Claim(args) => &args.reach,
@@ -117,25 +117,25 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
-        Command::Send(args) => send(args, &teller),
-        Command::Claim(args) => claim(args, &teller),
+        Command::Send(args) => send(args, &context),
+        Command::Claim(args) => claim(args, &context),
         Command::Show(ShowOne { envelope, stale_ok, .. }) => app::block_on(async {
-            let client = teller.connect().await?;
+            let client = context.connect().await?;
             let envelope = client.envelope(*envelope, freshness(*stale_ok)).await?;
-            teller.screen().show(&EnvelopeView::new(&envelope, &teller))
+            context.screen().show(&EnvelopeView::new(&envelope, &context))
         }),
     }
 }
 
-fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
-    let sender = teller.account(&args.sender)?;
-    let named = args.for_whom.iter().map(|named| named_share(named, teller));
+fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
+    let sender = context.account(&args.sender)?;
+    let named = args.for_whom.iter().map(|named| named_share(named, context));
     let named: Vec<(AccountId, String)> = named.collect::<Result<_, _>>()?;
     app::block_on(async {
         // What a decimal means depends on the currency, and only the account knows that.
-        let account = teller.connect().await?.account(sender, Freshness::Linearizable).await?;
+        let account = context.connect().await?.account(sender, Freshness::Linearizable).await?;
         let money = |written: &str| read_money(written, account.currency.code());
         let Money { amount, currency } = money(&args.total)?;
         let split = match (args.shares, args.random) {
@@ -155,39 +155,39 @@ fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
         };
         let new = match &args.card {
             Some(card) => {
-                new.from_card(super::card::find(&teller.connect().await?, sender, card).await?)
+                new.from_card(super::card::find(&context.connect().await?, sender, card).await?)
             }
             None => new,
         };
         let send =
             async |client: &Client, key: &str| client.send_envelope(&new.with_key(key)).await;
-        let sent = teller.send_new(currency, &args.key, send).await?;
-        teller.screen().show(&Done::new("sent", &sent).with_amount(units(amount), currency))
+        let sent = context.send_new(currency, &args.key, send).await?;
+        context.screen().show(&Done::new("sent", &sent).with_amount(units(amount), currency))
     })
 }
 
 /// `acc_wang=5.20`
-fn named_share(text: &str, teller: &Teller<'_>) -> Result<(AccountId, String), Failure> {
+fn named_share(text: &str, context: &CliContext<'_>) -> Result<(AccountId, String), Failure> {
     let (receiver, amount) = text.split_once('=').ok_or_else(|| {
         Failure::coded("INVALID_FIELD", format!("`{text}` is no receiver with an amount"))
             .with_hint("write it like acc_wang=5.20".to_owned())
     })?;
-    Ok((teller.account(receiver)?, amount.to_owned()))
+    Ok((context.account(receiver)?, amount.to_owned()))
 }
 
-fn claim(args: &Claim, teller: &Teller<'_>) -> Result<(), Failure> {
-    let receiver = teller.account(&args.receiver)?;
+fn claim(args: &Claim, context: &CliContext<'_>) -> Result<(), Failure> {
+    let receiver = context.account(&args.receiver)?;
     app::block_on(async {
         let request = Request::claim_envelope(args.envelope, receiver);
-        let sent = teller.send(request, None, &args.key).await?;
+        let sent = context.send(request, None, &args.key).await?;
         // Which currency it was, only the envelope knows. What was claimed stays claimed when it cannot be read now.
         let envelope = sent.client.envelope(args.envelope, Freshness::Linearizable).await.ok();
         let mut done = Done::new("claimed", &sent);
         if let (Some(share), Some(envelope)) = (sent.posted.share, &envelope) {
             done = done.with_amount(units(share), envelope.currency);
         }
-        let envelope = envelope.map(|envelope| EnvelopeView::new(&envelope, teller));
-        teller.screen().show(&Claimed { done, envelope })
+        let envelope = envelope.map(|envelope| EnvelopeView::new(&envelope, context));
+        context.screen().show(&Claimed { done, envelope })
     })
 }
 
@@ -238,7 +238,7 @@ struct ShareView {
 }
 
 impl EnvelopeView {
-    fn new(envelope: &client::Envelope, teller: &Teller<'_>) -> Self {
+    fn new(envelope: &client::Envelope, context: &CliContext<'_>) -> Self {
         let amount = |minor: i64| Amount::new(minor, envelope.currency);
         let state = match envelope.state {
             EnvelopeState::Unpaid => "unpaid",
@@ -250,7 +250,7 @@ impl EnvelopeView {
             account: share.receiver.to_string(),
             amount: amount(share.amount),
             is_luckiest: share.is_luckiest,
-            name: teller.name(share.receiver),
+            name: context.name(share.receiver),
         };
         Self {
             envelope: envelope.id.to_string(),
@@ -262,7 +262,7 @@ impl EnvelopeView {
             expire_time: time(envelope.expires_at),
             shares: envelope.shares.iter().map(share).collect(),
             position: envelope.position.index,
-            sender: teller.name(envelope.sender),
+            sender: context.name(envelope.sender),
         }
     }
 

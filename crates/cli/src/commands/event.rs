@@ -12,11 +12,11 @@ use serde::Serialize;
 use wire::limits::PAGE_SIZE_MAX;
 
 use super::balance::freshness;
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Teller, interrupted};
+use super::context::{CliContext, interrupted};
 use super::views::{Amount, Done};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show, time};
 
 /// How long until a stream that broke is begun anew.
@@ -66,7 +66,7 @@ struct List {
     #[arg(long)]
     without_postings: bool,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Show an account's events as they happen, until interrupted
@@ -83,7 +83,7 @@ struct Watch {
     #[arg(long, value_name = "N")]
     count: Option<u32>,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Have an account's events sent to an address
@@ -105,7 +105,7 @@ struct Send {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -116,7 +116,7 @@ struct One {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -125,7 +125,7 @@ struct Look {
     #[arg(value_name = "ACCOUNT")]
     account: String,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Send events once more
@@ -143,12 +143,12 @@ struct Replay {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::List(args) => &args.reach,
             Command::Watch(args) => &args.reach,
@@ -162,63 +162,63 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
-        Command::List(args) => list(args, &teller),
-        Command::Watch(args) => watch(args, &teller),
+        Command::List(args) => list(args, &context),
+        Command::Watch(args) => watch(args, &context),
         Command::Send(args) => {
-            let account = teller.account(&args.account)?;
+            let account = context.account(&args.account)?;
             let filter = EventFilter::new(args.without_postings);
             let set = EndpointRequest::set_for(account, &args.url, filter);
-            send("sent", &set, (&args.account, &args.key), &teller)
+            send("sent", &set, (&args.account, &args.key), &context)
         }
         Command::Stop(args) => {
-            let account = teller.account(&args.account)?;
-            send("stopped", &EndpointRequest::stop(account), (&args.account, &args.key), &teller)
+            let account = context.account(&args.account)?;
+            send("stopped", &EndpointRequest::stop(account), (&args.account, &args.key), &context)
         }
         Command::Rotate(args) => {
-            let account = teller.account(&args.account)?;
-            send("changed", &EndpointRequest::rotate(account), (&args.account, &args.key), &teller)
+            let account = context.account(&args.account)?;
+            send("changed", &EndpointRequest::rotate(account), (&args.account, &args.key), &context)
         }
         Command::Replay(args) => {
-            let account = teller.account(&args.account)?;
+            let account = context.account(&args.account)?;
             let request = EndpointRequest::replay(account, args.after);
-            send("replay asked for", &request, (&args.account, &args.key), &teller)
+            send("replay asked for", &request, (&args.account, &args.key), &context)
         }
         Command::Endpoint(args) => {
-            let account = teller.account(&args.account)?;
+            let account = context.account(&args.account)?;
             app::block_on(async {
-                let client = teller.connect().await?;
+                let client = context.connect().await?;
                 let endpoint = client.endpoint(account, freshness(false)).await;
                 let endpoint = endpoint.map_err(|error| nowhere(error.into(), &args.account))?;
-                teller.screen().show(&EndpointView::new(&endpoint))
+                context.screen().show(&EndpointView::new(&endpoint))
             })
         }
         Command::Secret(args) => {
-            let account = teller.account(&args.account)?;
+            let account = context.account(&args.account)?;
             app::block_on(async {
-                let secret = teller.connect().await?.endpoint_secret(account).await;
+                let secret = context.connect().await?.endpoint_secret(account).await;
                 let secret = secret.map_err(|error| nowhere(error.into(), &args.account))?;
                 let (signing_secrets, sealing_keys) = (secret.signing, secret.sealing);
-                teller.screen().show(&SecretView { signing_secrets, sealing_keys })
+                context.screen().show(&SecretView { signing_secrets, sealing_keys })
             })
         }
     }
 }
 
-fn list(args: &List, teller: &Teller<'_>) -> Result<(), Failure> {
+fn list(args: &List, context: &CliContext<'_>) -> Result<(), Failure> {
     let List { account: named, limit, after, without_postings, .. } = args;
-    let (account, filter) = (teller.account(named)?, EventFilter::new(*without_postings));
+    let (account, filter) = (context.account(named)?, EventFilter::new(*without_postings));
     app::block_on(async {
-        let events = teller.connect().await?.events_of(account, *after, (filter, *limit)).await?;
-        let data = events.iter().map(|event| EventView::new(event, teller)).collect();
-        teller.screen().show(&EventsView { data })?;
+        let events = context.connect().await?.events_of(account, *after, (filter, *limit)).await?;
+        let data = events.iter().map(|event| EventView::new(event, context)).collect();
+        context.screen().show(&EventsView { data })?;
         let is_full = usize::try_from(*limit).is_ok_and(|limit| events.len() == limit);
         if let Some(Event { id, .. }) = events.last().filter(|_| is_full) {
             let flag = if *without_postings { " --without-postings" } else { "" };
             let more =
                 format_args!("more: paycore event list {named} --limit {limit} --after {id}{flag}");
-            teller.screen().say(more);
+            context.screen().say(more);
         }
         Ok(())
     })
@@ -228,23 +228,23 @@ fn send(
     what: &'static str,
     request: &EndpointRequest,
     (account, key): (&str, &KeyArg),
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     app::block_on(async {
         let change = async |client: &Client, key: &str| {
             client.change_endpoint(&request.clone().with_key(key)).await
         };
-        let sent = teller.send_new(None, key, change).await;
+        let sent = context.send_new(None, key, change).await;
         let sent = sent.map_err(|failure| nowhere(failure, account))?;
-        teller.screen().show(&Done::new(what, &sent))
+        context.screen().show(&Done::new(what, &sent))
     })
 }
 
 /// Shows events as they come. A stream that breaks is begun anew where it broke.
-fn watch(args: &Watch, teller: &Teller<'_>) -> Result<(), Failure> {
-    let account = teller.account(&args.account)?;
+fn watch(args: &Watch, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
     app::block_on(async {
-        let client = teller.connect().await?;
+        let client = context.connect().await?;
         let (mut after, mut left) = (args.after, args.count.unwrap_or(u32::MAX));
         let mut told = Some(client.watch_events(account, after).await?.boxed());
         while left > 0 {
@@ -261,7 +261,7 @@ fn watch(args: &Watch, teller: &Teller<'_>) -> Result<(), Failure> {
             if let Ok(Some(event)) = event {
                 after = Some(event.id);
                 left = left.saturating_sub(1);
-                teller.screen().show(&EventView::new(&event, teller))?;
+                context.screen().show(&EventView::new(&event, context))?;
                 continue;
             }
             // Its gateway may be starting anew; what lasts is no reason to go on.
@@ -327,7 +327,7 @@ struct EventView {
 }
 
 impl EventView {
-    fn new(event: &Event, teller: &Teller<'_>) -> Self {
+    fn new(event: &Event, context: &CliContext<'_>) -> Self {
         let sum = |sum: Option<(i64, Currency)>| {
             sum.map(|(minor, currency)| Amount::new(minor, currency))
         };
@@ -346,7 +346,7 @@ impl EventView {
             out_trade_no: event.out_trade_no.clone(),
             counter_account: event.counter.clone(),
             balance: sum(event.balance),
-            payer: event.payer.map(|payer| teller.name(payer)),
+            payer: event.payer.map(|payer| context.name(payer)),
         }
     }
 }

@@ -7,11 +7,11 @@ use client::{HoldId, Money, Request};
 use ledger::IdError;
 
 use super::balance::freshness;
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Teller, read_money};
+use super::context::{CliContext, read_money};
 use super::views::{Done, HoldView, units};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 use app::output::duration;
 
 /// Set money aside, and move or release it later
@@ -56,7 +56,7 @@ struct Place {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Move held money, once or several times
@@ -77,7 +77,7 @@ struct Post {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Release what is left of a hold
@@ -90,7 +90,7 @@ struct Void {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Show a hold
@@ -104,12 +104,12 @@ struct Show {
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Place(args) => &args.reach,
             Command::Post(args) => &args.reach,
@@ -121,23 +121,23 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
-        Command::Place(args) => place(args, &teller),
-        Command::Post(args) => post(args, &teller),
+        Command::Place(args) => place(args, &context),
+        Command::Post(args) => post(args, &context),
         Command::Void(Void { hold, key, .. }) => app::block_on(async {
-            let sent = teller.send(Request::void_hold(*hold), None, key).await?;
-            teller.screen().show(&Done::new("voided", &sent))
+            let sent = context.send(Request::void_hold(*hold), None, key).await?;
+            context.screen().show(&Done::new("voided", &sent))
         }),
         Command::Show(Show { hold, stale_ok, .. }) => app::block_on(async {
-            let hold = teller.connect().await?.hold(*hold, freshness(*stale_ok)).await?;
-            teller.screen().show(&HoldView::new(&hold, &teller))
+            let hold = context.connect().await?.hold(*hold, freshness(*stale_ok)).await?;
+            context.screen().show(&HoldView::new(&hold, &context))
         }),
     }
 }
 
-fn place(args: &Place, teller: &Teller<'_>) -> Result<(), Failure> {
-    let (debit, credit) = (teller.account(&args.debit)?, teller.account(&args.credit)?);
+fn place(args: &Place, context: &CliContext<'_>) -> Result<(), Failure> {
+    let (debit, credit) = (context.account(&args.debit)?, context.account(&args.credit)?);
     let money = read_money(&args.amount, &args.currency)?;
     let mut request = Request::place_hold(debit, credit, money, args.lasts);
     if let Some(id) = args.id {
@@ -145,29 +145,29 @@ fn place(args: &Place, teller: &Teller<'_>) -> Result<(), Failure> {
     }
     let Money { amount, currency } = money;
     app::block_on(async {
-        let sent = teller.send(request, Some(currency), &args.key).await?;
-        teller.screen().show(&Done::new("held", &sent).with_amount(units(amount), currency))
+        let sent = context.send(request, Some(currency), &args.key).await?;
+        context.screen().show(&Done::new("held", &sent).with_amount(units(amount), currency))
     })
 }
 
-fn post(args: &Post, teller: &Teller<'_>) -> Result<(), Failure> {
+fn post(args: &Post, context: &CliContext<'_>) -> Result<(), Failure> {
     app::block_on(async {
         let money = match &args.amount {
             None => None,
             Some(written) => {
                 // What a decimal means depends on the currency, and only the hold knows that.
-                let hold = teller.connect().await?.hold(args.hold, freshness(false)).await?;
+                let hold = context.connect().await?.hold(args.hold, freshness(false)).await?;
                 Some(read_money(written, hold.currency.code())?)
             }
         };
         let amount = money.map(|money| money.amount);
         let request = Request::post_hold(args.hold, amount, args.release_rest);
-        let sent = teller.send(request, money.map(|money| money.currency), &args.key).await?;
+        let sent = context.send(request, money.map(|money| money.currency), &args.key).await?;
         let mut done = Done::new("posted", &sent);
         if let Some(Money { amount, currency }) = money {
             done = done.with_amount(units(amount), currency);
         }
-        teller.screen().show(&done)
+        context.screen().show(&done)
     })
 }
 

@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::context::{CliContext, interrupted};
+use crate::import::{Job, OnError, PERIODS_MAX, SessionSink};
 use app::Invocation;
-use app::options::{Credentials, Reach};
-use super::teller::{Teller, interrupted};
 use app::config::Flag;
 use app::exit::Failure;
-use crate::import::{Job, OnError, PERIODS_MAX, SessionSink};
+use app::options::{Connection, Credentials};
 use app::output::duration;
 
 /// Pay what a CSV file says, every row exactly once
@@ -52,7 +52,7 @@ impl Args {
     /// The flags that are settings too. The time-out is not: it is of the whole import, not of a call.
     pub fn flags(&self) -> Vec<Flag> {
         let Self { endpoint, credentials, .. } = self;
-        Reach { endpoint: endpoint.clone(), timeout: None, credentials: credentials.clone() }
+        Connection { endpoint: endpoint.clone(), timeout: None, credentials: credentials.clone() }
             .flags()
     }
 }
@@ -71,7 +71,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         import.rehearse()?
     } else {
         app::block_on(async {
-            let client = Teller::new(around)?.connect().await?;
+            let client = CliContext::new(around)?.connect().await?;
             import.carry_out(&SessionSink::new(&client), args.timeout, interrupted()).await
         })?
     };

@@ -9,11 +9,11 @@ use jiff::Timestamp;
 use serde::Serialize;
 use wire::proto::v1;
 
+use super::context::CliContext;
 use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::Teller;
 use app::exit::Failure;
 use app::key_file::{NewKey, add};
+use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show};
 
 /// Make API keys for the callers of gateways, and take them away
@@ -43,7 +43,7 @@ enum Command {
         #[command(flatten)]
         key: KeyArg,
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
 }
 
@@ -69,12 +69,12 @@ struct New {
     #[arg(long, value_name = "N", requires = "requests_per_second", value_parser = clap::value_parser!(u32).range(1..))]
     burst: Option<u32>,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::New(args) => &args.reach,
             Command::Revoke { reach, .. } => reach,
@@ -91,7 +91,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             let ask = |client: Client, idempotency_key| async move {
                 client.revoke_api_key(v1::RevokeApiKeyRequest { idempotency_key, name }).await
             };
-            Teller::new(around)?.change(key, ask)
+            CliContext::new(around)?.change(key, ask)
         }
     }
 }
@@ -136,8 +136,8 @@ fn ask_cluster(
         prost_types::Timestamp { seconds: at.as_second(), nanos: whole }
     });
     let wanted = v1::ApiKey { name: args.name.clone(), tenant, scope: scope.into(), expire_time };
-    let teller = Teller::new(around)?;
-    app::block_on(async { Ok(teller.connect().await?.create_api_key(wanted).await?) })
+    let context = CliContext::new(around)?;
+    app::block_on(async { Ok(context.connect().await?.create_api_key(wanted).await?) })
 }
 
 #[derive(Serialize)]

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use storage::log::{Finding, RealDisk, inspect};
 use serde::Serialize;
+use storage::log::{Finding, RealDisk, inspect};
 
 use app::Invocation;
 use app::exit::Failure;

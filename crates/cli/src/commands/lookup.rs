@@ -5,13 +5,13 @@ use client::{Operation, Posted, Subject};
 use serde::Serialize;
 
 use super::charge::read_charge;
+use super::context::CliContext;
 use super::envelope::read_envelope;
 use super::hold::read_hold;
-use app::Invocation;
 use super::offer::read_offer;
-use app::options::Reach;
-use super::teller::Teller;
+use app::Invocation;
 use app::exit::Failure;
+use app::options::Connection;
 use app::output::{Paint, Show, time};
 
 /// Ask what became of a request, without sending it again
@@ -34,7 +34,7 @@ pub struct Args {
     key: String,
     /// How to connect to the cluster.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -71,7 +71,7 @@ enum Asked {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     let unread =
         |why: String| Failure::coded("INVALID_FIELD", format!("`{}`: {why}", args.subject));
     let subject = match args.operation {
@@ -79,15 +79,15 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Asked::Claim => Subject::Envelope(read_envelope(&args.subject).map_err(unread)?),
         Asked::Answer => Subject::Offer(read_offer(&args.subject).map_err(unread)?),
         Asked::Charge => Subject::Charge(read_charge(&args.subject).map_err(unread)?),
-        Asked::Customer => Subject::Customer(teller.account(&args.subject)?),
-        Asked::Endpoint => Subject::Endpoint(teller.account(&args.subject)?),
+        Asked::Customer => Subject::Customer(context.account(&args.subject)?),
+        Asked::Endpoint => Subject::Endpoint(context.account(&args.subject)?),
         Asked::Open
         | Asked::Freeze
         | Asked::Unfreeze
         | Asked::Close
         | Asked::Transfer
         | Asked::Hold
-        | Asked::Reverse => Subject::Account(teller.account(&args.subject)?),
+        | Asked::Reverse => Subject::Account(context.account(&args.subject)?),
     };
     let operation = match args.operation {
         Asked::Open => Operation::Open,
@@ -104,8 +104,8 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         }
     };
     app::block_on(async {
-        let found = teller.connect().await?.outcome(subject, operation, &args.key).await?;
-        teller.screen().show(&Found::new(&found))
+        let found = context.connect().await?.outcome(subject, operation, &args.key).await?;
+        context.screen().show(&Found::new(&found))
     })
 }
 

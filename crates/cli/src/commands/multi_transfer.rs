@@ -6,11 +6,11 @@ use client::{Leg, Request};
 use ledger::batch::LEGS_MAX;
 use serde::Deserialize;
 
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Teller, read_currency, read_money};
+use super::context::{CliContext, read_currency, read_money};
 use super::views::{Done, Line, units};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 
 /// Move money by several legs, all or nothing
 #[derive(Debug, clap::Args)]
@@ -39,7 +39,7 @@ pub struct Args {
     key: KeyArg,
     /// How to connect to the cluster.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: Connection,
 }
 
 /// A leg as it is written.
@@ -53,7 +53,7 @@ struct Written {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     let currency = read_currency(&args.currency)?;
     let written = match &args.legs {
         Some(file) => from_file(file)?,
@@ -63,21 +63,21 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         .iter()
         .map(|Written { debit, credit, amount }| {
             let amount = read_money(amount, currency.code())?.amount;
-            Ok(Leg { debit: teller.account(debit)?, credit: teller.account(credit)?, amount })
+            Ok(Leg { debit: context.account(debit)?, credit: context.account(credit)?, amount })
         })
         .collect::<Result<Vec<Leg>, Failure>>()?;
     let initiator = match (&args.initiator, legs.first()) {
-        (Some(initiator), Some(_)) => teller.account(initiator)?,
+        (Some(initiator), Some(_)) => context.account(initiator)?,
         (None, Some(first)) => first.debit,
         (_, None) => return Err(Failure::usage("there are no legs")),
     };
     app::block_on(async {
         let request = Request::multi_transfer(initiator, currency, &legs);
-        let sent = teller.send(request, Some(currency), &args.key).await?;
-        let postings = Line::read_back(&teller, &sent, currency, &legs).await;
+        let sent = context.send(request, Some(currency), &args.key).await?;
+        let postings = Line::read_back(&context, &sent, currency, &legs).await;
         let sum = legs.iter().fold(0, |sum: i64, leg| sum.saturating_add(units(leg.amount)));
         let done = Done::new("transferred", &sent).with_amount(sum, currency);
-        teller.screen().show(&done.with_postings(postings))
+        context.screen().show(&done.with_postings(postings))
     })
 }
 

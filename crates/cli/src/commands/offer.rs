@@ -6,11 +6,11 @@ use ledger::IdError;
 use serde::Serialize;
 
 use super::balance::freshness;
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Teller, read_money};
+use super::context::{CliContext, read_money};
 use super::views::{Amount, Done, units};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show, time};
 
 /// Offer money that its receiver accepts or returns
@@ -52,7 +52,7 @@ struct Send {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Take an offer's money
@@ -70,7 +70,7 @@ struct Accept {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Give an offer's money back to its sender
@@ -83,7 +83,7 @@ struct Return {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Show an offer
@@ -97,12 +97,12 @@ struct ShowOne {
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Send(args) => &args.reach,
             Command::Accept(args) => &args.reach,
@@ -114,34 +114,34 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
-        Command::Send(args) => send(args, &teller),
+        Command::Send(args) => send(args, &context),
         Command::Accept(args) => {
-            let receiver = teller.account(&args.receiver)?;
-            answer("accepted", Request::accept_offer(args.offer, receiver), &args.key, &teller)
+            let receiver = context.account(&args.receiver)?;
+            answer("accepted", Request::accept_offer(args.offer, receiver), &args.key, &context)
         }
         Command::Return(args) => {
-            answer("returned", Request::return_offer(args.offer), &args.key, &teller)
+            answer("returned", Request::return_offer(args.offer), &args.key, &context)
         }
         Command::Show(ShowOne { offer, stale_ok, .. }) => app::block_on(async {
-            let client = teller.connect().await?;
+            let client = context.connect().await?;
             let offer = client.offer(*offer, freshness(*stale_ok)).await?;
-            teller.screen().show(&OfferView::new(&offer, &teller))
+            context.screen().show(&OfferView::new(&offer, &context))
         }),
     }
 }
 
-fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
-    let (sender, receiver) = (teller.account(&args.sender)?, teller.account(&args.receiver)?);
+fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
+    let (sender, receiver) = (context.account(&args.sender)?, context.account(&args.receiver)?);
     let money = read_money(&args.amount, &args.currency)?;
     let new = NewOffer::new(sender, receiver, money);
     let new = if args.within_limits { new.within_limits() } else { new };
     app::block_on(async {
         let send = async |client: &Client, key: &str| client.send_offer(&new.with_key(key)).await;
-        let sent = teller.send_new(money.currency, &args.key, send).await?;
+        let sent = context.send_new(money.currency, &args.key, send).await?;
         let done = Done::new("offered", &sent);
-        teller.screen().show(&done.with_amount(units(money.amount), money.currency))
+        context.screen().show(&done.with_amount(units(money.amount), money.currency))
     })
 }
 
@@ -149,11 +149,11 @@ fn answer(
     what: &'static str,
     request: Request,
     key: &KeyArg,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     app::block_on(async {
-        let sent = teller.send(request, None, key).await?;
-        teller.screen().show(&Done::new(what, &sent))
+        let sent = context.send(request, None, key).await?;
+        context.screen().show(&Done::new(what, &sent))
     })
 }
 
@@ -176,7 +176,7 @@ struct OfferView {
 }
 
 impl OfferView {
-    fn new(offer: &client::Offer, teller: &Teller<'_>) -> Self {
+    fn new(offer: &client::Offer, context: &CliContext<'_>) -> Self {
         let state = match offer.state {
             OfferState::Unpaid => "unpaid",
             OfferState::Open => "open",
@@ -191,7 +191,7 @@ impl OfferView {
             state,
             expire_time: time(offer.expires_at),
             position: offer.position.index,
-            names: [offer.sender, offer.receiver].map(|account| teller.name(account)),
+            names: [offer.sender, offer.receiver].map(|account| context.name(account)),
         }
     }
 }

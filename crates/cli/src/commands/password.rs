@@ -3,11 +3,11 @@
 use clap::Subcommand;
 use client::{Client, PasswordRequest};
 
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::Teller;
+use super::context::CliContext;
 use super::views::Done;
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 
 /// Set and check payment passwords
 ///
@@ -39,7 +39,7 @@ struct Set {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -50,12 +50,12 @@ struct One {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Set(args) => &args.reach,
             Command::Check(args) => &args.reach,
@@ -65,19 +65,19 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
         Command::Set(args) => {
-            let account = teller.account(&args.account)?;
-            let old = args.change.then(|| teller.read_secret("the password so far"));
-            let (old, new) = (old.transpose()?, teller.read_secret("the new password")?);
+            let account = context.account(&args.account)?;
+            let old = args.change.then(|| context.read_secret("the password so far"));
+            let (old, new) = (old.transpose()?, context.read_secret("the new password")?);
             let new = Some(new.as_str()).filter(|new| !new.is_empty());
-            send("set", &PasswordRequest::set(account, old.as_deref(), new), &args.key, &teller)
+            send("set", &PasswordRequest::set(account, old.as_deref(), new), &args.key, &context)
         }
         Command::Check(args) => {
-            let account = teller.account(&args.account)?;
-            let password = teller.read_secret("the password")?;
-            send("right", &PasswordRequest::check(account, &password), &args.key, &teller)
+            let account = context.account(&args.account)?;
+            let password = context.read_secret("the password")?;
+            send("right", &PasswordRequest::check(account, &password), &args.key, &context)
         }
     }
 }
@@ -86,13 +86,13 @@ fn send(
     what: &'static str,
     request: &PasswordRequest,
     key: &KeyArg,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     app::block_on(async {
         let ask = async |client: &Client, key: &str| {
             client.ask_password(&request.clone().with_key(key)).await
         };
-        let sent = teller.send_new(None, key, ask).await?;
-        teller.screen().show(&Done::new(what, &sent))
+        let sent = context.send_new(None, key, ask).await?;
+        context.screen().show(&Done::new(what, &sent))
     })
 }

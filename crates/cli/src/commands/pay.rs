@@ -2,11 +2,11 @@
 
 use client::{Client, NewPayment};
 
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Teller, read_money};
+use super::context::{CliContext, read_money};
 use super::views::{Done, units};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 
 /// Pay somebody, a charge, or what a code asks for, within the payer's limits
 ///
@@ -40,32 +40,32 @@ pub struct Args {
     key: KeyArg,
     /// How to connect to the cluster.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: Connection,
 }
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
-    let payer = teller.account(&args.payer)?;
+    let context = CliContext::new(around)?;
+    let payer = context.account(&args.payer)?;
     let money = read_money(&args.amount, &args.currency)?;
     // Charges and codes are named by ids alone.
     let is_charge = ["chg_", "charges/"].iter().any(|first| args.payee.starts_with(first));
     let is_account = !args.payee.contains(':') && !is_charge;
     let payee =
-        if is_account { teller.account(&args.payee)?.to_string() } else { args.payee.clone() };
+        if is_account { context.account(&args.payee)?.to_string() } else { args.payee.clone() };
     let new = NewPayment::new(payer, payee, money);
     let new = if args.confirmed { new.confirmed() } else { new };
     app::block_on(async {
         let new = match &args.card {
             Some(card) => {
-                new.from_card(super::card::find(&teller.connect().await?, payer, card).await?)
+                new.from_card(super::card::find(&context.connect().await?, payer, card).await?)
             }
             None => new,
         };
         let pay = async |client: &Client, key: &str| client.pay(&new.with_key(key)).await;
-        let sent = teller.send_new(money.currency, &args.key, pay).await?;
+        let sent = context.send_new(money.currency, &args.key, pay).await?;
         let what = if args.card.is_some() { "asked for" } else { "paid" };
         let done = Done::new(what, &sent).with_amount(units(money.amount), money.currency);
-        teller.screen().show(&done)
+        context.screen().show(&done)
     })
 }

@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 use wire::convert::{payroll_key, payroll_name};
 use wire::limits::BATCH_REQUESTS_MAX;
 
-use app::Invocation;
-use app::options::Reach;
-use super::teller::{Teller, read_money};
+use super::context::{CliContext, read_money};
 use super::views::{Amount, units};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::Connection;
 use app::output::{Paint, Show};
 
 /// Pay many wallets from one account, as a named batch
@@ -44,7 +44,7 @@ pub struct Args {
     currency: String,
     /// How to connect to the cluster.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: Connection,
 }
 
 /// A row as it is written.
@@ -65,23 +65,23 @@ struct Row {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
-    let (payer, total) = (teller.account(&args.payer)?, read_money(&args.total, &args.currency)?);
-    let rows = read(args, &teller)?;
+    let context = CliContext::new(around)?;
+    let (payer, total) = (context.account(&args.payer)?, read_money(&args.total, &args.currency)?);
+    let rows = read(args, &context)?;
     let shown = |minor| Amount::new(minor, total.currency);
     if sum(&rows) != units(total.amount) {
         let (sum, total) = (shown(sum(&rows)), shown(units(total.amount)));
         return Err(Failure::usage(format!("the rows add up to {sum}, not to {total}")));
     }
     let outcomes = app::block_on(async {
-        let client = teller.connect().await?;
+        let client = context.connect().await?;
         check_payer(&client, (payer, total), &rows).await?;
         let request =
             |row: &Row| Request::transfer(payer, row.account, row.money).with_key(&row.key);
         Ok(client.send_batch(&rows.iter().map(request).collect::<Vec<_>>()).await)
     })?;
     let both = || rows.iter().zip(&outcomes);
-    teller.screen().show(&Report {
+    context.screen().show(&Report {
         batch: args.batch.clone(),
         total: shown(units(total.amount)),
         paid: shown(sum(both().filter(|(_, outcome)| outcome.is_ok()).map(|(row, _)| row))),
@@ -105,7 +105,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     Err(Failure::from(worst.clone()).saying(message).with_hint(hint))
 }
 
-fn read(args: &Args, teller: &Teller<'_>) -> Result<Vec<Row>, Failure> {
+fn read(args: &Args, context: &CliContext<'_>) -> Result<Vec<Row>, Failure> {
     let path = args.file.display();
     let file = std::fs::File::open(&args.file).map_err(|why| Failure::io(&path, &why))?;
     let mut reader = csv::ReaderBuilder::new().trim(csv::Trim::All).from_reader(file);
@@ -121,7 +121,7 @@ fn read(args: &Args, teller: &Teller<'_>) -> Result<Vec<Row>, Failure> {
         }
         let money = read_money(&amount, &args.currency).map_err(|why| wrong(why.message()))?;
         let key = payroll_key(&args.batch, &id);
-        rows.push(Row { id, account: teller.account(&account)?, money, key });
+        rows.push(Row { id, account: context.account(&account)?, money, key });
     }
     Ok(rows)
 }

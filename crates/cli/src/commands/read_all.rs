@@ -11,11 +11,11 @@ use ledger::Currency;
 use serde::Serialize;
 
 use super::audit;
-use app::Invocation;
-use app::options::Reach;
-use super::teller::{Teller, read_currency};
+use super::context::{CliContext, read_currency};
 use super::views::{AccountView, Amount, HoldView};
+use app::Invocation;
 use app::exit::{Failure, Verdict};
+use app::options::Connection;
 use app::output::{Format, Show};
 
 /// Read every account, every hold, and the money between shards, as of one moment, while money moves
@@ -31,35 +31,35 @@ pub struct Args {
     currency: Option<String>,
     /// How to connect to the cluster.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: Connection,
 }
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     let currency = args.currency.as_deref().map(read_currency).transpose()?;
     app::block_on(async {
-        let client = teller.connect().await?;
-        read_all(&client, &teller, currency).await
+        let client = context.connect().await?;
+        read_all(&client, &context, currency).await
     })
 }
 
 async fn read_all(
     client: &Client,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
     currency: Option<Currency>,
 ) -> Result<(), Failure> {
     let began = Instant::now();
     let pieces = client.read_all(currency).await?;
     let mut pieces = std::pin::pin!(pieces);
-    let mut page = Writer { teller, list: None };
+    let mut page = Writer { context, list: None };
     while let Some(piece) = pieces.next().await {
         match piece? {
             Piece::Accounts(accounts) => {
-                page.write(List::Accounts, accounts.iter().map(|found| account(found, teller)))?;
+                page.write(List::Accounts, accounts.iter().map(|found| account(found, context)))?;
             }
             Piece::Holds(holds) => {
-                page.write(List::Holds, holds.iter().map(|found| hold(found, teller)))?;
+                page.write(List::Holds, holds.iter().map(|found| hold(found, context)))?;
             }
             Piece::Channels(channels) => {
                 page.write(List::Channels, channels.iter().map(ChannelView::new))?;
@@ -106,14 +106,14 @@ trait Row: Serialize {
 
 /// Writes lists as they come, in the format that was asked for.
 struct Writer<'a> {
-    teller: &'a Teller<'a>,
+    context: &'a CliContext<'a>,
     /// The list that is open in a JSON document, and whether it has a row.
     list: Option<(List, bool)>,
 }
 
 impl Writer<'_> {
     fn write(&mut self, list: List, rows: impl Iterator<Item = impl Row>) -> Result<(), Failure> {
-        let screen = self.teller.screen();
+        let screen = self.context.screen();
         let rows: Vec<String> = match screen.format() {
             Format::Table => rows.map(|row| row.text()).collect(),
             Format::Jsonl | Format::Json => {
@@ -154,11 +154,11 @@ impl Writer<'_> {
             }
         }
         self.list = Some((list, false));
-        self.teller.screen().line(&text)
+        self.context.screen().line(&text)
     }
 
     fn finish(&mut self, summary: &SummaryView) -> Result<(), Failure> {
-        let screen = self.teller.screen();
+        let screen = self.context.screen();
         match screen.format() {
             Format::Table => screen.line(&summary.text(screen.paint())),
             Format::Jsonl => screen.line(&json(summary)?),
@@ -193,15 +193,15 @@ impl<T: Serialize> Row for RecordView<T> {
     }
 }
 
-fn account(found: &Found<Account>, teller: &Teller<'_>) -> RecordView<AccountView> {
+fn account(found: &Found<Account>, context: &CliContext<'_>) -> RecordView<AccountView> {
     let Found { shard, tenant, record } = found;
     let amount = |minor| Amount::new(minor, record.currency);
     let frozen = if record.freezes.is_empty() { "" } else { " · frozen" };
     let closed = if record.closed { " · closed" } else { "" };
-    let view = AccountView::new(record, teller.aliases().alias_of(record.id));
+    let view = AccountView::new(record, context.aliases().alias_of(record.id));
     let text = format!(
         "{} · shard {shard} · tenant {} · {} · balance {} · held {} · available {} · version {}{frozen}{closed}",
-        teller.name(record.id),
+        context.name(record.id),
         tenant.0,
         view.kind(),
         amount(record.posted),
@@ -212,17 +212,17 @@ fn account(found: &Found<Account>, teller: &Teller<'_>) -> RecordView<AccountVie
     RecordView { r#type: "account", shard: *shard, tenant: tenant.0, record: view, text }
 }
 
-fn hold(found: &Found<Hold>, teller: &Teller<'_>) -> RecordView<HoldView> {
+fn hold(found: &Found<Hold>, context: &CliContext<'_>) -> RecordView<HoldView> {
     let Found { shard, tenant, record } = found;
     let text = format!(
         "{} · shard {shard} · tenant {} · from {} to {} · remaining {}",
         record.id,
         tenant.0,
-        teller.name(record.debit),
-        teller.name(record.credit),
+        context.name(record.debit),
+        context.name(record.credit),
         Amount::new(record.remaining, record.currency),
     );
-    let record = HoldView::new(record, teller);
+    let record = HoldView::new(record, context);
     RecordView { r#type: "hold", shard: *shard, tenant: tenant.0, record, text }
 }
 

@@ -18,11 +18,11 @@ use serde::Serialize;
 
 use self::bill::{Billed, Repaid};
 use super::balance::freshness;
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Sent, Teller, read_money, told};
+use super::context::{CliContext, Sent, read_money, told};
 use super::views::{Amount, Done, units};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show, time};
 
 /// How often a repayment is looked at whose end is waited for.
@@ -90,7 +90,7 @@ struct Send {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Send {
@@ -122,7 +122,7 @@ struct ShowOne {
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Say what a card's bank has told you
@@ -148,7 +148,7 @@ struct Resolve {
     #[arg(long)]
     not_paid: bool,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Say whose a bank's payment in suspense is
@@ -173,12 +173,12 @@ struct Clear {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Send(args) => &args.reach,
             Command::Show(args) => &args.reach,
@@ -193,46 +193,46 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
-        Command::Send(args) => send(args, &teller),
+        Command::Send(args) => send(args, &context),
         Command::Show(args) => app::block_on(async {
-            let client = teller.connect().await?;
+            let client = context.connect().await?;
             let repayment = look(&client, args).await?;
-            teller.screen().show(&RepaymentView::new(&repayment, &teller))
+            context.screen().show(&RepaymentView::new(&repayment, &context))
         }),
         Command::Resolve(args) => app::block_on(async {
-            let client = teller.connect().await?;
+            let client = context.connect().await?;
             let resolved = client.resolve_repayment((args.repayment, args.funding), args.paid);
             resolved.await.map_err(|error| told(error, None))?;
             let repayment = client.repayment(args.repayment, Freshness::Linearizable).await?;
-            teller.screen().show(&RepaymentView::new(&repayment, &teller))
+            context.screen().show(&RepaymentView::new(&repayment, &context))
         }),
-        Command::List(args) => list::run(args, &teller),
+        Command::List(args) => list::run(args, &context),
         Command::Reconcile(args) => reconcile::run(args, around),
         Command::Suspense(_) => suspense::run(around),
         Command::Clear(args) => {
-            let whose = (teller.account(&args.account)?, args.collect);
+            let whose = (context.account(&args.account)?, args.collect);
             app::block_on(async {
                 let clear = async |client: &Client, key: &str| {
                     client.clear_suspense((&args.bank, &args.reference), whose, key).await
                 };
-                let sent = teller.send_new(None, &args.key, clear).await?;
-                teller.screen().show(&Done::new("cleared", &sent))
+                let sent = context.send_new(None, &args.key, clear).await?;
+                context.screen().show(&Done::new("cleared", &sent))
             })
         }
     }
 }
 
-fn send(args: &Send, teller: &Teller<'_>) -> Result<(), Failure> {
-    let payer = teller.account(&args.payer)?;
+fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
+    let payer = context.account(&args.payer)?;
     if args.full || args.minimum {
-        return bill::repay(args, payer, teller);
+        return bill::repay(args, payer, context);
     }
     let (Some(amount), Some(currency)) = (&args.amount, &args.currency) else {
         return Err(Failure::usage("say how much: an amount and --currency, --full or --minimum"));
     };
-    pay(args, (payer, read_money(amount, currency)?, args.portion()), None, teller)
+    pay(args, (payer, read_money(amount, currency)?, args.portion()), None, context)
 }
 
 /// Sends the repayment, and shows it with the bill that has said how much, if one has.
@@ -240,13 +240,13 @@ fn pay(
     args: &Send,
     (payer, money, portion): (AccountId, Money, Option<Portion>),
     bill: Option<&Billed>,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     app::block_on(async {
         let card = if args.card.contains('/') {
             args.card.clone()
         } else {
-            super::card::find(&teller.connect().await?, payer, &args.card).await?.to_string()
+            super::card::find(&context.connect().await?, payer, &args.card).await?.to_string()
         };
         let new = NewRepayment::new(payer, card, money);
         let new = match portion {
@@ -255,18 +255,18 @@ fn pay(
         };
         let new = match &args.from {
             Some(from) => {
-                new.from_card(super::card::find(&teller.connect().await?, payer, from).await?)
+                new.from_card(super::card::find(&context.connect().await?, payer, from).await?)
             }
             None => new,
         };
         let send =
             async |client: &Client, key: &str| client.send_repayment(&new.with_key(key)).await;
-        let sent = teller.send_new(money.currency, &args.key, send).await?;
+        let sent = context.send_new(money.currency, &args.key, send).await?;
         let done = Done::new("sent", &sent).with_amount(units(money.amount), money.currency);
-        teller.screen().show(&Repaid { done: Some(done), bill })?;
+        context.screen().show(&Repaid { done: Some(done), bill })?;
         if let Some(date) = later_date(&sent).await {
             let late = format_args!("the card's bank counts it on {date}: today it is too late");
-            teller.screen().warn(late);
+            context.screen().warn(late);
         }
         Ok(())
     })
@@ -369,7 +369,7 @@ struct RepaymentView {
 }
 
 impl RepaymentView {
-    fn new(repayment: &Repayment, teller: &Teller<'_>) -> Self {
+    fn new(repayment: &Repayment, context: &CliContext<'_>) -> Self {
         let state = match repayment.state {
             RepaymentState::Unpaid => "unpaid",
             RepaymentState::UnderWay => "under way",
@@ -398,7 +398,7 @@ impl RepaymentView {
             inquiries: repayment.inquiries,
             manual_time: repayment.manual_since.map(time),
             position: repayment.position.index,
-            payer: repayment.payer.map_or_else(|| "nobody".to_owned(), |payer| teller.name(payer)),
+            payer: repayment.payer.map_or_else(|| "nobody".to_owned(), |payer| context.name(payer)),
         }
     }
 }

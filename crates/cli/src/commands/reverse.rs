@@ -2,11 +2,11 @@
 
 use client::{Request, TransferId};
 
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::Teller;
+use super::context::CliContext;
 use super::views::Done;
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 
 /// Undo a transfer, whole, once
 #[derive(Debug, clap::Args)]
@@ -22,17 +22,17 @@ pub struct Args {
     key: KeyArg,
     /// How to connect to the cluster.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: Connection,
 }
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
-    let credited = teller.account(&args.credited)?;
+    let context = CliContext::new(around)?;
+    let credited = context.account(&args.credited)?;
     app::block_on(async {
         let request = Request::reverse_transfer(args.transfer, credited);
-        let sent = teller.send(request, None, &args.key).await?;
-        teller.screen().show(&Done::new("reversed", &sent))
+        let sent = context.send(request, None, &args.key).await?;
+        context.screen().show(&Done::new("reversed", &sent))
     })
 }
 

@@ -12,12 +12,12 @@ use wire::convert::account_name;
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
 
-use app::Invocation;
-use app::options::Reach;
+use super::context::CliContext;
 use super::repayment::word_of_kind;
-use super::teller::Teller;
 use super::views::Amount;
+use app::Invocation;
 use app::exit::{Failure, UNKNOWN};
+use app::options::Connection;
 use app::output::{Format, Paint, Show, time};
 
 /// Show an account's statement, newest first
@@ -50,7 +50,7 @@ pub struct Args {
     stale_ok: bool,
     /// How to connect to the cluster.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -110,11 +110,11 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
-    let account = teller.account(&args.account)?;
-    let page = app::block_on(page(args, account, &teller))?;
-    let screen = teller.screen();
-    let statement = Statement::read(account, &page, &teller)
+    let context = CliContext::new(around)?;
+    let account = context.account(&args.account)?;
+    let page = app::block_on(page(args, account, &context))?;
+    let screen = context.screen();
+    let statement = Statement::read(account, &page, &context)
         .ok_or_else(|| Failure::new(UNKNOWN, "the server's postings cannot be read"))?;
     screen.show(&statement)?;
     // Where JSON has it as a field, nobody needs it as words.
@@ -130,9 +130,9 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 async fn page(
     args: &Args,
     account: AccountId,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<v1::ListPostingsResponse, Failure> {
-    let client = teller.connect().await?;
+    let client = context.connect().await?;
     let kind = match args.kind {
         None => v1::JournalKind::Unspecified,
         Some(Kind::Opening) => v1::JournalKind::Opening,
@@ -207,9 +207,9 @@ impl Statement {
     fn read(
         account: AccountId,
         page: &v1::ListPostingsResponse,
-        teller: &Teller<'_>,
+        context: &CliContext<'_>,
     ) -> Option<Self> {
-        let data = page.postings.iter().map(|posting| Line::read(posting, teller));
+        let data = page.postings.iter().map(|posting| Line::read(posting, context));
         let next_cursor = Some(page.next_page_token.clone()).filter(|token| !token.is_empty());
         Some(Self {
             account: account.to_string(),
@@ -221,7 +221,7 @@ impl Statement {
 }
 
 impl Line {
-    fn read(posting: &v1::Posting, teller: &Teller<'_>) -> Option<Self> {
+    fn read(posting: &v1::Posting, context: &CliContext<'_>) -> Option<Self> {
         let id = |name: &str| name.rsplit('/').next().unwrap_or(name).to_owned();
         let amount = |money: Option<&v1::Money>| {
             let money = money?;
@@ -247,7 +247,7 @@ impl Line {
             v1::JournalKind::Unclaimed => "unclaimed",
         };
         let counter_account = id(&posting.counter_account);
-        let named = counter_account.parse::<AccountId>().ok().map(|account| teller.name(account));
+        let named = counter_account.parse::<AccountId>().ok().map(|account| context.name(account));
         Some(Self {
             post_time: time(read_time(posting.post_time.as_ref()?)?),
             transfer: id(&posting.transfer),

@@ -10,10 +10,10 @@ use jiff::Timestamp;
 use serde::Serialize;
 use wire::proto::v1;
 
+use super::context::CliContext;
 use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::Teller;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show};
 
 /// Publish fees and limits, and see what was in force when
@@ -70,7 +70,7 @@ enum Command {
         #[command(flatten)]
         key: KeyArg,
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
     /// Withdraw a table that takes effect an hour from now at the earliest
     #[command(
@@ -86,7 +86,7 @@ enum Command {
         #[command(flatten)]
         key: KeyArg,
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
     /// Show the table that is in force now, or was or will be at a time
     ///
@@ -100,13 +100,13 @@ enum Command {
         #[arg(long, value_name = "TIME")]
         at: Option<Timestamp>,
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Publish { reach, .. }
             | Command::Withdraw { reach, .. }
@@ -117,7 +117,7 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
         Command::Publish { name, effective, file, key, .. } => {
             let content = fs::read_to_string(file);
@@ -132,7 +132,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
                 let table = Some(table);
                 client.publish_table(v1::PublishTableRequest { idempotency_key, table }).await
             };
-            teller.change(key, ask)
+            context.change(key, ask)
         }
         Command::Withdraw { name, effective, key, .. } => {
             let (name, at) = (name.clone(), SystemTime::from(*effective).into());
@@ -141,15 +141,15 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
                 let request = v1::WithdrawTableRequest { idempotency_key, name, effective_time };
                 client.withdraw_table(request).await
             };
-            teller.change(key, ask)
+            context.change(key, ask)
         }
         Command::Show { name, at, .. } => app::block_on(async {
             let at_time = at.map(|at| SystemTime::from(at).into());
             let request = v1::GetTableRequest { name: name.clone(), at_time };
-            let table = teller.connect().await?.table(request).await?;
+            let table = context.connect().await?.table(request).await?;
             let found = Found::new(table);
-            teller.screen().say(format_args!("{}", found.origin()));
-            teller.screen().show(&found)
+            context.screen().say(format_args!("{}", found.origin()));
+            context.screen().show(&found)
         }),
     }
 }

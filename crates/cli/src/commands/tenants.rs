@@ -4,10 +4,10 @@ use clap::Subcommand;
 use client::Client;
 use wire::proto::v1;
 
+use super::context::CliContext;
 use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::Teller;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 
 /// Say what tenants are called, and how often they may ask
 ///
@@ -40,13 +40,13 @@ enum Command {
         #[command(flatten)]
         key: KeyArg,
         #[command(flatten)]
-        reach: Reach,
+        reach: Connection,
     },
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         let Command::Put { reach, .. } = &self.command;
         reach
     }
@@ -64,5 +64,5 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         let tenant = Some(tenant);
         client.put_tenant(v1::PutTenantRequest { idempotency_key, tenant }).await
     };
-    Teller::new(around)?.change(key, ask)
+    CliContext::new(around)?.change(key, ask)
 }

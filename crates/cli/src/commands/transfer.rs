@@ -2,11 +2,11 @@
 
 use client::{Leg, Money, Request};
 
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::{Teller, read_money};
+use super::context::{CliContext, read_money};
 use super::views::{Done, Line, units};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 
 /// Move money from one account to another
 #[derive(Debug, clap::Args)]
@@ -28,20 +28,20 @@ pub struct Args {
     key: KeyArg,
     /// How to connect to the cluster.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: Connection,
 }
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
-    let (debit, credit) = (teller.account(&args.debit)?, teller.account(&args.credit)?);
+    let context = CliContext::new(around)?;
+    let (debit, credit) = (context.account(&args.debit)?, context.account(&args.credit)?);
     let Money { amount, currency } = read_money(&args.amount, &args.currency)?;
     app::block_on(async {
         let request = Request::transfer(debit, credit, Money { amount, currency });
-        let sent = teller.send(request, Some(currency), &args.key).await?;
+        let sent = context.send(request, Some(currency), &args.key).await?;
         let legs = [Leg { debit, credit, amount }];
-        let postings = Line::read_back(&teller, &sent, currency, &legs).await;
+        let postings = Line::read_back(&context, &sent, currency, &legs).await;
         let done = Done::new("transferred", &sent).with_amount(units(amount), currency);
-        teller.screen().show(&done.with_postings(postings))
+        context.screen().show(&done.with_postings(postings))
     })
 }

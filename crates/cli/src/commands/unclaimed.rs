@@ -5,11 +5,11 @@ use client::{Client, Unclaimed, UnclaimedId};
 use serde::Serialize;
 use wire::convert::unclaimed_id;
 
-use app::Invocation;
-use app::options::{KeyArg, Reach};
-use super::teller::Teller;
+use super::context::CliContext;
 use super::views::{Amount, Done};
+use app::Invocation;
 use app::exit::Failure;
+use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show, time};
 
 /// List and release money that its receivers could not take
@@ -32,7 +32,7 @@ enum Command {
 #[command(after_help = "Example:\n  paycore unclaimed list")]
 struct List {
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 /// Pay unclaimed money to another account
@@ -53,12 +53,12 @@ struct Release {
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Args {
     /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Reach {
+    pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::List(args) => &args.reach,
             Command::Release(args) => &args.reach,
@@ -68,20 +68,20 @@ impl Args {
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     match &args.command {
         Command::List(_) => app::block_on(async {
-            let found = teller.connect().await?.unclaimed().await?;
-            teller.screen().show(&Listed { unclaimed: found.iter().map(Row::new).collect() })
+            let found = context.connect().await?.unclaimed().await?;
+            context.screen().show(&Listed { unclaimed: found.iter().map(Row::new).collect() })
         }),
         Command::Release(args) => {
-            let credit = teller.account(&args.account)?;
+            let credit = context.account(&args.account)?;
             let send = async |client: &Client, key: &str| {
                 client.release_unclaimed(args.unclaimed, credit, key).await
             };
             app::block_on(async {
-                let sent = teller.send_new(None, &args.key, send).await?;
-                teller.screen().show(&Done::new("released", &sent))
+                let sent = context.send_new(None, &args.key, send).await?;
+                context.screen().show(&Done::new("released", &sent))
             })
         }
     }

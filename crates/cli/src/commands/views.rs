@@ -6,7 +6,7 @@ use client::{Account, AccountId, Freeze, Hold, Leg};
 use ledger::{AccountKind, Authority, Currency, FreezeScope, HoldState, Side};
 use serde::Serialize;
 
-use super::teller::{Sent, Teller};
+use super::context::{CliContext, Sent};
 use app::output::{Paint, Show, money, time};
 
 /// An amount in whole minor units.
@@ -120,13 +120,13 @@ impl Done {
 impl Line {
     /// The lines of these legs, each with what its account has now.
     pub(super) async fn read_back(
-        teller: &Teller<'_>,
+        context: &CliContext<'_>,
         sent: &Sent,
         currency: Currency,
         legs: &[Leg],
     ) -> Vec<Self> {
         let accounts = legs.iter().flat_map(|leg| [leg.debit, leg.credit]).collect();
-        let after = Teller::read_back(&sent.client, accounts).await;
+        let after = CliContext::read_back(&sent.client, accounts).await;
         let amount = |minor: i64| Amount::new(minor, currency);
         let line = |side: Side, account: AccountId, moved: ledger::Amount| Self {
             side: word_of_side(side),
@@ -134,7 +134,7 @@ impl Line {
             amount: amount(units(moved)),
             balance: after.get(&account).map(|after| amount(after.posted)),
             available: after.get(&account).map(|after| amount(after.available)),
-            name: teller.name(account),
+            name: context.name(account),
             is_debit: side == Side::Debit,
         };
         legs.iter()
@@ -312,7 +312,7 @@ pub(super) struct HoldView {
 }
 
 impl HoldView {
-    pub(super) fn new(hold: &Hold, teller: &Teller<'_>) -> Self {
+    pub(super) fn new(hold: &Hold, context: &CliContext<'_>) -> Self {
         let amount = |minor: i64| Amount::new(minor, hold.currency);
         let state = match hold.state {
             HoldState::Active => "active",
@@ -330,7 +330,7 @@ impl HoldView {
             state,
             expire_time: time(hold.expires_at),
             position: hold.position.index,
-            names: (teller.name(hold.debit), teller.name(hold.credit)),
+            names: (context.name(hold.debit), context.name(hold.credit)),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::keys::Keys;
 use super::row::{Fields, Reading};
-use super::sink::{Order, What};
+use super::sink::{Task, TaskKind};
 use super::source::{Pass, Source};
 use app::exit::Failure;
 
@@ -32,7 +32,7 @@ impl<'a> Payments<'a> {
     ///
     /// # Errors
     /// When the file cannot be read, or is not what it was when it was read first: its keys would name other rows.
-    pub(super) fn batch(&mut self, len: usize) -> Result<Vec<Order>, Failure> {
+    pub(super) fn batch(&mut self, len: usize) -> Result<Vec<Task>, Failure> {
         let mut batch = Vec::with_capacity(len);
         while batch.len() < len {
             let Some(pass) = &mut self.pass else {
@@ -51,9 +51,9 @@ impl<'a> Payments<'a> {
             let Ok(row) = fields.and_then(|record| self.reading.row(Fields::of(record))) else {
                 continue;
             };
-            batch.push(Order {
+            batch.push(Task {
                 key: self.keys.payment(line, row.identity.as_deref(), self.period),
-                what: What::Pay {
+                what: TaskKind::Pay {
                     debit: row.payer,
                     credit: row.payee,
                     amount: row.amount,

@@ -5,7 +5,7 @@ use std::io::BufWriter;
 use std::path::{Path, PathBuf};
 
 use super::error::BadRow;
-use super::sink::{Order, Verdict, What};
+use super::sink::{Task, TaskKind, Verdict};
 use super::tally::is_there;
 use app::exit::Failure;
 use app::output::Screen;
@@ -21,7 +21,7 @@ pub(super) struct Report {
 }
 
 /// One mishap.
-struct Mishap<'a> {
+struct Incident<'a> {
     line: Option<u64>,
     period: Option<u32>,
     kind: &'a str,
@@ -64,7 +64,7 @@ impl Report {
     /// # Errors
     /// When the report cannot be written.
     pub(super) fn bad_row(&mut self, line: u64, why: &BadRow) -> Result<(), Failure> {
-        self.add(&Mishap {
+        self.add(&Incident {
             line: Some(line),
             period: None,
             kind: "bad",
@@ -79,21 +79,21 @@ impl Report {
     ///
     /// # Errors
     /// When the report cannot be written.
-    pub(super) fn verdict(&mut self, order: &Order, verdict: &Verdict) -> Result<(), Failure> {
+    pub(super) fn verdict(&mut self, order: &Task, verdict: &Verdict) -> Result<(), Failure> {
         let (kind, code, message) = match verdict {
             Verdict::Posted { .. } => return Ok(()),
             Verdict::Rejected { code, message } => ("rejected", code, message),
-            Verdict::Unheard(unheard) if unheard.maybe_done => {
+            Verdict::NoOutcome(unheard) if unheard.maybe_done => {
                 ("unknown", &unheard.code, &unheard.message)
             }
-            Verdict::Unheard(unheard) => ("not_made", &unheard.code, &unheard.message),
+            Verdict::NoOutcome(unheard) => ("not_made", &unheard.code, &unheard.message),
         };
         let (line, period, message) = match order.what {
-            What::Open { .. } if is_there(code) => return Ok(()),
-            What::Open { account, .. } => (None, None, format!("opening {account}: {message}")),
-            What::Pay { line, period, .. } => (Some(line), Some(period), message.clone()),
+            TaskKind::Open { .. } if is_there(code) => return Ok(()),
+            TaskKind::Open { account, .. } => (None, None, format!("opening {account}: {message}")),
+            TaskKind::Pay { line, period, .. } => (Some(line), Some(period), message.clone()),
         };
-        self.add(&Mishap {
+        self.add(&Incident {
             line,
             period,
             kind,
@@ -127,8 +127,8 @@ impl Report {
         }
     }
 
-    fn add(&mut self, mishap: &Mishap<'_>) -> Result<(), Failure> {
-        let Mishap { line, period, kind, code, column, message, key } = mishap;
+    fn add(&mut self, mishap: &Incident<'_>) -> Result<(), Failure> {
+        let Incident { line, period, kind, code, column, message, key } = mishap;
         self.count = self.count.saturating_add(1);
         if self.count <= SAID_MAX {
             let place = match (line, period) {

@@ -15,8 +15,8 @@ use super::plan::Plan;
 use super::progress::Progress;
 use super::report::Report;
 use super::row::Reading;
-use super::settle::{Patience, settle};
-use super::sink::{Order, PaymentSink, Verdict, What};
+use super::settle::{RetryDeadline, settle};
+use super::sink::{PaymentSink, Task, TaskKind, Verdict};
 use super::source::Source;
 use super::tally::{Summary, Tally};
 use app::config::Problem;
@@ -125,7 +125,7 @@ impl Import {
         patience: Duration,
         interrupted: impl Future<Output = ()>,
     ) -> Result<Summary, Failure> {
-        let patience = Patience::lasting(patience);
+        let patience = RetryDeadline::lasting(patience);
         let watched = async {
             interrupted.await;
             self.screen.warn(format_args!("interrupted: waiting for what is under way"));
@@ -133,7 +133,7 @@ impl Import {
             patience.shorten(LAST_WAIT);
             std::future::pending::<()>().await;
         };
-        let mut desk = Desk {
+        let mut recorder = Recorder {
             tally: Tally::of(&self.plan),
             report: &mut self.report,
             patience: &patience,
@@ -141,9 +141,9 @@ impl Import {
             failed: None,
         };
         let work = async {
-            let mut accounts = self.plan.accounts.iter().map(|(account, opening)| Order {
+            let mut accounts = self.plan.accounts.iter().map(|(account, opening)| Task {
                 key: self.keys.open(*account),
-                what: What::Open {
+                what: TaskKind::Open {
                     account: *account,
                     currency: self.reading.currency,
                     opening: *opening,
@@ -152,18 +152,18 @@ impl Import {
             let total = u64::try_from(self.plan.accounts.len()).unwrap_or(u64::MAX);
             let progress = Progress::begin(self.screen, "accounts", total);
             let next = || Ok(accounts.by_ref().take(BATCH_LEN).collect());
-            desk.drive(sink, next, progress).await;
+            recorder.drive(sink, next, progress).await;
 
             let mut payments =
                 Payments::of(&mut self.source, &self.reading, &self.keys, self.plan.periods);
             let progress = Progress::begin(self.screen, "payments", self.plan.payments());
-            desk.drive(sink, || payments.batch(BATCH_LEN), progress).await;
+            recorder.drive(sink, || payments.batch(BATCH_LEN), progress).await;
         };
         tokio::select! {
             () = work => {}
             () = watched => {}
         }
-        let Desk { tally, failed, .. } = desk;
+        let Recorder { tally, failed, .. } = recorder;
         self.report.end()?;
         match failed {
             Some(failure) => Err(failure),
@@ -186,21 +186,21 @@ impl Import {
 }
 
 /// Who keeps count while batches come and go.
-struct Desk<'a> {
+struct Recorder<'a> {
     tally: Tally,
     report: &'a mut Report,
-    patience: &'a Patience,
+    patience: &'a RetryDeadline,
     on_error: OnError,
     failed: Option<Failure>,
 }
 
-impl Desk<'_> {
+impl Recorder<'_> {
     /// Keeps batches in flight until `next` has no more, and all are settled. After a failure of our own, or once
     /// nothing new is to be begun, what is in flight is still waited for.
     async fn drive(
         &mut self,
         sink: &impl PaymentSink,
-        mut next: impl FnMut() -> Result<Vec<Order>, Failure>,
+        mut next: impl FnMut() -> Result<Vec<Task>, Failure>,
         mut progress: Progress,
     ) {
         let mut flights = FuturesUnordered::new();
@@ -224,7 +224,7 @@ impl Desk<'_> {
         progress.end();
     }
 
-    fn take(&mut self, order: &Order, verdict: &Verdict) {
+    fn take(&mut self, order: &Task, verdict: &Verdict) {
         self.tally.count(order, verdict);
         if let Err(failure) = self.report.verdict(order, verdict) {
             self.fail(failure);

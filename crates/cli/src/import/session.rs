@@ -5,7 +5,7 @@ use std::time::Duration;
 use client::{Client, Error, Money, Posted, Request, Session};
 use tokio::time::timeout;
 
-use super::sink::{Order, PaymentSink, Unheard, Verdict, What};
+use super::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
 
 /// Sends orders over one session, which keeps many frames under way, and opens its stream anew when it breaks.
 #[derive(Debug)]
@@ -21,7 +21,7 @@ impl SessionSink {
 }
 
 impl PaymentSink for SessionSink {
-    async fn submit(&self, orders: &[Order], wait: Duration) -> Vec<Verdict> {
+    async fn submit(&self, orders: &[Task], wait: Duration) -> Vec<Verdict> {
         let requests: Vec<Request> = orders.iter().map(request).collect();
         let sent = async { Ok::<_, Error>(self.session.send(&requests).await?.await) };
         match timeout(wait, sent).await {
@@ -35,16 +35,16 @@ impl PaymentSink for SessionSink {
     }
 }
 
-fn request(order: &Order) -> Request {
+fn request(order: &Task) -> Request {
     let request = match order.what {
-        What::Open { account, currency, opening } => {
+        TaskKind::Open { account, currency, opening } => {
             let open = Request::open_account(currency).with_account(account);
             match opening {
                 Some(amount) => open.with_opening(amount),
                 None => open,
             }
         }
-        What::Pay { debit, credit, amount, currency, .. } => {
+        TaskKind::Pay { debit, credit, amount, currency, .. } => {
             Request::transfer(debit, credit, Money { amount, currency })
         }
     };
@@ -58,7 +58,7 @@ fn verdict(result: Result<Posted, Error>) -> Verdict {
     };
     let retryable = error.is_retryable();
     let unheard = |code: String, message: String, maybe_done: bool| {
-        Verdict::Unheard(Unheard { code, message, maybe_done, retryable })
+        Verdict::NoOutcome(NoOutcome { code, message, maybe_done, retryable })
     };
     match error {
         Error::Rejected { code, message, .. } => Verdict::Rejected { code, message },
@@ -84,13 +84,13 @@ mod tests {
     fn an_order_is_sent_under_its_own_key() {
         let (debit, credit) = (AccountId::from_u128(1), AccountId::from_u128(2));
         let (amount, currency) = (Amount::from_minor(5).unwrap(), Currency::CNY);
-        let pay = What::Pay { debit, credit, amount, currency, line: 1, period: 1 };
+        let pay = TaskKind::Pay { debit, credit, amount, currency, line: 1, period: 1 };
         let wanted = Request::transfer(debit, credit, Money { amount, currency }).with_key("k");
-        assert_eq!(request(&Order { key: "k".to_owned(), what: pay }), wanted);
-        let open = What::Open { account: debit, currency, opening: Some(amount) };
+        assert_eq!(request(&Task { key: "k".to_owned(), what: pay }), wanted);
+        let open = TaskKind::Open { account: debit, currency, opening: Some(amount) };
         let wanted =
             Request::open_account(currency).with_account(debit).with_opening(amount).with_key("k");
-        assert_eq!(request(&Order { key: "k".to_owned(), what: open }), wanted);
+        assert_eq!(request(&Task { key: "k".to_owned(), what: open }), wanted);
     }
 
     #[test]
@@ -98,7 +98,7 @@ mod tests {
         let message = String::new;
         let unknown = verdict(Err(Error::Unknown { message: message() }));
         assert!(
-            matches!(&unknown, Verdict::Unheard(unheard) if unheard.maybe_done && unheard.retryable)
+            matches!(&unknown, Verdict::NoOutcome(unheard) if unheard.maybe_done && unheard.retryable)
         );
         let refused = Error::Refused {
             code: "INVALID_FIELD".into(),
@@ -107,11 +107,11 @@ mod tests {
         };
         let refused = verdict(Err(refused));
         assert!(
-            matches!(&refused, Verdict::Unheard(unheard) if !unheard.maybe_done && !unheard.retryable)
+            matches!(&refused, Verdict::NoOutcome(unheard) if !unheard.maybe_done && !unheard.retryable)
         );
         let not_connected = verdict(Err(Error::NotConnected { message: message() }));
         assert!(
-            matches!(&not_connected, Verdict::Unheard(unheard) if !unheard.maybe_done && unheard.retryable)
+            matches!(&not_connected, Verdict::NoOutcome(unheard) if !unheard.maybe_done && unheard.retryable)
         );
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use wire::catalogue;
 
-use super::sink::{Order, PaymentSink, Unheard, Verdict};
+use super::sink::{NoOutcome, PaymentSink, Task, Verdict};
 
 /// How long one attempt may take: an election, and the queue behind it.
 const ATTEMPT: Duration = Duration::from_secs(10);
@@ -19,12 +19,12 @@ const PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// Until when outcomes are asked for again, for all batches together; and whether anything new is begun.
 #[derive(Debug)]
-pub(super) struct Patience {
+pub(super) struct RetryDeadline {
     until: Cell<Instant>,
     begins: Cell<bool>,
 }
 
-impl Patience {
+impl RetryDeadline {
     pub(super) fn lasting(long: Duration) -> Self {
         Self { until: Cell::new(after(long)), begins: Cell::new(true) }
     }
@@ -57,26 +57,26 @@ impl Patience {
 /// What may have been done stays so through every later attempt that was not heard: only an outcome ends it.
 pub(super) async fn settle(
     sink: &impl PaymentSink,
-    orders: Vec<Order>,
-    patience: &Patience,
-) -> Vec<(Order, Verdict)> {
+    orders: Vec<Task>,
+    patience: &RetryDeadline,
+) -> Vec<(Task, Verdict)> {
     let mut settled = Vec::with_capacity(orders.len());
-    let mut waiting: Vec<(Order, Option<Unheard>)> =
+    let mut waiting: Vec<(Task, Option<NoOutcome>)> =
         orders.into_iter().map(|order| (order, None)).collect();
     let mut pause = PAUSE_FIRST;
     while let Some(left) = patience.left().filter(|_| !waiting.is_empty()) {
-        let (orders, before): (Vec<Order>, Vec<Option<Unheard>>) = waiting.drain(..).unzip();
+        let (orders, before): (Vec<Task>, Vec<Option<NoOutcome>>) = waiting.drain(..).unzip();
         let verdicts = sink.submit(&orders, ATTEMPT.min(left)).await;
         assert_eq!(verdicts.len(), orders.len(), "a verdict for each order");
         for ((order, before), verdict) in orders.into_iter().zip(before).zip(verdicts) {
             match verdict {
                 Verdict::Posted { .. } | Verdict::Rejected { .. } => settled.push((order, verdict)),
-                Verdict::Unheard(now) => {
+                Verdict::NoOutcome(now) => {
                     let now = since(before, now);
                     if now.retryable {
                         waiting.push((order, Some(now)));
                     } else {
-                        settled.push((order, Verdict::Unheard(now)));
+                        settled.push((order, Verdict::NoOutcome(now)));
                     }
                 }
             }
@@ -91,19 +91,19 @@ pub(super) async fn settle(
         pause = pause.saturating_mul(2).min(PAUSE_MAX);
     }
     settled.extend(
-        waiting
-            .into_iter()
-            .map(|(order, unheard)| (order, Verdict::Unheard(unheard.unwrap_or_else(never_sent)))),
+        waiting.into_iter().map(|(order, unheard)| {
+            (order, Verdict::NoOutcome(unheard.unwrap_or_else(never_sent)))
+        }),
     );
     settled
 }
 
 /// What is known after another attempt that was not heard.
-fn since(before: Option<Unheard>, now: Unheard) -> Unheard {
+fn since(before: Option<NoOutcome>, now: NoOutcome) -> NoOutcome {
     match before {
         Some(before) if before.maybe_done && !now.maybe_done => {
             // The last attempt did nothing; an earlier one may have.
-            Unheard { retryable: now.retryable, ..before }
+            NoOutcome { retryable: now.retryable, ..before }
         }
         Some(_) | None => now,
     }
@@ -115,13 +115,13 @@ fn after(long: Duration) -> Instant {
     now.checked_add(long).unwrap_or(now)
 }
 
-fn wait_of(unheard: &Unheard) -> Option<Duration> {
+fn wait_of(unheard: &NoOutcome) -> Option<Duration> {
     let entry = catalogue::find(&unheard.code)?;
     entry.retry_after_ms.map(Duration::from_millis)
 }
 
-fn never_sent() -> Unheard {
-    Unheard {
+fn never_sent() -> NoOutcome {
+    NoOutcome {
         code: "DEADLINE_PASSED".to_owned(),
         message: "there was no time left to send it".to_owned(),
         maybe_done: false,

@@ -6,16 +6,16 @@ use ledger::{AccountId, Amount, Currency};
 
 /// Something that is to be done once.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Order {
+pub(crate) struct Task {
     /// The idempotency key, free-form.
     pub(crate) key: String,
     /// What is to be done.
-    pub(crate) what: What,
+    pub(crate) what: TaskKind,
 }
 
 /// What is to be done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum What {
+pub(crate) enum TaskKind {
     /// Open an account.
     Open {
         /// The account.
@@ -58,12 +58,12 @@ pub(crate) enum Verdict {
         message: String,
     },
     /// Nobody answered for the ledger.
-    Unheard(Unheard),
+    NoOutcome(NoOutcome),
 }
 
 /// Why nobody answered for the ledger.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Unheard {
+pub(crate) struct NoOutcome {
     /// Why: a code of the catalogue.
     pub(crate) code: String,
     /// The same for a person.
@@ -78,5 +78,5 @@ pub(crate) struct Unheard {
 pub(crate) trait PaymentSink {
     /// Sends orders, each by itself, and waits for their verdicts no longer than `wait`: one for each, in their order.
     /// Dropped before it is done, it may have done any of them.
-    fn submit(&self, orders: &[Order], wait: Duration) -> impl Future<Output = Vec<Verdict>>;
+    fn submit(&self, orders: &[Task], wait: Duration) -> impl Future<Output = Vec<Verdict>>;
 }

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::plan::Plan;
 use super::run::OnError;
-use super::sink::{Order, Verdict, What};
+use super::sink::{Task, TaskKind, Verdict};
 use app::exit::{self, Failure};
 use app::output::{Paint, Show, money};
 
@@ -50,10 +50,10 @@ impl Tally {
     }
 
     /// Counts one verdict.
-    pub(super) fn count(&mut self, order: &Order, verdict: &Verdict) {
+    pub(super) fn count(&mut self, order: &Task, verdict: &Verdict) {
         match order.what {
-            What::Open { .. } => self.count_account(verdict),
-            What::Pay { amount, .. } => self.count_payment(u128::from(amount.minor()), verdict),
+            TaskKind::Open { .. } => self.count_account(verdict),
+            TaskKind::Pay { amount, .. } => self.count_payment(u128::from(amount.minor()), verdict),
         }
     }
 
@@ -63,7 +63,7 @@ impl Tally {
             Verdict::Posted { replayed: true } => &mut self.accounts_there,
             Verdict::Rejected { code, .. } if is_there(code) => &mut self.accounts_there,
             Verdict::Rejected { .. } => &mut self.accounts_refused,
-            Verdict::Unheard(_) => &mut self.accounts_failed,
+            Verdict::NoOutcome(_) => &mut self.accounts_failed,
         };
         *counter = counter.saturating_add(1);
     }
@@ -80,8 +80,8 @@ impl Tally {
                 }
             }
             Verdict::Rejected { .. } => &mut self.rejected,
-            Verdict::Unheard(unheard) if unheard.maybe_done => &mut self.unknown,
-            Verdict::Unheard(_) => &mut self.not_made,
+            Verdict::NoOutcome(unheard) if unheard.maybe_done => &mut self.unknown,
+            Verdict::NoOutcome(_) => &mut self.not_made,
         };
         *counter = counter.saturating_add(1);
     }

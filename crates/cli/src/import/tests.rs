@@ -43,12 +43,12 @@ fn quiet() -> Screen {
 }
 
 /// A folder with a map and a file of payments.
-struct Desk {
+struct Fixture {
     home: tempfile::TempDir,
     on_error: OnError,
 }
 
-impl Desk {
+impl Fixture {
     fn with(map: &str, file: &[u8]) -> Self {
         let home = tempfile::tempdir().unwrap();
         std::fs::write(home.path().join("map.toml"), map).unwrap();
@@ -136,8 +136,8 @@ fn check_exactly_once(bank: &Bank, file: &str, periods: usize) {
 #[tokio::test(start_paused = true)]
 async fn every_row_is_paid_once_in_every_period() {
     let file = rows();
-    let (desk, bank) = (Desk::with(MAP, file.as_bytes()), Bank::reliable());
-    let summary = desk.import(&bank).await.unwrap();
+    let (fixture, bank) = (Fixture::with(MAP, file.as_bytes()), Bank::reliable());
+    let summary = fixture.import(&bank).await.unwrap();
     check_exactly_once(&bank, &file, 3);
     let sum = 3 * file
         .lines()
@@ -155,15 +155,15 @@ async fn every_row_is_paid_once_in_every_period() {
     assert_eq!((summary.tally.clone(), summary.wanted_minor), (wanted, sum));
     assert_eq!(summary.verdict(), Ok(()));
     assert_eq!(bank.accounts(), 97 + 11);
-    assert_eq!(desk.report().lines().count(), 1, "nothing went wrong");
+    assert_eq!(fixture.report().lines().count(), 1, "nothing went wrong");
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_same_file_again_pays_nothing() {
     let file = rows();
-    let (desk, bank) = (Desk::with(MAP, file.as_bytes()), Bank::reliable());
-    let first = desk.import(&bank).await.unwrap().tally;
-    let again = desk.import(&bank).await.unwrap();
+    let (fixture, bank) = (Fixture::with(MAP, file.as_bytes()), Bank::reliable());
+    let first = fixture.import(&bank).await.unwrap().tally;
+    let again = fixture.import(&bank).await.unwrap();
     check_exactly_once(&bank, &file, 3);
     assert_eq!((again.tally.posted, again.tally.replayed), (0, first.posted));
     assert_eq!((again.tally.paid_minor, again.tally.paid_now_minor), (first.paid_minor, 0));
@@ -174,10 +174,10 @@ async fn the_same_file_again_pays_nothing() {
 #[tokio::test(start_paused = true)]
 async fn a_crash_at_any_call_costs_nothing_and_doubles_nothing() {
     let file: String = rows().lines().take(100).map(|line| format!("{line}\n")).collect();
-    let desk = Desk::with(MAP, file.as_bytes());
+    let fixture = Fixture::with(MAP, file.as_bytes());
     let calls = {
         let bank = Bank::reliable();
-        desk.import(&bank).await.unwrap();
+        fixture.import(&bank).await.unwrap();
         bank.calls()
     };
     assert!(calls >= 8, "{calls} calls are too few to crash between");
@@ -185,10 +185,10 @@ async fn a_crash_at_any_call_costs_nothing_and_doubles_nothing() {
         for at in 0..calls {
             // From one call on nothing comes back, and the importer is killed where it stands.
             let bank = Bank::new(move |call| if call == at { crash } else { Mood::Answers });
-            let killed = tokio::time::timeout(Duration::from_secs(60), desk.import(&bank)).await;
+            let killed = tokio::time::timeout(Duration::from_secs(60), fixture.import(&bank)).await;
             assert!(killed.is_err(), "call {at} came back");
             let bank = bank.with_mood(|_| Mood::Answers);
-            let summary = desk.import(&bank).await.unwrap();
+            let summary = fixture.import(&bank).await.unwrap();
             assert_eq!(summary.verdict(), Ok(()), "{crash:?} at call {at}");
             check_exactly_once(&bank, &file, 3);
         }
@@ -199,13 +199,13 @@ async fn a_crash_at_any_call_costs_nothing_and_doubles_nothing() {
 async fn lost_answers_are_asked_for_again_until_they_are_known() {
     let file = rows();
     for seed in 0..20_usize {
-        let desk = Desk::with(MAP, file.as_bytes());
+        let fixture = Fixture::with(MAP, file.as_bytes());
         let moods = [Mood::Answers, Mood::Refuses, Mood::Loses, Mood::Forgets, Mood::Halves];
         let bank = Bank::new(move |call| {
             let drawn = sha2::Sha256::digest([seed.to_be_bytes(), call.to_be_bytes()].concat());
             moods[usize::from(drawn[0]) % moods.len()]
         });
-        let summary = desk.import(&bank).await.unwrap();
+        let summary = fixture.import(&bank).await.unwrap();
         assert_eq!(summary.verdict(), Ok(()), "seed {seed}");
         assert_eq!(summary.tally.posted + summary.tally.replayed, 900, "seed {seed}");
         check_exactly_once(&bank, &file, 3);
@@ -214,27 +214,27 @@ async fn lost_answers_are_asked_for_again_until_they_are_known() {
 
 #[tokio::test(start_paused = true)]
 async fn what_is_not_known_in_the_end_is_told_as_unknown() {
-    let desk = Desk::with(MAP, b"1,1,s1,5.00\n");
+    let fixture = Fixture::with(MAP, b"1,1,s1,5.00\n");
     // The accounts are opened; then answers are lost, and at last requests are refused: still unknown.
     let bank = Bank::new(|call| match call {
         0 => Mood::Answers,
         1 => Mood::Loses,
         _ => Mood::Refuses,
     });
-    let summary = desk.import(&bank).await.unwrap();
+    let summary = fixture.import(&bank).await.unwrap();
     assert_eq!((summary.tally.unknown, summary.tally.not_made), (3, 0));
     assert_eq!(summary.verdict().unwrap_err().exit(), 76);
-    assert!(desk.report().contains("unknown,OUTCOME_UNKNOWN"), "{}", desk.report());
+    assert!(fixture.report().contains("unknown,OUTCOME_UNKNOWN"), "{}", fixture.report());
     // Whoever asks again learns that it was done.
-    let again = desk.import(&bank.with_mood(|_| Mood::Answers)).await.unwrap();
+    let again = fixture.import(&bank.with_mood(|_| Mood::Answers)).await.unwrap();
     assert_eq!((again.tally.replayed, again.verdict()), (3, Ok(())));
 }
 
 #[tokio::test(start_paused = true)]
 async fn what_was_never_proposed_is_told_as_not_made() {
-    let desk = Desk::with(MAP, b"1,1,s1,5.00\n");
+    let fixture = Fixture::with(MAP, b"1,1,s1,5.00\n");
     let bank = Bank::new(|_| Mood::Refuses);
-    let summary = desk.import(&bank).await.unwrap();
+    let summary = fixture.import(&bank).await.unwrap();
     assert_eq!((summary.tally.unknown, summary.tally.left()), (0, 3));
     assert_eq!(summary.verdict().unwrap_err().exit(), 75);
     assert_eq!(bank.accounts(), 0);
@@ -243,13 +243,13 @@ async fn what_was_never_proposed_is_told_as_not_made() {
 #[tokio::test(start_paused = true)]
 async fn an_interrupted_import_finishes_what_is_under_way_and_no_more() {
     let file = rows();
-    let (desk, bank) = (Desk::with(MAP, file.as_bytes()), Bank::reliable());
-    let import = desk.job().prepare(quiet()).unwrap();
+    let (fixture, bank) = (Fixture::with(MAP, file.as_bytes()), Bank::reliable());
+    let import = fixture.job().prepare(quiet()).unwrap();
     let summary = import.carry_out(&bank, Duration::from_secs(600), async {}).await.unwrap();
     assert_eq!(summary.tally.unknown, 0);
     assert!(summary.tally.left() > 0);
     assert_eq!(summary.verdict().unwrap_err().exit(), 75);
-    let again = desk.import(&bank).await.unwrap();
+    let again = fixture.import(&bank).await.unwrap();
     assert_eq!(again.verdict(), Ok(()));
     check_exactly_once(&bank, &file, 3);
 }
@@ -258,13 +258,13 @@ async fn an_interrupted_import_finishes_what_is_under_way_and_no_more() {
 async fn a_refused_payment_is_reported_and_the_rest_goes_on_or_not() {
     let map = MAP.replace("covers-all", "12.00");
     let file = "1,1,s1,5.00\n2,2,s1,4.00\n";
-    let mut desk = Desk::with(&map, file.as_bytes());
-    desk.on_error = OnError::Continue;
+    let mut fixture = Fixture::with(&map, file.as_bytes());
+    fixture.on_error = OnError::Continue;
     let bank = Bank::reliable();
-    let summary = desk.import(&bank).await.unwrap();
+    let summary = fixture.import(&bank).await.unwrap();
     assert_eq!((summary.tally.posted, summary.tally.rejected), (5, 1));
     assert_eq!(summary.verdict().unwrap_err().exit(), 3);
-    let report = desk.report();
+    let report = fixture.report();
     let line = report.lines().nth(1).unwrap();
     assert!(
         line.starts_with("1,3,rejected,INSUFFICIENT,,\"200 available, 500 requested\","),
@@ -273,9 +273,9 @@ async fn a_refused_payment_is_reported_and_the_rest_goes_on_or_not() {
 
     // With `stop`, the first refusal is the last thing that is begun; here that is the batch it is in.
     let long = rows();
-    let desk = Desk::with(&MAP.replace("covers-all", "1.00"), long.as_bytes());
+    let fixture = Fixture::with(&MAP.replace("covers-all", "1.00"), long.as_bytes());
     let bank = Bank::reliable();
-    let summary = desk.import(&bank).await.unwrap();
+    let summary = fixture.import(&bank).await.unwrap();
     assert!(summary.tally.left() > 0 && summary.tally.rejected > 0, "{summary:?}");
     assert_eq!(summary.verdict().unwrap_err().exit(), 3);
 }
@@ -285,38 +285,38 @@ async fn a_row_with_an_identity_is_paid_once_even_in_a_corrected_file() {
     let map =
         MAP.replace("[payment]", "[payment]\nidentity = \"{1}\"").replace("covers-all", "100.00");
     let bank = Bank::reliable();
-    let desk = Desk::with(&map, b"1,1,s1,5.00\n2,2,s1,4.00\n");
-    desk.import(&bank).await.unwrap();
-    let desk = Desk::with(&map, b"2,2,s1,4.00\n3,1,s1,6.00\n1,1,s1,5.00\n");
-    let summary = desk.import(&bank).await.unwrap();
+    let fixture = Fixture::with(&map, b"1,1,s1,5.00\n2,2,s1,4.00\n");
+    fixture.import(&bank).await.unwrap();
+    let fixture = Fixture::with(&map, b"2,2,s1,4.00\n3,1,s1,6.00\n1,1,s1,5.00\n");
+    let summary = fixture.import(&bank).await.unwrap();
     assert_eq!((summary.tally.posted, summary.tally.replayed), (3, 6));
     assert_eq!(bank.posted(shop("s1")), Some(3 * (500 + 400 + 600)));
 
     // Another amount under the same identity is a mistake, and is refused as one.
-    let desk = Desk::with(&map, b"1,1,s1,7.00\n");
-    let summary = desk.import(&bank).await.unwrap();
+    let fixture = Fixture::with(&map, b"1,1,s1,7.00\n");
+    let summary = fixture.import(&bank).await.unwrap();
     assert_eq!(summary.tally.rejected, 3);
-    assert!(desk.report().contains("KEY_REUSED"));
+    assert!(fixture.report().contains("KEY_REUSED"));
 }
 
 #[tokio::test(start_paused = true)]
 async fn accounts_that_are_there_already_are_used_as_they_are() {
     let bank = Bank::reliable();
-    Desk::with(MAP, b"1,1,s1,5.00\n").import(&bank).await.unwrap();
+    Fixture::with(MAP, b"1,1,s1,5.00\n").import(&bank).await.unwrap();
     // The same payer in another file needs another opening balance; it has what it has.
-    let desk = Desk::with(MAP, b"9,1,s1,1.00\n");
-    let summary = desk.import(&bank).await.unwrap();
+    let fixture = Fixture::with(MAP, b"9,1,s1,1.00\n");
+    let summary = fixture.import(&bank).await.unwrap();
     assert_eq!((summary.tally.accounts_there, summary.tally.accounts_failed), (2, 0));
     assert_eq!(summary.verdict().unwrap_err().exit(), 3);
-    assert!(desk.report().contains("INSUFFICIENT"));
+    assert!(fixture.report().contains("INSUFFICIENT"));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_file_that_changes_meanwhile_is_noticed() {
     let file = rows();
-    let desk = Desk::with(MAP, file.as_bytes());
-    let import = desk.job().prepare(quiet()).unwrap();
-    std::fs::write(desk.path("file.csv"), file.replace(",s1,", ",s2,")).unwrap();
+    let fixture = Fixture::with(MAP, file.as_bytes());
+    let import = fixture.job().prepare(quiet()).unwrap();
+    std::fs::write(fixture.path("file.csv"), file.replace(",s1,", ",s2,")).unwrap();
     let bank = Bank::reliable();
     let result = import.carry_out(&bank, Duration::from_secs(60), std::future::pending()).await;
     let failure = result.unwrap_err();
@@ -325,8 +325,8 @@ async fn a_file_that_changes_meanwhile_is_noticed() {
 
 #[test]
 fn a_rehearsal_tells_what_would_be_done() {
-    let desk = Desk::with(MAP, b"1,1,s1,5.00\n2,2,s1,4.00\n");
-    let summary = desk.job().prepare(quiet()).unwrap().rehearse().unwrap();
+    let fixture = Fixture::with(MAP, b"1,1,s1,5.00\n2,2,s1,4.00\n");
+    let summary = fixture.job().prepare(quiet()).unwrap().rehearse().unwrap();
     assert_eq!((summary.tally.payments, summary.wanted_minor, summary.accounts), (6, 2_700, 3));
     assert_eq!(summary.verdict(), Ok(()));
 }
@@ -334,13 +334,16 @@ fn a_rehearsal_tells_what_would_be_done() {
 #[test]
 fn what_cannot_be_imported_is_refused_before_anything_is_sent() {
     let refused = |job: Job| job.prepare(quiet()).err().expect("refused");
-    let desk = Desk::with(MAP, b"1,1,s1,5.00\n");
-    let report = Job { report: Some(desk.path("file.csv")), ..desk.job() };
+    let fixture = Fixture::with(MAP, b"1,1,s1,5.00\n");
+    let report = Job { report: Some(fixture.path("file.csv")), ..fixture.job() };
     assert_eq!(refused(report).exit(), 64);
-    assert_eq!(std::fs::read(desk.path("file.csv")).unwrap(), b"1,1,s1,5.00\n");
-    assert_eq!(refused(Job { file: desk.path("none"), ..desk.job() }).exit(), 74);
-    assert_eq!(refused(Job { file: desk.home.path().to_path_buf(), ..desk.job() }).exit(), 64);
-    assert_eq!(refused(Job { map: desk.path("none"), ..desk.job() }).exit(), 78);
+    assert_eq!(std::fs::read(fixture.path("file.csv")).unwrap(), b"1,1,s1,5.00\n");
+    assert_eq!(refused(Job { file: fixture.path("none"), ..fixture.job() }).exit(), 74);
+    assert_eq!(
+        refused(Job { file: fixture.home.path().to_path_buf(), ..fixture.job() }).exit(),
+        64
+    );
+    assert_eq!(refused(Job { map: fixture.path("none"), ..fixture.job() }).exit(), 78);
     for (was, is, part) in [
         ("periods", "period", "unknown key `period`; did you mean `periods`?"),
         ("{payer}", "{payr}", "there is no column `payr`; did you mean `payer`?"),
@@ -355,8 +358,8 @@ fn what_cannot_be_imported_is_refused_before_anything_is_sent() {
             "`payment.decimals` is 3; CNY has 2",
         ),
     ] {
-        std::fs::write(desk.path("map.toml"), MAP.replacen(was, is, 1)).unwrap();
-        let wrong = refused(desk.job());
+        std::fs::write(fixture.path("map.toml"), MAP.replacen(was, is, 1)).unwrap();
+        let wrong = refused(fixture.job());
         assert!(wrong.message().contains(part), "{part}: {wrong}");
         assert_eq!(wrong.exit(), 78);
     }

@@ -24,12 +24,12 @@ use super::Folder;
 use crate::checkpoint::{self, Meta};
 use crate::codec;
 use crate::config::{NodeConfig, StoreKind};
-use storage::log::{DiskId, LogError, RealDisk, Wal};
 use crate::node::{Ground, group_dir};
 use crate::placement::voters;
 use crate::raft::{LogId, Member, Membership, StoredMembership, log_id};
 use crate::register::Register;
 use crate::roster::{Known, Roster};
+use storage::log::{DiskId, LogError, RealDisk, Wal};
 use storage::store::{Checkpoints, Files, RealFiles, StoreError};
 
 /// Says that a directory is only half made.

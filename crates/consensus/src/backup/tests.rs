@@ -171,7 +171,8 @@ async fn a_node_starts_from_what_was_restored_and_knows_whom_it_belongs_with() {
     let folders = || dirs.each_ref().map(|dir| Folder::open(dir).unwrap());
     let peers = (1..=3).map(|node| (node, format!("127.0.0.1:{node}"))).collect();
     let data = home.path().join("n1");
-    let config = NodeConfig::new(1, data.clone(), peers, Shards::new(1).unwrap(), &ledger::NoProducts);
+    let config =
+        NodeConfig::new(1, data.clone(), peers, Shards::new(1).unwrap(), &ledger::NoProducts);
     let birth = Birth([7; 16]);
     let restored = restore_node(&config, birth, &folders()).unwrap();
     let [first, second] = restored[..] else { panic!("both groups: {restored:?}") };

@@ -10,13 +10,13 @@ use openraft::testing::log::{StoreBuilder, Suite};
 use super::LogStore;
 use crate::checkpoint;
 use crate::config::StoreKind;
-use storage::log::{Disk, Log, LogWriter, Options, RealDisk, SimDisk, Wal, WriterOptions};
 use crate::machine::{Machine, Shard};
 use crate::offload::Offload;
 use crate::raft::Group;
 use crate::roster::Roster;
 use crate::state::State;
 use crate::stop::StopSwitch;
+use storage::log::{Disk, Log, LogWriter, Options, RealDisk, SimDisk, Wal, WriterOptions};
 use storage::store::{Files, Parts, RealFiles};
 
 #[derive(Clone, Copy, Debug)]

@@ -192,7 +192,12 @@ impl Now {
 }
 
 impl Site {
-    async fn change(&self, host: &Host, shard: u16, change: Change) -> Result<Changed, ChangeError> {
+    async fn change(
+        &self,
+        host: &Host,
+        shard: u16,
+        change: Change,
+    ) -> Result<Changed, ChangeError> {
         if Now::of(host)?.is_joint {
             tracing::warn!(shard, "completing a change that an earlier leader began");
             commit(host, ChangeMembers::AddVoterIds(BTreeSet::new())).await?;

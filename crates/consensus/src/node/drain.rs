@@ -13,8 +13,8 @@ use openraft::async_runtime::WatchReceiver;
 use super::{Node, Site};
 use crate::failpoint::Operation;
 use crate::stop::StopReason;
-use storage::store::{Files, StoreError};
 use crate::transport::Lane;
+use storage::store::{Files, StoreError};
 
 /// The marks of the two reasons.
 const BY_WISH: &str = "DRAINED";

@@ -15,7 +15,6 @@ use crate::checkpoint::{self, Mark};
 use crate::clock::{Clock, ClusterClock, SystemClocks, TimeSource};
 use crate::config::NodeConfig;
 use crate::desk::Desk;
-use storage::log::{self, Log, LogError, LogWriter, RealDisk, Recovered, Wal, WriterOptions};
 use crate::log_store::LogStore;
 use crate::machine::Shard;
 use crate::offload::Offload;
@@ -24,9 +23,10 @@ use crate::register::Register;
 use crate::roster::{Known, Roster};
 use crate::state::State;
 use crate::stop::{StopReason, StopSwitch};
-use storage::store::{Checkpoint, Checkpoints, Files, Parts, RealFiles, StateStore, StoreError};
 use crate::transport::{Peers, Roads};
 use crate::witness::Witness;
+use storage::log::{self, Log, LogError, LogWriter, RealDisk, Recovered, Wal, WriterOptions};
+use storage::store::{Checkpoint, Checkpoints, Files, Parts, RealFiles, StateStore, StoreError};
 
 /// Why a node cannot be opened.
 #[derive(Debug, thiserror::Error)]

@@ -13,9 +13,9 @@ use wire::convert::{CredentialFault, Intent, Refusal};
 use super::extract::{Id, Parameters, collect};
 use super::outcome::Answer;
 use crate::auth::AUTHORIZATION;
-use crate::services::customers::{BankNews, BankSaid, News};
 use crate::deadline;
 use crate::grpc::Doors;
+use crate::services::customers::{BankNews, BankSaid, News};
 
 /// Bytes of what a bank says at the most.
 const NEWS_BYTES_MAX: usize = 4 << 10;

@@ -17,9 +17,9 @@ use wire::{Failure, status};
 
 use crate::auth::Access;
 use crate::deadline;
-use crate::services::read_all::{Pieces, Walk};
 use crate::reads::{Reads, refused};
 use crate::router::Router;
+use crate::services::read_all::{Pieces, Walk};
 use crate::services::turn::Turns;
 
 /// How often unfinished parts are asked for: a cut takes some entries and letters.

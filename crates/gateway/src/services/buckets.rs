@@ -27,8 +27,8 @@ use wire::proto::v1;
 use crate::auth::Grant;
 use crate::call::Caller;
 use crate::grpc::{Doors, refused};
-use crate::services::payments::is_rejected;
 use crate::reads::{Reads, read};
+use crate::services::payments::is_rejected;
 
 /// Merchants that a gateway remembers; with more it begins anew.
 const MERCHANTS_MAX: usize = 4_096;

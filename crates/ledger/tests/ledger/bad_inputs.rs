@@ -10,12 +10,12 @@
 use crate::samples;
 use crate::world;
 
+use crate::mutants::Mutants;
+use crate::world::{BOOKS, World, account};
 use ledger::batch::{get_record, put_record, records};
 use ledger::{
     AccountKind, Amount, Batch, ColdName, ColdValue, Command, Currency, Request, Restore, TenantId,
 };
-use crate::mutants::Mutants;
-use crate::world::{BOOKS, World, account};
 
 /// Inputs for each decoder.
 const INPUTS: usize = 20_000;

@@ -10,9 +10,10 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::wholes::Wholes;
+use crate::world::{World, request};
 use ledger::{
     AccountId, AccountKind, Amount, Answer, Authority, Books, CUTS_MAX, Command, Currency, Cut,
     Discrepancy, FreezeScope, HoldId, Leg, Message, Outcome, Rejection, Request, Said, ScopedKey,
@@ -22,8 +23,6 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{FileFailurePersistence, TestRunner};
-use crate::wholes::Wholes;
-use crate::world::{World, request};
 
 const SHARDS: u16 = 3;
 

@@ -8,16 +8,15 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
 use std::collections::BTreeMap;
 
+use crate::world::{World, account, request};
 use ledger::{
     AccountId, AccountKind, Amount, Books, Command, Currency, Deferral, Deferred, Outcome,
     Rejection, Request, Said, Shards, Slot, TenantId,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
-use crate::world::{World, account, request};
 
 const KEYS: u64 = 8;
 const OPENING: u64 = 1_000_000;

@@ -7,7 +7,7 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
+use crate::world::{START, World};
 use ledger::directory::{
     ALIASES_MAX, ALIASES_OF_TENANT_MAX, ApiKeyRecord, LEVEL_FIRST, Name, NodeRecord, Placement,
     RECORDS_MAX, Record, TABLE_BYTES_MAX, TABLE_NOTICE_MS, TELL_EVERY_MS, TenantRecord,
@@ -18,7 +18,6 @@ use ledger::{
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
-use crate::world::{START, World};
 
 const SHARDS: u16 = 2;
 const META: u16 = SHARDS;

@@ -20,14 +20,14 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 
+use crate::samples::{answers, commands, rejections, request};
+use crate::world::{BOOKS, World};
 use ledger::batch::{Head, get_record, put_record, records};
 use ledger::codec::{get_cold, get_hot, put_cold, put_hot, take_cold};
 use ledger::{
     Answer, Batch, ColdName, ColdValue, Command, Outcome, Posting, Rejection, Restore, Said, Time,
     cold_digest, posting_filter,
 };
-use crate::samples::{answers, commands, rejections, request};
-use crate::world::{BOOKS, World};
 
 const GOLDEN: &str = "tests/golden/encoding.txt";
 

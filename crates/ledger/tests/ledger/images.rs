@@ -7,12 +7,11 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
+use crate::world::{BOOKS, START, World, account, request};
 use ledger::{
     AccountKind, Amount, Books, Command, Currency, Image, ImagePage, Key, Ledger, Request, Restore,
     Shards,
 };
-use crate::world::{BOOKS, START, World, account, request};
 
 fn open(number: u64) -> Request {
     let (currency, kind) = (Currency::CNY, AccountKind::Wallet);

@@ -6,13 +6,12 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
+use crate::world::{World, account, request};
 use ledger::batch::{BATCH_REQUESTS_MAX, LEGS_MAX};
 use ledger::{
     AMOUNT_MAX, AccountId, AccountKind, Amount, Answer, BALANCE_MAX, Batch, BatchError, Command,
     Currency, HOLDS_PER_ACCOUNT_MAX, HoldId, Leg, Rejection, Slot, TIMERS_PER_BATCH_MAX,
 };
-use crate::world::{World, account, request};
 
 fn minor(amount: u64) -> Amount {
     Amount::from_minor(amount).unwrap()

@@ -17,6 +17,7 @@ mod steps;
 
 use std::collections::BTreeMap;
 
+use crate::world::{BOOKS, World};
 use ledger::{
     AccountId, AccountKind, Answer, ColdName, ColdValue, Currency, HoldState, JournalKind,
     KEY_SKEW_MS, Request, Time, TransferId,
@@ -26,7 +27,6 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{FileFailurePersistence, TestRunner};
 use steps::{ACCOUNTS, Context, Draft, Step, account, hold};
-use crate::world::{BOOKS, World};
 
 proptest! {
     #![proptest_config(ProptestConfig {

@@ -3,17 +3,16 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that panics has said what it had to say")]
 
-
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt::Write as _;
 
+use crate::world::{BOOKS, START, World, account, request};
 use goldenscript::{ArgumentConsumer, Command as Line};
 use ledger::{
     AccountId, AccountKind, Amount, Answer, Authority, Books, Command, Currency, FreezeScope,
     HoldId, Key, Leg, Slot, TenantId, TransferId,
 };
-use crate::world::{BOOKS, START, World, account, request};
 
 /// Runs the lines of a script against the ledgers of two shards. Almost all happens on the first.
 struct Script {

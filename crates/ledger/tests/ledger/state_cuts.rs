@@ -10,16 +10,15 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
 use std::collections::BTreeMap;
 
+use crate::world::{World, request};
 use ledger::{
     AccountId, AccountKind, Amount, Books, Command, Currency, Image, Ledger, Message, Request,
     Restore, Shards, Standing,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
-use crate::world::{World, request};
 
 const GROUPS: u16 = 3;
 const META: u16 = 2;

@@ -7,13 +7,12 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
+use crate::world::{World, account, request};
 use ledger::{
     AccountKind, Amount, Books, Command, Currency, Leg, Posting, PostingKey, Shards, Time,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
-use crate::world::{World, account, request};
 
 const ACCOUNTS: u128 = 4;
 

@@ -6,13 +6,12 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
+use crate::wholes::Kept;
+use crate::world::{BOOKS, World, account, request};
 use ledger::{
     AccountKind, Amount, CUT_IMAGE_MS_MAX, CUTS_MAX, Command, Currency, Discrepancy, HoldId,
     Message, Recount, Slot,
 };
-use crate::wholes::Kept;
-use crate::world::{BOOKS, World, account, request};
 
 /// More accounts than two pages have.
 const ACCOUNTS: u128 = 300;

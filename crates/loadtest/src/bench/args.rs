@@ -6,10 +6,10 @@ use std::time::Duration;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
-use super::chaos::Blow;
+use super::chaos::ScheduledFault;
 use super::slo::Objective;
-use app::options::{Credentials, reach};
 use app::config::Flag;
+use app::options::{Credentials, reach};
 use app::output::duration;
 
 /// Puts load on a cluster through its public door, then proves that nothing was lost or doubled.
@@ -92,14 +92,14 @@ pub struct Args {
     pub(super) due: u32,
     /// How requests are carried. Single calls for transfer-single, checkout, offer, repayment and wallet, else a session.
     #[arg(long, value_enum)]
-    pub(super) door: Option<Door>,
+    pub(super) door: Option<Api>,
     /// What idempotency keys look like: UUIDv7 in the order of time, or free-form without any order.
     #[arg(long, value_enum, default_value_t = KeyOrder::Ordered)]
     pub(super) keys: KeyOrder,
     /// Faults at times after the beginning, such as `leader-kill@10s,gateway-kill@20s`. Kinds: leader-kill, node-kill,
     /// gateway-kill, all-kill, and for repayment and wallet bank-kill. What is killed is started again after 2 s.
     #[arg(long, value_name = "FAULT@TIME", value_delimiter = ',', conflicts_with = "cluster")]
-    pub(super) chaos: Vec<Blow>,
+    pub(super) chaos: Vec<ScheduledFault>,
     /// What the run's requests are made from. A new one if nothing is said; it is printed.
     #[arg(long)]
     pub(super) seed: Option<u64>,
@@ -198,7 +198,7 @@ pub(super) enum Store {
 /// How requests are carried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Door {
+pub(super) enum Api {
     /// One stream for each connection, whose frames carry many requests.
     Session,
     /// One gRPC call for each request.

@@ -40,14 +40,14 @@ pub(super) enum Fault {
 
 /// A fault, and when it strikes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Blow {
+pub(super) struct ScheduledFault {
     /// What.
     pub(super) fault: Fault,
     /// When, after the beginning.
     pub(super) at: Duration,
 }
 
-impl FromStr for Blow {
+impl FromStr for ScheduledFault {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -69,7 +69,7 @@ impl FromStr for Blow {
 
 /// A fault that struck, with the proof.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Struck {
+pub(super) struct InjectedFault {
     /// What.
     pub(super) fault: Fault,
     /// When, in milliseconds after the beginning.
@@ -99,7 +99,7 @@ pub(super) async fn strike(
     cluster: Option<&Cluster>,
     (load, seen): (&SharedLoad, &RefCell<Seen>),
     (over, asked): (&Notify, &Notify),
-) -> anyhow::Result<Vec<Struck>> {
+) -> anyhow::Result<Vec<InjectedFault>> {
     let Some(cluster) = cluster else { return Ok(Vec::new()) };
     let clock = load.borrow().clock;
     let mut rng = StdRng::seed_from_u64(plan.seed);
@@ -130,7 +130,8 @@ pub(super) async fn strike(
                 seen.borrow_mut().blows.push((clock.now_ms(), format!("kill {role}")));
             }
         }
-        let mut blow = Struck { fault, at_ms: clock.now_ms(), healed_ms: 0, victims: killed };
+        let mut blow =
+            InjectedFault { fault, at_ms: clock.now_ms(), healed_ms: 0, victims: killed };
         tokio::time::sleep(DEAD_FOR).await;
         for role in &roles {
             let pid = cluster.start(*role)?;
@@ -148,8 +149,8 @@ pub(super) async fn strike(
 }
 
 /// Waits for a blow's time; for ever, where none is left.
-async fn due(blow: Option<Blow>, clock: Clock) -> Fault {
-    let Some(Blow { fault, at }) = blow else { return std::future::pending().await };
+async fn due(blow: Option<ScheduledFault>, clock: Clock) -> Fault {
+    let Some(ScheduledFault { fault, at }) = blow else { return std::future::pending().await };
     clock.sleep_until(u64::try_from(at.as_nanos()).unwrap_or(u64::MAX)).await;
     fault
 }
@@ -175,10 +176,10 @@ mod tests {
 
     #[test]
     fn faults_are_read_as_written() {
-        let blow: Blow = "leader-kill@10s".parse().unwrap();
-        assert_eq!(blow, Blow { fault: Fault::LeaderKill, at: Duration::from_secs(10) });
+        let blow: ScheduledFault = "leader-kill@10s".parse().unwrap();
+        assert_eq!(blow, ScheduledFault { fault: Fault::LeaderKill, at: Duration::from_secs(10) });
         for wrong in ["leader-kill", "@10s", "leader-kill@", "leader-killed@1s", "all-kill@10"] {
-            assert!(wrong.parse::<Blow>().is_err(), "{wrong}");
+            assert!(wrong.parse::<ScheduledFault>().is_err(), "{wrong}");
         }
     }
 }

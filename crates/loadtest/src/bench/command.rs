@@ -10,8 +10,8 @@ use super::files::Files;
 use super::plan::Plan;
 use super::run::Stage;
 use super::summary::Summary;
-use app::{Invocation, block_on};
 use app::exit;
+use app::{Invocation, block_on};
 
 /// Exit code of a run that was interrupted, as shells give it.
 const INTERRUPTED: u8 = 130;

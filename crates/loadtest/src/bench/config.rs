@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::args::{Door, KeyOrder, Store, Workload};
+use super::args::{Api, KeyOrder, Store, Workload};
 use super::chaos::Fault;
 use super::plan::{Plan, Target, Until};
 
@@ -22,7 +22,7 @@ struct Config<'a> {
     count: Option<u64>,
     rate: Option<u64>,
     accounts: u32,
-    door: Door,
+    door: Api,
     connections: usize,
     inflight: usize,
     batch: usize,

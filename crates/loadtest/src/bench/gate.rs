@@ -21,19 +21,19 @@ const TENANT: HeaderName = HeaderName::from_static("paycore-tenant");
 
 /// A gateway's gRPC door. Clones are the same.
 #[derive(Clone)]
-pub(super) struct Gate {
+pub(super) struct GatewayAddress {
     address: String,
     tls: Option<(TlsConnector, ServerName<'static>)>,
     shown: HeaderMap,
 }
 
-impl fmt::Debug for Gate {
+impl fmt::Debug for GatewayAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Gate").field("address", &self.address).finish_non_exhaustive()
     }
 }
 
-impl Gate {
+impl GatewayAddress {
     /// A door without TLS at `host:port`, where nothing has to be shown.
     pub(super) fn plain(address: &str) -> Self {
         Self { address: address.to_owned(), tls: None, shown: HeaderMap::new() }
@@ -135,29 +135,29 @@ mod tests {
         for (endpoint, address) in
             [("http://10.0.0.1:7100/", "10.0.0.1:7100"), ("http://[::1]:7100", "[::1]:7100")]
         {
-            let gate = Gate::of(&settings(endpoint)).unwrap();
+            let gate = GatewayAddress::of(&settings(endpoint)).unwrap();
             assert_eq!((gate.address(), gate.scheme()), (address, "http"));
             assert!(gate.shown().is_empty() && gate.tls().is_none());
         }
         let mut with_key = settings("http://127.0.0.1:7100");
         (with_key.api_key, with_key.tenant) = (Some(Secret::from("pk_secret")), Some(7));
-        let gate = Gate::of(&with_key).unwrap();
+        let gate = GatewayAddress::of(&with_key).unwrap();
         assert_eq!(gate.shown()["authorization"], "Bearer pk_secret");
         assert_eq!(gate.shown()["paycore-tenant"], "7");
         assert!(!format!("{gate:?} {:?}", gate.shown()).contains("secret"));
         with_key.api_key = Some(Secret::from("pk_\n"));
-        assert!(Gate::of(&with_key).is_err());
+        assert!(GatewayAddress::of(&with_key).is_err());
     }
 
     #[test]
     fn tls_needs_an_authority_that_can_be_read() {
         let mut secure = settings("https://127.0.0.1:7100");
-        assert!(Gate::of(&secure).is_err());
+        assert!(GatewayAddress::of(&secure).is_err());
         let home = tempfile::tempdir().unwrap();
         secure.ca = Some(home.path().join("ca.pem"));
-        assert!(Gate::of(&secure).is_err(), "it is not there");
+        assert!(GatewayAddress::of(&secure).is_err(), "it is not there");
         std::fs::write(home.path().join("ca.pem"), "nothing").unwrap();
-        let why = Gate::of(&secure).unwrap_err().to_string();
+        let why = GatewayAddress::of(&secure).unwrap_err().to_string();
         assert!(why.contains("holds no certificate"), "{why}");
     }
 }

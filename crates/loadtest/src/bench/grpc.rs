@@ -17,7 +17,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tonic::Status;
 
-use super::gate::Gate;
+use super::gate::GatewayAddress;
 
 /// How long a connection may take to be made: on loopback and in one data centre, far too long.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -78,7 +78,7 @@ pub(super) struct MethodHead {
 
 impl MethodHead {
     /// The head of a method, such as `/paycore.v1.Payments/Transfer`, at a door.
-    pub(super) fn new(gate: &Gate, path: &str) -> anyhow::Result<Self> {
+    pub(super) fn new(gate: &GatewayAddress, path: &str) -> anyhow::Result<Self> {
         let (scheme, address) = (gate.scheme(), gate.address());
         let uri = Uri::builder().scheme(scheme).authority(address).path_and_query(path).build()?;
         let mut head = Request::new(());
@@ -93,7 +93,7 @@ impl MethodHead {
 
 impl Channel {
     /// Connects to a door. Must be called within a `LocalSet`: the connection's task stays on this thread.
-    pub(super) async fn connect(gate: &Gate) -> anyhow::Result<Self> {
+    pub(super) async fn connect(gate: &GatewayAddress) -> anyhow::Result<Self> {
         // On the heap: a TLS handshake is large, and everything that makes a call would grow by it.
         let connecting = Box::pin(async {
             let tcp = TcpStream::connect(gate.address()).await?;

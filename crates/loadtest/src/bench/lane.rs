@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::Mutex;
 
-use super::gate::Gate;
+use super::gate::GatewayAddress;
 use super::grpc::{CallError, Channel, MethodHead};
 
 /// How long a call may go unanswered before its connection counts as dead: the gateway answers everything within its
@@ -19,13 +19,13 @@ pub(super) const RECONNECT_AFTER: Duration = Duration::from_millis(50);
 /// A connection for single calls, shared by its callers.
 #[derive(Debug)]
 pub(super) struct Lane {
-    gate: Gate,
+    gate: GatewayAddress,
     channel: Mutex<Option<Rc<Channel>>>,
 }
 
 impl Lane {
     /// A connection to a door, made when it is first used.
-    pub(super) fn to(gate: &Gate) -> Rc<Self> {
+    pub(super) fn to(gate: &GatewayAddress) -> Rc<Self> {
         Rc::new(Self { gate: gate.clone(), channel: Mutex::new(None) })
     }
 

@@ -7,8 +7,8 @@ use super::load::Load;
 use super::summary::Latency;
 use super::tally::{Second, per_second};
 use super::watch::{Leader, Seen, ms};
-use app::output::money;
 use crate::verify::Check;
+use app::output::money;
 
 /// Seconds that a curve shows.
 const CURVE: usize = 30;

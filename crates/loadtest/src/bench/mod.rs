@@ -67,11 +67,11 @@ mod unary;
 mod watch;
 
 pub use args::{Args, Workload};
-pub use command::{run};
-pub(crate) use files::{Files};
-pub(crate) use intents::{Intents};
+pub use command::run;
+pub(crate) use files::Files;
+pub(crate) use intents::Intents;
 pub use process::{PARENT, follow_parent};
-pub(crate) use record::{RunRecord};
-pub(crate) use rush::{Claim};
+pub(crate) use record::RunRecord;
+pub(crate) use rush::Claim;
 #[cfg(test)]
-pub(crate) use rush::{Rush};
+pub(crate) use rush::Rush;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use super::args::{Args, Door, KeyOrder, Store, Workload};
-use super::chaos::{Blow, Fault};
+use super::args::{Api, Args, KeyOrder, Store, Workload};
+use super::chaos::{Fault, ScheduledFault};
 use super::flow::{Flow, wallet};
-use super::gate::Gate;
+use super::gate::GatewayAddress;
 use super::history::CALLS_MAX;
 use super::rhythm::Rhythm;
 use super::rush::{self, Rush};
@@ -59,13 +59,13 @@ pub(super) struct Plan {
     /// How many things fall due at once beside it, if any do.
     pub(super) due: Option<u32>,
     /// How requests are carried.
-    pub(super) door: Door,
+    pub(super) door: Api,
     /// What keys look like.
     pub(super) keys: KeyOrder,
     /// Whether every frame asks to be traced.
     pub(super) is_traced: bool,
     /// What goes wrong, in the order of time.
-    pub(super) chaos: Vec<Blow>,
+    pub(super) chaos: Vec<ScheduledFault>,
     /// What requests are made from.
     pub(super) seed: u64,
     /// How many calls may become a history; of more, only what the verdict needs is kept.
@@ -87,7 +87,7 @@ pub(super) enum Target {
     /// A cluster that is there.
     Cluster {
         /// One of its gateways.
-        gate: Gate,
+        gate: GatewayAddress,
         /// Whether nobody else moves money there while the run goes on.
         is_alone: bool,
     },
@@ -111,14 +111,14 @@ impl Plan {
         let flow = flow(args)?;
         let is_flow = flow.is_some() || args.workload == Workload::Wallet;
         let single = args.workload == Workload::TransferSingle || is_flow;
-        let door = args.door.unwrap_or(if single { Door::Unary } else { Door::Session });
-        let one_each = single || door != Door::Session;
+        let door = args.door.unwrap_or(if single { Api::Unary } else { Api::Session });
+        let one_each = single || door != Api::Session;
         if one_each && args.batch.is_some_and(|batch| batch != 1) {
             return Err(exit::Failure::usage(
                 "single requests are not sent in batches: leave --batch out",
             ));
         }
-        if door == Door::Http && (args.inflight != 1 || args.cluster.is_some()) {
+        if door == Api::Http && (args.inflight != 1 || args.cluster.is_some()) {
             return Err(exit::Failure::usage(
                 "--door http is for a cluster that the run starts, and its connections carry one call at a time",
             ));
@@ -142,7 +142,7 @@ impl Plan {
             let midnight = *rate.get_or_insert(FESTIVAL_RATE);
             if chaos.is_empty() && args.cluster.is_none() {
                 let at = Rhythm::festival(midnight, length).worst_moment();
-                chaos.push(Blow { fault: Fault::LeaderKill, at });
+                chaos.push(ScheduledFault { fault: Fault::LeaderKill, at });
             }
         }
         let late = |length| chaos.iter().any(|blow| blow.at >= length);
@@ -252,7 +252,7 @@ fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
         | Workload::SpringFestival
         | Workload::Midnight => return Ok(None),
     };
-    if args.cluster.is_some() || args.door.is_some_and(|door| door != Door::Unary) {
+    if args.cluster.is_some() || args.door.is_some_and(|door| door != Api::Unary) {
         return Err(exit::Failure::usage(
             "checkout, offer, repayment and wallet are for a cluster that the run starts, and know no other door than unary",
         ));
@@ -270,11 +270,11 @@ const fn is_rush(args: &Args) -> bool {
 }
 
 /// There must be more accounts than claim one envelope, so that nobody claims it twice or claims what he sent.
-fn rush(args: &Args, door: Door) -> Result<Option<Rush>, exit::Failure> {
+fn rush(args: &Args, door: Api) -> Result<Option<Rush>, exit::Failure> {
     if !is_rush(args) {
         return Ok(None);
     }
-    if door != Door::Session || args.cross.is_some() {
+    if door != Api::Session || args.cross.is_some() {
         return Err(exit::Failure::usage(
             "red envelopes know neither --cross nor other doors than a session",
         ));
@@ -296,8 +296,8 @@ fn rush(args: &Args, door: Door) -> Result<Option<Rush>, exit::Failure> {
     Ok(Some(rush))
 }
 
-fn is_traced(args: &Args, door: Door) -> Result<bool, exit::Failure> {
-    if args.trace && door != Door::Session {
+fn is_traced(args: &Args, door: Api) -> Result<bool, exit::Failure> {
+    if args.trace && door != Api::Session {
         let hint = "single calls are traced by the gateway's `trace.sample_ratio`";
         return Err(exit::Failure::usage("--trace names the frames of a session").with_hint(hint));
     }
@@ -340,6 +340,7 @@ fn target(args: &Args, settings: &Client) -> Result<Target, exit::Failure> {
         let nodes = args.spawn.unwrap_or(3);
         return Ok(Target::Spawn { nodes, store: args.store, bank_errors });
     }
-    let gate = Gate::of(settings).map_err(|why| exit::Failure::config(format!("{why:#}")))?;
+    let gate =
+        GatewayAddress::of(settings).map_err(|why| exit::Failure::config(format!("{why:#}")))?;
     Ok(Target::Cluster { gate, is_alone: args.alone })
 }

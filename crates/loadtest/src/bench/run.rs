@@ -14,7 +14,7 @@ use hdrhistogram::serialization::interval_log::IntervalLogWriterBuilder;
 use tokio::sync::Notify;
 
 use super::accounts;
-use super::args::{Door, flag};
+use super::args::{Api, flag};
 use super::baseline::Baseline;
 use super::books;
 use super::chaos;
@@ -26,7 +26,7 @@ use super::events;
 use super::files::Files;
 use super::flow::Customer;
 use super::flow::wallet::{Holder, Wallets};
-use super::gate::Gate;
+use super::gate::GatewayAddress;
 use super::grpc::MethodHead;
 use super::history::Calls;
 use super::http::HttpCaller;
@@ -42,7 +42,7 @@ use super::plan::{Plan, Target};
 use super::process::Usage;
 use super::replicas;
 use super::rush::{Envelopes, Rush, Sender, Viewer};
-use super::session::{self, Manner};
+use super::session::{self, SendMode};
 use super::stages;
 use super::statements::Reader;
 use super::status;
@@ -52,9 +52,9 @@ use super::tally::Tally;
 use super::trial::Before;
 use super::unary::{self, GrpcCaller};
 use super::watch::{self, Seen};
+use crate::verify::Check;
 use app::exit::Failure;
 use app::output::Screen;
-use crate::verify::Check;
 
 /// Those who look at envelopes over one connection.
 const VIEWERS: usize = 16;
@@ -147,7 +147,7 @@ impl Stage<'_> {
     }
 
     /// A cluster to run against.
-    async fn target(&self) -> anyhow::Result<(Option<Cluster>, Gate)> {
+    async fn target(&self) -> anyhow::Result<(Option<Cluster>, GatewayAddress)> {
         let shards = self.plan.shards;
         let layout = match &self.plan.target {
             Target::Cluster { gate, .. } => return Ok((None, gate.clone())),
@@ -163,12 +163,12 @@ impl Stage<'_> {
         let cluster = Cluster::lay_out(self.program, self.files.dir(), layout)?;
         cluster.start_all()?;
         cluster.ready().await?;
-        let gate = Gate::plain(cluster.gateway());
+        let gate = GatewayAddress::plain(cluster.gateway());
         Ok((Some(cluster), gate))
     }
 
     /// What has to be known before the run to judge it afterwards.
-    async fn scene<'g>(&self, gate: &'g Gate) -> anyhow::Result<Scene<'g>> {
+    async fn scene<'g>(&self, gate: &'g GatewayAddress) -> anyhow::Result<Scene<'g>> {
         let (reader, shards) = (Reader::to(gate)?, self.plan.shards);
         let mut gap = Some(0);
         let before = match &self.plan.target {
@@ -211,7 +211,7 @@ impl Stage<'_> {
     async fn perform(
         &self,
         cluster: Option<&Cluster>,
-        gate: &Gate,
+        gate: &GatewayAddress,
         midnight: Option<&Midnight>,
     ) -> anyhow::Result<Performance> {
         let intents = self.intents()?;
@@ -286,7 +286,7 @@ impl Stage<'_> {
     /// Opens the accounts, and binds cards to them where customers are to use some.
     async fn open_accounts(
         &self,
-        gate: &Gate,
+        gate: &GatewayAddress,
         cluster: Option<&Cluster>,
         intents: Intents,
     ) -> anyhow::Result<Option<Rc<Wallets>>> {
@@ -308,7 +308,7 @@ impl Stage<'_> {
     fn workers(
         &self,
         load: &SharedLoad,
-        gate: &Gate,
+        gate: &GatewayAddress,
         (cluster, wallets): (Option<&Cluster>, Option<&Rc<Wallets>>),
     ) -> anyhow::Result<Vec<Worker>> {
         let mut workers: Vec<Worker> = Vec::new();
@@ -322,23 +322,23 @@ impl Stage<'_> {
         }
         for _ in 0..self.plan.connections {
             match self.plan.door {
-                Door::Session => {
-                    let manner = Manner {
+                Api::Session => {
+                    let send_mode = SendMode {
                         gate: gate.clone(),
                         batch: self.plan.batch,
                         inflight: self.plan.inflight,
                         is_traced: self.plan.is_traced,
                     };
-                    workers.push(Box::pin(session::run(Rc::clone(load), manner)));
+                    workers.push(Box::pin(session::run(Rc::clone(load), send_mode)));
                 }
-                Door::Unary => {
+                Api::Unary => {
                     let lane = Lane::to(gate);
                     for _ in 0..self.plan.inflight {
                         let caller = GrpcCaller::on(&lane, &method);
                         workers.push(Box::pin(unary::run(Rc::clone(load), caller)));
                     }
                 }
-                Door::Http => {
+                Api::Http => {
                     let address = cluster.context("a cluster of the run's own")?.http();
                     let caller = HttpCaller::to(address.into());
                     workers.push(Box::pin(unary::run(Rc::clone(load), caller)));
@@ -367,7 +367,7 @@ impl Stage<'_> {
     fn others_in_rush(
         &self,
         load: &SharedLoad,
-        gate: &Gate,
+        gate: &GatewayAddress,
         sender: Sender,
         rush: Rush,
     ) -> anyhow::Result<Vec<Worker>> {
@@ -399,14 +399,14 @@ type Worker = std::pin::Pin<Box<dyn Future<Output = ()>>>;
 struct Performance {
     load: Load,
     seen: Seen,
-    struck: Vec<chaos::Struck>,
+    struck: Vec<chaos::InjectedFault>,
     cost: Cost,
     wallets: Option<Rc<Wallets>>,
 }
 
 /// A run's cluster as it was found.
 struct Scene<'g> {
-    gate: &'g Gate,
+    gate: &'g GatewayAddress,
     reader: Reader,
     /// What the shards' own accounts had, if the run has them for itself.
     before: Option<Before>,

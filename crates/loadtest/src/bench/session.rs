@@ -10,7 +10,7 @@ use h2::SendStream;
 use prost::Message;
 
 use super::answers::{FrameAnswer, Heard};
-use super::gate::Gate;
+use super::gate::GatewayAddress;
 use super::grpc::{Answers, CallError, Channel, MethodHead, put_message};
 use super::lane::{ANSWER_TIMEOUT, RECONNECT_AFTER};
 use super::load::{Item, SharedLoad, Turn};
@@ -26,9 +26,9 @@ const ANSWER_TIMEOUT_NS: u64 = ANSWER_TIMEOUT.as_secs() * 1_000_000_000;
 
 /// How one connection sends.
 #[derive(Clone, Debug)]
-pub(super) struct Manner {
+pub(super) struct SendMode {
     /// The gateway.
-    pub(super) gate: Gate,
+    pub(super) gate: GatewayAddress,
     /// Requests in one frame at the most.
     pub(super) batch: usize,
     /// Frames open at a time.
@@ -38,9 +38,9 @@ pub(super) struct Manner {
 }
 
 /// Sends until there is nothing to send any more.
-pub(super) async fn run(load: SharedLoad, manner: Manner) {
+pub(super) async fn run(load: SharedLoad, send_mode: SendMode) {
     loop {
-        if let Ok(mut session) = Session::open(&load, &manner).await {
+        if let Ok(mut session) = Session::open(&load, &send_mode).await {
             let end = session.drive().await;
             session.hand_back();
             if matches!(end, Ok(End::Over)) {
@@ -70,7 +70,7 @@ enum End {
 
 struct Session<'a> {
     load: &'a SharedLoad,
-    manner: &'a Manner,
+    send_mode: &'a SendMode,
     send: SendStream<bytes::Bytes>,
     answers: Answers,
     template: Template,
@@ -82,12 +82,12 @@ struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    async fn open(load: &'a SharedLoad, manner: &'a Manner) -> anyhow::Result<Self> {
-        let channel = Channel::connect(&manner.gate).await?;
-        let (send, answers) = channel.stream(&MethodHead::new(&manner.gate, PATH)?).await?;
+    async fn open(load: &'a SharedLoad, send_mode: &'a SendMode) -> anyhow::Result<Self> {
+        let channel = Channel::connect(&send_mode.gate).await?;
+        let (send, answers) = channel.stream(&MethodHead::new(&send_mode.gate, PATH)?).await?;
         Ok(Self {
             load,
-            manner,
+            send_mode,
             send,
             answers,
             template: Template::framed(),
@@ -133,17 +133,17 @@ impl<'a> Session<'a> {
     fn fill(&mut self) -> Result<Turn, CallError> {
         let mut bytes = Vec::new();
         let mut turn = Turn::Send;
-        while self.open.len() < self.manner.inflight {
-            let mut items = Vec::with_capacity(self.manner.batch);
+        while self.open.len() < self.send_mode.inflight {
+            let mut items = Vec::with_capacity(self.send_mode.batch);
             let mut load = self.load.borrow_mut();
-            turn = load.take(self.manner.batch, &mut items);
+            turn = load.take(self.send_mode.batch, &mut items);
             if turn != Turn::Send {
                 break;
             }
             let id = self.next_id;
             self.next_id = id.saturating_add(1);
             bytes.reserve(items.len().saturating_mul(MESSAGE_BYTES));
-            let trace = self.manner.is_traced.then(|| trace(load.intents.seed, &mut items));
+            let trace = self.send_mode.is_traced.then(|| trace(load.intents.seed, &mut items));
             put_message(&mut bytes, |to| {
                 prost::encoding::uint64::encode(1, &id, to);
                 if let Some(trace) = trace {

@@ -21,19 +21,19 @@ use wire::status::Said;
 
 use super::answers::read_transfer;
 use super::batches;
-use super::gate::Gate;
+use super::gate::GatewayAddress;
 use super::grpc::{CallError, MethodHead, encoded};
 use super::history::Books;
 use super::intents::{Intents, OPENING};
 use super::lane::{Lane, RECONNECT_AFTER};
 use super::load::LIVENESS;
 use super::trial::{self, Before};
-use app::exit::Failure;
-use app::output::Screen;
 use crate::verify::{
     Balances, Chain, Check, Kept, Line, Once, Requests, StatementWriter, TransferIndex,
     TransferNumber, Verdict, report_shared,
 };
+use app::exit::Failure;
+use app::output::Screen;
 
 /// Where envelopes are read.
 pub(super) const ENVELOPE_PATH: &str = "/paycore.v1.Envelopes/GetEnvelope";
@@ -395,7 +395,7 @@ pub(super) struct Reader {
 
 impl Reader {
     /// A reader at a door.
-    pub(super) fn to(gate: &Gate) -> anyhow::Result<Self> {
+    pub(super) fn to(gate: &GatewayAddress) -> anyhow::Result<Self> {
         Ok(Self {
             lanes: (0..CONNECTIONS).map(|_| Lane::to(gate)).collect(),
             next: Cell::new(0),

@@ -11,7 +11,7 @@ use wire::proto::cluster::{ReadReply, ReadRequest, ReplicaStatus, StatusQuestion
 use wire::proto::v1::GetAccountRequest;
 
 use super::cluster::Cluster;
-use super::gate::Gate;
+use super::gate::GatewayAddress;
 use super::grpc::{CallError, Channel, MethodHead, encoded};
 
 /// How long one question may take.
@@ -26,7 +26,7 @@ pub(super) async fn ask(
     address: &str,
     shards: &[u16],
 ) -> anyhow::Result<Vec<(u16, ReplicaStatus)>> {
-    let gate = Gate::plain(address);
+    let gate = GatewayAddress::plain(address);
     let method = MethodHead::new(&gate, "/paycore.cluster.v1.Shard/Read")?;
     let asking = async {
         let channel = Channel::connect(&gate).await?;
@@ -85,7 +85,7 @@ pub(super) fn lines_since(before: &Lines, now: &Lines) -> Option<u64> {
 
 /// Whether the gateway answers for the shards: it reads an account that nobody has.
 pub(super) async fn gateway_answers(address: &str) -> anyhow::Result<()> {
-    let gate = Gate::plain(address);
+    let gate = GatewayAddress::plain(address);
     let method = MethodHead::new(&gate, "/paycore.v1.Payments/GetAccount")?;
     let nobody = GetAccountRequest { name: format!("acc_{:032x}", 1), stale_ok: false };
     let asking = async {

@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::args::flag;
 use super::baseline::{Baseline, Comparison};
 use super::books::Conserved;
-use super::chaos::Struck;
+use super::chaos::InjectedFault;
 use super::plan::{Plan, Target, Until};
 use super::process::Usage;
 use super::rhythm::Part;
@@ -19,8 +19,8 @@ use super::stages::StageLatency;
 use super::steering::{self, Steered};
 use super::tally::{Slow, Tally, per_second};
 use super::watch::{Leader, Seen, ms};
-use app::output::{Paint, Show, money};
 use crate::verify::Verdict;
+use app::output::{Paint, Show, money};
 
 /// The form of the document.
 const SCHEMA: u32 = 1;
@@ -105,7 +105,7 @@ pub(super) struct Summary {
     checkpoints: Option<u64>,
     history_indexed: Option<u64>,
     leaders: Vec<Leader>,
-    faults: Vec<Struck>,
+    faults: Vec<InjectedFault>,
     /// The keys that a person pressed while it went on. `rate`, `planned_s` and the phases' rates are what was planned.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) steered: Vec<Steered>,
@@ -246,7 +246,7 @@ impl Summary {
     }
 
     /// The summary with what went wrong on purpose, and with the verdict.
-    pub(super) fn with(mut self, faults: Vec<Struck>, verdict: Verdict) -> Self {
+    pub(super) fn with(mut self, faults: Vec<InjectedFault>, verdict: Verdict) -> Self {
         self.latency_us_calm = (!faults.is_empty()).then_some(self.calm);
         self.faults = faults;
         self.verdict = verdict;

@@ -21,7 +21,7 @@ const SHORT_AMOUNT_END: u64 = 128;
 
 /// An encoded transfer, for one length of amount.
 #[derive(Clone, Debug)]
-struct Mould {
+struct EncodedTransfer {
     before_key: Vec<u8>,
     before_debit: Vec<u8>,
     before_credit: Vec<u8>,
@@ -30,7 +30,7 @@ struct Mould {
 
 /// An encoded claim.
 #[derive(Clone, Debug)]
-struct ClaimMould {
+struct EncodedClaim {
     before_key: Vec<u8>,
     before_envelope: Vec<u8>,
     before_receiver: Vec<u8>,
@@ -39,9 +39,9 @@ struct ClaimMould {
 /// Encodes transfers, and claims of envelopes.
 #[derive(Clone, Debug)]
 pub(super) struct Template {
-    short: Mould,
-    long: Mould,
-    claim: ClaimMould,
+    short: EncodedTransfer,
+    long: EncodedTransfer,
+    claim: EncodedClaim,
 }
 
 /// One transfer to be encoded.
@@ -90,8 +90,9 @@ impl Template {
         encode: impl Fn(v1::TransferRequest) -> Vec<u8>,
         encode_claim: impl Fn(v1::ClaimEnvelopeRequest) -> Vec<u8>,
     ) -> Self {
-        let (short, long) = (Mould::of(&encode, 1), Mould::of(&encode, SHORT_AMOUNT_END));
-        Self { short, long, claim: ClaimMould::of(encode_claim) }
+        let (short, long) =
+            (EncodedTransfer::of(&encode, 1), EncodedTransfer::of(&encode, SHORT_AMOUNT_END));
+        Self { short, long, claim: EncodedClaim::of(encode_claim) }
     }
 
     /// Appends a transfer.
@@ -126,7 +127,7 @@ fn put_digits(id: u128, to: &mut Vec<u8>) {
     to.extend_from_slice(&digits);
 }
 
-impl Mould {
+impl EncodedTransfer {
     /// Cuts an encoded model at the places where requests differ. The amount is the last of all.
     fn of(encode: impl Fn(v1::TransferRequest) -> Vec<u8>, amount: u64) -> Self {
         let (key, debit, credit) =
@@ -149,7 +150,7 @@ impl Mould {
     }
 }
 
-impl ClaimMould {
+impl EncodedClaim {
     /// Cuts an encoded model at the places where requests differ. The receiver is the last of all.
     fn of(encode: impl Fn(v1::ClaimEnvelopeRequest) -> Vec<u8>) -> Self {
         let (key, envelope, receiver) =

@@ -1,15 +1,15 @@
 //! The whole bench against a door of our own: what an honest ledger gets, and what each kind of lie gets.
 
-mod door;
+mod fake_gateway;
 
 use std::path::Path;
 
-use door::{Door as FakeDoor, Lie};
+use fake_gateway::{FakeGateway, Lie};
 use tokio::task::LocalSet;
 
-use super::args::{Door, KeyOrder, Workload};
+use super::args::{Api, KeyOrder, Workload};
 use super::files::Files;
-use super::gate::Gate;
+use super::gate::GatewayAddress;
 use super::plan::{Plan, Target, Until};
 use super::run::Stage;
 use super::summary::Summary;
@@ -19,7 +19,7 @@ fn plan(address: &str) -> Plan {
     Plan {
         due: None,
         workload: Workload::TransferUniform,
-        target: Target::Cluster { gate: Gate::plain(address), is_alone: true },
+        target: Target::Cluster { gate: GatewayAddress::plain(address), is_alone: true },
         shards: 1,
         until: Until::Count(5_000),
         accounts: 50,
@@ -32,7 +32,7 @@ fn plan(address: &str) -> Plan {
         cross: None,
         rush: None,
         flow: None,
-        door: Door::Session,
+        door: Api::Session,
         keys: KeyOrder::Ordered,
         is_traced: false,
         chaos: Vec::new(),
@@ -48,7 +48,7 @@ fn run(
 ) -> (Summary, serde_json::Value, tempfile::TempDir) {
     let dir = tempfile::tempdir().unwrap();
     let files = Files::create(Some(dir.path()), "test").unwrap();
-    let door = FakeDoor::open(lie);
+    let door = FakeGateway::open(lie);
     let mut plan = plan(door.address());
     change(&mut plan);
     let streams = Streams { out_is_tty: false, err_is_tty: false, no_color: true };
@@ -70,9 +70,9 @@ fn verdict_of(lie: Lie) -> serde_json::Value {
 #[test]
 fn an_honest_door_passes_by_every_way_in() {
     for (door, batch, keys, hot) in [
-        (Door::Session, 500, KeyOrder::Ordered, 0),
-        (Door::Session, 1, KeyOrder::Random, 80),
-        (Door::Unary, 1, KeyOrder::Ordered, 0),
+        (Api::Session, 500, KeyOrder::Ordered, 0),
+        (Api::Session, 1, KeyOrder::Random, 80),
+        (Api::Unary, 1, KeyOrder::Ordered, 0),
     ] {
         let (summary, json, dir) = run(Lie::None, |plan| {
             (plan.door, plan.batch, plan.keys, plan.hot) = (door, batch, keys, hot);
@@ -147,10 +147,10 @@ fn an_open_loop_keeps_its_rate() {
 
 #[test]
 fn failures_and_broken_connections_are_sent_again_until_known() {
-    for (door, broken) in [(Door::Session, "CONNECTION_LOST"), (Door::Unary, "FOREIGN_STATUS")] {
+    for (door, broken) in [(Api::Session, "CONNECTION_LOST"), (Api::Unary, "FOREIGN_STATUS")] {
         let (summary, json, _dir) = run(Lie::Flaky, |plan| {
             plan.door = door;
-            plan.batch = if door == Door::Unary { 1 } else { 100 };
+            plan.batch = if door == Api::Unary { 1 } else { 100 };
             plan.until = Until::Count(2_000);
             plan.inflight = 10;
         });

@@ -13,8 +13,8 @@ use super::load::{Clock, SharedLoad};
 use super::stages::{self, Histograms};
 use super::status;
 use super::tally::{Second, per_second};
-use app::output::Screen;
 use crate::verify::Check;
+use app::output::Screen;
 
 /// How often.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

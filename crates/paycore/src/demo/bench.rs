@@ -3,8 +3,8 @@
 use std::process::Command;
 
 use super::{ASK_EVERY, Args};
-use loadtest::bench::{PARENT, Workload};
 use app::exit::{Failure, INTERNAL};
+use loadtest::bench::{PARENT, Workload};
 
 /// Runs a bench that starts its own cluster. The demo's would only take processor and disk from it, and is not started.
 pub(super) fn alone(args: &Args, workload: Workload) -> Result<(), Failure> {

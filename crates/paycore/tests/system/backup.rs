@@ -9,12 +9,11 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use serde_json::Value;
 use crate::support::{BINARY, Cluster, until};
+use serde_json::Value;
 
 const SHARDS: u16 = 4;
 

@@ -7,7 +7,6 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 use std::path::Path;
 use std::process::Command;
 

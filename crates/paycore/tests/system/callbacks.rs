@@ -9,7 +9,6 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::process::{Command, Stdio};

@@ -8,7 +8,6 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -23,8 +22,8 @@ use jiff::{SignedDuration, Timestamp};
 use prost::Message as _;
 use serde_json::{Value, json};
 
-use crate::support::collector::Collector;
 use crate::support::bank::Bank;
+use crate::support::collector::Collector;
 use crate::support::sim::{BankSim, cluster_with_a_bank};
 use crate::support::{Cluster, free, get, post, until};
 

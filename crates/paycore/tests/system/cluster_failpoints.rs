@@ -10,7 +10,6 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 #[allow(dead_code, reason = "this test uses a part of it")]
 use crate::failpoints::bank;
 mod cases;
@@ -26,10 +25,10 @@ use consensus::failpoint::Operation as Step;
 use rustix::process::Signal;
 use serde_json::Value;
 
+use crate::support::{Cluster, PATIENCE, until};
 use bank::Bank;
 use cases::{Case, Deed, Victim};
 use load::Load;
-use crate::support::{Cluster, PATIENCE, until};
 
 /// Two, so that money crosses from one to the other.
 /// The meta group's number comes after theirs.

@@ -8,13 +8,12 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 use std::path::Path;
 use std::process::Command;
 
+use crate::support::{BINARY, Cluster, until};
 use jiff::{Timestamp, ToSpan};
 use serde_json::Value;
-use crate::support::{BINARY, Cluster, until};
 
 /// A cluster whose gateway asks for keys, and the operator's first one.
 struct Guarded {

@@ -11,7 +11,6 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;

@@ -10,7 +10,6 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 pub(crate) mod bank;
 mod plan;
 
@@ -22,9 +21,9 @@ use client::{Rejection, Request, Side, Time, TransferId};
 use consensus::failpoint::{Moment, Part, Step};
 use rustix::process::Signal;
 
+use crate::support::{Cluster, until};
 use bank::Bank;
 use plan::{Book, Line, Operation, Plan, Stage};
-use crate::support::{Cluster, until};
 
 /// With some more shards than nodes, there are always two whose leaders are different nodes.
 const SHARDS: u16 = 6;

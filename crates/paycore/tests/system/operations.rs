@@ -8,7 +8,6 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 mod load;
 mod rolling;
 mod steps;
@@ -21,8 +20,8 @@ use std::time::Instant;
 
 use serde_json::Value;
 
-use load::Load;
 use crate::support::{Cluster, until};
+use load::Load;
 
 const SHARDS: u16 = 4;
 

@@ -7,7 +7,6 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 use std::io::Write as _;
 use std::process::Stdio;
 

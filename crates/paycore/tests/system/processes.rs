@@ -8,7 +8,6 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 use std::io::{Read as _, Write as _};
 use std::net::{Shutdown, TcpStream};
 use std::os::unix::fs::FileExt;

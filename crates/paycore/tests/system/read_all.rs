@@ -8,12 +8,12 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use crate::support::{Cluster, until};
 use client::{
     Account, AccountId, AccountKind, Client, Currency, Error, Hold, Money, Piece, Request, Side,
     Summary,
@@ -21,7 +21,6 @@ use client::{
 use futures::TryStreamExt as _;
 use ledger::Shards;
 use serde_json::Value;
-use crate::support::{Cluster, until};
 
 const SHARDS: u16 = 4;
 

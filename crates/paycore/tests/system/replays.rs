@@ -11,7 +11,6 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 use std::time::{Duration, Instant};

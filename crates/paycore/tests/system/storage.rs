@@ -11,14 +11,13 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 mod damage;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use damage::{Damage, Dice, Struck, Which, checkpoints, copy, entries, flip, strike};
 use crate::support::{Cluster, until};
+use damage::{Damage, Dice, Struck, Which, checkpoints, copy, entries, flip, strike};
 
 /// Checkpoints and segments so small that a short load makes several of each.
 const SMALL: &str = "\n[store]\ncheckpoint_log_bytes = 65536\nlog_segment_bytes = 1048576\n";

@@ -7,7 +7,6 @@
     reason = "a test that cannot go on has failed"
 )]
 
-
 use std::collections::BTreeMap;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;

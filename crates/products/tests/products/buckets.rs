@@ -8,8 +8,8 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
 use crate::cluster::{Cluster, SHARDS, person};
+use crate::world::request;
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Buckets, Command, Currency, FreezeScope, OrderId,
     Outcome, Rejection, ScopedKey, TenantId, Unsettled,
@@ -18,7 +18,6 @@ use products::Rate;
 use products::merchant::{Action, Body, Terms};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use crate::world::request;
 
 const OPENING: u64 = 100_000;
 const PAID: u64 = 10_000;

@@ -8,7 +8,7 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
+use crate::world::{World, request};
 use ledger::{
     AccountId, AccountKind, Amount, Blocker, Books, Command, Currency, HoldId, OrderId, Outcome,
     Rejection, Shards,
@@ -17,7 +17,6 @@ use products::merchant::{Action, Body, PAY_MS, State, Terms};
 use products::{Business, Rate};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use crate::world::{World, request};
 
 /// Who pays, who is paid, and with whom merchants share.
 const CUSTOMERS: [u8; 2] = [0, 1];

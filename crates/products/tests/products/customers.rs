@@ -12,6 +12,7 @@ use crate::world;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::world::{World, request};
 use ledger::directory::{Name, Record};
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Books, Command, Currency, Decided, EventPlace,
@@ -27,7 +28,6 @@ use products::repayment::{self, Bank, Kind, ORDER_MAX_OTHER, ORDER_MAX_OWN, Stat
 use products::{Business, BusinessDate, Happened};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use crate::world::{World, request};
 
 const OPENING: u64 = 10_000_000;
 const MINUTE_MS: u64 = 60_000;

@@ -12,6 +12,7 @@ mod accounts;
 
 use std::collections::BTreeSet;
 
+use crate::world::{World, request};
 use ledger::{
     AccountId, AccountKind, Amount, Books, Command, Currency, Decided, Event, EventFilter, EventId,
     EventPlace, OrderId, Outcome, Rejection, Shards,
@@ -22,7 +23,6 @@ use products::endpoint::{
 use products::{Business, Happened, Rate, merchant};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use crate::world::{World, request};
 
 const SHOP: AccountId = person(0);
 const CUSTOMER: AccountId = person(1);

@@ -9,9 +9,9 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
 use std::collections::BTreeMap;
 
+use crate::world::{START, World, request};
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Blocker, Books, Command, Currency, EventPlace,
     FreezeScope, OrderId, Outcome, Rejection, Said, ScopedKey, Shards, Slot, Time,
@@ -21,7 +21,6 @@ use products::{Business, Happened};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
-use crate::world::{START, World, request};
 
 const SHARDS: u16 = 3;
 const PEOPLE: u8 = 9;

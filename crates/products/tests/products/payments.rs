@@ -8,8 +8,6 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
-
 use crate::cluster::{Cluster, PEOPLE, SHARDS, person};
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Command, Currency, EventPlace, FreezeScope, Limit,

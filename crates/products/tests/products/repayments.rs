@@ -8,7 +8,7 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
+use crate::world::{World, request};
 use ledger::{
     AccountId, AccountKind, Amount, Blocker, Books, Command, Currency, Decided, Limit, OrderId,
     Outcome, Rejection, Shards,
@@ -21,7 +21,6 @@ use products::repayment::{
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
-use crate::world::{World, request};
 
 const PEOPLE: u8 = 4;
 const OPENING: u64 = 100_000;

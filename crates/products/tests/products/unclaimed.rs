@@ -6,7 +6,6 @@
     reason = "a test that panics has said what it had to say"
 )]
 
-
 use crate::cluster::{Cluster, SHARDS, person};
 use ledger::unclaimed::Action;
 use ledger::{

@@ -15,6 +15,7 @@ use crate::world;
 use crate::cluster;
 
 use crate::cluster::Cluster;
+use crate::world::{World, request};
 use ledger::{
     AccountId, AccountKind, Amount, Books, Command, Currency, HoldId, OrderId, Outcome, Posted,
     Rejection, Shards, Time,
@@ -24,7 +25,6 @@ use products::customer::{self, Card, CardId, Count, Wanted};
 use products::envelope::{self, OPEN_MS, Share, Split};
 use products::repayment::{self, Bank, BankCard, Kind, State};
 use products::{Business, BusinessDate};
-use crate::world::{World, request};
 
 const BANK: u16 = 7;
 const WINDOW_MS: u32 = 60_000;

@@ -16,7 +16,7 @@ use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
 use super::metrics::Metrics;
-use super::pulse::Pulse;
+use super::pulse::LivenessProbe;
 
 /// Connections at once: a probe, a scraper and a person or two. More wait to be accepted.
 const CONNECTIONS_MAX: usize = 16;
@@ -40,7 +40,7 @@ const TEXT: &str = "text/plain; charset=utf-8";
 const EXPOSITION: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// Serves until it is dropped. Without a listener there is nothing to serve.
-pub(super) async fn serve(listener: Option<TcpListener>, metrics: Metrics, pulse: Pulse) {
+pub(super) async fn serve(listener: Option<TcpListener>, metrics: Metrics, pulse: LivenessProbe) {
     let listener = match listener.map(tokio::net::TcpListener::from_std) {
         None => return std::future::pending().await,
         Some(Ok(listener)) => listener,
@@ -69,7 +69,11 @@ pub(super) async fn serve(listener: Option<TcpListener>, metrics: Metrics, pulse
     }
 }
 
-async fn one(socket: TcpStream, metrics: Metrics, pulse: Pulse) -> Result<(), hyper::Error> {
+async fn one(
+    socket: TcpStream,
+    metrics: Metrics,
+    pulse: LivenessProbe,
+) -> Result<(), hyper::Error> {
     let service = service_fn(move |request: Request<Incoming>| {
         let (metrics, pulse) = (metrics.clone(), pulse.clone());
         async move {
@@ -90,7 +94,7 @@ async fn respond(
     method: &Method,
     path: &str,
     metrics: &Metrics,
-    pulse: &Pulse,
+    pulse: &LivenessProbe,
 ) -> Response<Full<Bytes>> {
     if !PATHS.contains(&path) {
         let all = PATHS.join("\n");

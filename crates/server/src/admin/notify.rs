@@ -8,7 +8,7 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
 
-use super::pulse::Pulse;
+use super::pulse::LivenessProbe;
 
 /// Whoever started the process, if it wants to be told how it goes.
 #[derive(Debug, Default)]
@@ -55,7 +55,7 @@ impl Supervisor {
     }
 
     /// Gives a sign of life three times per period, as long as the serving thread gives one.
-    pub(super) async fn watch(&self, pulse: &Pulse) {
+    pub(super) async fn watch(&self, pulse: &LivenessProbe) {
         let Some(period) = self.watchdog.filter(|period| !period.is_zero()) else {
             return std::future::pending().await;
         };

@@ -44,9 +44,9 @@ pub(crate) type Asked = mpsc::Receiver<oneshot::Sender<Sample>>;
 
 /// Asks the serving thread.
 #[derive(Clone, Debug)]
-pub(crate) struct Pulse(mpsc::Sender<oneshot::Sender<Sample>>);
+pub(crate) struct LivenessProbe(mpsc::Sender<oneshot::Sender<Sample>>);
 
-impl Pulse {
+impl LivenessProbe {
     /// A pulse, and what the serving thread is to listen to.
     pub(crate) fn new() -> (Self, Asked) {
         let (ask, asked) = mpsc::channel(QUESTIONS_MAX);
@@ -80,7 +80,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_thread_that_does_not_turn_gives_no_sign_of_life() {
-        let (pulse, asked) = Pulse::new();
+        let (pulse, asked) = LivenessProbe::new();
         assert!(pulse.ask().await.is_none(), "nobody answers");
         let sample = || Sample { ready: Ok(()), readings: vec![Reading::new("x", 1.0)] };
         let answering = tokio::spawn(answer(asked, sample));

@@ -1,4 +1,4 @@
-//! Callbacks: events on their way to endpoints.
+//! Webhooks: events on their way to endpoints.
 //!
 //! The shard's leader sends what its ledger wants to be sent, some events beside one another, and tells the ledger how each went. The ledger alone
 //! decides what is sent again, and when; nothing here is remembered.
@@ -13,8 +13,8 @@
 //!   "data": { "algorithm": "AEAD_AES_256_GCM", "nonce": …, "associated_data": …, "ciphertext": … } }
 //! ```
 
+mod encryption;
 mod http;
-mod seal;
 
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -27,8 +27,8 @@ use products::endpoint::{Action, Attempt, Body};
 use standardwebhooks::Webhook;
 use wire::convert::untimed_key;
 
+use self::encryption::encrypt;
 use self::http::{Answer, Http};
-use self::seal::seal;
 use app::exit::Failure;
 
 /// Events of one endpoint that are on their way at once.
@@ -114,7 +114,7 @@ fn written(event: CloudEvent, keys: &[EndpointKeys]) -> Option<Vec<u8>> {
     let data = serde_json::to_vec(&event.data).ok()?;
     let mut event = serde_json::to_value(event).ok()?;
     // Whoever has not asked for the new keys yet goes on to read it.
-    let sealed = seal(&keys.last()?.sealing, event.get("type")?.as_str()?, data)?;
+    let sealed = encrypt(&keys.last()?.sealing, event.get("type")?.as_str()?, data)?;
     event.as_object_mut()?.insert("data".to_owned(), sealed);
     serde_json::to_vec(&event).ok()
 }

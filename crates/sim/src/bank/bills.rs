@@ -2,9 +2,9 @@
 
 use ledger::Order;
 use products::BusinessDate;
+use products::ExternalResult;
 use products::customer::{self, Action, Bill, CardId};
 use runtime::simulated;
-use shard::Heard;
 
 use super::{ANSWER_MS, BY_ITSELF, Bank, UNTOLD};
 
@@ -37,7 +37,7 @@ impl Bank {
     }
 
     /// Runs a leader's errand for a customer: the bank is asked for his cards' bills, and sends most of them.
-    pub(crate) async fn send_bills(self, record: &Order) -> Vec<Heard> {
+    pub(crate) async fn send_bills(self, record: &Order) -> Vec<ExternalResult> {
         let mut heard = Vec::new();
         for (card, asked_at) in customer::bills(record) {
             let (pause, is_untold) = {
@@ -48,7 +48,7 @@ impl Bank {
             let name = format!("bill {} {} {}", record.id, card.id, asked_at.0);
             let action = Action::Owes(card.id, self.bill(&card.token)).encode();
             let key = wire::convert::key(&name).ok().filter(|_| !is_untold);
-            heard.extend(key.map(|key| Heard { action, key }));
+            heard.extend(key.map(|key| ExternalResult { action, key }));
         }
         heard
     }

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use storage::log::Options;
-use storage::log::sim_disk::Operation;
 use consensus::{OpenError, StopReason};
 use runtime::simulated;
+use storage::log::Options;
+use storage::log::sim_disk::Operation;
 use tokio::sync::OwnedMutexGuard;
 
 use super::Nemesis;

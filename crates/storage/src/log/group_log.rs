@@ -5,9 +5,9 @@ use std::{io, ops::Range, sync::Arc};
 use bytes::Bytes;
 
 use super::{
+    entry_cache::{Change, EntryCache, Held},
     error::Misuse,
     queue::{Done, Request},
-    shelf::{Change, Held, Shelf},
     writer::Log,
 };
 
@@ -20,12 +20,12 @@ use super::{
 pub struct GroupLog {
     log: Log,
     group: u32,
-    shelf: Arc<Shelf>,
+    entry_cache: Arc<EntryCache>,
 }
 
 impl GroupLog {
-    pub(crate) fn new(log: Log, group: u32, shelf: Arc<Shelf>) -> Self {
-        Self { log, group, shelf }
+    pub(crate) fn new(log: Log, group: u32, entry_cache: Arc<EntryCache>) -> Self {
+        Self { log, group, entry_cache }
     }
 
     /// The group's number.
@@ -67,7 +67,7 @@ impl GroupLog {
     /// Keeps what is committed, with the next request of any group. It needs no sync of its own:
     /// forgetting it is safe.
     pub fn save_committed(&self, committed: Bytes) {
-        let mut held = self.shelf.lock();
+        let mut held = self.entry_cache.lock();
         held.standing.committed = Some(committed.clone());
         self.log.shared.queue.put_committed(self.group, committed);
     }
@@ -75,32 +75,32 @@ impl GroupLog {
     /// The last vote that is durable.
     #[must_use]
     pub fn vote(&self) -> Option<Bytes> {
-        self.shelf.lock().standing.vote.clone()
+        self.entry_cache.lock().standing.vote.clone()
     }
 
     /// What was last kept as committed.
     #[must_use]
     pub fn committed(&self) -> Option<Bytes> {
-        self.shelf.lock().standing.committed.clone()
+        self.entry_cache.lock().standing.committed.clone()
     }
 
     /// The last purged index, and what was kept with it.
     #[must_use]
     pub fn purge_point(&self) -> Option<(u64, Bytes)> {
-        self.shelf.lock().standing.purge.clone()
+        self.entry_cache.lock().standing.purge.clone()
     }
 
     /// The first entry there is.
     #[must_use]
     pub fn first_index(&self) -> Option<u64> {
-        let held = self.shelf.lock();
+        let held = self.entry_cache.lock();
         (!held.standing.is_empty()).then_some(held.standing.first)
     }
 
     /// The last entry there is.
     #[must_use]
     pub fn last_index(&self) -> Option<u64> {
-        let held = self.shelf.lock();
+        let held = self.entry_cache.lock();
         held.standing.next.checked_sub(1).filter(|_| !held.standing.is_empty())
     }
 
@@ -111,26 +111,26 @@ impl GroupLog {
     /// What the disk says, or that a record is not what was written. Either stops the log.
     pub fn read(&self, range: Range<u64>, bytes_max: u64) -> io::Result<Vec<(u64, Bytes)>> {
         let shared = &self.log.shared;
-        let entries = shared.index.read(self.group, &self.shelf, range, bytes_max);
+        let entries = shared.index.read(self.group, &self.entry_cache, range, bytes_max);
         Ok(entries.inspect_err(|error| shared.failure.set(error.clone()))?)
     }
 
     /// The same from memory alone; `None` when the first of them would have to be read from disk.
     #[must_use]
     pub fn cached(&self, range: Range<u64>, bytes_max: u64) -> Option<Vec<(u64, Bytes)>> {
-        self.log.shared.index.cached(&self.shelf, range, bytes_max)
+        self.log.shared.index.cached(&self.entry_cache, range, bytes_max)
     }
 
     /// How many bytes of log lie behind the group's oldest entry: what it keeps from being removed.
     #[must_use]
     pub fn bytes_held(&self) -> u64 {
-        self.log.shared.index.bytes_held(&self.shelf)
+        self.log.shared.index.bytes_held(&self.entry_cache)
     }
 
-    /// Changes the shelf and queues the change under one lock, so that both happen in the same
+    /// Changes the entry cache and queues the change under one lock, so that both happen in the same
     /// order.
     fn ask(&self, done: Done, admit: impl FnOnce(&mut Held) -> Result<Option<Change>, Misuse>) {
-        let mut held = self.shelf.lock();
+        let mut held = self.entry_cache.lock();
         let asked = match admit(&mut held) {
             Ok(change) => self.log.shared.queue.push(Request::new(self.group, change, done)),
             Err(misuse) => Err((done, misuse)),

@@ -47,13 +47,13 @@ pub(crate) trait Housekeeping: Send {
 const FIRST_SEGMENT_BYTES: u64 = 4 << 20;
 
 /// The work itself.
-pub(crate) struct Workshop<D> {
+pub(crate) struct SegmentFactory<D> {
     pub(crate) disk: Arc<D>,
     /// The full length of a segment.
     pub(crate) segment_bytes: u64,
 }
 
-impl<D: Disk> Workshop<D> {
+impl<D: Disk> SegmentFactory<D> {
     /// Makes a segment of zeros, durable in bytes and name before anybody may use it.
     pub(crate) fn prepare(&self, number: u32) -> Result<Spare, LogError> {
         let file = NamedFile::create(&*self.disk, &segment_name(number))?;
@@ -75,15 +75,15 @@ impl<D: Disk> Workshop<D> {
 }
 
 /// Does the work on the spot.
-pub(crate) struct OnTheSpot<D> {
-    pub(crate) workshop: Workshop<D>,
+pub(crate) struct InlineHousekeeping<D> {
+    pub(crate) factory: SegmentFactory<D>,
     pub(crate) spare: Option<Spare>,
 }
 
-impl<D: Disk> Housekeeping for OnTheSpot<D> {
+impl<D: Disk> Housekeeping for InlineHousekeeping<D> {
     fn prepare(&mut self, number: u32) -> Result<(), LogError> {
         if self.spare.is_none() {
-            self.spare = Some(self.workshop.prepare(number)?);
+            self.spare = Some(self.factory.prepare(number)?);
         }
         Ok(())
     }
@@ -91,12 +91,12 @@ impl<D: Disk> Housekeeping for OnTheSpot<D> {
     fn spare(&mut self, number: u32) -> Result<Spare, LogError> {
         match self.spare.take().filter(|spare| spare.number == number) {
             Some(spare) => Ok(spare),
-            None => self.workshop.prepare(number),
+            None => self.factory.prepare(number),
         }
     }
 
     fn unlink(&mut self, number: u32) -> Result<(), LogError> {
-        self.workshop.unlink(number)
+        self.factory.unlink(number)
     }
 
     fn release(&mut self) -> Option<Spare> {
@@ -104,7 +104,7 @@ impl<D: Disk> Housekeeping for OnTheSpot<D> {
     }
 }
 
-enum Chore {
+enum Job {
     Prepare(u32),
     Unlink(u32),
     Forget(NamedFile, u64),
@@ -112,19 +112,19 @@ enum Chore {
 
 /// Lets a thread do the work. At most one segment is being made; removals wait in order, and are as
 /// many as there are segments.
-pub(crate) struct Helper {
+pub(crate) struct BackgroundHousekeeping {
     /// `None` only while the helper is being dropped.
-    chores: Option<mpsc::Sender<Chore>>,
+    chores: Option<mpsc::Sender<Job>>,
     made: mpsc::Receiver<Result<Spare, LogError>>,
     spare: Option<Spare>,
     is_asked: bool,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Helper {
+impl BackgroundHousekeeping {
     /// Starts the thread. What fails there is set as the log's failure at once.
     pub(crate) fn start<D: Disk>(
-        workshop: Workshop<D>,
+        factory: SegmentFactory<D>,
         spare: Option<Spare>,
         failure: Arc<Failure>,
     ) -> Self {
@@ -133,18 +133,17 @@ impl Helper {
         let work = move || {
             for chore in todo {
                 match chore {
-                    Chore::Prepare(number) => {
-                        let spare = workshop
-                            .prepare(number)
-                            .inspect_err(|error| failure.set(error.clone()));
+                    Job::Prepare(number) => {
+                        let spare =
+                            factory.prepare(number).inspect_err(|error| failure.set(error.clone()));
                         // Nobody listens when the log is closed meanwhile; the next start finds the
                         // segment.
                         let _ = report.send(spare);
                     }
-                    Chore::Forget(file, len) => file.forget(0, len),
-                    Chore::Unlink(number) => {
+                    Job::Forget(file, len) => file.forget(0, len),
+                    Job::Unlink(number) => {
                         if failure.get().is_none()
-                            && let Err(error) = workshop.unlink(number)
+                            && let Err(error) = factory.unlink(number)
                         {
                             failure.set(error);
                         }
@@ -157,16 +156,16 @@ impl Helper {
         Self { chores: Some(chores), made, spare, is_asked: false, thread: Some(thread) }
     }
 
-    fn ask(&self, number: u32, chore: Chore) -> Result<(), LogError> {
+    fn ask(&self, number: u32, chore: Job) -> Result<(), LogError> {
         let sent = self.chores.as_ref().and_then(|chores| chores.send(chore).ok());
         sent.ok_or_else(|| LogError::Died { file: segment_name(number), offset: 0 })
     }
 }
 
-impl Housekeeping for Helper {
+impl Housekeeping for BackgroundHousekeeping {
     fn prepare(&mut self, number: u32) -> Result<(), LogError> {
         if self.spare.is_none() && !self.is_asked {
-            self.ask(number, Chore::Prepare(number))?;
+            self.ask(number, Job::Prepare(number))?;
             self.is_asked = true;
         }
         Ok(())
@@ -184,12 +183,12 @@ impl Housekeeping for Helper {
     }
 
     fn unlink(&mut self, number: u32) -> Result<(), LogError> {
-        self.ask(number, Chore::Unlink(number))
+        self.ask(number, Job::Unlink(number))
     }
 
     fn forget(&mut self, file: NamedFile, len: u64) {
         // Only advice: a helper that has died is found out when it is asked for the next segment.
-        let _ = self.ask(0, Chore::Forget(file, len));
+        let _ = self.ask(0, Job::Forget(file, len));
     }
 
     fn release(&mut self) -> Option<Spare> {
@@ -197,7 +196,7 @@ impl Housekeeping for Helper {
     }
 }
 
-impl Drop for Helper {
+impl Drop for BackgroundHousekeeping {
     fn drop(&mut self) {
         self.chores = None;
         if let Some(thread) = self.thread.take() {

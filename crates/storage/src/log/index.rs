@@ -1,9 +1,9 @@
-//! What the one writer and the many readers share: the groups' shelves, and the segments' open
+//! What the one writer and the many readers share: the groups' entry caches, and the segments' open
 //! files.
 //!
-//! **Invariant:** while a shelf holds an entry, the segment in which it lies is open here: a purge
-//! takes the entry off its shelf before it is recorded, and the segment is closed after that. So
-//! whoever looks the file up under the shelf's lock finds it, and may go on reading when the file
+//! **Invariant:** while an entry cache holds an entry, the segment in which it lies is open here: a purge
+//! takes the entry off its entry cache before it is recorded, and the segment is closed after that. So
+//! whoever looks the file up under the entry cache's lock finds it, and may go on reading when the file
 //! has lost its name.
 
 use std::{
@@ -19,9 +19,9 @@ use bytes::Bytes;
 
 use super::{
     disk::NamedFile,
+    entry_cache::{EntryCache, Place, Plan},
     error::{Damage, LogError},
     format::{Kind, RECORD_LEN, Record},
-    shelf::{Place, Plan, Shelf},
 };
 
 /// A segment that readers may need.
@@ -34,17 +34,17 @@ pub(crate) struct OpenSegment {
 
 #[derive(Default)]
 pub(crate) struct Index {
-    shelves: Mutex<BTreeMap<u32, Arc<Shelf>>>,
+    entry_caches: Mutex<BTreeMap<u32, Arc<EntryCache>>>,
     segments: RwLock<BTreeMap<u32, OpenSegment>>,
     /// Where the stream ends, on the scale of [`OpenSegment::start`].
     end: AtomicU64,
 }
 
 impl Index {
-    /// A group's shelf, empty when the group is new.
-    pub(crate) fn shelf(&self, group: u32) -> Arc<Shelf> {
+    /// A group's entry cache, empty when the group is new.
+    pub(crate) fn entry_cache(&self, group: u32) -> Arc<EntryCache> {
         Arc::clone(
-            self.shelves
+            self.entry_caches
                 .lock()
                 .expect("nothing panics while it holds the shelves")
                 .entry(group)
@@ -52,15 +52,15 @@ impl Index {
         )
     }
 
-    pub(crate) fn put_shelf(&self, group: u32, shelf: Shelf) {
-        self.shelves
+    pub(crate) fn put_entry_cache(&self, group: u32, entry_cache: EntryCache) {
+        self.entry_caches
             .lock()
             .expect("nothing panics while it holds the shelves")
-            .insert(group, Arc::new(shelf));
+            .insert(group, Arc::new(entry_cache));
     }
 
     pub(crate) fn groups(&self) -> Vec<u32> {
-        self.shelves
+        self.entry_caches
             .lock()
             .expect("nothing panics while it holds the shelves")
             .keys()
@@ -103,8 +103,8 @@ impl Index {
 
     /// How many bytes of log lie between a group's oldest entry and the end of the stream: what the
     /// group keeps from being unlinked.
-    pub(crate) fn bytes_held(&self, shelf: &Shelf) -> u64 {
-        let held = shelf.lock();
+    pub(crate) fn bytes_held(&self, entry_cache: &EntryCache) -> u64 {
+        let held = entry_cache.lock();
         let from = held.oldest().and_then(|place| {
             let start = self.segment(place.segment)?.start;
             start.checked_add(place.offset.into())
@@ -116,11 +116,11 @@ impl Index {
     /// touches the disk.
     pub(crate) fn cached(
         &self,
-        shelf: &Shelf,
+        entry_cache: &EntryCache,
         range: Range<u64>,
         bytes_max: u64,
     ) -> Option<Vec<(u64, Bytes)>> {
-        let Plan { first, places, bodies } = shelf.lock().plan(range, bytes_max);
+        let Plan { first, places, bodies } = entry_cache.lock().plan(range, bytes_max);
         places.is_empty().then(|| (first..).zip(bodies).collect())
     }
 
@@ -129,11 +129,11 @@ impl Index {
     pub(crate) fn read(
         &self,
         group: u32,
-        shelf: &Shelf,
+        entry_cache: &EntryCache,
         range: Range<u64>,
         bytes_max: u64,
     ) -> Result<Vec<(u64, Bytes)>, LogError> {
-        let held = shelf.lock();
+        let held = entry_cache.lock();
         let Plan { first, places, bodies } = held.plan(range, bytes_max);
         let mut files: BTreeMap<u32, NamedFile> = BTreeMap::new();
         for place in &places {

@@ -53,7 +53,7 @@
 //! # Who does what
 //!
 //! ```text
-//! GroupLog ─▶ shelf (readable at once) ─▶ queue ─▶ writer: Wal::put … Wal::commit ─▶ Disk ─▶ done
+//! GroupLog ─▶ entry cache (readable at once) ─▶ queue ─▶ writer: Wal::put … Wal::commit ─▶ Disk ─▶ done
 //!     ▲                                                        │
 //!     └─ read: bodies in memory, else places on disk ◀─ index ─┘    helper: prepares, unlinks
 //! ```
@@ -63,6 +63,7 @@
 //! [`RealDisk`] and [`sim_disk::SimDisk`] are the disks.
 
 mod disk;
+mod entry_cache;
 mod error;
 mod failure;
 mod format;
@@ -76,7 +77,6 @@ mod recovery;
 mod replay;
 mod scrub;
 mod segment;
-mod shelf;
 pub mod sim_disk;
 mod standing;
 mod wal;
@@ -86,6 +86,7 @@ mod writer;
 mod tests;
 
 pub use disk::{Disk, DiskFile};
+pub use entry_cache::REQUEST_BYTES_MAX;
 pub use error::{ADVICE_NEW_ID, Action, Damage, LogError, Misuse};
 pub use failure::Watcher;
 pub use format::DiskId;
@@ -94,7 +95,6 @@ pub use inspect::{Finding, inspect};
 pub use queue::Done;
 pub use real_disk::RealDisk;
 pub use recovery::{Cut, Recovered};
-pub use shelf::REQUEST_BYTES_MAX;
 pub use sim_disk::SimDisk;
 pub use wal::{Counts, Options, Wal};
 pub use writer::{InlineWriter, Log, LogWriter, WriterOptions};

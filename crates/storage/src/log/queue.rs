@@ -1,7 +1,7 @@
 //! Requests on their way from the groups to the writer.
 //!
-//! **Invariant:** the bound is soft. A request that has changed its shelf is always taken, for a
-//! shelf that shows an entry which nobody will write would be a lie; whoever can wait asks for room
+//! **Invariant:** the bound is soft. A request that has changed its entry cache is always taken, for a
+//! entry cache that shows an entry which nobody will write would be a lie; whoever can wait asks for room
 //! first.
 
 use std::{
@@ -12,7 +12,7 @@ use std::{
 
 use bytes::Bytes;
 
-use super::{error::Misuse, shelf::Change};
+use super::{entry_cache::Change, error::Misuse};
 
 /// Called on the writer's thread when what was asked for is durable, or has failed. It must be
 /// short: all groups wait for it.

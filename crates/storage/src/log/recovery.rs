@@ -14,16 +14,16 @@ use std::collections::BTreeMap;
 
 use super::{
     disk::{Disk, NamedFile, refused, sync_dir, unlink},
+    entry_cache::EntryCache,
     error::{Action, Damage, LogError},
     format::{
         DiskId, Front, HEAD_LEN, Head, IDENTITY, decode_identity, encode_identity, salt,
         segment_name, segment_number,
     },
-    housekeeping::Workshop,
+    housekeeping::SegmentFactory,
     index::Index,
     replay::{End, Fresh, InLog, Replay, Revived},
     segment::{Retained, written},
-    shelf::Shelf,
     standing::Standing,
     wal::Active,
 };
@@ -75,10 +75,10 @@ pub(crate) struct Restored {
 
 /// Opens or makes the log.
 pub(crate) fn restore<D: Disk>(
-    workshop: &Workshop<D>,
-    birth_id: DiskId,
+    factory: &SegmentFactory<D>,
+    new_id: DiskId,
 ) -> Result<Restored, LogError> {
-    let disk = &*workshop.disk;
+    let disk = &*factory.disk;
     let (identity, mut numbers) = survey(disk)?;
     let (disk_id, is_new) = match identity {
         Some(Front::Sound(_)) if numbers.is_empty() => {
@@ -89,7 +89,7 @@ pub(crate) fn restore<D: Disk>(
             return Err(LogError::Version { file: IDENTITY.to_owned(), offset: 8, found });
         }
         Some(Front::Bad | Front::Foreign) => {
-            if !is_unborn(disk, &numbers)? || numbers.is_empty() {
+            if !is_uninitialized(disk, &numbers)? || numbers.is_empty() {
                 return Err(LogError::Corrupt {
                     file: IDENTITY.to_owned(),
                     offset: 0,
@@ -97,16 +97,16 @@ pub(crate) fn restore<D: Disk>(
                 });
             }
             unlink(disk, IDENTITY)?;
-            (birth_id, true)
+            (new_id, true)
         }
-        None if is_unborn(disk, &numbers)? => (birth_id, true),
+        None if is_uninitialized(disk, &numbers)? => (new_id, true),
         None => {
             let oldest = numbers.first().copied().unwrap_or_default();
             return Err(LogError::MissingIdentity { file: segment_name(oldest), offset: 0 });
         }
     };
     if is_new {
-        give_birth(workshop, disk_id, !numbers.is_empty())?;
+        initialize(factory, disk_id, !numbers.is_empty())?;
         numbers = vec![1];
     }
     contiguous(&numbers)?;
@@ -142,7 +142,7 @@ fn survey<D: Disk>(disk: &D) -> Result<(Option<Front<DiskId>>, Vec<u32>), LogErr
 
 /// Whether the directory is empty, or holds what a birth that was cut short leaves: a first segment
 /// with no byte behind its head.
-fn is_unborn<D: Disk>(disk: &D, numbers: &[u32]) -> Result<bool, LogError> {
+fn is_uninitialized<D: Disk>(disk: &D, numbers: &[u32]) -> Result<bool, LogError> {
     let mut bytes = Vec::new();
     if let Some(oldest) = numbers.first() {
         NamedFile::open(disk, &segment_name(*oldest))?.read_all(&mut bytes)?;
@@ -153,16 +153,16 @@ fn is_unborn<D: Disk>(disk: &D, numbers: &[u32]) -> Result<bool, LogError> {
 /// Makes the first segment and the identity. The segment is whole and durable before the identity
 /// is made: so no crash leaves an identity without a log, and whoever finds an identity knows that
 /// there was one.
-fn give_birth<D: Disk>(
-    workshop: &Workshop<D>,
+fn initialize<D: Disk>(
+    factory: &SegmentFactory<D>,
     disk_id: DiskId,
     has_segment: bool,
 ) -> Result<(), LogError> {
-    let disk = &*workshop.disk;
+    let disk = &*factory.disk;
     if has_segment {
         unlink(disk, &segment_name(1))?;
     }
-    let first = workshop.prepare(1)?;
+    let first = factory.prepare(1)?;
     first.file.write(0, &Head { segment: 1, sequence: 1, state: &[] }.encode(salt(disk_id)))?;
     first.file.sync()?;
     // It becomes durable with everything else that recovery has found, before any frame is written.
@@ -204,7 +204,7 @@ fn finish<D: Disk>(replay: Replay<'_, D>, fresh: Option<Fresh>) -> Result<Restor
 
     let mut groups = BTreeMap::new();
     for (group, Revived { standing, places, .. }) in replay.groups {
-        replay.index.put_shelf(group, Shelf::recovered(standing.clone(), places));
+        replay.index.put_entry_cache(group, EntryCache::recovered(standing.clone(), places));
         groups.insert(group, standing);
     }
     let recovered = Recovered {

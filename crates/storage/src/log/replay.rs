@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::{
     disk::{Disk, NamedFile},
+    entry_cache::Place,
     error::{Damage, LogError},
     format::{
         FRAME_LEN, Front, HEAD_LEN, Head, Kind, RECORD_LEN, Record, Records, find_frame,
@@ -15,7 +16,6 @@ use super::{
     },
     index::{Index, OpenSegment},
     segment::{Retained, Step, Walk, torn, written},
-    shelf::Place,
     standing::Standing,
 };
 use crate::failpoint::Failpoint;

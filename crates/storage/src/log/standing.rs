@@ -1,7 +1,7 @@
 //! Where one group stands: its vote, what it knows committed, its purge point, and which entries it
 //! has.
 //!
-//! The same few rules serve three times: what a caller may ask next (the shelf), what is durable
+//! The same few rules serve three times: what a caller may ask next (the entry cache), what is durable
 //! (the writer), and what a log's records add up to (recovery). So the three cannot disagree.
 //!
 //! **Invariant:** `first <= next`; the entries are `first..next`, without holes; a purge point

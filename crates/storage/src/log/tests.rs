@@ -11,12 +11,12 @@
 
 mod crash;
 mod damage;
+mod entry_cache;
 mod format;
 mod inspection;
 mod model;
 mod random;
 mod real;
-mod shelf;
 mod writer;
 
 use bytes::Bytes;

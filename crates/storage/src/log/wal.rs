@@ -16,14 +16,14 @@ use bytes::Bytes;
 
 use super::{
     disk::{Disk, NamedFile},
+    entry_cache::{Change, EntryCache, Place},
     error::{LogError, Misuse},
     failure::Failure,
     format::{DiskId, FRAME_LEN, FrameHead, Head, Kind, Record},
-    housekeeping::{Helper, Housekeeping, OnTheSpot, Workshop},
+    housekeeping::{BackgroundHousekeeping, Housekeeping, InlineHousekeeping, SegmentFactory},
     index::{Index, OpenSegment},
     recovery::{Recovered, restore},
     segment::Retained,
-    shelf::{Change, Place, Shelf},
     standing::Standing,
 };
 use crate::failpoint::Failpoint;
@@ -113,7 +113,7 @@ pub struct Counts {
 
 /// Entries of one group whose bodies are in memory, in the order in which they were written.
 struct CachedRun {
-    shelf: Arc<Shelf>,
+    entry_cache: Arc<EntryCache>,
     /// The stamp after that of the last entry.
     end: u64,
     bytes: u64,
@@ -121,7 +121,7 @@ struct CachedRun {
 
 impl<D: Disk> Wal<D> {
     /// Opens the log in a directory, or makes one in an empty directory, which is then born with
-    /// `birth_id`: sixteen random bytes.
+    /// `new_id`: sixteen random bytes.
     ///
     /// What it returns is durable before it returns: recovery trusts nothing that only the system's
     /// cache may hold.
@@ -129,21 +129,17 @@ impl<D: Disk> Wal<D> {
     /// # Errors
     /// See [`LogError`]: a log that is not exactly what was synced, but for a torn end, is refused
     /// and left as it is.
-    pub fn open(
-        disk: D,
-        options: Options,
-        birth_id: DiskId,
-    ) -> Result<(Self, Recovered), LogError> {
+    pub fn open(disk: D, options: Options, new_id: DiskId) -> Result<(Self, Recovered), LogError> {
         let segment_bytes = options.segment_bytes.min(SEGMENT_BYTES_MAX);
         let options = Options { segment_bytes, ..options };
         let disk = Arc::new(disk);
-        let workshop = Workshop { disk: Arc::clone(&disk), segment_bytes };
-        let restored = restore(&workshop, birth_id)?;
+        let factory = SegmentFactory { disk: Arc::clone(&disk), segment_bytes };
+        let restored = restore(&factory, new_id)?;
         let mut wal = Self {
             disk,
             options,
             salt: restored.salt,
-            house: Box::new(OnTheSpot { workshop, spare: None }),
+            house: Box::new(InlineHousekeeping { factory, spare: None }),
             failure: Arc::default(),
             index: Arc::new(restored.index),
             groups: restored.groups,
@@ -178,7 +174,7 @@ impl<D: Disk> Wal<D> {
         if bytes > FRAME_BYTES_MAX {
             return Err(Misuse::TooLarge { bytes });
         }
-        let change = self.index.shelf(group).lock().append(entries)?;
+        let change = self.index.entry_cache(group).lock().append(entries)?;
         self.put(group, change);
         Ok(())
     }
@@ -188,7 +184,7 @@ impl<D: Disk> Wal<D> {
     /// # Errors
     /// [`Misuse`] when that reaches below the purge point.
     pub fn truncate_after(&mut self, group: u32, last: Option<u64>) -> Result<(), Misuse> {
-        let change = self.index.shelf(group).lock().truncate_after(last)?;
+        let change = self.index.entry_cache(group).lock().truncate_after(last)?;
         self.put(group, change);
         Ok(())
     }
@@ -197,7 +193,7 @@ impl<D: Disk> Wal<D> {
     /// point than the known one changes nothing. The point may lie beyond the last entry: then the
     /// log is empty, and the entry after the point is due.
     pub fn purge(&mut self, group: u32, index: u64, point: Bytes) {
-        let change = self.index.shelf(group).lock().purge(index, point);
+        let change = self.index.entry_cache(group).lock().purge(index, point);
         if let Some(change) = change {
             self.put(group, change);
         }
@@ -210,7 +206,7 @@ impl<D: Disk> Wal<D> {
 
     /// Keeps what the group knows to be committed.
     pub fn committed(&mut self, group: u32, committed: Bytes) {
-        self.index.shelf(group).lock().standing.committed = Some(committed.clone());
+        self.index.entry_cache(group).lock().standing.committed = Some(committed.clone());
         self.put(group, Change::Committed(committed));
     }
 
@@ -259,14 +255,17 @@ impl<D: Disk> Wal<D> {
 
     /// From now on a thread makes and removes segments.
     pub(crate) fn hire_helper(&mut self) -> Result<(), LogError> {
-        let workshop =
-            Workshop { disk: Arc::clone(&self.disk), segment_bytes: self.options.segment_bytes };
-        let helper = Helper::start(workshop, self.house.release(), Arc::clone(&self.failure));
+        let factory = SegmentFactory {
+            disk: Arc::clone(&self.disk),
+            segment_bytes: self.options.segment_bytes,
+        };
+        let helper =
+            BackgroundHousekeeping::start(factory, self.house.release(), Arc::clone(&self.failure));
         self.house = Box::new(helper);
         self.house.prepare(self.active.number.saturating_add(1))
     }
 
-    /// Puts a change that its shelf has admitted in the frame.
+    /// Puts a change that its entry cache has admitted in the frame.
     pub(crate) fn put(&mut self, group: u32, change: Change) {
         let mut record =
             |kind, index, body: &[u8]| Record { kind, group, index, body }.encode(&mut self.frame);
@@ -389,13 +388,13 @@ impl<D: Disk> Wal<D> {
                     let (settled, rest) =
                         places.split_at_checked(entries.len()).expect("a place for each entry");
                     places = rest;
-                    let shelf = self.index.shelf(group);
-                    shelf.lock().settle(*first, settled);
+                    let entry_cache = self.index.entry_cache(group);
+                    entry_cache.lock().settle(*first, settled);
                     let bodies = entries
                         .iter()
                         .map(|(_, body)| CACHED_ENTRY_BYTES.saturating_add(body.len() as u64));
                     let run = CachedRun {
-                        shelf,
+                        entry_cache,
                         end: stamp.saturating_add(entries.len() as u64),
                         bytes: bodies.sum(),
                     };
@@ -412,7 +411,7 @@ impl<D: Disk> Wal<D> {
                     self.is_untidy = true;
                 }
                 Change::Vote(vote) => {
-                    self.index.shelf(group).lock().standing.vote = Some(vote.clone());
+                    self.index.entry_cache(group).lock().standing.vote = Some(vote.clone());
                     standing.vote = Some(vote);
                 }
                 Change::Committed(committed) => standing.committed = Some(committed),
@@ -428,7 +427,7 @@ impl<D: Disk> Wal<D> {
             && let Some(run) = self.cached.pop_front()
         {
             self.cached_bytes = self.cached_bytes.saturating_sub(run.bytes);
-            run.shelf.lock().evict(run.end);
+            run.entry_cache.lock().evict(run.end);
         }
     }
 }

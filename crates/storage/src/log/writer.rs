@@ -22,12 +22,12 @@ use bytes::Bytes;
 
 use super::{
     disk::Disk,
+    entry_cache::Change,
     error::LogError,
     failure::{Failure, Watcher},
     group_log::GroupLog,
     index::Index,
     queue::{Done, Queue, Request},
-    shelf::Change,
     wal::Wal,
 };
 
@@ -136,7 +136,7 @@ impl Log {
     /// One group's part of the log.
     #[must_use]
     pub fn group(&self, group: u32) -> GroupLog {
-        GroupLog::new(self.clone(), group, self.shared.index.shelf(group))
+        GroupLog::new(self.clone(), group, self.shared.index.entry_cache(group))
     }
 
     /// All groups that have asked for something, now or before the log was opened.
@@ -189,7 +189,7 @@ impl Log {
         index
             .groups()
             .into_iter()
-            .map(|group| (group, index.bytes_held(&index.shelf(group))))
+            .map(|group| (group, index.bytes_held(&index.entry_cache(group))))
             .collect()
     }
 

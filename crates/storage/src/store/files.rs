@@ -193,10 +193,7 @@ fn forget(file: &fs::File, offset: u64, len: Option<NonZeroU64>) {
 const READ_LEN: usize = 1 << 20;
 
 /// Hands a whole file to `visit`, piece by piece.
-pub fn read_through(
-    file: &dyn FileReader,
-    visit: impl FnMut(&[u8]),
-) -> Result<u64, StoreError> {
+pub fn read_through(file: &dyn FileReader, visit: impl FnMut(&[u8])) -> Result<u64, StoreError> {
     read_at_pace(file, None, visit)
 }
 

@@ -16,12 +16,12 @@ use super::{
 type Pages = BTreeMap<Vec<u8>, Vec<u8>>;
 
 /// `None`: begun, but never finished.
-type Shelf = BTreeMap<PathBuf, Option<Arc<Pages>>>;
+type Generations = BTreeMap<PathBuf, Option<Arc<Pages>>>;
 
 /// A state store whose disk is a map.
 #[derive(Clone, Debug, Default)]
 pub struct MemoryStore {
-    shelf: Arc<Mutex<Shelf>>,
+    generations: Arc<Mutex<Generations>>,
 }
 
 struct MemoryWriter {
@@ -35,21 +35,21 @@ struct MemoryReader {
 }
 
 impl MemoryStore {
-    fn shelf(&self) -> MutexGuard<'_, Shelf> {
+    fn generations(&self) -> MutexGuard<'_, Generations> {
         // Each use of the map is one call, so a panic elsewhere cannot leave it half changed.
-        self.shelf.lock().unwrap_or_else(PoisonError::into_inner)
+        self.generations.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl StateStore for MemoryStore {
     fn create(&self, path: &Path) -> Result<Box<dyn GenerationWriter>, StoreError> {
-        self.shelf().insert(path.to_path_buf(), None);
+        self.generations().insert(path.to_path_buf(), None);
         let (store, path) = (self.clone(), path.to_path_buf());
         Ok(Box::new(MemoryWriter { store, path, pages: Pages::new() }))
     }
 
     fn open(&self, path: &Path, seal: u128) -> Result<Box<dyn GenerationReader>, StoreError> {
-        let pages = self.shelf().get(path).cloned().flatten().unwrap_or_default();
+        let pages = self.generations().get(path).cloned().flatten().unwrap_or_default();
         if seal_of(&pages) != seal {
             let what = "the seal differs";
             return Err(StoreError::Corrupt { path: path.to_path_buf(), offset: 0, what });
@@ -58,13 +58,13 @@ impl StateStore for MemoryStore {
     }
 
     fn remove(&self, path: &Path) -> Result<(), StoreError> {
-        self.shelf().remove(path);
+        self.generations().remove(path);
         Ok(())
     }
 
     fn list(&self, dir: &Path) -> Result<Vec<String>, StoreError> {
-        let shelf = self.shelf();
-        let inside = shelf.keys().filter(|path| path.parent() == Some(dir));
+        let generations = self.generations();
+        let inside = generations.keys().filter(|path| path.parent() == Some(dir));
         Ok(inside.filter_map(|path| Some(path.file_name()?.to_string_lossy().into())).collect())
     }
 }
@@ -78,7 +78,7 @@ impl GenerationWriter for MemoryWriter {
 
     fn finish(self: Box<Self>) -> Result<u128, StoreError> {
         let seal = seal_of(&self.pages);
-        self.store.shelf().insert(self.path, Some(Arc::new(self.pages)));
+        self.store.generations().insert(self.path, Some(Arc::new(self.pages)));
         Ok(seal)
     }
 }

@@ -4,7 +4,7 @@ use client::{AutopayEnd, Card, CardBill, CardId, Customer, Identity, Part, Sched
 use ledger::Currency;
 use serde::Serialize;
 
-use crate::commands::teller::Teller;
+use crate::commands::context::CliContext;
 use crate::commands::views::Amount;
 use app::output::{Paint, Show, time};
 
@@ -58,7 +58,7 @@ struct AutopayView {
 }
 
 impl CustomerView {
-    pub(super) fn new(customer: &Customer, teller: &Teller<'_>) -> Self {
+    pub(super) fn new(customer: &Customer, context: &CliContext<'_>) -> Self {
         let amount = |minor| Amount::new(minor, customer.currency);
         let card = |card: &Card| CardView::new(card, customer.currency);
         let Identity { class, is_name_checked, is_face_checked } = customer.identity;
@@ -74,7 +74,7 @@ impl CustomerView {
             paid: amount(customer.paid),
             cards: customer.cards.iter().map(card).collect(),
             position: customer.position.index,
-            name: teller.name(customer.account),
+            name: context.name(customer.account),
         }
     }
 }

@@ -4,10 +4,10 @@ use client::Bucket;
 use serde::Serialize;
 
 use crate::commands::balance::freshness;
-use app::options::Reach;
-use crate::commands::teller::Teller;
+use crate::commands::context::CliContext;
 use crate::commands::views::Amount;
 use app::exit::Failure;
+use app::options::Connection;
 use app::output::{Paint, Show};
 
 /// Show what waits with a merchant's charges, bucket by bucket
@@ -21,13 +21,13 @@ pub(super) struct Pending {
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
-    pub(super) reach: Reach,
+    pub(super) reach: Connection,
 }
 
-pub(super) fn run(args: &Pending, teller: &Teller<'_>) -> Result<(), Failure> {
-    let merchant = teller.account(&args.merchant)?;
+pub(super) fn run(args: &Pending, context: &CliContext<'_>) -> Result<(), Failure> {
+    let merchant = context.account(&args.merchant)?;
     app::block_on(async {
-        let client = teller.connect().await?;
+        let client = context.connect().await?;
         let found = client.pending_balance(merchant, freshness(args.stale_ok)).await?;
         let amount = |minor| Amount::new(minor, found.currency);
         let show = |bucket: &Bucket| BucketView {
@@ -36,7 +36,7 @@ pub(super) fn run(args: &Pending, teller: &Teller<'_>) -> Result<(), Failure> {
             pending: amount(bucket.pending),
             position: bucket.position.index,
         };
-        teller.screen().show(&PendingView {
+        context.screen().show(&PendingView {
             account: merchant.to_string(),
             pending: amount(found.pending),
             buckets: found.buckets.iter().map(show).collect(),

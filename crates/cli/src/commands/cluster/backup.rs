@@ -9,10 +9,10 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use consensus::backup::{FolderWriter, Piece};
-use storage::store::StoreError;
 use futures::future::join_all;
 use ledger::Shards;
 use serde::Serialize;
+use storage::store::StoreError;
 use tokio::sync::mpsc;
 use tonic::Streaming;
 use wire::proto::cluster::{StatePiece, state_piece};
@@ -110,7 +110,7 @@ impl Operator {
         let leader = view.shards.get(&0).and_then(|shard| shard.leader);
         let address = leader.and_then(|leader| view.nodes.get(&leader));
         let address = address.ok_or_else(|| Failure::coded("NO_LEADER", "nobody leads shard 0"))?;
-        self.doors.begin_state_cut(&address.address, shards, cut).await
+        self.admin.begin_state_cut(&address.address, shards, cut).await
     }
 
     /// Asks the replicas of a group in turn, followers first, until one has the state.
@@ -123,7 +123,7 @@ impl Operator {
         let mut why = Failure::coded("NO_LEADER", format!("nobody keeps group {group}"));
         for node in sources(view, group) {
             let Some(seen) = view.nodes.get(&node) else { continue };
-            match self.doors.read_state(&seen.address, group, cut).await {
+            match self.admin.read_state(&seen.address, group, cut).await {
                 Ok(stream) => return Ok(stream),
                 Err(failure) => why = failure,
             }
@@ -156,7 +156,7 @@ async fn receive(mut stream: Streaming<StatePiece>, folder: PathBuf) -> Result<(
         }
         writer.finish()
     });
-    let broken = |why: tonic::Status| super::door::failure(&why);
+    let broken = |why: tonic::Status| super::admin_client::failure(&why);
     while let Some(piece) = stream.message().await.map_err(broken)? {
         let Some(piece) = piece.piece.map(off_the_wire) else { continue };
         if pieces.send(piece).await.is_err() {

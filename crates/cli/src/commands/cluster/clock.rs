@@ -141,7 +141,7 @@ impl Operator {
             }
             for seen in waiting(&view).filter_map(|status| view.nodes.get(&status.node_id)) {
                 let elapsed_ms = u64::try_from(seen_at.elapsed().as_millis()).unwrap_or(u64::MAX);
-                let asked = self.doors.accept_clock(&seen.address, to.plus_ms(elapsed_ms)).await;
+                let asked = self.admin.accept_clock(&seen.address, to.plus_ms(elapsed_ms)).await;
                 if let Err(failure) = asked {
                     self.later(&STEP, failure, &mut perhaps_until).await?;
                 }

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use consensus::failpoint::Operation;
 use serde::Serialize;
 
+use super::admin_client::{AdminClient, Ask};
 use super::confirm::confirm;
-use super::door::{Ask, Doors};
 use super::plan::{self, Next, Step};
 use super::show::Status;
 use super::view::View;
@@ -35,7 +35,7 @@ const NOBODY_MAX: Duration = Duration::from_secs(5);
 /// Who carries plans out.
 pub(super) struct Operator {
     known: BTreeMap<u64, String>,
-    pub(super) doors: Doors,
+    pub(super) admin: AdminClient,
     pub(super) screen: Screen,
     until: Instant,
 }
@@ -60,11 +60,11 @@ impl Operator {
     /// An operator who knows these nodes, and has so much time.
     pub(super) fn new(
         known: BTreeMap<u64, String>,
-        doors: Doors,
+        admin: AdminClient,
         screen: Screen,
         timeout: Duration,
     ) -> Self {
-        Self { known, doors, screen, until: after(timeout) }
+        Self { known, admin, screen, until: after(timeout) }
     }
 
     /// Shows the cluster.
@@ -95,7 +95,7 @@ impl Operator {
         self.known.insert(node, address.to_owned());
         let until = after(PERHAPS_MAX.min(self.left()));
         loop {
-            match self.doors.look(address).await {
+            match self.admin.look(address).await {
                 None if Instant::now() < until => tokio::time::sleep(LOOK_EVERY).await,
                 None => {
                     let what = format!("node {node} does not answer at {address}");
@@ -199,7 +199,7 @@ impl Operator {
         let what = if is_drained { "drain" } else { "undrain" };
         confirm(&self.screen, &format!("{what} node {node}"), &node.to_string(), yes)?;
         Operation::CommandPlanned.reached();
-        let is_new = self.doors.set_drained(&address, is_drained).await?;
+        let is_new = self.admin.set_drained(&address, is_drained).await?;
         Operation::CommandAnswered.reached();
         while is_drained && self.look().await?.leads(node) > 0 {
             self.pause("the node still leads").await?;
@@ -227,7 +227,7 @@ impl Operator {
             let others = view.nodes.iter().filter(|(other, _)| **other != node);
             let up = others.filter(|(other, _)| view.is_up(**other)).map(|(_, seen)| &seen.address);
             for address in up {
-                if self.doors.retire(address, node).await.is_ok() {
+                if self.admin.retire(address, node).await.is_ok() {
                     return Ok(());
                 }
             }
@@ -259,7 +259,7 @@ impl Operator {
     }
 
     async fn gather(&self) -> View {
-        View::gather(&self.known, &self.doors).await
+        View::gather(&self.known, &self.admin).await
     }
 
     /// The same, and remembers whom the nodes name now: they may be all that is left when the others have gone.
@@ -346,7 +346,7 @@ impl Operator {
         let leader = view.shards.get(&step.shard()).and_then(|shard| shard.leader);
         let seen = leader.and_then(|leader| view.nodes.get(&leader));
         let Some(seen) = seen else { return self.pause("a shard has no leader").await };
-        let answered = self.doors.change(&seen.address, step.shard(), ask).await;
+        let answered = self.admin.change(&seen.address, step.shard(), ask).await;
         Operation::CommandAnswered.reached();
         let Err(failure) = answered else {
             *perhaps_until = None;

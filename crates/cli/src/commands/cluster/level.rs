@@ -86,7 +86,7 @@ impl Operator {
             };
             // What was refused once is refused for ever under its key.
             let request = Request { key: wire::convert::untimed_key(), tenant: OPERATOR, command };
-            if let Err(failure) = self.doors.decide(&leader.address, meta, &request).await {
+            if let Err(failure) = self.admin.decide(&leader.address, meta, &request).await {
                 self.later(&step, failure, &mut perhaps_until).await?;
             }
         }
@@ -132,7 +132,7 @@ impl Operator {
         let command = Command::Extend { hold, timeout_ms };
         let request =
             Request { key: wire::convert::untimed_key(), tenant: TenantId(tenant), command };
-        self.doors.decide(&leader.address, shard, &request).await?;
+        self.admin.decide(&leader.address, shard, &request).await?;
         self.finish(&[format!("hold {hold} is extended")])
     }
 }

@@ -58,7 +58,7 @@ pub(super) fn check(dir: &Path, around: &Invocation) -> Result<(), Failure> {
 
 /// What is to be restored where.
 #[derive(Clone, Debug)]
-pub(super) struct Order<'a> {
+pub(super) struct RestoreRequest<'a> {
     /// The backup.
     pub(super) dir: &'a Path,
     /// Which node of the new cluster.
@@ -100,7 +100,7 @@ impl Show for Ready {
 
 /// Makes one node's data directory from a backup.
 pub(super) fn restore(
-    order: &Order<'_>,
+    order: &RestoreRequest<'_>,
     topology: &Topology,
     around: &Invocation,
 ) -> Result<(), Failure> {
@@ -128,7 +128,7 @@ pub(super) fn restore(
     })
 }
 
-fn config(order: &Order<'_>, topology: &Topology) -> Result<NodeConfig, Failure> {
+fn config(order: &RestoreRequest<'_>, topology: &Topology) -> Result<NodeConfig, Failure> {
     if topology.node(order.node).is_none() {
         let what = format!("the topology has no node {}", order.node);
         return Err(Failure::config(what));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use super::door::Ask;
+use super::admin_client::Ask;
 use super::view::{ShardView, View};
 
 /// Entries that a learner may lack when it is made a voter. A leader sends as many in a moment.

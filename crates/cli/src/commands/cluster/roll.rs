@@ -181,13 +181,13 @@ impl Operator {
         let run = seen.status.as_ref().map_or(0, |status| status.run);
         let address = &seen.address;
         let (what, done) = match turn {
-            Turn::Drain => ("drain", self.doors.set_restarting(address, true).await.map(drop)),
-            Turn::Undrain => ("undrain", self.doors.set_restarting(address, false).await.map(drop)),
+            Turn::Drain => ("drain", self.admin.set_restarting(address, true).await.map(drop)),
+            Turn::Undrain => ("undrain", self.admin.set_restarting(address, false).await.map(drop)),
             Turn::End => {
                 begun.back_by = Some(after(roll.wait));
                 let ended = match &roll.hook {
                     Some(hook) => hook.run(node, address, after(roll.wait)).await,
-                    None => self.doors.restart(address, run).await.map(drop),
+                    None => self.admin.restart(address, run).await.map(drop),
                 };
                 if ended.is_ok() {
                     begun.ended = Some(run);

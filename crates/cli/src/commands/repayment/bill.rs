@@ -8,10 +8,10 @@ use ledger::{AccountKind, Currency, Rejection};
 use serde::Serialize;
 
 use super::{Send, pay};
-use crate::commands::teller::{Teller, told};
+use crate::commands::card;
+use crate::commands::context::{CliContext, told};
 use crate::commands::views::{Amount, Done};
 use app::block_on;
-use crate::commands::card;
 use app::exit::Failure;
 use app::output::{Paint, Show, time};
 
@@ -41,37 +41,43 @@ impl Show for Repaid<'_> {
     }
 }
 
-pub(super) fn repay(args: &Send, payer: AccountId, teller: &Teller<'_>) -> Result<(), Failure> {
+pub(super) fn repay(
+    args: &Send,
+    payer: AccountId,
+    context: &CliContext<'_>,
+) -> Result<(), Failure> {
     if args.card.contains('/') {
         return Err(Failure::usage("only a card that is bound has a bill: `paycore card list`"));
     }
     let again = |(money, portion): (Money, Option<Portion>)| {
-        teller.screen().say(format_args!("this key has repaid {money} before, and repays no more"));
-        pay(args, (payer, money, portion), None, teller)
+        context
+            .screen()
+            .say(format_args!("this key has repaid {money} before, and repays no more"));
+        pay(args, (payer, money, portion), None, context)
     };
-    if let Some(before) = repaid_before(args, payer, teller)? {
+    if let Some(before) = repaid_before(args, payer, context)? {
         return again(before);
     }
     let bill = block_on(async {
-        let client = teller.connect().await?;
+        let client = context.connect().await?;
         let card = card::find(&client, payer, &args.card).await?;
         Ok(client.card_bill((payer, card)).await?)
     })?;
     let (part, minor) = if args.full { ("full", bill.full) } else { ("minimum", bill.minimum) };
     let (amount, fetch_time) = (Amount::new(minor, bill.currency), time(bill.fetched_at));
-    teller.screen().say(format_args!("the bill's {part} amount is {amount}, as of {fetch_time}"));
+    context.screen().say(format_args!("the bill's {part} amount is {amount}, as of {fetch_time}"));
     let billed = Billed { part, amount, due_date: bill.due_date, fetch_time };
     if minor <= 0 {
-        return teller.screen().show(&Repaid { done: None, bill: Some(&billed) });
+        return context.screen().show(&Repaid { done: None, bill: Some(&billed) });
     }
     let Err(failure) =
-        pay(args, (payer, money_of(minor, bill.currency)?, args.portion()), Some(&billed), teller)
+        pay(args, (payer, money_of(minor, bill.currency)?, args.portion()), Some(&billed), context)
     else {
         return Ok(());
     };
     // An earlier attempt may have been on its way when the key was looked up.
     if failure.code() == Some(Rejection::KeyReused.code())
-        && let Some(before) = repaid_before(args, payer, teller)?
+        && let Some(before) = repaid_before(args, payer, context)?
     {
         return again(before);
     }
@@ -85,11 +91,11 @@ pub(super) fn repay(args: &Send, payer: AccountId, teller: &Teller<'_>) -> Resul
 fn repaid_before(
     args: &Send,
     payer: AccountId,
-    teller: &Teller<'_>,
+    context: &CliContext<'_>,
 ) -> Result<Option<(Money, Option<Portion>)>, Failure> {
     let Some(key) = args.key.idempotency_key.as_deref() else { return Ok(None) };
     let found = block_on(async {
-        let client = teller.connect().await?;
+        let client = context.connect().await?;
         let posted = match client.outcome(Subject::Customer(payer), Operation::Act, key).await {
             Ok(posted) => ledger::Posted { transfer: posted.transfer, at: posted.at },
             Err(error) if error.code() == Some("OUTCOME_NOT_FOUND") => return Ok(None),

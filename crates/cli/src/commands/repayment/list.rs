@@ -3,10 +3,10 @@
 use client::EventId;
 use serde::Serialize;
 
-use app::options::Reach;
-use super::super::teller::Teller;
+use super::super::context::CliContext;
 use super::RepaymentView;
 use app::exit::Failure;
+use app::options::Connection;
 use app::output::{Paint, Show};
 
 /// List an account's repayments, top-ups, withdrawals and payments by card
@@ -28,7 +28,7 @@ pub(super) struct Args {
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u16).range(1..))]
     limit: u16,
     #[command(flatten)]
-    pub(super) reach: Reach,
+    pub(super) reach: Connection,
 }
 
 #[derive(Debug, Serialize)]
@@ -39,10 +39,10 @@ struct Listed {
     next_after: Option<String>,
 }
 
-pub(super) fn run(args: &Args, teller: &Teller<'_>) -> Result<(), Failure> {
-    let account = teller.account(&args.account)?;
+pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
     app::block_on(async {
-        let client = teller.connect().await?;
+        let client = context.connect().await?;
         let card = match &args.card {
             Some(card) => Some(crate::commands::card::find(&client, account, card).await?),
             None => None,
@@ -50,11 +50,11 @@ pub(super) fn run(args: &Args, teller: &Teller<'_>) -> Result<(), Failure> {
         let (mut repayments, mut after) = (Vec::new(), args.after);
         loop {
             let page = client.repayments(account, card, after).await?;
-            repayments.extend(page.repayments.iter().map(|one| RepaymentView::new(one, teller)));
+            repayments.extend(page.repayments.iter().map(|one| RepaymentView::new(one, context)));
             after = page.next;
             if after.is_none() || repayments.len() >= usize::from(args.limit) {
                 let next_after = after.map(|after| after.to_string());
-                return teller.screen().show(&Listed { repayments, next_after });
+                return context.screen().show(&Listed { repayments, next_after });
             }
         }
     })

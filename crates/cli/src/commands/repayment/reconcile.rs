@@ -6,11 +6,11 @@ use ledger::Currency;
 use products::BusinessDate;
 use serde::Serialize;
 
-use super::super::teller::Teller;
+use super::super::context::CliContext;
 use app::Invocation;
 use app::config::Topology;
 use app::exit::{Failure, Verdict};
-use app::options::Reach;
+use app::options::Connection;
 use app::output::{Paint, Show, money};
 use bank::{Reconciled, Reconciler};
 
@@ -37,25 +37,25 @@ pub(super) struct Args {
     #[arg(long, value_name = "FILE")]
     topology: Option<PathBuf>,
     #[command(flatten)]
-    pub(super) reach: Reach,
+    pub(super) reach: Connection,
 }
 
 pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     let topology = args.topology.as_ref().unwrap_or(&around.settings.cluster.topology);
     let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
     let bank = topology.banks.iter().find(|bank| bank.name == args.bank);
     let bank = bank
         .ok_or_else(|| Failure::usage(format!("the topology has no bank named `{}`", args.bank)))?;
     let found = app::block_on(async {
-        let client = teller.connect().await?;
+        let client = context.connect().await?;
         let (directory, shards) = (topology.directory(), topology.shards());
         let reconciler = Reconciler::new(bank, directory, shards, client)?;
         reconciler.with_test_clock(topology.has_test_clock()).reconcile(args.date).await
     })?;
     let open = found.differences.iter().filter(|difference| difference.what.is_open()).count();
     let is_settled = found.settled.iter().all(|settled| settled.is_booked);
-    teller.screen().show(&View { date: args.date.to_string(), found })?;
+    context.screen().show(&View { date: args.date.to_string(), found })?;
     match open {
         0 if is_settled => Ok(()),
         0 => Err(Failure::verdict(

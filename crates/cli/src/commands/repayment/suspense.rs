@@ -3,11 +3,11 @@
 use client::SuspenseCase;
 use serde::Serialize;
 
-use app::options::Reach;
-use super::super::teller::Teller;
+use super::super::context::CliContext;
 use super::super::views::Amount;
 use app::Invocation;
 use app::exit::Failure;
+use app::options::Connection;
 use app::output::{Paint, Show, time};
 
 /// List banks' payments that wait in suspense
@@ -18,7 +18,7 @@ use app::output::{Paint, Show, time};
 #[command(after_help = "Example:\n  paycore repayment suspense")]
 pub(super) struct Args {
     #[command(flatten)]
-    pub(super) reach: Reach,
+    pub(super) reach: Connection,
 }
 
 #[derive(Debug, Serialize)]
@@ -50,15 +50,15 @@ impl From<SuspenseCase> for Case {
 }
 
 pub(super) fn run(around: &Invocation) -> Result<(), Failure> {
-    let teller = Teller::new(around)?;
+    let context = CliContext::new(around)?;
     app::block_on(async {
-        let (client, mut cases) = (teller.connect().await?, Vec::<SuspenseCase>::new());
+        let (client, mut cases) = (context.connect().await?, Vec::<SuspenseCase>::new());
         // The audit says which currencies there are.
         for sum in client.audit().await?.sums {
             cases.extend(client.suspense(sum.currency).await?);
         }
         cases.sort_by_key(|case| case.booked_at);
-        teller.screen().show(&Listed { suspense: cases.into_iter().map(Case::from).collect() })
+        context.screen().show(&Listed { suspense: cases.into_iter().map(Case::from).collect() })
     })
 }
 

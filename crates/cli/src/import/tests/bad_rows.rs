@@ -73,15 +73,15 @@ async fn each_is_told_by_row_and_column_and_costs_no_other_row_its_payment() {
     file.extend_from_slice(b"\n\n1,1,s1,5.00");
     wanted.push(format!("{line},,bad,ROW_TOO_LONG,,the row is longer than 65536 bytes,"));
 
-    let mut desk = Desk::with(MAP, &file);
+    let mut fixture = Fixture::with(MAP, &file);
     let bank = Bank::reliable();
-    let refused = desk.import(&bank).await.unwrap_err();
+    let refused = fixture.import(&bank).await.unwrap_err();
     assert_eq!((refused.exit(), bank.calls()), (2, 0), "with `stop`, nothing is sent");
-    assert_eq!(desk.report().lines().collect::<Vec<_>>(), wanted);
+    assert_eq!(fixture.report().lines().collect::<Vec<_>>(), wanted);
 
-    desk.on_error = OnError::Continue;
-    let summary = desk.import(&bank).await.unwrap();
-    assert_eq!(desk.report().lines().collect::<Vec<_>>(), wanted);
+    fixture.on_error = OnError::Continue;
+    let summary = fixture.import(&bank).await.unwrap();
+    assert_eq!(fixture.report().lines().collect::<Vec<_>>(), wanted);
     let bad = u64::try_from(BAD.len() + 1).unwrap();
     assert_eq!(
         (summary.tally.rows, summary.tally.bad_rows, summary.tally.posted),
@@ -101,11 +101,11 @@ async fn what_is_only_unusual_is_paid() {
     }
     // Without a line break at its end, and with the payer's need above what an account may begin with.
     file.pop();
-    let mut desk = Desk::with(&map, &file);
-    desk.on_error = OnError::Continue;
+    let mut fixture = Fixture::with(&map, &file);
+    fixture.on_error = OnError::Continue;
     let bank = Bank::reliable();
-    let summary = desk.import(&bank).await.unwrap();
-    assert_eq!(summary.tally.bad_rows, 0, "{}", desk.report());
+    let summary = fixture.import(&bank).await.unwrap();
+    assert_eq!(summary.tally.bad_rows, 0, "{}", fixture.report());
     assert_eq!(summary.wanted_minor, ODD.iter().map(|(_, minor)| u128::from(*minor)).sum());
     assert_eq!(summary.tally.rejected, 1, "an account may begin with 10^15 at the most");
 }
@@ -113,9 +113,11 @@ async fn what_is_only_unusual_is_paid() {
 #[tokio::test(start_paused = true)]
 async fn payer_and_payee_must_differ() {
     let map = MAP.replace("shop:{payee}", "acc:{payee}");
-    let desk = Desk::with(&map, b"1,1,1,5.00\n");
-    assert_eq!(desk.import(&Bank::reliable()).await.unwrap_err().exit(), 2);
-    assert!(desk.report().contains("1,,bad,SAME_ACCOUNT,,payer and payee are the same account,"));
+    let fixture = Fixture::with(&map, b"1,1,1,5.00\n");
+    assert_eq!(fixture.import(&Bank::reliable()).await.unwrap_err().exit(), 2);
+    assert!(
+        fixture.report().contains("1,,bad,SAME_ACCOUNT,,payer and payee are the same account,")
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -125,9 +127,9 @@ async fn columns_are_found_by_their_titles() {
         .replace("payer = { at = 2, shape", "payer = { title = \"From account\", shape")
         .replace("amount = { at = 4 }\n", "")
         .replace("payee = { at = 3,", "payee = { title = \"To\",");
-    let desk = Desk::with(&map, b"\nTo,amount,\"From account\"\ns1,5.00,1\n");
+    let fixture = Fixture::with(&map, b"\nTo,amount,\"From account\"\ns1,5.00,1\n");
     let bank = Bank::reliable();
-    desk.import(&bank).await.unwrap();
+    fixture.import(&bank).await.unwrap();
     assert_eq!(bank.posted(shop("s1")), Some(3 * 500));
     for (header, part) in [
         (
@@ -138,8 +140,8 @@ async fn columns_are_found_by_their_titles() {
         ("To,amount,From account,To\n", "two columns with the title `To`"),
         ("", "is empty"),
     ] {
-        let desk = Desk::with(&map, header.as_bytes());
-        let wrong = desk.import(&bank).await.unwrap_err();
+        let fixture = Fixture::with(&map, header.as_bytes());
+        let wrong = fixture.import(&bank).await.unwrap_err();
         assert!(wrong.message().contains(part), "{wrong}");
     }
 }

@@ -10,7 +10,7 @@ use ledger::{
     TenantId, Time,
 };
 
-use crate::import::sink::{Order, PaymentSink, Unheard, Verdict, What};
+use crate::import::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
 
 /// How one call goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,7 +78,7 @@ impl Bank {
         ledger.totals().get(&(currency, AccountKind::Wallet)).copied().unwrap_or(0)
     }
 
-    fn apply(&self, orders: &[Order]) -> Vec<Verdict> {
+    fn apply(&self, orders: &[Task]) -> Vec<Verdict> {
         let requests = orders.iter().map(request).collect();
         let mut ledger = self.ledger.borrow_mut();
         let (index, fetched) = (ledger.index() + 1, ledger.begin_fetch());
@@ -89,12 +89,12 @@ impl Bank {
 }
 
 impl PaymentSink for Bank {
-    async fn submit(&self, orders: &[Order], _wait: Duration) -> Vec<Verdict> {
+    async fn submit(&self, orders: &[Task], _wait: Duration) -> Vec<Verdict> {
         let call = self.calls.replace(self.calls.get() + 1);
         tokio::task::yield_now().await;
         let unheard = |maybe_done| {
             let code = if maybe_done { "OUTCOME_UNKNOWN" } else { "NO_LEADER" };
-            Verdict::Unheard(Unheard {
+            Verdict::NoOutcome(NoOutcome {
                 code: code.to_owned(),
                 message: "as the test wants it".to_owned(),
                 maybe_done,
@@ -125,12 +125,12 @@ impl PaymentSink for Bank {
     }
 }
 
-fn request(order: &Order) -> Request {
+fn request(order: &Task) -> Request {
     let command = match order.what {
-        What::Open { account, currency, opening } => {
+        TaskKind::Open { account, currency, opening } => {
             Command::Open { account, currency, kind: AccountKind::Wallet, opening }
         }
-        What::Pay { debit, credit, amount, currency, .. } => {
+        TaskKind::Pay { debit, credit, amount, currency, .. } => {
             Command::Transfer { debit, credit, amount, currency }
         }
     };

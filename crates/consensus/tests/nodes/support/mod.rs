@@ -102,7 +102,8 @@ impl Cluster {
 
     pub(crate) fn config(&self, id: u64) -> NodeConfig {
         let shards = Shards::new(self.shards).unwrap();
-        let mut config = NodeConfig::new(id, self.data_dir(id), self.peers.clone(), shards, &ledger::NoProducts);
+        let mut config =
+            NodeConfig::new(id, self.data_dir(id), self.peers.clone(), shards, &ledger::NoProducts);
         config.checkpoint = self.checkpoint;
         config.log.segment_bytes = 4 << 20;
         config.timing = Timing {

@@ -19,7 +19,6 @@ use super::again::{self, Again};
 use super::customer::Customer;
 use super::refunds::{self, Checkout};
 use super::{Flow, REFUNDED};
-use bank::{Reconciled, Reconciler};
 use crate::bench::answers::Heard;
 use crate::bench::cluster::BANK_DATA;
 use crate::bench::codes::Codes;
@@ -29,9 +28,10 @@ use crate::bench::history::{self, Books, Told};
 use crate::bench::intents::OPENING;
 use crate::bench::load::Load;
 use crate::bench::statements::{CONCURRENT, Reader, balances};
+use crate::verify::{Check, Ending, Event, TransferNumber, Verdict, Wanted};
 use app::config::Topology;
 use app::exit::Failure;
-use crate::verify::{Check, Ending, Event, TransferNumber, Verdict, Wanted};
+use bank::{Reconciled, Reconciler};
 
 /// How long banks may take to say for certain what they did: as long as they are asked again and again within minutes.
 pub(super) const BANKS_TAKE: Duration = Duration::from_secs(600);
@@ -82,7 +82,7 @@ enum End {
 }
 
 /// What callers were told, as it turned out, and what moved.
-struct Tale {
+struct Reported {
     /// Each request's ending: one that was refunded came to nothing.
     endings: Vec<u64>,
     /// The same, where also those are named whose caller never heard.
@@ -106,7 +106,7 @@ pub(in crate::bench) async fn judge(
     let again = again::ask(load, &judge.maker).await;
     let (same, answered) = again::compare(load, &again);
     let ends = judge.ends(flow, &again).await;
-    let tale = Tale::of(load, (&again, &ends), flow)?;
+    let tale = Reported::of(load, (&again, &ends), flow)?;
 
     // While something has no end nobody can say what accounts and cards must have: then they count as not read.
     let is_decided = answered.violations == 0 && tale.ended.violations == 0;
@@ -184,7 +184,7 @@ fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: F
     expected
 }
 
-impl Tale {
+impl Reported {
     fn of(
         load: &Load,
         (again, ends): (&[Again], &BTreeMap<u64, End>),

@@ -16,7 +16,7 @@ use wire::status::Said;
 
 use super::send::{self, ask, made};
 use crate::bench::events::Expected;
-use crate::bench::gate::Gate;
+use crate::bench::gate::GatewayAddress;
 use crate::bench::grpc::MethodHead;
 use crate::bench::intents::Intents;
 use crate::bench::lane::Lane;
@@ -65,7 +65,7 @@ struct Life {
 }
 
 /// Whom envelopes are sent to, claimed at, and read from.
-struct Door<'a> {
+struct EnvelopeApi<'a> {
     lane: Rc<Lane>,
     send: MethodHead,
     claim: MethodHead,
@@ -79,7 +79,7 @@ struct Door<'a> {
 /// # Errors
 /// When the gate's address is none.
 pub(in crate::bench) async fn expire(
-    (gate, reader): (&Gate, &Reader),
+    (gate, reader): (&GatewayAddress, &Reader),
     intents: Intents,
     record: &RushRecord,
     events: &mut Expected,
@@ -90,11 +90,11 @@ pub(in crate::bench) async fn expire(
     }
     let lane = Lane::to(gate);
     let (send, claim) = (lane.method(send::PATH)?, lane.method(CLAIM_PATH)?);
-    let door = Door { lane, send, claim, reader, intents };
+    let api = EnvelopeApi { lane, send, claim, reader, intents };
     let before: Vec<i64> = record.balances.iter().take(ENVELOPES).map(|(_, has)| *has).collect();
     let people = 0..u32::try_from(before.len())?;
     let pairs = people.clone().zip(people.cycle().skip(1));
-    let ended = join_all(pairs.map(|(sender, receiver)| door.life(sender, receiver))).await;
+    let ended = join_all(pairs.map(|(sender, receiver)| api.life(sender, receiver))).await;
 
     let mut followed =
         Check::of("every envelope that was left to expire could be followed to its end");
@@ -174,7 +174,7 @@ fn refunded(expected: &[i64], found: &[Option<i64>], followed: &mut Check) -> Ch
     back
 }
 
-impl Door<'_> {
+impl EnvelopeApi<'_> {
     async fn life(&self, sender: u32, receiver: u32) -> anyhow::Result<(EnvelopeId, Life)> {
         let envelope = self.send(sender).await?;
         let share = self.claim(envelope, receiver).await?;

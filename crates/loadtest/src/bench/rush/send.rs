@@ -11,7 +11,7 @@ use wire::convert::EnvelopeId;
 use wire::proto::v1;
 
 use super::{Envelopes, Rush};
-use crate::bench::gate::Gate;
+use crate::bench::gate::GatewayAddress;
 use crate::bench::grpc::{CallError, MethodHead, encoded};
 use crate::bench::intents::Intents;
 use crate::bench::lane::{Lane, RECONNECT_AFTER};
@@ -42,7 +42,7 @@ pub(in crate::bench) struct Sender {
 impl Sender {
     /// A sender at a door.
     pub(in crate::bench) fn to(
-        gate: &Gate,
+        gate: &GatewayAddress,
         (intents, rush): (Intents, Rush),
         claims_max: u64,
     ) -> anyhow::Result<Self> {

@@ -5,10 +5,10 @@ use std::time::SystemTime;
 
 use serde_json::Value;
 
+use super::load::Load;
 use super::{
     SHARDS, agree, alone, judge, operate, operate_supervised, placement, refused, status, with_hook,
 };
-use super::load::Load;
 use crate::support::{Cluster, until};
 
 /// Requests a second: enough that every shard works all the time.

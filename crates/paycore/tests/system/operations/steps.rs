@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::load::Load;
 use super::upgrade::{NEXT, next_release};
 use super::{SHARDS, alone, judge, operate, operate_supervised, placement, status};
-use super::load::Load;
 use crate::support::Cluster;
 
 /// Requests a second: enough that every shard works all the time.
@@ -50,7 +50,8 @@ const DEEDS: [Deed; 9] = [
 #[test]
 #[ignore = "takes minutes; run by `make membership`"]
 fn random_steps_of_operating_a_cluster_while_the_bench_runs_lose_nothing() {
-    let steps = std::env::var("PAYCORE_MEMBERSHIP_STEPS").map_or(24, |steps| steps.parse().unwrap());
+    let steps =
+        std::env::var("PAYCORE_MEMBERSHIP_STEPS").map_or(24, |steps| steps.parse().unwrap());
     let _turn = alone();
     let seed = std::env::var("PAYCORE_MEMBERSHIP_SEED").ok().map(|seed| seed.parse().unwrap());
     let seed = seed.unwrap_or_else(|| u64::from(std::process::id()));

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::{SHARDS, agree, alone, judge, operate_supervised, refused, status, with_hook};
 use super::load::Load;
 use super::rolling::KILL;
+use super::{SHARDS, agree, alone, judge, operate_supervised, refused, status, with_hook};
 use crate::support::{BINARY, Cluster, until};
 
 /// Requests a second: enough that every shard works all the time.

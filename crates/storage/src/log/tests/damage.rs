@@ -358,7 +358,7 @@ fn purged_segments_are_unlinked_from_the_oldest_on() {
     assert!(run.disk.files().len() > 8);
     let held = |run: &Run| {
         let index = run.wal().index();
-        (index.bytes_held(&index.shelf(9)), index.bytes_held(&index.shelf(1)))
+        (index.bytes_held(&index.entry_cache(9)), index.bytes_held(&index.entry_cache(1)))
     };
     let (lagging, purged) = held(&run);
     assert!(lagging > 4000 && purged == 0, "group 9 holds {lagging}, group 1 {purged}");

@@ -85,9 +85,10 @@ impl Model {
         let index = wal.index();
         let mut model = Self::default();
         for id in index.groups() {
-            let shelf = index.shelf(id);
-            let standing = shelf.lock().standing.clone();
-            let entries = index.read(id, &shelf, 0..u64::MAX, u64::MAX).expect("the disk works");
+            let entry_cache = index.entry_cache(id);
+            let standing = entry_cache.lock().standing.clone();
+            let entries =
+                index.read(id, &entry_cache, 0..u64::MAX, u64::MAX).expect("the disk works");
             let (vote, committed) = (standing.vote, standing.committed);
             let entries = entries.into_iter().collect();
             model.0.insert(id, Group { vote, committed, purge: standing.purge, entries });

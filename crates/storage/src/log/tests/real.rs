@@ -79,7 +79,7 @@ fn large_segments_and_frames() {
     let disk = RealDisk::new(dir.path()).expect("a directory");
     let (wal, recovered) = Wal::open(disk, options, ID).expect("a log");
     assert_eq!((recovered.frames, recovered.cut), (2, None));
-    let shelf = wal.index().shelf(1);
-    let entries = wal.index().read(1, &shelf, 0..9, u64::MAX).expect("the disk works");
+    let entry_cache = wal.index().entry_cache(1);
+    let entries = wal.index().read(1, &entry_cache, 0..9, u64::MAX).expect("the disk works");
     assert!(entries.into_iter().eq((0..4).map(|index| (index, body(index)))));
 }

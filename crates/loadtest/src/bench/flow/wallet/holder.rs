@@ -7,7 +7,7 @@ use prost::Message;
 use wire::convert::CODE;
 use wire::proto::v1;
 
-use super::deed::{Deed, Kind};
+use super::operation::{Kind, Operation};
 use super::{Cards, Wallets};
 use crate::bench::answers::{BatchAnswer, Heard};
 use crate::bench::flow::again::{Made, Maker};
@@ -70,59 +70,68 @@ impl Holder {
     async fn act(&self, transfer: &Transfer) -> Result<Made, Heard> {
         let number = |id| self.intents.number(id).ok_or_else(Heard::nonsense);
         let (debit, credit) = (number(transfer.debit)?, number(transfer.credit)?);
-        let deed =
-            Deed::of(Wanted { debit, credit, amount: transfer.amount }, self.intents.accounts);
+        let operation =
+            Operation::of(Wanted { debit, credit, amount: transfer.amount }, self.intents.accounts);
         let key = key(transfer);
-        if deed.kind == Kind::Payroll {
-            return Ok(Made { heard: self.pay_all(&deed, key).await?, name: String::new() });
+        if operation.kind == Kind::Payroll {
+            return Ok(Made { heard: self.pay_all(&operation, key).await?, name: String::new() });
         }
-        if deed.kind.asks_bank() {
-            let paid = self.use_card(&deed, key).await?;
+        if operation.kind.asks_bank() {
+            let paid = self.use_card(&operation, key).await?;
             return Ok(Made { heard: heard(&paid), name: paid.resource });
         }
-        let (paid, name) = self.pay_merchant(&deed, &key).await?;
-        self.settle(&deed, (&key, &name)).await.map_err(doubtful)?;
+        let (paid, name) = self.pay_merchant(&operation, &key).await?;
+        self.settle(&operation, (&key, &name)).await.map_err(doubtful)?;
         Ok(Made { heard: heard(&paid), name })
     }
 
-    async fn use_card(&self, deed: &Deed, idempotency_key: String) -> Result<v1::Posted, Heard> {
-        let cards = usize::try_from(deed.payer).ok().and_then(|at| self.wallets.cards.get(at));
+    async fn use_card(
+        &self,
+        operation: &Operation,
+        idempotency_key: String,
+    ) -> Result<v1::Posted, Heard> {
+        let cards = usize::try_from(operation.payer).ok().and_then(|at| self.wallets.cards.get(at));
         let Cards { debit, credit } = cards.ok_or_else(Heard::nonsense)?;
-        let (card, amount) = (debit.clone(), Some(money(deed.amount)));
-        if deed.kind == Kind::TopUp {
+        let (card, amount) = (debit.clone(), Some(money(operation.amount)));
+        if operation.kind == Kind::TopUp {
             return self
                 .ask(TOP_UP, &v1::CreateTopUpRequest { idempotency_key, card, amount })
                 .await;
         }
-        if deed.kind == Kind::Withdrawal {
+        if operation.kind == Kind::Withdrawal {
             let withdrawal = v1::CreateWithdrawalRequest { idempotency_key, card, amount };
             return self.ask(WITHDRAW, &withdrawal).await;
         }
-        if deed.kind == Kind::CardPayment {
-            let [payee, ..] = deed.others;
-            let pay = self.payment(deed, &idempotency_key, self.account(payee));
+        if operation.kind == Kind::CardPayment {
+            let [payee, ..] = operation.others;
+            let pay = self.payment(operation, &idempotency_key, self.account(payee));
             return self.ask(PAY, &v1::PayRequest { from_card: card, ..pay }).await;
         }
         let repayment = v1::CreateRepaymentRequest {
             idempotency_key,
-            payer_account: self.account(deed.payer),
+            payer_account: self.account(operation.payer),
             card: credit.clone(),
             amount,
-            from_card: if deed.kind.is_funded() { card } else { String::new() },
+            from_card: if operation.kind.is_funded() { card } else { String::new() },
             portion: v1::RepaymentPortion::Free.into(),
         };
         self.ask(REPAY, &repayment).await
     }
 
     /// The payment, and the name of its charge.
-    async fn pay_merchant(&self, deed: &Deed, key: &str) -> Result<(v1::Posted, String), Heard> {
-        let [merchant, ..] = deed.others;
-        let (merchant_account, amount) = (self.account(merchant), Some(money(deed.amount)));
+    async fn pay_merchant(
+        &self,
+        operation: &Operation,
+        key: &str,
+    ) -> Result<(v1::Posted, String), Heard> {
+        let [merchant, ..] = operation.others;
+        let (merchant_account, amount) = (self.account(merchant), Some(money(operation.amount)));
         let idempotency_key = key.to_owned();
-        let paid: v1::Posted = if deed.kind == Kind::StaticCode {
-            self.ask(PAY, &self.payment(deed, key, format!("{CODE}{merchant_account}"))).await?
-        } else if deed.kind == Kind::PaymentCode {
-            let payment_code = self.payment_code(deed.payer, key).await?;
+        let paid: v1::Posted = if operation.kind == Kind::StaticCode {
+            self.ask(PAY, &self.payment(operation, key, format!("{CODE}{merchant_account}")))
+                .await?
+        } else if operation.kind == Kind::PaymentCode {
+            let payment_code = self.payment_code(operation.payer, key).await?;
             let collect = v1::CollectChargeRequest {
                 idempotency_key,
                 merchant_account,
@@ -136,12 +145,13 @@ impl Holder {
                 idempotency_key,
                 merchant_account,
                 amount,
-                is_shared: deed.kind == Kind::Sharing,
+                is_shared: operation.kind == Kind::Sharing,
                 out_trade_no: String::new(),
             };
             let v1::Posted { resource: name, .. } = self.ask(CHARGE, &charge).await?;
-            let read = if deed.kind == Kind::DynamicCode { CODE } else { "" };
-            let paid = self.ask(PAY, &self.payment(deed, key, format!("{read}{name}"))).await?;
+            let read = if operation.kind == Kind::DynamicCode { CODE } else { "" };
+            let paid =
+                self.ask(PAY, &self.payment(operation, key, format!("{read}{name}"))).await?;
             return Ok((paid, name));
         };
         let name = paid.resource.clone();
@@ -165,14 +175,15 @@ impl Holder {
     }
 
     /// What a merchant does with a charge that is paid.
-    async fn settle(&self, deed: &Deed, (key, name): (&str, &str)) -> Result<(), Heard> {
+    async fn settle(&self, operation: &Operation, (key, name): (&str, &str)) -> Result<(), Heard> {
         let keyed = |step: &str| (format!("{key}/{step}"), name.to_owned());
-        if deed.refund() > 0 {
-            let ((idempotency_key, name), units_minor) = (keyed("refund"), minor(deed.refund()));
+        if operation.refund() > 0 {
+            let ((idempotency_key, name), units_minor) =
+                (keyed("refund"), minor(operation.refund()));
             let refund = v1::RefundChargeRequest { idempotency_key, name, units_minor };
             self.ask::<v1::Posted>(REFUND, &refund).await?;
         }
-        let ([_, partner, _], (given, returned)) = (deed.others, deed.share());
+        let ([_, partner, _], (given, returned)) = (operation.others, operation.share());
         if given > 0 {
             let ((idempotency_key, name), account) = (keyed("share"), self.account(partner));
             let shares =
@@ -195,17 +206,17 @@ impl Holder {
     }
 
     /// What is heard of the first row, once every one is paid.
-    async fn pay_all(&self, deed: &Deed, batch: String) -> Result<Heard, Heard> {
+    async fn pay_all(&self, operation: &Operation, batch: String) -> Result<Heard, Heard> {
         let row = |(account, amount): (u32, u64)| v1::PayrollRow {
             id: account.to_string(),
             account: self.account(account),
             units_minor: minor(amount),
         };
         let payroll = v1::SubmitPayrollRequest {
-            payer_account: self.account(deed.payer),
+            payer_account: self.account(operation.payer),
             batch,
-            amount: Some(money(deed.rows().iter().map(|(_, amount)| amount).sum())),
-            rows: deed.rows().map(row).into(),
+            amount: Some(money(operation.rows().iter().map(|(_, amount)| amount).sum())),
+            rows: operation.rows().map(row).into(),
         };
         let BatchAnswer { outcomes } = self.ask(PAYROLL, &payroll).await?;
         let heard: Vec<Heard> = outcomes.into_iter().map(Heard::from).collect();
@@ -215,12 +226,12 @@ impl Holder {
         heard.into_iter().next().ok_or_else(Heard::nonsense)
     }
 
-    fn payment(&self, deed: &Deed, key: &str, payee: String) -> v1::PayRequest {
+    fn payment(&self, operation: &Operation, key: &str, payee: String) -> v1::PayRequest {
         v1::PayRequest {
             idempotency_key: key.to_owned(),
-            payer_account: self.account(deed.payer),
+            payer_account: self.account(operation.payer),
             payee,
-            amount: Some(money(deed.amount)),
+            amount: Some(money(operation.amount)),
             ..Default::default()
         }
     }

@@ -10,9 +10,8 @@ use products::repayment::Bank;
 use wire::convert::{RepaymentId, read_time, repayment_id};
 use wire::proto::v1;
 
-use super::deed::{Deed, Kind, Move, Party};
+use super::operation::{Kind, Move, Operation, Party};
 use super::{Holder, limits};
-use bank::sim::{self, Paid};
 use crate::bench::answers::Heard;
 use crate::bench::cluster::BANK_DATA;
 use crate::bench::events::Expected;
@@ -23,6 +22,7 @@ use crate::bench::history::{self, Part};
 use crate::bench::intents::OPENING;
 use crate::bench::statements::{CONCURRENT, balances};
 use crate::verify::{Check, Ending, Event, JournalLine, Verdict};
+use bank::sim::{self, Paid};
 
 /// What a history says that all cards have at first, in fen: more than a run can take.
 const BANK_OPENING: i64 = 1_000_000_000_000;
@@ -37,7 +37,7 @@ type Payments = BTreeMap<(RepaymentId, Bank), Paid>;
 #[derive(Debug)]
 pub(super) struct Case {
     n: u64,
-    pub(super) deed: Deed,
+    pub(super) operation: Operation,
     /// Of its charge or repayment.
     name: String,
     pub(super) end: End,
@@ -64,13 +64,13 @@ pub(super) enum End {
 impl Case {
     fn of(judge: &Judge<'_, Holder>, Again { n, made }: Again) -> Self {
         let intents = judge.load.intents;
-        let deed = Deed::of(intents.wanted(n), intents.accounts);
+        let operation = Operation::of(intents.wanted(n), intents.accounts);
         let end = match made.heard {
             Heard::Rejected { code, .. } => End::Refused(code),
-            Heard::Posted { .. } if deed.kind == Kind::Payroll => End::Done { on: None },
+            Heard::Posted { .. } if operation.kind == Kind::Payroll => End::Done { on: None },
             Heard::Posted { .. } | Heard::Failed { .. } => End::Open,
         };
-        Self { n, deed, name: made.name, end, is_funded: false }
+        Self { n, operation, name: made.name, end, is_funded: false }
     }
 
     const fn is_done(&self) -> bool {
@@ -83,8 +83,8 @@ impl Case {
 
     /// All that it would move, each with whether it has.
     fn moves(&self) -> impl Iterator<Item = (Move, bool)> {
-        let funding = self.deed.funding().map(|funding| (funding, self.is_funded));
-        funding.into_iter().chain(self.deed.moves().into_iter().map(|it| (it, self.is_done())))
+        let funding = self.operation.funding().map(|funding| (funding, self.is_funded));
+        funding.into_iter().chain(self.operation.moves().into_iter().map(|it| (it, self.is_done())))
     }
 }
 
@@ -110,7 +110,7 @@ pub(in crate::bench) async fn judge(judge: Judge<'_, Holder>) -> anyhow::Result<
         let (late, late_minor) = compare_bank(&mut cases, &payments, &mut agree);
         has = read_balances(&judge, &cases, (&payments, late_minor)).await?;
         counts.insert("paid_late", late);
-        let fees = cases.iter().filter(|case| case.is_done()).map(|case| case.deed.fee());
+        let fees = cases.iter().filter(|case| case.is_done()).map(|case| case.operation.fee());
         gap = Some(late_minor.saturating_sub(i64::try_from(fees.sum::<u64>())?));
         checks.push(agree);
         checks.extend(limits::check(judge.cluster.1, load.intents, &cases).await?);
@@ -146,9 +146,14 @@ async fn read_ends(judge: &Judge<'_, Holder>, cases: &mut [Case]) -> (Check, Che
         let mut reading = stream::iter(read).buffer_unordered(CONCURRENT);
         while let Some((case, read)) = reading.next().await {
             let Ok(Some((end, found))) = read else { continue };
-            let (Deed { amount, .. }, (given, returned)) = (case.deed, case.deed.share());
-            let asked =
-                [amount, case.deed.fee(), case.deed.refund(), given.saturating_sub(returned)];
+            let (Operation { amount, .. }, (given, returned)) =
+                (case.operation, case.operation.share());
+            let asked = [
+                amount,
+                case.operation.fee(),
+                case.operation.refund(),
+                given.saturating_sub(returned),
+            ];
             as_asked.looked_at(1);
             if found != asked {
                 as_asked.broken(|| format!("{} has {found:?}, and not {asked:?}", case.name));
@@ -179,7 +184,7 @@ async fn read_end(
 ) -> anyhow::Result<Option<(End, [u64; 4])>> {
     let minor =
         |money: Option<v1::Money>| money.map_or(0, |money| money.units_minor.unsigned_abs());
-    if case.deed.kind.is_charge() {
+    if case.operation.kind.is_charge() {
         let charge = judge.reader.charge(&case.name).await?.context("a charge that was made")?;
         let is_settled = charge.state() == v1::ChargeState::Settled;
         let found = [charge.amount, charge.fee, charge.refunded, charge.shared].map(minor);
@@ -202,10 +207,10 @@ async fn read_end(
 /// Notes what cards have paid for. Says how often the bank has paid out what its payer has back, and how much that is.
 fn compare_bank(cases: &mut [Case], payments: &Payments, agree: &mut Check) -> (u64, i64) {
     let (mut late, mut late_minor) = (0_u64, 0_i64);
-    for case in cases.iter_mut().filter(|case| case.deed.kind.asks_bank()) {
+    for case in cases.iter_mut().filter(|case| case.operation.kind.asks_bank()) {
         case.is_funded = case.at_bank(Bank::Payers, payments).is_some();
         let paid_out = case.at_bank(Bank::Cards, payments);
-        let kind = case.deed.kind;
+        let kind = case.operation.kind;
         let is_sound = if case.is_done() {
             (case.is_funded, paid_out.is_some()) == (kind.is_funded(), kind.is_to_card())
         } else {
@@ -298,9 +303,9 @@ fn name(party: Party) -> String {
 /// How many of each kind are done, and how many of all were declined, refused, or have no end.
 fn counts(cases: &[Case]) -> BTreeMap<&'static str, u64> {
     let mut counts: BTreeMap<&'static str, u64> = BTreeMap::new();
-    for Case { deed, end, .. } in cases {
+    for Case { operation, end, .. } in cases {
         let how = match end {
-            End::Done { .. } => deed.kind.name(),
+            End::Done { .. } => operation.kind.name(),
             End::Declined => "declined",
             End::Refused(_) => "refused",
             End::Open => "open",
@@ -313,7 +318,7 @@ fn counts(cases: &[Case]) -> BTreeMap<&'static str, u64> {
 
 /// The events that follow from how a request has ended.
 fn reported(case: &Case, expected: &mut Expected) {
-    let Case { deed: Deed { kind, payer, others: [merchant, ..], .. }, name, .. } = case;
+    let Case { operation: Operation { kind, payer, others: [merchant, ..], .. }, name, .. } = case;
     if name.is_empty() {
         return;
     }

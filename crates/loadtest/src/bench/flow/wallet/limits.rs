@@ -7,8 +7,8 @@ use client::{Client, Freshness};
 use futures::stream::{self, StreamExt, TryStreamExt};
 use products::BusinessDate;
 
-use super::deed::{Deed, Kind};
 use super::judge::{Case, End};
+use super::operation::{Kind, Operation};
 use crate::bench::intents::Intents;
 use crate::bench::load::LIVENESS;
 use crate::bench::statements::CONCURRENT;
@@ -41,7 +41,7 @@ struct Spent {
 }
 
 impl Spent {
-    fn take(&mut self, Deed { kind, amount, .. }: Deed, end: &End) {
+    fn take(&mut self, Operation { kind, amount, .. }: Operation, end: &End) {
         if matches!(kind, Kind::TopUp | Kind::Payroll) {
             return;
         }
@@ -79,8 +79,8 @@ pub(super) async fn check(
     let mut counted = Check::of("what counts against a customer's limits is what he has spent");
     let mut kept = Check::of("limits stop those who would pass them, and nobody else");
     let mut all: BTreeMap<u32, Spent> = BTreeMap::new();
-    for Case { deed, end, .. } in cases {
-        all.entry(deed.payer).or_default().take(*deed, end);
+    for Case { operation, end, .. } in cases {
+        all.entry(operation.payer).or_default().take(*operation, end);
     }
     let client = &Client::connect_lazy(format!("http://{gateway}"))?.with_timeout(LIVENESS);
     let read = |(number, spent)| async move {
@@ -110,10 +110,10 @@ pub(super) async fn check(
 mod tests {
     use super::*;
 
-    fn spent(deeds: &[(Kind, u64, &End)]) -> Spent {
+    fn spent(operations: &[(Kind, u64, &End)]) -> Spent {
         let mut spent = Spent::default();
-        for (kind, amount, end) in deeds.iter().copied() {
-            spent.take(Deed { kind, payer: 0, others: [1, 2, 3], amount }, end);
+        for (kind, amount, end) in operations.iter().copied() {
+            spent.take(Operation { kind, payer: 0, others: [1, 2, 3], amount }, end);
         }
         spent
     }

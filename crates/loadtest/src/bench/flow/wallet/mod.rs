@@ -1,13 +1,13 @@
 //! `wallet`: what customers do with bound cards, codes and merchants, under limits and with fees, at a bank that errs.
 //!
-//! Request `n` is drawn like a transfer, and its amount says which [deed](deed::Deed) it is. What that must move, fees included, is worked out here by the
+//! Request `n` is drawn like a transfer, and its amount says which [deed](operation::Deed) it is. What that must move, fees included, is worked out here by the
 //! rules and not by the products' code. So the run's history has several transfers for each request, among its accounts, the bank and the
 //! fees; it ends with what the ledger says of the accounts and the fees, and the bank of itself.
 
-mod deed;
 mod holder;
 mod judge;
 mod limits;
+mod operation;
 
 use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
@@ -18,9 +18,9 @@ use client::{Amount, Client, CustomerRequest, NewCard};
 use futures::stream::{self, StreamExt, TryStreamExt};
 use wire::convert::card_name;
 
-pub(in crate::bench) use deed::{ACCOUNTS_MIN, MERCHANT_FEE_PPM};
 pub(in crate::bench) use holder::Holder;
 pub(in crate::bench) use judge::judge;
+pub(in crate::bench) use operation::{ACCOUNTS_MIN, MERCHANT_FEE_PPM};
 
 use super::{BANK, card_number};
 use crate::bench::intents::Intents;

@@ -12,7 +12,7 @@ pub(super) const LATER_MS_MAX: u64 = 3_000;
 
 /// Parts in a hundred of requests, or of payments, that go wrong in each way.
 #[derive(Clone, Debug, Default, clap::Args)]
-pub(crate) struct Manners {
+pub(crate) struct FaultProfile {
     /// Requests in a hundred that are never answered, half of them before the bank has acted
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
     drop: u8,
@@ -38,7 +38,7 @@ pub(crate) struct Manners {
 
 /// What goes wrong with one request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Mishap {
+pub(super) struct Fault {
     /// It is not heard at all.
     pub(super) is_unheard: bool,
     /// It is done, and nobody is told.
@@ -60,41 +60,44 @@ pub(super) enum Decision {
 
 /// Draws what goes wrong.
 #[derive(Debug)]
-pub(super) struct Moods {
-    manners: Manners,
-    chance: StdRng,
+pub(super) struct FaultSource {
+    fault_profile: FaultProfile,
+    rng: StdRng,
 }
 
-impl Moods {
-    pub(super) fn new(manners: Manners) -> Self {
-        Self { chance: StdRng::seed_from_u64(manners.seed), manners }
+impl FaultSource {
+    pub(super) fn new(fault_profile: FaultProfile) -> Self {
+        Self { rng: StdRng::seed_from_u64(fault_profile.seed), fault_profile }
     }
 
     fn happens(&mut self, percent: u8) -> bool {
-        self.chance.random_range(0..100) < percent
+        self.rng.random_range(0..100) < percent
     }
 
-    pub(super) fn mishap(&mut self) -> Mishap {
-        let is_dropped = self.happens(self.manners.drop);
+    pub(super) fn fault(&mut self) -> Fault {
+        let is_dropped = self.happens(self.fault_profile.drop);
         let is_unheard = is_dropped && self.happens(50);
         let slow_ms = u64::try_from(SLOW.as_millis()).unwrap_or(u64::MAX);
-        let delay_ms =
-            if self.happens(self.manners.slow) { self.chance.random_range(1..=slow_ms) } else { 0 };
+        let delay_ms = if self.happens(self.fault_profile.slow) {
+            self.rng.random_range(1..=slow_ms)
+        } else {
+            0
+        };
         let is_untold = is_dropped && !is_unheard;
-        Mishap { is_unheard, is_untold, delay: Duration::from_millis(delay_ms) }
+        Fault { is_unheard, is_untold, delay: Duration::from_millis(delay_ms) }
     }
 
     pub(super) fn calls_back(&mut self) -> bool {
-        self.happens(self.manners.call_back)
+        self.happens(self.fault_profile.call_back)
     }
 
     pub(super) fn decision(&mut self) -> Decision {
-        if self.happens(self.manners.decline) {
+        if self.happens(self.fault_profile.decline) {
             Decision::Decline
-        } else if self.happens(self.manners.contradict) {
+        } else if self.happens(self.fault_profile.contradict) {
             Decision::Contradict(LATER_MS_MAX)
-        } else if self.happens(self.manners.later) {
-            Decision::Pay(self.chance.random_range(1..=LATER_MS_MAX))
+        } else if self.happens(self.fault_profile.later) {
+            Decision::Pay(self.rng.random_range(1..=LATER_MS_MAX))
         } else {
             Decision::Pay(0)
         }

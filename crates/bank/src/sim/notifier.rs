@@ -13,9 +13,9 @@ const HEARD_WITHIN: Duration = Duration::from_secs(2);
 
 /// The way to whoever is called.
 #[derive(Debug)]
-pub(super) struct Telephone(Option<Client>);
+pub(super) struct Notifier(Option<Client>);
 
-impl Telephone {
+impl Notifier {
     /// What is said is signed, so whoever hears it need not be trusted.
     pub(super) fn new() -> Self {
         let client = Client::builder()

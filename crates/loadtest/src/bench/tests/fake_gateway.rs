@@ -49,12 +49,12 @@ pub(super) enum Lie {
 const LIED_ABOUT: u64 = 1_234;
 
 /// A door that is open until dropped.
-pub(super) struct Door {
+pub(super) struct FakeGateway {
     address: String,
     _shutdown: tokio::sync::oneshot::Sender<()>,
 }
 
-impl Door {
+impl FakeGateway {
     pub(super) fn open(lie: Lie) -> Self {
         let (shutdown, closing) = tokio::sync::oneshot::channel::<()>();
         let (opened, address) = std::sync::mpsc::channel::<SocketAddr>();

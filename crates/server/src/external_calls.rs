@@ -6,14 +6,14 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use ledger::{AccountKind, Event, EventId, Order, Time};
 use products::ExternalResult;
-use shard::Errands;
+use shard::ExternalCalls;
 
 use crate::webhooks::Sender;
 use app::config::Topology;
 use app::exit::Failure;
 use bank::Banks;
 
-/// Who runs a node's errands.
+/// Who runs a node's external calls.
 #[derive(Clone, Debug)]
 struct Runner {
     banks: Banks,
@@ -21,18 +21,20 @@ struct Runner {
     sender: Option<Sender>,
 }
 
-/// Who runs a node's errands; nobody, where its cluster has neither banks nor callbacks.
+/// Who runs a node's external calls; nobody, where its cluster has neither banks nor callbacks.
 ///
 /// # Errors
 /// When a secret cannot be read.
-pub(crate) fn errands(topology: &Topology) -> Result<Option<Arc<dyn Errands>>, Failure> {
+pub(crate) fn external_calls(
+    topology: &Topology,
+) -> Result<Option<Arc<dyn ExternalCalls>>, Failure> {
     let banks = Banks::new(&topology.banks, topology.directory())?;
     let sender = topology.callbacks()?.map(Sender::new).transpose()?;
     let has_any = !banks.is_empty() || sender.is_some();
-    Ok(has_any.then(|| Arc::new(Runner { banks, sender }) as Arc<dyn Errands>))
+    Ok(has_any.then(|| Arc::new(Runner { banks, sender }) as Arc<dyn ExternalCalls>))
 }
 
-impl Errands for Runner {
+impl ExternalCalls for Runner {
     fn run(
         &self,
         order: Order,

@@ -18,7 +18,7 @@ use app::output::{Screen, money, time};
 const READ_BACK_MAX: Duration = Duration::from_secs(2);
 
 /// Takes requests to the cluster, and knows what people call their accounts.
-pub(super) struct Teller<'a> {
+pub(super) struct CliContext<'a> {
     around: &'a Invocation,
     aliases: Aliases,
 }
@@ -40,7 +40,7 @@ pub(super) struct Sent {
     pub(super) client: Client,
 }
 
-impl<'a> Teller<'a> {
+impl<'a> CliContext<'a> {
     /// Opens the counter: reads the context, and connects to nothing yet.
     ///
     /// # Errors

@@ -48,12 +48,12 @@ pub(super) enum Ask {
 
 /// How this command reaches the nodes.
 #[derive(Clone, Debug)]
-pub(super) struct Doors {
+pub(super) struct AdminClient {
     /// With TLS: whom it trusts, and what it shows.
     tls: Option<ClientTlsConfig>,
 }
 
-impl Doors {
+impl AdminClient {
     /// Doors of nodes that speak TLS, or plaintext without.
     pub(super) const fn new(tls: Option<ClientTlsConfig>) -> Self {
         Self { tls }

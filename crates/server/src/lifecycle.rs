@@ -5,10 +5,12 @@ use std::sync::{Arc, OnceLock};
 
 use consensus::{ClockAlarm, Replica, ReplicaStatus, Vitals};
 use ledger::{AccountKind, Time};
-use shard::{ShardDoors, Shards};
+use shard::{ShardHandle, Shards};
 
 use super::Supervisor;
-use super::admin::{self, Admin, Metrics, Ports, Pulse, Reading, Sample, flag, float, series};
+use super::admin::{
+    self, Admin, LivenessProbe, Metrics, Ports, Reading, Sample, flag, float, series,
+};
 use app::exit::Failure;
 
 /// Committed entries that a replica may still have to apply and yet count as caught up: what a busy shard commits in
@@ -17,15 +19,15 @@ const BEHIND_MAX: u64 = 1_000;
 
 /// How far a node has come.
 #[derive(Default)]
-pub(crate) struct Life {
+pub(crate) struct Lifecycle {
     /// There once its disk has been read.
     vitals: OnceLock<Vitals>,
     /// There once it takes part: the shards that it keeps, as they come and go.
-    doors: OnceLock<Shards>,
+    handles: OnceLock<Shards>,
     draining: AtomicBool,
 }
 
-impl Life {
+impl Lifecycle {
     /// Opens the admin port of a node that does nothing else yet.
     ///
     /// # Errors
@@ -36,7 +38,7 @@ impl Life {
         metrics: &Metrics,
         supervisor: &Supervisor,
     ) -> Result<Admin, Failure> {
-        let (pulse, asked) = Pulse::new();
+        let (pulse, asked) = LivenessProbe::new();
         let life = Arc::clone(self);
         tokio::spawn(admin::answer(asked, move || life.sample()));
         Admin::open(ports, metrics.clone(), pulse, supervisor.share())
@@ -49,9 +51,9 @@ impl Life {
     }
 
     /// It takes part, behind these doors.
-    pub(crate) fn takes_part(&self, doors: Shards) {
+    pub(crate) fn takes_part(&self, handles: Shards) {
         // It begins to once.
-        let _ = self.doors.set(doors);
+        let _ = self.handles.set(handles);
     }
 
     /// It takes nothing new any more.
@@ -74,10 +76,10 @@ impl Life {
             waits = Some("reading its disk".to_owned());
             0
         };
-        match self.doors.get() {
-            Some(doors) => {
+        match self.handles.get() {
+            Some(handles) => {
                 // Those that it keeps: a node that keeps none, because it has just joined or has been emptied, lacks nothing.
-                for ShardDoors { replica, depth, .. } in doors.borrow().values() {
+                for ShardHandle { replica, depth, .. } in handles.borrow().values() {
                     let status = replica.status();
                     let in_touch = replica.is_in_touch(own, &status);
                     waits = waits.or_else(|| lacks(&status, in_touch));

@@ -1,4 +1,4 @@
-//! A desk in front of a real ledger: frames in, replies out.
+//! A leader state in front of a real ledger: frames in, replies out.
 
 #![allow(clippy::arithmetic_side_effects, reason = "small numbers of a test's own")]
 
@@ -18,19 +18,19 @@ mod parts;
 
 const NOW: Time = Time(1_767_225_600_000);
 
-/// A desk, the ledger behind it, and what has come out so far.
+/// A leader state, the ledger behind it, and what has come out so far.
 struct Counter {
-    desk: Desk,
+    leader_state: LeaderState,
     ledger: Ledger,
     under_way: Vec<Entry>,
-    waiting: BTreeMap<u128, Vec<Order>>,
+    waiting: BTreeMap<u128, Vec<QueuedRequest>>,
     /// Of frames whose every record is answered.
     answers: BTreeMap<u64, Vec<Reply>>,
     /// Of all others, what is known so far.
     heard: BTreeMap<u64, BTreeMap<u32, Reply>>,
     told: Vec<Answered>,
     trips: Vec<(u16, u64)>,
-    delivered: Vec<(LetterNo, Result<(), Failure>)>,
+    delivered: Vec<(CrossShardBatchNo, Result<(), Failure>)>,
 }
 
 impl Counter {
@@ -40,7 +40,7 @@ impl Counter {
 
     fn of(books: Books) -> Self {
         Self {
-            desk: Desk::open(1, books.shards, books.shard),
+            leader_state: LeaderState::open(1, books.shards, books.shard),
             ledger: Ledger::new(books),
             under_way: Vec::new(),
             waiting: BTreeMap::new(),
@@ -62,7 +62,7 @@ impl Counter {
     }
 
     fn take_bytes(&mut self, id: u64, count: u32, records: Vec<u8>) {
-        let effects = self.desk.take(&frame(id, count, records.into()), NOW, &self.ledger);
+        let effects = self.leader_state.take(&frame(id, count, records.into()), NOW, &self.ledger);
         self.perform(effects);
     }
 
@@ -79,11 +79,13 @@ impl Counter {
                     let rest = queue.split_off(usize::try_from(orders).unwrap());
                     let go = std::mem::replace(queue, rest);
                     assert_eq!(queue.is_empty(), last);
-                    let effects = self.desk.admit(go, NOW);
+                    let effects = self.leader_state.admit(go, NOW);
                     self.perform(effects);
                 }
                 Effect::Carry { peer, after } => self.trips.push((peer, after)),
-                Effect::Delivered { letter, result } => self.delivered.push((letter, result)),
+                Effect::Delivered { cross_shard_batch, result } => {
+                    self.delivered.push((cross_shard_batch, result))
+                }
             }
         }
     }
@@ -120,7 +122,7 @@ impl Counter {
         let batch = Batch::decode(&entry.bytes).unwrap();
         let fetched = self.ledger.begin_fetch();
         let answers = self.ledger.apply(self.ledger.index() + 1, &batch, &fetched);
-        let effects = self.desk.landed(entry, Ok(&answers), now);
+        let effects = self.leader_state.landed(entry, Ok(&answers), now);
         self.perform(effects);
     }
 
@@ -193,7 +195,7 @@ fn an_idle_desk_proposes_at_once_and_a_busy_one_gathers() {
     counter.land_all();
     assert_eq!(counter.answers.len(), 10);
     assert!(counter.answers.values().flatten().all(is_posted));
-    assert!(counter.desk.is_idle());
+    assert!(counter.leader_state.is_idle());
 }
 
 #[test]
@@ -281,10 +283,10 @@ fn who_was_never_proposed_hears_so_and_who_was_hears_that_it_is_unknown() {
     for frame in 0..6 {
         counter.take(frame, &[request(u128::from(frame), transfer(0, 1, 1))]);
     }
-    let effects = counter.desk.tick(999, NOW);
+    let effects = counter.leader_state.tick(999, NOW);
     counter.perform(effects);
     assert!(counter.answers.is_empty());
-    let effects = counter.desk.tick(1_000, NOW);
+    let effects = counter.leader_state.tick(1_000, NOW);
     counter.perform(effects);
     for frame in 0..4 {
         assert_eq!(counter.answers[&frame], vec![Reply::Failure(Failure::OutcomeUnknown)]);
@@ -308,7 +310,7 @@ fn a_reign_ends_and_everybody_is_answered() {
         counter.take(frame, &[request(u128::from(frame), transfer(0, 1, 1))]);
     }
     let shards = Shards::new(1).unwrap();
-    let mut ended = std::mem::replace(&mut counter.desk, Desk::open(2, shards, 0));
+    let mut ended = std::mem::replace(&mut counter.leader_state, LeaderState::open(2, shards, 0));
     let effects = ended.close(Failure::NoLeader);
     counter.perform(effects);
     let unknown = (0..4).all(|n| counter.answers[&n] == [Reply::Failure(Failure::OutcomeUnknown)]);
@@ -317,11 +319,11 @@ fn a_reign_ends_and_everybody_is_answered() {
 }
 
 #[test]
-#[should_panic(expected = "another reign")]
+#[should_panic(expected = "another leader term")]
 fn an_entry_of_another_reign_is_not_this_ones() {
     let mut counter = Counter::new();
     counter.take(1, &[request(1, open(1))]);
-    counter.desk = Desk::open(2, Shards::new(1).unwrap(), 0);
+    counter.leader_state = LeaderState::open(2, Shards::new(1).unwrap(), 0);
     counter.land();
 }
 
@@ -393,7 +395,7 @@ fn bad_frames_are_refused_and_their_good_neighbours_are_not() {
 fn keys_from_the_future_and_records_of_another_shard_are_not_proposed() {
     let shards = Shards::new(2).unwrap();
     let mut counter = Counter::new();
-    counter.desk = Desk::open(1, shards, 1);
+    counter.leader_state = LeaderState::open(1, shards, 1);
     let at = |ms: u64| Key::from_uuid_v7(u128::from(ms) << 80 | 7 << 76 | 0b10 << 62).unwrap();
     let far = AccountId::in_slot(0, Slot::new(4_095).unwrap());
     let open_far = |key| Request {
@@ -410,8 +412,8 @@ fn keys_from_the_future_and_records_of_another_shard_are_not_proposed() {
     let future = open_far(at(NOW.0 + KEY_SKEW_MS + 1));
     counter.take(1, &[future, request(1, open(1)), here]);
     assert_eq!(counter.under_way.len(), 1);
-    let effects = counter.desk.close(Failure::NoLeader);
-    counter.desk = Desk::open(2, shards, 1);
+    let effects = counter.leader_state.close(Failure::NoLeader);
+    counter.leader_state = LeaderState::open(2, shards, 1);
     counter.perform(effects);
     assert_eq!(
         counter.answers[&1],
@@ -449,7 +451,7 @@ fn whoever_waits_for_another_shard_is_told_when_it_has_answered() {
         }
         for (entry, decided) in landings {
             assert!(!counter.answers.contains_key(&1), "nobody has answered yet");
-            let effects = counter.desk.landed(entry, Ok(&decided), NOW);
+            let effects = counter.leader_state.landed(entry, Ok(&decided), NOW);
             counter.perform(effects);
         }
         let said = |replayed| Reply::Answer(Answer { outcome, replayed });
@@ -465,11 +467,11 @@ fn a_copy_of_what_waits_waits_too_and_a_deadline_ends_it() {
     for (frame, said) in [(1, WAITS), (2, STILL_WAITS)] {
         counter.take(frame, std::slice::from_ref(&one));
         let entry = counter.under_way.remove(0);
-        let effects = counter.desk.landed(entry, Ok(&decided(1, said, &[])), NOW);
+        let effects = counter.leader_state.landed(entry, Ok(&decided(1, said, &[])), NOW);
         counter.perform(effects);
     }
-    assert!(counter.answers.is_empty() && counter.desk.is_idle());
-    let effects = counter.desk.tick(1_000, NOW);
+    assert!(counter.answers.is_empty() && counter.leader_state.is_idle());
+    let effects = counter.leader_state.tick(1_000, NOW);
     counter.perform(effects);
     let unknown = vec![Reply::Failure(Failure::OutcomeUnknown)];
     assert_eq!((&counter.answers[&1], &counter.answers[&2]), (&unknown, &unknown));
@@ -478,7 +480,7 @@ fn a_copy_of_what_waits_waits_too_and_a_deadline_ends_it() {
     counter.take(4, &[request(8, transfer(0, 1, 1))]);
     let entry = counter.under_way.remove(0);
     let finals = [(one.scoped_key(), Err(ledger::Rejection::AccountClosed))];
-    let effects = counter.desk.landed(entry, Ok(&decided(1, WAITS, &finals)), NOW);
+    let effects = counter.leader_state.landed(entry, Ok(&decided(1, WAITS, &finals)), NOW);
     assert!(effects.is_empty());
 }
 
@@ -488,7 +490,7 @@ fn one_that_waits() -> (Counter, Request) {
     let one = request(7, transfer(0, 1, 100));
     counter.take(1, std::slice::from_ref(&one));
     let entry = counter.under_way.remove(0);
-    let effects = counter.desk.landed(entry, Ok(&decided(1, WAITS, &[])), NOW);
+    let effects = counter.leader_state.landed(entry, Ok(&decided(1, WAITS, &[])), NOW);
     counter.perform(effects);
     (counter, one)
 }
@@ -496,7 +498,7 @@ fn one_that_waits() -> (Counter, Request) {
 #[test]
 fn who_repeats_what_waits_is_told_so_even_when_the_first_who_asked_has_gone() {
     let (mut counter, one) = one_that_waits();
-    let effects = counter.desk.tick(1_000, NOW);
+    let effects = counter.leader_state.tick(1_000, NOW);
     counter.perform(effects);
     assert_eq!(counter.answers[&1], [Reply::Failure(Failure::OutcomeUnknown)]);
 
@@ -504,7 +506,7 @@ fn who_repeats_what_waits_is_told_so_even_when_the_first_who_asked_has_gone() {
     let entry = counter.under_way.remove(0);
     let outcome = Err(ledger::Rejection::AccountClosed);
     let finals = [(one.scoped_key(), outcome)];
-    let effects = counter.desk.landed(entry, Ok(&decided(1, STILL_WAITS, &finals)), NOW);
+    let effects = counter.leader_state.landed(entry, Ok(&decided(1, STILL_WAITS, &finals)), NOW);
     counter.perform(effects);
     let replayed = Reply::Answer(Answer { outcome, replayed: true });
     assert_eq!(counter.answers[&2], [replayed], "it had no effect of its own");
@@ -518,15 +520,15 @@ fn who_repeats_what_waits_hears_the_outcome_even_when_it_came_before_the_news_th
 
     let outcome = Err(ledger::Rejection::AccountClosed);
     let finals = [(one.scoped_key(), outcome)];
-    let effects = counter.desk.time_passed(&decided(0, WAITS, &finals));
+    let effects = counter.leader_state.time_passed(&decided(0, WAITS, &finals));
     counter.perform(effects);
     assert_eq!(counter.answers[&1], [Reply::Answer(Answer { outcome, replayed: false })]);
-    let effects = counter.desk.landed(repeated, Ok(&decided(1, STILL_WAITS, &[])), NOW);
+    let effects = counter.leader_state.landed(repeated, Ok(&decided(1, STILL_WAITS, &[])), NOW);
     counter.perform(effects);
     assert_eq!(counter.answers[&2], [Reply::Answer(Answer { outcome, replayed: true })]);
 }
 
-/// Two shards, each with a desk and a ledger, and a wire between them that the test holds.
+/// Two shards, each with a leader state and a ledger, and a wire between them that the test holds.
 struct Pair([Counter; 2]);
 
 /// An account of one of two shards.
@@ -559,33 +561,33 @@ impl Pair {
         pair
     }
 
-    /// Writes the letter that a shard's desk wants carried, if there is anything to write.
-    fn letter(&mut self, from: usize) -> Option<Letter> {
+    /// Writes the cross-shard batch that a shard's leader state wants carried, if there is anything to write.
+    fn cross_shard_batch(&mut self, from: usize) -> Option<CrossShardBatch> {
         let (peer, after) = self.0[from].trips.pop()?;
-        let Some(bytes) = crate::letter::write(&self.0[from].ledger, peer, after) else {
-            self.0[from].desk.wrote_nothing(peer);
+        let Some(bytes) = crate::cross_shard_batch::write(&self.0[from].ledger, peer, after) else {
+            self.0[from].leader_state.wrote_nothing(peer);
             return None;
         };
-        Letter::read(&bytes, (Shards::new(2).unwrap(), peer))
+        CrossShardBatch::read(&bytes, (Shards::new(2).unwrap(), peer))
     }
 
-    /// Carries a letter to the other shard, and its answer back.
-    fn carry(&mut self, from: usize, letter: Letter) {
+    /// Carries a cross-shard batch to the other shard, and its answer back.
+    fn carry(&mut self, from: usize, cross_shard_batch: CrossShardBatch) {
         let to = &mut self.0[1 - from];
-        let effects = to.desk.deliver(LetterNo(7), letter, NOW);
+        let effects = to.leader_state.deliver(CrossShardBatchNo(7), cross_shard_batch, NOW);
         to.perform(effects);
         to.land_all();
-        assert_eq!(to.delivered.pop(), Some((LetterNo(7), Ok(()))));
+        assert_eq!(to.delivered.pop(), Some((CrossShardBatchNo(7), Ok(()))));
         let applied = to.ledger.inbox(u16::try_from(from).unwrap());
-        let effects = self.0[from].desk.carried(u16::try_from(1 - from).unwrap(), applied);
+        let effects = self.0[from].leader_state.carried(u16::try_from(1 - from).unwrap(), applied);
         self.0[from].perform(effects);
     }
 
     fn carry_all(&mut self) {
         while !(self.0[0].trips.is_empty() && self.0[1].trips.is_empty()) {
             for from in [0, 1] {
-                if let Some(letter) = self.letter(from) {
-                    self.carry(from, letter);
+                if let Some(cross_shard_batch) = self.cross_shard_batch(from) {
+                    self.carry(from, cross_shard_batch);
                 }
             }
         }
@@ -615,25 +617,25 @@ fn a_letter_that_is_lost_or_doubled_moves_its_money_once() {
     let mut pair = Pair::new();
     pair.0[0].take(1, &[pays_across(7, 100)]);
     pair.0[0].land_all();
-    let letter = pair.letter(0).unwrap();
+    let cross_shard_batch = pair.cross_shard_batch(0).unwrap();
     let now_ms = 1;
-    pair.0[0].desk.not_carried(1, now_ms);
+    pair.0[0].leader_state.not_carried(1, now_ms);
     // It arrived all the same, twice.
     for _ in 0..2 {
         let to = &mut pair.0[1];
-        let effects = to.desk.deliver(LetterNo(1), letter.clone(), NOW);
+        let effects = to.leader_state.deliver(CrossShardBatchNo(1), cross_shard_batch.clone(), NOW);
         to.perform(effects);
         assert!(to.under_way[0].arrived.is_none(), "no client waits for a letter");
         assert_eq!(to.under_way[0].kinds(), [Operation::Deliver]);
         to.land_all();
     }
-    let tally = pair.0[1].desk.tally();
+    let tally = pair.0[1].leader_state.tally();
     let cells = tally.cells().iter().map(|cell| (cell.kind, cell.outcome, cell.requests));
     let open = (Some(Operation::Open), "posted", 1);
     assert_eq!(cells.collect::<Vec<_>>(), [open, (Some(Operation::Deliver), "posted", 2)]);
     assert_eq!(tally.hits(), 0, "no client has repeated anything");
     assert_eq!(pair.0[0].ledger.unread_len(), 1, "nobody has told the writer");
-    let effects = pair.0[0].desk.tick(1_000, NOW);
+    let effects = pair.0[0].leader_state.tick(1_000, NOW);
     pair.0[0].answers.clear();
     pair.0[0].perform(effects);
     assert_eq!(pair.0[0].trips, [(1, 0)], "written again after the pause");
@@ -654,9 +656,9 @@ fn a_new_leader_carries_what_an_earlier_one_left() {
     pair.0[0].land_all();
     pair.0[0].trips.clear();
     let shards = Shards::new(2).unwrap();
-    pair.0[0].desk = Desk::open(2, shards, 0);
+    pair.0[0].leader_state = LeaderState::open(2, shards, 0);
     let unread = pair.0[0].ledger.unread();
-    let effects = pair.0[0].desk.begin(unread);
+    let effects = pair.0[0].leader_state.begin(unread);
     pair.0[0].perform(effects);
     pair.0[0].take(2, &[pays_across(7, 100)]);
     pair.0[0].land_all();
@@ -706,7 +708,7 @@ fn a_full_channel_takes_no_more_payments_and_settling_goes_on() {
         requests.iter().for_each(|request| put_record(request, &mut records).unwrap());
         let count = u32::try_from(requests.len()).unwrap();
         let records = Bytes::from(records);
-        let effects = counter.desk.take(&frame(id, count, records), NOW, &Full(max - left));
+        let effects = counter.leader_state.take(&frame(id, count, records), NOW, &Full(max - left));
         counter.perform(effects);
         counter.under_way.len()
     };
@@ -723,7 +725,7 @@ fn a_full_channel_takes_no_more_payments_and_settling_goes_on() {
     counter.land_all();
     let mut records = Vec::new();
     put_record(&pays_across(7, 1), &mut records).unwrap();
-    let effects = counter.desk.take(&frame(7, 1, records.into()), NOW, &Full(max - 1));
+    let effects = counter.leader_state.take(&frame(7, 1, records.into()), NOW, &Full(max - 1));
     assert!(effects.iter().any(|effect| matches!(effect, Effect::Propose(_))), "room again");
 }
 
@@ -757,7 +759,7 @@ fn what_the_level_does_not_have_yet_is_not_proposed() {
     let mut counter = Counter::of(Books { shard: 0, shards: Shards::new(2).unwrap() });
     let mut records = Vec::new();
     put_record(&request(1, open(1)), &mut records).unwrap();
-    let effects = counter.desk.take(&frame(1, 1, records.into()), NOW, &Young);
+    let effects = counter.leader_state.take(&frame(1, 1, records.into()), NOW, &Young);
     counter.perform(effects);
     assert!(counter.under_way.is_empty());
     assert_eq!(counter.answers[&1], [Reply::Failure(Failure::LevelTooLow)]);
@@ -788,7 +790,7 @@ fn the_meta_group_takes_what_is_its_own_and_shards_take_the_rest() {
         counter.take(2, &[request(2, taken.clone())]);
         assert_eq!(counter.under_way.len(), 1, "group {shard}");
     }
-    // A node's report comes in a letter, never in a frame.
+    // A node's report comes in a cross-shard batch, never in a frame.
     let mut meta = Counter::of(Books { shard: 2, shards });
     let (name, record) = (Name::Node(1), Record::Gone);
     meta.take(1, &[request(1, Command::Report { books, name, record })]);
@@ -801,7 +803,7 @@ fn what_a_timer_wrote_to_another_shard_is_carried() {
     let batch = Batch::new(NOW, Vec::new()).unwrap();
     let fetched = counter.ledger.begin_fetch();
     let decided = counter.ledger.apply(1, &batch, &fetched);
-    let effects = counter.desk.time_passed(&decided);
+    let effects = counter.leader_state.time_passed(&decided);
     counter.perform(effects);
     assert_eq!(counter.trips, [(0, 0), (1, 0)], "the meta group has told the time");
 }

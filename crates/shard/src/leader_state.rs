@@ -1,6 +1,6 @@
 //! The shard's logic as a plain value: it is told what happened, and says what to do.
 //!
-//! A desk stands for one reign of this node over the shard. It is opened when the node leads, and closed when it no
+//! A leader state stands for one leader term of this node over the shard. It is opened when the node leads, and closed when it no
 //! longer does; then everybody who waits is answered, and whatever comes back from the log later is nobody's.
 //!
 //! Invariants:
@@ -21,15 +21,15 @@ use ledger::{
 };
 use wire::{Failure, Reply};
 
+use crate::cross_shard_batch::CrossShardBatch;
 use crate::flights::{Boarding, Flights};
 use crate::frames::{Answered, FrameNo, Frames, Waiter};
-use crate::letter::Letter;
 use crate::outgoing::{self, Away, Books, Outgoing};
 use crate::pending::Pending;
-use crate::places::{Admission, Order, Places};
+use crate::places::{Admission, Places, QueuedRequest};
 use crate::proposer::{CLIENTS_WAITING_MAX, Entry, LIMITS};
 use crate::relay::{Relay, Trip};
-use crate::run::{Gathering, LetterNo, Load, Requests, Run};
+use crate::run::{CrossShardBatchNo, Gathering, Load, Requests, Run};
 use crate::tally::Tally;
 
 #[cfg(test)]
@@ -56,7 +56,7 @@ pub struct FrameIn {
     pub count: u32,
     /// The records.
     pub records: Bytes,
-    /// When its gateway stops waiting, on the desk's own clock.
+    /// When its gateway stops waiting, on the leader state's own clock.
     pub deadline_ms: u64,
     /// When it arrived.
     pub arrived: Instant,
@@ -64,19 +64,19 @@ pub struct FrameIn {
     pub in_parts: bool,
 }
 
-/// What the desk wants done.
+/// What the leader state wants done.
 #[derive(Debug)]
 pub enum Effect {
     /// Send a frame's replies, or some of them.
     Answer(Answered),
-    /// Propose an entry, and tell the desk what became of it.
+    /// Propose an entry, and tell the leader state what became of it.
     Propose(Entry),
     /// Let orders of a contended account wait.
     Wait {
         /// Which account.
         account: u128,
         /// What waits.
-        orders: Vec<Order>,
+        orders: Vec<QueuedRequest>,
     },
     /// Let some of them go on.
     Room {
@@ -87,25 +87,25 @@ pub enum Effect {
         /// Whether nothing waits behind them.
         last: bool,
     },
-    /// Write to a peer what it has not applied after one of its messages, and tell the desk what became of the letter.
+    /// Write to a peer what it has not applied after one of its messages, and tell the leader state what became of the cross-shard batch.
     Carry {
         /// Which shard.
         peer: u16,
         /// After which message.
         after: u64,
     },
-    /// A letter was read, or why not.
+    /// A cross-shard batch was read, or why not.
     Delivered {
         /// Which one.
-        letter: LetterNo,
+        cross_shard_batch: CrossShardBatchNo,
         /// Whether it was.
         result: Result<(), Failure>,
     },
 }
 
-/// The shard's logic during one reign.
-pub struct Desk {
-    reign: u64,
+/// The shard's logic during one leader term.
+pub struct LeaderState {
+    leader_term: u64,
     place: (Shards, u16),
     /// The latest time by which a key was judged. Look-ups pass over what ended ten minutes before a key's time, so what was
     /// let in by a clock must not be executed before that clock, even when it is set back meanwhile.
@@ -123,12 +123,12 @@ pub struct Desk {
     tally: Tally,
 }
 
-impl Desk {
-    /// Opens a desk.
+impl LeaderState {
+    /// Opens a leader state.
     #[must_use]
-    pub fn open(reign: u64, shards: Shards, shard: u16) -> Self {
+    pub fn open(leader_term: u64, shards: Shards, shard: u16) -> Self {
         Self {
-            reign,
+            leader_term,
             place: (shards, shard),
             judged_at: Time(0),
             refuses_future_keys: true,
@@ -162,10 +162,10 @@ impl Desk {
         self.group.waiting().items
     }
 
-    /// Which reign it stands for.
+    /// Which leader term it stands for.
     #[must_use]
-    pub const fn reign(&self) -> u64 {
-        self.reign
+    pub const fn leader_term(&self) -> u64 {
+        self.leader_term
     }
 
     /// Whether nothing waits and nothing is under way.
@@ -174,7 +174,7 @@ impl Desk {
         self.group.in_flight() == 0 && self.group.waiting().items == 0
     }
 
-    /// Begins the reign: these peers have not read everything that was written to them in earlier ones.
+    /// Begins the leader term: these peers have not read everything that was written to them in earlier ones.
     pub fn begin(&mut self, unread: PeerSet) -> Vec<Effect> {
         self.write_to(unread);
         self.take_effects()
@@ -201,7 +201,7 @@ impl Desk {
     }
 
     /// Orders of a contended account that may go now. Those whose frame has stopped waiting do not.
-    pub fn admit(&mut self, orders: Vec<Order>, now: Time) -> Vec<Effect> {
+    pub fn admit(&mut self, orders: Vec<QueuedRequest>, now: Time) -> Vec<Effect> {
         let (live, gone): (Vec<_>, Vec<_>) =
             orders.into_iter().partition(|order| self.frames.is_waiting(order.waiter.frame));
         for order in gone {
@@ -212,10 +212,15 @@ impl Desk {
         self.take_effects()
     }
 
-    /// Takes in a letter from another shard.
-    pub fn deliver(&mut self, number: LetterNo, letter: Letter, now: Time) -> Vec<Effect> {
-        let Letter { count, records, .. } = letter;
-        self.join(Run { load: Load::Letter(number), count, records }, now);
+    /// Takes in a cross-shard batch from another shard.
+    pub fn deliver(
+        &mut self,
+        number: CrossShardBatchNo,
+        cross_shard_batch: CrossShardBatch,
+        now: Time,
+    ) -> Vec<Effect> {
+        let CrossShardBatch { count, records, .. } = cross_shard_batch;
+        self.join(Run { load: Load::CrossShardBatch(number), count, records }, now);
         self.take_effects()
     }
 
@@ -226,14 +231,17 @@ impl Desk {
         result: Result<&Decided, Failure>,
         now: Time,
     ) -> Vec<Effect> {
-        assert_eq!(entry.reign, self.reign, "an entry of another reign is nobody's");
+        assert_eq!(
+            entry.leader_term, self.leader_term,
+            "an entry of another leader term is nobody's"
+        );
         let mut answers = result.map(said);
         for run in entry.sealed.items {
             match (&mut answers, run.load) {
                 (Ok(answers), Load::Requests(requests)) => self.requests_landed(requests, answers),
-                (Ok(answers), Load::Letter(letter)) => {
-                    self.letter_landed(answers.by_ref().take(run.count));
-                    self.effects.push(Effect::Delivered { letter, result: Ok(()) });
+                (Ok(answers), Load::CrossShardBatch(cross_shard_batch)) => {
+                    self.cross_shard_batch_landed(answers.by_ref().take(run.count));
+                    self.effects.push(Effect::Delivered { cross_shard_batch, result: Ok(()) });
                 }
                 (Err(failure), load) => self.fail_load(load, *failure),
             }
@@ -282,7 +290,7 @@ impl Desk {
         }
     }
 
-    fn letter_landed(&mut self, answers: impl Iterator<Item = (Said, u32)>) {
+    fn cross_shard_batch_landed(&mut self, answers: impl Iterator<Item = (Said, u32)>) {
         for answer in answers.filter_map(|(said, _)| said.now()) {
             // A message that came twice is no client's repetition.
             let answer = Answer { replayed: false, ..answer };
@@ -290,7 +298,7 @@ impl Desk {
         }
     }
 
-    /// A letter to a peer was answered: it has applied everything up to a message.
+    /// A cross-shard batch to a peer was answered: it has applied everything up to a message.
     pub fn carried(&mut self, peer: u16, applied: u64) -> Vec<Effect> {
         let trip = self.relay.answered(peer, applied);
         self.carry(trip);
@@ -302,7 +310,7 @@ impl Desk {
         self.relay.found_nothing(peer);
     }
 
-    /// A letter to a peer was not answered, or not taken.
+    /// A cross-shard batch to a peer was not answered, or not taken.
     pub fn not_carried(&mut self, peer: u16, now_ms: u64) {
         self.relay.failed(peer, now_ms);
     }
@@ -329,7 +337,7 @@ impl Desk {
         self.take_effects()
     }
 
-    /// The reign is over. What was never proposed may be sent again at once; of what was, the outcome is unknown.
+    /// The leader term is over. What was never proposed may be sent again at once; of what was, the outcome is unknown.
     #[must_use]
     pub fn close(&mut self, never_proposed: Failure) -> Vec<Effect> {
         for run in self.group.close() {
@@ -355,9 +363,9 @@ impl Desk {
         frame: &FrameIn,
         now: Time,
         books: &impl Books,
-    ) -> Vec<Order> {
+    ) -> Vec<QueuedRequest> {
         let mut go = Vec::with_capacity(count);
-        let mut wait: Vec<(u128, Vec<Order>)> = Vec::new();
+        let mut wait: Vec<(u128, Vec<QueuedRequest>)> = Vec::new();
         let (mut read, mut offset) = (0_u32, 0_usize);
         for record in records(&frame.records).take(count) {
             let Ok(record) = record else { break };
@@ -382,7 +390,7 @@ impl Desk {
                 continue;
             }
             let record = frame.records.slice(start..offset);
-            let order = Order { waiter, key: request.scoped_key(), record, away };
+            let order = QueuedRequest { waiter, key: request.scoped_key(), record, away };
             match self.board(&order) {
                 None => {}
                 Some(Admission::Go) => {
@@ -400,7 +408,7 @@ impl Desk {
             }
         }
         for (account, orders) in wait {
-            orders.iter().for_each(|order| self.frames.linger(order.waiter));
+            orders.iter().for_each(|order| self.frames.defer(order.waiter));
             self.effects.push(Effect::Wait { account, orders });
         }
         // Fewer records than the frame says: its gateway and this node do not speak the same language.
@@ -409,7 +417,7 @@ impl Desk {
         go
     }
 
-    fn board(&mut self, order: &Order) -> Option<Admission> {
+    fn board(&mut self, order: &QueuedRequest) -> Option<Admission> {
         match self.flights.board(order.key, &order.record, order.waiter) {
             Boarding::Joined => None,
             Boarding::Fly => Some(self.places.ask(order.key.subject)),
@@ -445,7 +453,7 @@ impl Desk {
     }
 
     /// Puts orders into the group commit, neighbours of one frame as one run.
-    fn propose(&mut self, orders: Vec<Order>, now: Time) {
+    fn propose(&mut self, orders: Vec<QueuedRequest>, now: Time) {
         let mut orders = orders.into_iter();
         while let Some(first) = orders.next() {
             let frame = first.waiter.frame;
@@ -482,7 +490,7 @@ impl Desk {
         let Some(mut driver) = driver else { return };
         let at = now.max(self.judged_at);
         while let Some(batch) = driver.seal() {
-            self.effects.push(Effect::Propose(Entry::new(self.reign, at, batch)));
+            self.effects.push(Effect::Propose(Entry::new(self.leader_term, at, batch)));
         }
     }
 
@@ -503,7 +511,7 @@ impl Desk {
         let joined = self.flights.land(key, waiter);
         let joined = joined.into_iter().map(|other| (other, true));
         let waiters = std::iter::once((waiter, replayed)).chain(joined);
-        let waiters = waiters.inspect(|(waiter, _)| self.frames.linger(*waiter));
+        let waiters = waiters.inspect(|(waiter, _)| self.frames.defer(*waiter));
         if let Some(outcome) = self.pending.wait(*key, waiters) {
             self.became_final(key, outcome);
         }
@@ -534,8 +542,8 @@ impl Desk {
                     self.land(key, waiter, Reply::Failure(failure));
                 }
             }
-            Load::Letter(letter) => {
-                self.effects.push(Effect::Delivered { letter, result: Err(failure) });
+            Load::CrossShardBatch(cross_shard_batch) => {
+                self.effects.push(Effect::Delivered { cross_shard_batch, result: Err(failure) });
             }
         }
     }

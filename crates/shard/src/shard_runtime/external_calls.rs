@@ -1,11 +1,11 @@
-//! Errands: what a leader does outside the cluster for the ledger's orders: it asks a bank, or sends events to an endpoint.
+//! External calls: what a leader does outside the cluster for the ledger's orders: it asks a bank, or sends events to an endpoint.
 //!
-//! An entry says which orders have one ([`ledger::Decided::errands`]). The leader runs it once the entry has landed, and asks of the
-//! order what came of it, like anybody else who asks something of an order. Nothing here is remembered: an errand that is lost with its
+//! An entry says which orders have one ([`ledger::Decided::external_calls`]). The leader runs it once the entry has landed, and asks of the
+//! order what came of it, like anybody else who asks something of an order. Nothing here is remembered: an external call that is lost with its
 //! leader, or for want of room, is said again when the order is next due.
 //!
 //! An endpoint's order changes only when the ledger hears how its events were sent. That there are new ones, the leader sees in the entry that
-//! brings them; until the ledger has heard of those before, they wait, so that none is sent twice without need. An order has one errand at a
+//! brings them; until the ledger has heard of those before, they wait, so that none is sent twice without need. An order has one external call at a
 //! time: what comes up meanwhile is done behind it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -23,23 +23,23 @@ use products::endpoint::{Wanted, wanted};
 use products::{ExternalResult, repayment};
 use wire::convert::endpoint_of;
 
-use super::{End, Office};
-use crate::desk::{FrameIn, SessionId};
+use super::{End, ShardRuntime};
+use crate::leader_state::{FrameIn, SessionId};
 
-/// Errands of a kind that are run at once.
+/// External calls of a kind that are run at once.
 const RUNNING_MAX: usize = 64;
 
-/// Errands that wait for their turn.
+/// External calls that wait for their turn.
 const WAITING_MAX: usize = 65_536;
 
-/// How long what came of an errand may wait to be proposed.
+/// How long what came of an external call may wait to be proposed.
 const PATIENCE_MS: u64 = 10_000;
 
 /// No gateway's stream: nobody waits for what the order says.
 const NOBODY: SessionId = SessionId(u64::MAX);
 
-/// Runs errands.
-pub trait Errands: Debug + Send + Sync {
+/// Runs external calls.
+pub trait ExternalCalls: Debug + Send + Sync {
     /// Asks outside what an order wants to know, or sends an endpoint its events, each with its name. Says what is then to be asked of the
     /// order, one after the other; nothing when nobody has said anything certain. `now` is the cluster's time.
     fn run(
@@ -50,7 +50,7 @@ pub trait Errands: Debug + Send + Sync {
     ) -> BoxFuture<'static, Vec<ExternalResult>>;
 }
 
-/// The errands of a reign. Receivers of events may be as slow as they like: no bank waits for them.
+/// The external calls of a leader term. Receivers of events may be as slow as they like: no bank waits for them.
 #[derive(Debug, Default)]
 pub(super) struct Queues {
     banks: Queue,
@@ -62,9 +62,9 @@ struct Queue {
     waiting: VecDeque<OrderId>,
     /// The same: an order waits once, however much comes up for it meanwhile.
     queued: BTreeSet<OrderId>,
-    /// Whose errands are run, and whether something has come up since.
+    /// Whose external calls are run, and whether something has come up since.
     running: BTreeMap<OrderId, bool>,
-    /// Endpoints of whose last errand the ledger has not heard yet, and since when it is told, by the replica's clock.
+    /// Endpoints of whose last external call the ledger has not heard yet, and since when it is told, by the replica's clock.
     telling: BTreeMap<OrderId, u64>,
 }
 
@@ -86,7 +86,7 @@ impl Queues {
         }
     }
 
-    /// The next errand whose turn has come.
+    /// The next external call whose turn has come.
     fn next(&mut self) -> Option<OrderId> {
         self.banks.next().or_else(|| self.endpoints.next())
     }
@@ -117,19 +117,19 @@ impl Queue {
     }
 }
 
-/// How an errand ended.
+/// How an external call ended.
 #[derive(Debug)]
-pub(super) struct Errand {
-    reign: u64,
+pub(super) struct ExternalCall {
+    leader_term: u64,
     order: OrderId,
     tenant: TenantId,
     heard: Vec<ExternalResult>,
 }
 
-impl Office {
+impl ShardRuntime {
     /// Takes in the events that an entry brought: those who have an endpoint are sent them.
     pub(super) fn take_reports(&mut self, reported: &[(TenantId, AccountId)]) {
-        if reported.is_empty() || self.ways.errands.is_none() {
+        if reported.is_empty() || self.outbound.external_calls.is_none() {
             return;
         }
         let mut accounts = reported.to_vec();
@@ -140,44 +140,46 @@ impl Office {
             endpoints.filter(|endpoint| ledger.order(endpoint).is_some()).collect()
         });
         let recent_ms = self.now_ms().saturating_sub(PATIENCE_MS);
-        let telling = &self.errands.endpoints.telling;
+        let telling = &self.external_calls.endpoints.telling;
         endpoints.retain(|endpoint| telling.get(endpoint).is_none_or(|since| *since < recent_ms));
         self.enqueue(&endpoints);
     }
 
-    /// Takes in the errands that an entry brought.
-    pub(super) fn take_errands(&mut self, orders: &[OrderId]) {
+    /// Takes in the external calls that an entry brought.
+    pub(super) fn take_external_calls(&mut self, orders: &[OrderId]) {
         for order in orders {
-            self.errands.of(*order).telling.remove(order);
+            self.external_calls.of(*order).telling.remove(order);
         }
         self.enqueue(orders);
     }
 
     fn enqueue(&mut self, orders: &[OrderId]) {
         for order in orders {
-            if !self.errands.of(*order).push(*order) {
-                tracing::warn!(%order, "more errands than can wait: it is said again");
+            if !self.external_calls.of(*order).push(*order) {
+                tracing::warn!(%order, "too many external calls are waiting; this one will be retried");
             }
         }
-        self.run_errands();
+        self.run_external_calls();
     }
 
-    fn run_errands(&mut self) {
-        let Some(runner) = self.ways.errands.clone().filter(|_| self.desk.is_some()) else {
-            self.errands.clear();
+    fn run_external_calls(&mut self) {
+        let Some(runner) =
+            self.outbound.external_calls.clone().filter(|_| self.leader_state.is_some())
+        else {
+            self.external_calls.clear();
             return;
         };
-        while let Some(id) = self.errands.next() {
+        while let Some(id) = self.external_calls.next() {
             let order = self.replica.with_ledger(|ledger| ledger.order(&id).cloned());
             let Some(order) = order else {
-                self.errands.of(id).running.remove(&id);
+                self.external_calls.of(id).running.remove(&id);
                 continue;
             };
-            let payment = repayment::errand(&order).map(|errand| errand.payment);
+            let payment = repayment::errand(&order).map(|external_call| external_call.payment);
             if payment.and_then(|payment| payment.manual_since(self.log_now())).is_some() {
                 self.meter.inquired_after_manual();
             }
-            let (reign, tenant, runner) = (self.reigns, order.tenant, runner.clone());
+            let (leader_term, tenant, runner) = (self.leader_terms, order.tenant, runner.clone());
             let now = self.log_now();
             let (replica, wanted) = (self.replica.clone(), wanted(&order, now));
             self.work(async move {
@@ -186,20 +188,20 @@ impl Office {
                     None => Vec::new(),
                 };
                 let heard = runner.run(order, events, now).await;
-                End::Errand(Errand { reign, order: id, tenant, heard })
+                End::ExternalCall(ExternalCall { leader_term, order: id, tenant, heard })
             });
         }
     }
 
-    /// An errand has ended: what was heard is asked of its order, if this is still the reign in which it began.
-    pub(super) fn errand_ended(&mut self, errand: Errand) {
-        let Errand { reign, order, tenant, heard } = errand;
+    /// An external call has ended: what was heard is asked of its order, if this is still the leader term in which it began.
+    pub(super) fn external_call_ended(&mut self, external_call: ExternalCall) {
+        let ExternalCall { leader_term, order, tenant, heard } = external_call;
         let now_ms = self.now_ms();
-        let queue = self.errands.of(order);
+        let queue = self.external_calls.of(order);
         let again = queue.running.remove(&order).unwrap_or(false);
         // Once an endpoint has heard how it went, it says itself whether there is more to do.
         let is_told = order.kind() == Some(AccountKind::Endpoint)
-            && reign == self.reigns
+            && leader_term == self.leader_terms
             && !heard.is_empty();
         if is_told {
             queue.telling.insert(order, now_ms);
@@ -210,9 +212,9 @@ impl Office {
             self.meter.answered_late();
         }
         if !heard.is_empty() && !self.draining {
-            self.ask(reign, (order, tenant), heard);
+            self.ask(leader_term, (order, tenant), heard);
         }
-        self.run_errands();
+        self.run_external_calls();
     }
 
     /// Whether a bank's answer comes when its repayment knows already. The ledger is told all the same: it alone decides.
@@ -228,12 +230,18 @@ impl Office {
 
     fn ask(
         &mut self,
-        reign: u64,
+        leader_term: u64,
         (order, tenant): (OrderId, TenantId),
         heard: Vec<ExternalResult>,
     ) {
         let (now_ms, now) = (self.now_ms(), self.log_now());
-        let Some(desk) = self.desk.as_mut().filter(|desk| desk.reign() == reign) else { return };
+        let Some(leader_state) = self
+            .leader_state
+            .as_mut()
+            .filter(|leader_state| leader_state.leader_term() == leader_term)
+        else {
+            return;
+        };
         let (mut records, mut count) = (Vec::new(), 0_u32);
         for ExternalResult { action, key } in heard {
             let request = Request { key, tenant, command: Command::Act { order, action } };
@@ -251,7 +259,7 @@ impl Office {
             arrived: Instant::now(),
             in_parts: false,
         };
-        let effects = self.replica.with_ledger(|ledger| desk.take(&frame, now, ledger));
+        let effects = self.replica.with_ledger(|ledger| leader_state.take(&frame, now, ledger));
         self.count();
         self.perform(effects);
     }

@@ -1,7 +1,7 @@
 //! The entries of one group as readers see them: where each lies on disk, and the bodies of the
 //! latest.
 //!
-//! A request changes the shelf when it is *made*, before it is written: openraft reads an entry as
+//! A request changes the entry cache when it is *made*, before it is written: openraft reads an entry as
 //! soon as it has appended it. Until the entry is synced its body stays in memory, so no reader
 //! ever looks for it on disk.
 //!
@@ -31,7 +31,7 @@ pub(crate) struct Place {
     pub(crate) len: u32,
 }
 
-/// A request that the shelf has admitted, on its way to the log.
+/// A request that the entry cache has admitted, on its way to the log.
 #[derive(Debug)]
 pub(crate) enum Change {
     Append { entries: Vec<(u64, Bytes)>, begins: bool, stamp: u64 },
@@ -45,11 +45,11 @@ pub(crate) enum Change {
 /// 32-bit places can name.
 pub const REQUEST_BYTES_MAX: u64 = 256 << 20;
 
-/// One group's shelf.
+/// One group's entry cache.
 #[derive(Debug, Default)]
-pub(crate) struct Shelf(Mutex<Held>);
+pub(crate) struct EntryCache(Mutex<Held>);
 
-impl Shelf {
+impl EntryCache {
     pub(crate) fn recovered(standing: Standing, places: VecDeque<Place>) -> Self {
         Self(Mutex::new(Held { standing, places, ..Held::default() }))
     }

@@ -1,11 +1,11 @@
-//! Letters between shards: a run of one channel's messages, as the records that the peer's log will hold.
+//! Cross-shard batches between shards: a run of one channel's messages, as the records that the peer's log will hold.
 //!
 //! ```text
-//! letter   version 1 │ from 2 │ count 4 │ records, each with its length in front
+//! cross-shard batch   version 1 │ from 2 │ count 4 │ records, each with its length in front
 //! answer   version 1 │ what 1 │ number 8        the last message applied, or the leader's node, or 0
 //! ```
 //!
-//! Nodes write to the meta group too, of themselves and of the shards that they lead: such a letter has [`REPORTS`] for its
+//! Nodes write to the meta group too, of themselves and of the shards that they lead: such a cross-shard batch has [`REPORTS`] for its
 //! shard, and reports for its records.
 //!
 //! Numbers are little-endian. The records are encoded once, here; the peer's leader checks each of them and proposes
@@ -26,15 +26,15 @@ const VERSION: u8 = 1;
 
 const HEAD_BYTES: usize = 7;
 
-/// What stands for the shard in a letter of reports: no shard has it.
+/// What stands for the shard in a cross-shard batch of reports: no shard has it.
 const REPORTS: u16 = u16::MAX;
 
 /// Room for the next record: a message is never longer.
 const RECORD_ROOM: usize = 4_096;
 
-/// A letter as it came in.
+/// A cross-shard batch as it came in.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Letter {
+pub struct CrossShardBatch {
     /// The shard that wrote it.
     pub from: u16,
     /// How many records it has.
@@ -43,9 +43,9 @@ pub struct Letter {
     pub(crate) records: Bytes,
 }
 
-/// What becomes of a letter.
+/// What becomes of a cross-shard batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum LetterAnswer {
+pub(crate) enum CrossShardAnswer {
     /// It was read: the shard has applied the writer's messages up to this one.
     Read(u64),
     /// Another node leads the shard; this one, if anybody knows.
@@ -75,7 +75,7 @@ pub(crate) fn write(ledger: &Ledger, peer: u16, after: u64) -> Option<Bytes> {
     (count > 0).then(|| seal(books.shard, count, &records))
 }
 
-/// Writes to the meta group what a node reports: a bounded number of short records, as one letter.
+/// Writes to the meta group what a node reports: a bounded number of short records, as one cross-shard batch.
 pub(crate) fn report(reports: &BTreeMap<Name, Record>) -> Bytes {
     let mut records = Vec::new();
     let mut count = 0_u32;
@@ -98,13 +98,13 @@ fn seal(from: u16, count: u32, records: &[u8]) -> Bytes {
     bytes.freeze()
 }
 
-/// What a letter carries.
-pub(crate) fn traffic(letter: &[u8]) -> Traffic {
-    Traffic::of(letter.get(HEAD_BYTES..).unwrap_or_default())
+/// What a cross-shard batch carries.
+pub(crate) fn traffic(cross_shard_batch: &[u8]) -> Traffic {
+    Traffic::of(cross_shard_batch.get(HEAD_BYTES..).unwrap_or_default())
 }
 
-impl Letter {
-    /// Reads a letter to a group. `None` when it is none: every record must be a message from the shard that the letter
+impl CrossShardBatch {
+    /// Reads a cross-shard batch to a group. `None` when it is none: every record must be a message from the shard that the cross-shard batch
     /// says, to this one, and nothing else; or, in the meta group, a node's report.
     #[must_use]
     pub fn read(bytes: &Bytes, (shards, shard): (Shards, u16)) -> Option<Self> {
@@ -141,7 +141,7 @@ impl Letter {
     }
 }
 
-impl LetterAnswer {
+impl CrossShardAnswer {
     /// As it travels.
     pub(crate) fn write(self) -> Bytes {
         let (what, number) = match self {
@@ -215,8 +215,9 @@ mod tests {
         let place = (SHARDS(), 1);
         let mut after = 0;
         for count in [2_048, 2_048, 904] {
-            let letter = Letter::read(&write(&ledger, 1, after).unwrap(), place).unwrap();
-            assert_eq!((letter.from, letter.count), (0, count));
+            let cross_shard_batch =
+                CrossShardBatch::read(&write(&ledger, 1, after).unwrap(), place).unwrap();
+            assert_eq!((cross_shard_batch.from, cross_shard_batch.count), (0, count));
             after += count as u64;
         }
         assert_eq!(write(&ledger, 1, after), None);
@@ -226,18 +227,22 @@ mod tests {
     fn what_is_no_letter_is_not_read() {
         let good = write(&paying(3), 1, 0).unwrap();
         let place = (SHARDS(), 1);
-        assert!(Letter::read(&good, place).is_some());
-        assert_eq!(Letter::read(&good, (SHARDS(), 0)), None, "somebody else's");
+        assert!(CrossShardBatch::read(&good, place).is_some());
+        assert_eq!(CrossShardBatch::read(&good, (SHARDS(), 0)), None, "somebody else's");
         for length in 0..good.len() {
-            assert_eq!(Letter::read(&good.slice(..length), place), None, "cut at {length}");
+            assert_eq!(
+                CrossShardBatch::read(&good.slice(..length), place),
+                None,
+                "cut at {length}"
+            );
         }
         let mut longer = good.to_vec();
         longer.extend_from_slice(&good[HEAD_BYTES..]);
-        assert_eq!(Letter::read(&longer.into(), place), None, "more than it says");
+        assert_eq!(CrossShardBatch::read(&longer.into(), place), None, "more than it says");
         for (at, byte) in [(0, 9), (1, 1), (3, 0), (6, 1)] {
             let mut changed = good.to_vec();
             changed[at] = byte;
-            assert_eq!(Letter::read(&changed.into(), place), None, "byte {at}");
+            assert_eq!(CrossShardBatch::read(&changed.into(), place), None, "byte {at}");
         }
     }
 
@@ -249,11 +254,11 @@ mod tests {
         let mut read = 0_u32;
         for _ in 0..30_000 {
             let bytes = Bytes::from(mutants.next());
-            let _answer = LetterAnswer::read(&bytes);
-            let Some(letter) = Letter::read(&bytes, place) else { continue };
+            let _answer = CrossShardAnswer::read(&bytes);
+            let Some(cross_shard_batch) = CrossShardBatch::read(&bytes, place) else { continue };
             read += 1;
-            assert_eq!(letter.records, bytes.slice(HEAD_BYTES..));
-            assert_eq!(records(&letter.records).count(), letter.count);
+            assert_eq!(cross_shard_batch.records, bytes.slice(HEAD_BYTES..));
+            assert_eq!(records(&cross_shard_batch.records).count(), cross_shard_batch.count);
         }
         assert!(read > 300, "hardly anything is read: {read}");
     }
@@ -262,13 +267,17 @@ mod tests {
     fn reports_are_the_meta_groups_to_read() {
         let name = |node| Name::Node(node);
         let reports = BTreeMap::from([(name(1), Record::Gone), (name(2), Record::Gone)]);
-        let letter = report(&reports);
-        let read = Letter::read(&letter, (SHARDS(), 2)).unwrap();
+        let cross_shard_batch = report(&reports);
+        let read = CrossShardBatch::read(&cross_shard_batch, (SHARDS(), 2)).unwrap();
         assert_eq!((read.from, read.count), (REPORTS, 2));
-        assert_eq!(Letter::read(&letter, (SHARDS(), 1)), None, "no shard's");
-        let mut by_shard = letter.to_vec();
+        assert_eq!(CrossShardBatch::read(&cross_shard_batch, (SHARDS(), 1)), None, "no shard's");
+        let mut by_shard = cross_shard_batch.to_vec();
         by_shard[1..3].copy_from_slice(&[1, 0]);
-        assert_eq!(Letter::read(&by_shard.into(), (SHARDS(), 2)), None, "a shard reports nothing");
+        assert_eq!(
+            CrossShardBatch::read(&by_shard.into(), (SHARDS(), 2)),
+            None,
+            "a shard reports nothing"
+        );
     }
 
     #[test]
@@ -282,22 +291,22 @@ mod tests {
         };
         let mut bytes = vec![VERSION, 0, 0, 1, 0, 0, 0];
         put_record(&request, &mut bytes).unwrap();
-        assert_eq!(Letter::read(&bytes.into(), (shards, 1)), None);
+        assert_eq!(CrossShardBatch::read(&bytes.into(), (shards, 1)), None);
     }
 
     #[test]
     fn answers_are_read_as_they_were_written() {
         let answers = [
-            LetterAnswer::Read(u64::MAX),
-            LetterAnswer::NotLeader(Some(3)),
-            LetterAnswer::NotLeader(None),
-            LetterAnswer::Again,
+            CrossShardAnswer::Read(u64::MAX),
+            CrossShardAnswer::NotLeader(Some(3)),
+            CrossShardAnswer::NotLeader(None),
+            CrossShardAnswer::Again,
         ];
         for answer in answers {
-            assert_eq!(LetterAnswer::read(&answer.write()), answer);
+            assert_eq!(CrossShardAnswer::read(&answer.write()), answer);
         }
         for noise in [&b""[..], &[1], &[1, 1, 0], &[2; 10]] {
-            assert_eq!(LetterAnswer::read(noise), LetterAnswer::Again);
+            assert_eq!(CrossShardAnswer::read(noise), CrossShardAnswer::Again);
         }
     }
 }

@@ -1,14 +1,14 @@
-//! A shard on its node, as a plain value: it opens a desk for each reign, and says what its shell is to do.
+//! A shard on its node, as a plain value: it opens a leader state for each leader term, and says what its shell is to do.
 //!
-//! The office is told of frames, letters, landings, leadership and time. What takes time it hands out as *work*, a future
-//! whose end it wants to hear ([`Office::done`]); what waits for a contended account it hands out to be kept. In production
+//! The shard runtime is told of frames, cross-shard batches, landings, leadership and time. What takes time it hands out as *work*, a future
+//! whose end it wants to hear ([`ShardRuntime::done`]); what waits for a contended account it hands out to be kept. In production
 //! the shell is an actix actor (`actor.rs`), in simulations a loop.
 //!
 //! Invariants:
-//! - Nothing here holds truth (A3): an office may be dropped at any moment.
+//! - Nothing here holds truth (A3): a shard runtime may be dropped at any moment.
 //! - Time is the replica's: nothing here decides by another clock.
 
-mod errands;
+mod external_calls;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,36 +25,36 @@ use tokio::sync::{mpsc, oneshot};
 use wire::Failure;
 use wire::proto::cluster::{Frame, FrameAnswer, Leader};
 
-pub use self::errands::Errands;
-use crate::desk::{Desk, Effect, FrameIn, SessionId, refuse};
+pub use self::external_calls::ExternalCalls;
+use crate::cross_shard_batch::{self, CrossShardAnswer, CrossShardBatch};
 use crate::frames::Answered;
-use crate::letter::{self, Letter, LetterAnswer};
-use crate::mail::Carrier;
+use crate::leader_state::{Effect, FrameIn, LeaderState, SessionId, refuse};
 use crate::meter::{Meter, Passage};
 use crate::outgoing::WholeBooks;
-use crate::places::Order;
+use crate::places::QueuedRequest;
 use crate::proposer::Entry;
-use crate::run::LetterNo;
+use crate::run::CrossShardBatchNo;
 use crate::tally::Tally;
 use crate::trace::Traces;
+use crate::transport::ShardTransport;
 
-/// Letters that may be read at once: one from each peer, and some from leaders that are none any more.
-const LETTERS_MAX: usize = 256;
+/// Cross-shard batches that may be read at once: one from each peer, and some from leaders that are none any more.
+const CROSS_SHARD_BATCHES_MAX: usize = 256;
 
-/// What the office wants done.
-pub enum Deed {
-    /// Work on this, and tell the office how it ended ([`Office::done`]). Works begin in the order of these deeds.
+/// What the shard runtime wants done.
+pub enum RuntimeEffect {
+    /// Work on this, and tell the shard runtime how it ended ([`ShardRuntime::done`]). Works begin in the order of these effects.
     Work(BoxFuture<'static, Done>),
     /// Keep orders of a contended account.
     Wait {
         /// Which account.
         account: u128,
         /// What waits.
-        orders: Vec<Order>,
-        /// In which reign.
-        reign: u64,
+        orders: Vec<QueuedRequest>,
+        /// In which leader term.
+        leader_term: u64,
     },
-    /// Hand in some of the account's orders ([`Office::admit`]), the oldest.
+    /// Hand in some of the account's orders ([`ShardRuntime::admit`]), the oldest.
     Room {
         /// Which account.
         account: u128,
@@ -67,7 +67,7 @@ pub enum Deed {
     Forget,
 }
 
-impl std::fmt::Debug for Deed {
+impl std::fmt::Debug for RuntimeEffect {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::Work(_) => "Work",
@@ -85,96 +85,101 @@ pub struct Done(End);
 #[derive(Debug)]
 enum End {
     Landed { entry: Box<Entry>, sealed: Instant, result: Result<Applied, ProposeError> },
-    Carried { peer: u16, applied: Option<u64>, reign: u64 },
-    TimePassed { reign: u64, result: Result<Applied, ProposeError> },
-    Errand(errands::Errand),
+    Carried { peer: u16, applied: Option<u64>, leader_term: u64 },
+    TimePassed { leader_term: u64, result: Result<Applied, ProposeError> },
+    ExternalCall(external_calls::ExternalCall),
 }
 
-/// A node's ways out: how leaders are called, how letters go, and who runs errands.
+/// A node's ways out: how leaders are called, how cross-shard batches go, and who runs external calls.
 #[derive(Clone, Debug)]
-pub struct Ways {
-    /// Where the other nodes' doors are.
+pub struct Outbound {
+    /// Where the other nodes' APIs are.
     pub addresses: consensus::AddressBook,
-    /// How letters to other shards go.
-    pub carrier: Carrier,
+    /// How cross-shard batches to other shards go.
+    pub transport: ShardTransport,
     /// Who asks outside the cluster for the ledger's orders; nobody when absent.
-    pub errands: Option<Arc<dyn Errands>>,
+    pub external_calls: Option<Arc<dyn ExternalCalls>>,
 }
 
 /// One shard on this node.
-pub struct Office {
+pub struct ShardRuntime {
     replica: Arc<Replica>,
     place: (Shards, u16),
-    ways: Ways,
+    outbound: Outbound,
     leadership: Leadership,
-    reigns: u64,
-    desk: Option<Desk>,
-    /// In an order: when the office ends, whoever waits on one of them hears it in that order.
+    leader_terms: u64,
+    leader_state: Option<LeaderState>,
+    /// In an order: when the shard runtime ends, whoever waits on one of them hears it in that order.
     sessions: BTreeMap<SessionId, mpsc::Sender<FrameAnswer>>,
-    /// Letters that are being read: from which shard, and who wants to know.
-    letters: BTreeMap<LetterNo, (u16, oneshot::Sender<LetterAnswer>)>,
-    letters_read: u64,
-    errands: errands::Queues,
+    /// Cross-shard batches that are being read: from which shard, and who wants to know.
+    cross_shard_batches: BTreeMap<CrossShardBatchNo, (u16, oneshot::Sender<CrossShardAnswer>)>,
+    batches_read: u64,
+    external_calls: external_calls::Queues,
     ticking: bool,
     draining: bool,
     meter: Meter,
     traces: Traces,
     /// The entry that is landing, while its answers are handed out.
     passage: Option<Passage>,
-    deeds: Vec<Deed>,
+    runtime_effects: Vec<RuntimeEffect>,
 }
 
-impl std::fmt::Debug for Office {
+impl std::fmt::Debug for ShardRuntime {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Office").field("shard", &self.place.1).finish_non_exhaustive()
     }
 }
 
-impl Office {
-    /// An office for a replica, which has not been told who leads.
+impl ShardRuntime {
+    /// A shard runtime for a replica, which has not been told who leads.
     #[must_use]
-    pub fn new(replica: Arc<Replica>, place: (Shards, u16), ways: Ways, meter: Meter) -> Self {
+    pub fn new(
+        replica: Arc<Replica>,
+        place: (Shards, u16),
+        outbound: Outbound,
+        meter: Meter,
+    ) -> Self {
         Self {
             replica,
             place,
-            ways,
+            outbound,
             leadership: Leadership::default(),
-            reigns: 0,
-            desk: None,
+            leader_terms: 0,
+            leader_state: None,
             sessions: BTreeMap::new(),
-            letters: BTreeMap::new(),
-            letters_read: 0,
-            errands: errands::Queues::default(),
+            cross_shard_batches: BTreeMap::new(),
+            batches_read: 0,
+            external_calls: external_calls::Queues::default(),
             ticking: false,
             draining: false,
             meter,
             traces: Traces::default(),
             passage: None,
-            deeds: Vec::new(),
+            runtime_effects: Vec::new(),
         }
     }
 
-    /// A reign begins or ends.
-    pub fn led_by(&mut self, leadership: Leadership) -> Vec<Deed> {
-        let same_reign = leadership.leads && self.leadership.term == leadership.term;
+    /// A leader term begins or ends.
+    pub fn led_by(&mut self, leadership: Leadership) -> Vec<RuntimeEffect> {
+        let same_leader_term = leadership.leads && self.leadership.term == leadership.term;
         self.leadership = leadership;
-        if self.desk.is_some() && !same_reign {
-            self.end_reign();
+        if self.leader_state.is_some() && !same_leader_term {
+            self.end_leader_term();
         }
-        if self.leadership.leads && self.desk.is_none() {
-            self.reigns = self.reigns.saturating_add(1);
-            let mut desk = Desk::open(self.reigns, self.place.0, self.place.1);
+        if self.leadership.leads && self.leader_state.is_none() {
+            self.leader_terms = self.leader_terms.saturating_add(1);
+            let mut leader_state = LeaderState::open(self.leader_terms, self.place.0, self.place.1);
             // The log may hold a jump or an advance of the clock that this node has not noticed yet.
             self.replica.clock().observe(self.replica.with_ledger(Ledger::now));
             if self.replica.clock().is_test_clock() {
-                desk.accept_future_keys();
+                leader_state.accept_future_keys();
             }
-            let effects = desk.begin(self.unread());
-            self.desk = Some(desk);
+            let effects = leader_state.begin(self.unread());
+            self.leader_state = Some(leader_state);
             tracing::info!(shard = self.place.1, term = self.leadership.term, "leads the shard");
             self.perform(effects);
         }
-        self.take_deeds()
+        self.take_runtime_effects()
     }
 
     /// The peers that have not read everything that was written to them.
@@ -186,9 +191,9 @@ impl Office {
     }
 
     /// There is no replica any more.
-    pub fn end(&mut self) -> Vec<Deed> {
-        self.end_reign();
-        self.take_deeds()
+    pub fn end(&mut self) -> Vec<RuntimeEffect> {
+        self.end_leader_term();
+        self.take_runtime_effects()
     }
 
     /// Takes nothing new any more.
@@ -207,7 +212,7 @@ impl Office {
     }
 
     /// A frame has come.
-    pub fn execute(&mut self, session: SessionId, frame: Frame) -> Vec<Deed> {
+    pub fn execute(&mut self, session: SessionId, frame: Frame) -> Vec<RuntimeEffect> {
         self.meter.depth().leave();
         if !frame.traceparents.is_empty() {
             self.traces.begin((session, frame.id), frame.count, frame.traceparents);
@@ -222,93 +227,105 @@ impl Office {
             arrived: Instant::now(),
             in_parts: frame.in_parts,
         };
-        let effects = match self.desk.as_mut() {
+        let effects = match self.leader_state.as_mut() {
             _ if self.draining => vec![self.refuse(&frame, Failure::Draining)],
-            Some(desk) => {
+            Some(leader_state) => {
                 Traffic::of(&frame.records).reaches(Moment::Taken);
                 let replica = &*self.replica;
-                replica
-                    .with_ledger(|ledger| desk.take(&frame, now, &WholeBooks { ledger, replica }))
+                replica.with_ledger(|ledger| {
+                    leader_state.take(&frame, now, &WholeBooks { ledger, replica })
+                })
             }
             None => vec![self.refuse(&frame, Failure::NoLeader)],
         };
         self.count();
         self.perform(effects);
-        self.take_deeds()
+        self.take_runtime_effects()
     }
 
-    /// A letter has come from another shard. The answer is as it travels.
-    pub fn deliver(&mut self, bytes: &Bytes) -> (Vec<Deed>, BoxFuture<'static, Bytes>) {
+    /// A cross-shard batch has come from another shard. The answer is as it travels.
+    pub fn deliver(&mut self, bytes: &Bytes) -> (Vec<RuntimeEffect>, BoxFuture<'static, Bytes>) {
         let now = self.log_now();
         let leader = self.leadership.leader;
-        let at_once = |answer: LetterAnswer| std::future::ready(answer.write()).boxed();
-        let Some(desk) = self.desk.as_mut() else {
-            return (Vec::new(), at_once(LetterAnswer::NotLeader(leader)));
+        let at_once = |answer: CrossShardAnswer| std::future::ready(answer.write()).boxed();
+        let Some(leader_state) = self.leader_state.as_mut() else {
+            return (Vec::new(), at_once(CrossShardAnswer::NotLeader(leader)));
         };
-        let letter = Letter::read(bytes, self.place);
-        let Some(letter) = letter.filter(|_| self.letters.len() < LETTERS_MAX) else {
-            tracing::warn!(shard = self.place.1, "a letter that cannot be read, or one too many");
-            return (Vec::new(), at_once(LetterAnswer::Again));
+        let cross_shard_batch = CrossShardBatch::read(bytes, self.place);
+        let Some(cross_shard_batch) =
+            cross_shard_batch.filter(|_| self.cross_shard_batches.len() < CROSS_SHARD_BATCHES_MAX)
+        else {
+            tracing::warn!(
+                shard = self.place.1,
+                "a cross-shard batch cannot be read, or too many are waiting"
+            );
+            return (Vec::new(), at_once(CrossShardAnswer::Again));
         };
-        let traffic = Traffic::of(&letter.records);
+        let traffic = Traffic::of(&cross_shard_batch.records);
         traffic.reaches(Moment::Taken);
-        self.letters_read = self.letters_read.wrapping_add(1);
-        let number = LetterNo(self.letters_read);
+        self.batches_read = self.batches_read.wrapping_add(1);
+        let number = CrossShardBatchNo(self.batches_read);
         let (writer, answer) = oneshot::channel();
-        self.letters.insert(number, (letter.from, writer));
-        let effects = desk.deliver(number, letter, now);
+        self.cross_shard_batches.insert(number, (cross_shard_batch.from, writer));
+        let effects = leader_state.deliver(number, cross_shard_batch, now);
         self.perform(effects);
         let answer = answer.map(move |answer| {
             if answer.is_ok() {
                 traffic.reaches(Moment::Told);
             }
-            answer.unwrap_or(LetterAnswer::NotLeader(None)).write()
+            answer.unwrap_or(CrossShardAnswer::NotLeader(None)).write()
         });
-        (self.take_deeds(), answer.boxed())
+        (self.take_runtime_effects(), answer.boxed())
     }
 
-    /// Orders that have waited, in the reign in which they began to.
-    pub fn admit(&mut self, reign: u64, orders: Vec<Order>) -> Vec<Deed> {
+    /// Orders that have waited, in the leader term in which they began to.
+    pub fn admit(&mut self, leader_term: u64, orders: Vec<QueuedRequest>) -> Vec<RuntimeEffect> {
         let now = self.log_now();
-        if let Some(desk) = self.desk.as_mut().filter(|desk| desk.reign() == reign) {
-            let effects = desk.admit(orders, now);
+        if let Some(leader_state) = self
+            .leader_state
+            .as_mut()
+            .filter(|leader_state| leader_state.leader_term() == leader_term)
+        {
+            let effects = leader_state.admit(orders, now);
             self.count();
             self.perform(effects);
         }
-        self.take_deeds()
+        self.take_runtime_effects()
     }
 
     /// Time has passed. To be told some fifty times a second: a late look delays a notice, never a decision.
-    pub fn tick(&mut self) -> Vec<Deed> {
+    pub fn tick(&mut self) -> Vec<RuntimeEffect> {
         let (now_ms, now) = (self.now_ms(), self.log_now());
-        let Some(desk) = self.desk.as_mut() else { return Vec::new() };
-        let effects = desk.tick(now_ms, now);
-        let idle = desk.is_idle();
+        let Some(leader_state) = self.leader_state.as_mut() else { return Vec::new() };
+        let effects = leader_state.tick(now_ms, now);
+        let idle = leader_state.is_idle();
         self.count();
         self.perform(effects);
         if idle && !self.ticking && !self.draining {
             self.let_time_pass(now);
         }
-        self.take_deeds()
+        self.take_runtime_effects()
     }
 
     /// A work has ended.
-    pub fn done(&mut self, done: Done) -> Vec<Deed> {
+    pub fn done(&mut self, done: Done) -> Vec<RuntimeEffect> {
         match done.0 {
             End::Landed { entry, sealed, result } => self.landed(*entry, sealed, result),
-            End::Carried { peer, applied, reign } => self.carried((peer, applied), reign),
-            End::TimePassed { reign, result } => self.time_passed(reign, result),
-            End::Errand(errand) => self.errand_ended(errand),
+            End::Carried { peer, applied, leader_term } => {
+                self.carried((peer, applied), leader_term)
+            }
+            End::TimePassed { leader_term, result } => self.time_passed(leader_term, result),
+            End::ExternalCall(external_call) => self.external_call_ended(external_call),
         }
-        self.take_deeds()
+        self.take_runtime_effects()
     }
 
-    fn take_deeds(&mut self) -> Vec<Deed> {
-        std::mem::take(&mut self.deeds)
+    fn take_runtime_effects(&mut self) -> Vec<RuntimeEffect> {
+        std::mem::take(&mut self.runtime_effects)
     }
 
     fn work(&mut self, work: impl Future<Output = End> + Send + 'static) {
-        self.deeds.push(Deed::Work(work.map(Done).boxed()));
+        self.runtime_effects.push(RuntimeEffect::Work(work.map(Done).boxed()));
     }
 
     fn now_ms(&self) -> u64 {
@@ -319,24 +336,24 @@ impl Office {
         self.replica.clock().now()
     }
 
-    fn end_reign(&mut self) {
-        self.deeds.push(Deed::Forget);
+    fn end_leader_term(&mut self) {
+        self.runtime_effects.push(RuntimeEffect::Forget);
         // Whoever wrote them hears that they have to be written again.
-        self.letters.clear();
-        self.errands.clear();
-        if let Some(mut desk) = self.desk.take() {
-            let effects = desk.close(Failure::NoLeader);
-            self.meter.take(&desk.tally());
+        self.cross_shard_batches.clear();
+        self.external_calls.clear();
+        if let Some(mut leader_state) = self.leader_state.take() {
+            let effects = leader_state.close(Failure::NoLeader);
+            self.meter.take(&leader_state.tally());
             self.perform(effects);
         }
         self.meter.depth().wait(0);
     }
 
-    /// Hands on what the desk has counted.
+    /// Hands on what the leader state has counted.
     fn count(&mut self) {
-        let Some(desk) = self.desk.as_mut() else { return };
-        self.meter.take(&desk.tally());
-        self.meter.depth().wait(desk.waiting());
+        let Some(leader_state) = self.leader_state.as_mut() else { return };
+        self.meter.take(&leader_state.tally());
+        self.meter.depth().wait(leader_state.waiting());
     }
 
     fn perform(&mut self, effects: Vec<Effect>) {
@@ -345,13 +362,19 @@ impl Office {
                 Effect::Answer(answered) => self.answer(answered),
                 Effect::Propose(entry) => self.propose(entry),
                 Effect::Wait { account, orders } => {
-                    self.deeds.push(Deed::Wait { account, orders, reign: self.reigns });
+                    self.runtime_effects.push(RuntimeEffect::Wait {
+                        account,
+                        orders,
+                        leader_term: self.leader_terms,
+                    });
                 }
                 Effect::Room { account, orders, last } => {
-                    self.deeds.push(Deed::Room { account, orders, last });
+                    self.runtime_effects.push(RuntimeEffect::Room { account, orders, last });
                 }
                 Effect::Carry { peer, after } => self.carry((peer, after)),
-                Effect::Delivered { letter, result } => self.delivered(letter, result),
+                Effect::Delivered { cross_shard_batch, result } => {
+                    self.delivered(cross_shard_batch, result)
+                }
             }
         }
     }
@@ -374,7 +397,7 @@ impl Office {
 
     fn leader(&self) -> Option<Leader> {
         let node_id = self.leadership.leader?;
-        let address = self.ways.addresses.get(node_id)?;
+        let address = self.outbound.addresses.get(node_id)?;
         Some(Leader { node_id, address })
     }
 
@@ -413,58 +436,71 @@ impl Office {
 
     fn hand_out(&mut self, entry: Entry, result: Result<&Decided, Failure>) {
         let now = self.log_now();
-        let Some(desk) = self.desk.as_mut().filter(|desk| desk.reign() == entry.reign) else {
-            // Another reign's: whoever waited has been told that the outcome is unknown.
+        let Some(leader_state) = self
+            .leader_state
+            .as_mut()
+            .filter(|leader_state| leader_state.leader_term() == entry.leader_term)
+        else {
+            // Another leader term's: whoever waited has been told that the outcome is unknown.
             return;
         };
-        let effects = desk.landed(entry, result, now);
+        let effects = leader_state.landed(entry, result, now);
         self.perform(effects);
         if let Ok(decided) = result {
-            self.take_errands(&decided.errands);
+            self.take_external_calls(&decided.errands);
             self.take_reports(&decided.reported);
         }
     }
 
-    /// Writes to a peer what it has not applied, and sends the letter on its way.
+    /// Writes to a peer what it has not applied, and sends the cross-shard batch on its way.
     fn carry(&mut self, (peer, after): (u16, u64)) {
-        let letter = self.replica.with_ledger(|ledger| letter::write(ledger, peer, after));
-        let Some(letter) = letter else {
-            if let Some(desk) = self.desk.as_mut() {
-                desk.wrote_nothing(peer);
+        let cross_shard_batch =
+            self.replica.with_ledger(|ledger| cross_shard_batch::write(ledger, peer, after));
+        let Some(cross_shard_batch) = cross_shard_batch else {
+            if let Some(leader_state) = self.leader_state.as_mut() {
+                leader_state.wrote_nothing(peer);
             }
             return;
         };
-        let traffic = letter::traffic(&letter);
+        let traffic = cross_shard_batch::traffic(&cross_shard_batch);
         traffic.reaches(Moment::Written);
-        let (carrier, reign) = (self.ways.carrier.clone(), self.reigns);
+        let (transport, leader_term) = (self.outbound.transport.clone(), self.leader_terms);
         self.work(async move {
-            let applied = carrier.carry(peer, letter).await;
+            let applied = transport.carry(peer, cross_shard_batch).await;
             if applied.is_some() {
                 traffic.reaches(Moment::Heard);
             }
-            End::Carried { peer, applied, reign }
+            End::Carried { peer, applied, leader_term }
         });
     }
 
-    fn carried(&mut self, (peer, applied): (u16, Option<u64>), reign: u64) {
+    fn carried(&mut self, (peer, applied): (u16, Option<u64>), leader_term: u64) {
         let now_ms = self.now_ms();
-        let Some(desk) = self.desk.as_mut().filter(|desk| desk.reign() == reign) else { return };
+        let Some(leader_state) = self
+            .leader_state
+            .as_mut()
+            .filter(|leader_state| leader_state.leader_term() == leader_term)
+        else {
+            return;
+        };
         match applied {
             Some(applied) => {
-                let effects = desk.carried(peer, applied);
+                let effects = leader_state.carried(peer, applied);
                 self.perform(effects);
             }
-            None => desk.not_carried(peer, now_ms),
+            None => leader_state.not_carried(peer, now_ms),
         }
     }
 
-    /// Tells a letter's writer what became of it.
-    fn delivered(&mut self, letter: LetterNo, result: Result<(), Failure>) {
-        let Some((from, writer)) = self.letters.remove(&letter) else { return };
+    /// Tells a cross-shard batch's writer what became of it.
+    fn delivered(&mut self, cross_shard_batch: CrossShardBatchNo, result: Result<(), Failure>) {
+        let Some((from, writer)) = self.cross_shard_batches.remove(&cross_shard_batch) else {
+            return;
+        };
         let answer = match result {
-            Ok(()) => LetterAnswer::Read(self.replica.with_ledger(|ledger| ledger.inbox(from))),
-            Err(Failure::NoLeader) => LetterAnswer::NotLeader(self.leadership.leader),
-            Err(_) => LetterAnswer::Again,
+            Ok(()) => CrossShardAnswer::Read(self.replica.with_ledger(|ledger| ledger.inbox(from))),
+            Err(Failure::NoLeader) => CrossShardAnswer::NotLeader(self.leadership.leader),
+            Err(_) => CrossShardAnswer::Again,
         };
         // A writer that is gone asks again.
         let _gone = writer.send(answer);
@@ -489,24 +525,28 @@ impl Office {
         self.ticking = true;
         let replica = Arc::clone(&self.replica);
         let empty = Bytes::copy_from_slice(&Batch::head(now, 0));
-        let reign = self.reigns;
+        let leader_term = self.leader_terms;
         self.work(async move {
             let result = replica.propose(empty).await;
-            End::TimePassed { reign, result }
+            End::TimePassed { leader_term, result }
         });
     }
 
-    fn time_passed(&mut self, reign: u64, result: Result<Applied, ProposeError>) {
+    fn time_passed(&mut self, leader_term: u64, result: Result<Applied, ProposeError>) {
         self.ticking = false;
         match result {
             Ok(applied) => {
-                // A later reign has begun with all that was written before it.
-                let Some(desk) = self.desk.as_mut().filter(|desk| desk.reign() == reign) else {
+                // A later leader term has begun with all that was written before it.
+                let Some(leader_state) = self
+                    .leader_state
+                    .as_mut()
+                    .filter(|leader_state| leader_state.leader_term() == leader_term)
+                else {
                     return;
                 };
-                let effects = desk.time_passed(&applied.decided);
+                let effects = leader_state.time_passed(&applied.decided);
                 self.perform(effects);
-                self.take_errands(&applied.decided.errands);
+                self.take_external_calls(&applied.decided.errands);
                 self.take_reports(&applied.decided.reported);
             }
             Err(error) => {

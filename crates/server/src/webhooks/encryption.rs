@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 /// Seals data, and what kind of event it is of: that can be read by everybody, and changed by nobody. Each time under a nonce of its own.
 /// `None` where the system has no randomness.
-pub(super) fn seal(key: &[u8; 32], kind: &str, mut data: Vec<u8>) -> Option<Value> {
+pub(super) fn encrypt(key: &[u8; 32], kind: &str, mut data: Vec<u8>) -> Option<Value> {
     let mut nonce = [0; NONCE_LEN];
     SystemRandom::new().fill(&mut nonce).ok()?;
     let sealing = LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key).ok()?);
@@ -28,7 +28,7 @@ mod tests {
 
     #[test]
     fn what_is_sealed_is_read_with_its_key_alone() {
-        let sealed = seal(&[7; 32], "paycore.charge.paid.v1", b"{}".to_vec()).unwrap();
+        let sealed = encrypt(&[7; 32], "paycore.charge.paid.v1", b"{}".to_vec()).unwrap();
         let read = |name: &str| BASE64.decode(sealed[name].as_str().unwrap()).unwrap();
         let open = |key: [u8; 32], kind: &str| {
             let opening = LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key).unwrap());

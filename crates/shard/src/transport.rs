@@ -1,6 +1,6 @@
-//! How letters find their way: to the node that leads a peer's shard, and from the node's door to the shard's actor.
+//! How cross-shard batches find their way: to the node that leads a peer's shard, and from the node's API to the shard's actor.
 //!
-//! Nobody has to know for certain who leads: a node that does not says whom it believes to, and a letter that went wrong
+//! Nobody has to know for certain who leads: a node that does not says whom it believes to, and a cross-shard batch that went wrong
 //! is written again.
 
 use std::collections::BTreeMap;
@@ -12,32 +12,32 @@ use consensus::{Mail, Mailbox};
 use futures::FutureExt;
 
 use crate::actor::Deliver;
-use crate::letter::LetterAnswer;
+use crate::cross_shard_batch::CrossShardAnswer;
 use crate::search::Search;
 use crate::service::{self, Shards};
 
-/// How long a letter may take: some entries and their syncs, on a busy node. A leader that stalls longer has lost its
+/// How long a cross-shard batch may take: some entries and their syncs, on a busy node. A leader that stalls longer has lost its
 /// lease, and another one is asked.
-const LETTER_MAX: Duration = Duration::from_secs(3);
+const CROSS_SHARD_BATCH_MAX: Duration = Duration::from_secs(3);
 
 /// Who probably leads a shard, as far as a node can tell by itself, the likeliest first.
-type Belief = Arc<dyn Fn(u16) -> Vec<u64> + Send + Sync>;
+type LikelyLeaders = Arc<dyn Fn(u16) -> Vec<u64> + Send + Sync>;
 
 /// One node's way to the leaders of all shards.
 #[derive(Clone)]
-pub struct Carrier {
+pub struct ShardTransport {
     mail: Mail,
-    believes: Belief,
+    believes: LikelyLeaders,
     searches: Arc<Mutex<BTreeMap<u16, Search>>>,
 }
 
-impl std::fmt::Debug for Carrier {
+impl std::fmt::Debug for ShardTransport {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Carrier").field("mail", &self.mail).finish_non_exhaustive()
     }
 }
 
-impl Carrier {
+impl ShardTransport {
     /// A way for a node that believes this of who leads a shard, the likeliest first.
     #[must_use]
     pub fn new(mail: Mail, believes: impl Fn(u16) -> Vec<u64> + Send + Sync + 'static) -> Self {
@@ -57,22 +57,22 @@ impl Carrier {
         })
     }
 
-    /// Sends a letter once. Gives the last message that the peer has applied, if it says so.
-    pub(crate) async fn carry(&self, peer: u16, letter: Bytes) -> Option<u64> {
+    /// Sends a cross-shard batch once. Gives the last message that the peer has applied, if it says so.
+    pub(crate) async fn carry(&self, peer: u16, cross_shard_batch: Bytes) -> Option<u64> {
         let node = self.guess(peer)?;
-        let answer = self.mail.send(node, peer, letter, LETTER_MAX).await;
-        let answer = answer.map_or(LetterAnswer::Again, |bytes| LetterAnswer::read(&bytes));
+        let answer = self.mail.send(node, peer, cross_shard_batch, CROSS_SHARD_BATCH_MAX).await;
+        let answer = answer.map_or(CrossShardAnswer::Again, |bytes| CrossShardAnswer::read(&bytes));
         let mut searches = self.searches();
         let search = searches.entry(peer).or_default();
         match answer {
-            LetterAnswer::Read(applied) => {
+            CrossShardAnswer::Read(applied) => {
                 search.found(node);
                 return Some(applied);
             }
-            LetterAnswer::NotLeader(leader) => {
+            CrossShardAnswer::NotLeader(leader) => {
                 search.missed(leader.filter(|leader| *leader != node));
             }
-            LetterAnswer::Again => search.missed(None),
+            CrossShardAnswer::Again => search.missed(None),
         }
         None
     }
@@ -94,23 +94,23 @@ impl Carrier {
     }
 }
 
-/// What a node says to a letter for a shard that it does not keep.
+/// What a node says to a cross-shard batch for a shard that it does not keep.
 #[must_use]
 pub fn nobody_leads() -> Bytes {
-    LetterAnswer::NotLeader(None).write()
+    CrossShardAnswer::NotLeader(None).write()
 }
 
-/// Reads a node's mail: hands each letter to its shard.
+/// Reads a node's mail: hands each cross-shard batch to its shard.
 #[must_use]
 pub fn mailbox(shards: Shards) -> Mailbox {
-    Arc::new(move |shard, letter| {
-        let actor = shards.borrow().get(&u32::from(shard)).map(|doors| doors.actor.clone());
+    Arc::new(move |shard, cross_shard_batch| {
+        let actor = shards.borrow().get(&u32::from(shard)).map(|handles| handles.actor.clone());
         let Some(actor) = actor else {
             return std::future::ready(nobody_leads()).boxed();
         };
         async move {
-            let answer = actor.send(Deliver(letter)).await;
-            answer.unwrap_or_else(|_ended| LetterAnswer::Again.write())
+            let answer = actor.send(Deliver(cross_shard_batch)).await;
+            answer.unwrap_or_else(|_ended| CrossShardAnswer::Again.write())
         }
         .boxed()
     })

@@ -14,8 +14,8 @@ fn wal() -> Wal<SimDisk> {
 }
 
 fn read(wal: &Wal<SimDisk>, range: std::ops::Range<u64>, bytes_max: u64) -> Vec<u64> {
-    let shelf = wal.index().shelf(1);
-    let read = wal.index().read(1, &shelf, range, bytes_max).expect("the disk works");
+    let entry_cache = wal.index().entry_cache(1);
+    let read = wal.index().read(1, &entry_cache, range, bytes_max).expect("the disk works");
     read.into_iter().map(|(index, _)| index).collect()
 }
 
@@ -80,9 +80,9 @@ fn a_read_returns_what_there_is_within_its_bytes() {
 #[test]
 fn the_cache_is_bounded_and_holds_the_latest() {
     let mut wal = wal();
-    let shelf = wal.index().shelf(1);
+    let entry_cache = wal.index().entry_cache(1);
     let is_cached =
-        |wal: &Wal<SimDisk>, from| wal.index().cached(&shelf, from..from + 1, 1).is_some();
+        |wal: &Wal<SimDisk>, from| wal.index().cached(&entry_cache, from..from + 1, 1).is_some();
     for index in 0..20 {
         wal.append(1, entries(index..index + 1, "ten bytes!")).expect("the next");
     }

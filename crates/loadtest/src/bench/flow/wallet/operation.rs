@@ -107,7 +107,7 @@ pub(super) struct Move {
 
 /// One request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Deed {
+pub(super) struct Operation {
     pub(super) kind: Kind,
     pub(super) payer: u32,
     /// The payee or merchant, his partner, and somebody else: all different, and none of them the payer.
@@ -116,7 +116,7 @@ pub(super) struct Deed {
     pub(super) amount: u64,
 }
 
-impl Deed {
+impl Operation {
     /// What a request is that was drawn as this transfer, among [`ACCOUNTS_MIN`] accounts or more.
     pub(super) fn of(Wanted { debit, credit, amount }: Wanted, accounts: u32) -> Self {
         let which = usize::try_from(amount).ok().and_then(|it| it.checked_rem(Kind::ALL.len()));
@@ -205,8 +205,13 @@ mod tests {
     use super::*;
 
     fn paid(kind: Kind, amount: u64) -> Vec<(Party, u64)> {
-        let deed = Deed { kind, payer: 0, others: [1, 2, 3], amount };
-        deed.funding().into_iter().chain(deed.moves()).map(|it| (it.to, it.amount)).collect()
+        let operation = Operation { kind, payer: 0, others: [1, 2, 3], amount };
+        operation
+            .funding()
+            .into_iter()
+            .chain(operation.moves())
+            .map(|it| (it.to, it.amount))
+            .collect()
     }
 
     #[test]
@@ -223,8 +228,12 @@ mod tests {
 
     #[test]
     fn every_kind_is_drawn_and_nobody_pays_himself() {
-        let deed = |amount| Deed::of(Wanted { debit: 0, credit: 3, amount }, ACCOUNTS_MIN);
-        assert_eq!([11, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map(|amount| deed(amount).kind), Kind::ALL);
-        assert_eq!(deed(12).others, [3, 1, 2]);
+        let operation =
+            |amount| Operation::of(Wanted { debit: 0, credit: 3, amount }, ACCOUNTS_MIN);
+        assert_eq!(
+            [11, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map(|amount| operation(amount).kind),
+            Kind::ALL
+        );
+        assert_eq!(operation(12).others, [3, 1, 2]);
     }
 }
