@@ -6,9 +6,8 @@
 TEST = cargo test --workspace
 
 # A simulated cluster is all computation, so the simulator is optimised: a seed takes a ninth of the time.
-SIMULATED = --features sim/run \
-	$(foreach crate,ledger storage consensus,--config profile.dev.package.$(crate).opt-level=2) \
-	$(foreach crate,shard gateway sim,--config profile.dev.package.$(crate).opt-level=1)
+SIMULATED = --features sim/run --config profile.dev.package.consensus.opt-level=2 \
+	--config profile.dev.package.gateway.opt-level=1 --config profile.dev.package.sim.opt-level=1
 
 # Compiles the workspace's own crates as a future release, whose feature level is one higher.
 NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
@@ -17,7 +16,7 @@ NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
 RELEASED = 314703a
 
 # Ignored tests that `make ignored` does not run: those of `make full`, recorders, and one that another test starts.
-NOT_IN_CI = operations:: upgrade:: record store::sled::
+NOT_IN_CI = operations:: upgrade:: stored::record:: store::sled::
 
 fix:
 	cargo fmt --all
