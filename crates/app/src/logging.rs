@@ -8,6 +8,38 @@ use tracing_subscriber::EnvFilter;
 use crate::config::{Log, LogFormat};
 use crate::exit::Failure;
 
+/// Log targets of release 0.1.0, and the targets that their events have now.
+const MOVED_TARGETS: &[(&str, &str)] = &[
+    ("consensus::log", "storage::log"),
+    ("consensus::store", "storage::store"),
+    ("paycore::bank", "bank"),
+    ("paycore::bank::errands", "bank::external_calls"),
+    ("paycore::callbacks", "server::webhooks"),
+    ("paycore::config", "app::config"),
+    ("paycore::keys", "server::keys"),
+    ("paycore::risk", "server::risk"),
+    ("paycore::server", "server"),
+    ("shard::office", "shard::shard_runtime"),
+    ("shard::office::errands", "shard::shard_runtime::external_calls"),
+];
+
+/// Adds directives for events that have moved, so that a filter written for an older release selects the same events.
+fn with_moved_targets(filter: &str) -> String {
+    let mut added: Vec<(usize, String)> = Vec::new();
+    for directive in filter.split(',') {
+        let (target, rest) =
+            directive.split_at(directive.find(['=', '[']).unwrap_or(directive.len()));
+        for (old, new) in MOVED_TARGETS.iter().filter(|_| !target.is_empty()) {
+            let inside = target.strip_prefix(old).or_else(|| old.starts_with(target).then_some(""));
+            added.extend(inside.map(|inside| (target.len(), format!("{new}{inside}{rest}"))));
+        }
+    }
+    // Of two directives for one target the later wins: the more specific, and above all the user's own.
+    added.sort_by_key(|(specific, _)| *specific);
+    let directives = added.iter().map(|(_, directive)| directive.as_str());
+    directives.chain([filter]).collect::<Vec<_>>().join(",")
+}
+
 /// Writes no events, and lets libraries know: where nobody has said so, each of their events looks for a listener of another kind.
 pub fn silence() {
     // An error here means that somebody writes events already.
@@ -19,7 +51,7 @@ pub fn silence() {
 /// # Errors
 /// When the filter cannot be read.
 pub fn begin(log: &Log) -> Result<(), Failure> {
-    let filter = EnvFilter::try_new(&log.level)
+    let filter = EnvFilter::try_new(with_moved_targets(&log.level))
         .map_err(|why| Failure::config(format!("`log.level` is `{}`: {why}", log.level)))?;
     // Whatever was asked for: below this it writes down what travels, credentials among it.
     let quiet = "h2=info".parse().expect("a directive");
@@ -33,4 +65,34 @@ pub fn begin(log: &Log) -> Result<(), Failure> {
     // An error here means that somebody has begun before, which is as good.
     let _ = if is_json { events.json().try_init() } else { events.with_target(false).try_init() };
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use tracing::{Level, enabled};
+    use tracing_subscriber::layer::SubscriberExt as _;
+
+    use super::*;
+
+    /// Whether a filter lets debug events of the log, the store and a node through.
+    fn selects(filter: &str) -> [bool; 3] {
+        let filter = EnvFilter::new(with_moved_targets(filter));
+        tracing::subscriber::with_default(tracing_subscriber::registry().with(filter), || {
+            [
+                enabled!(target: "storage::log::wal", Level::DEBUG),
+                enabled!(target: "storage::store::install", Level::DEBUG),
+                enabled!(target: "server::node", Level::DEBUG),
+            ]
+        })
+    }
+
+    #[test]
+    fn filters_of_the_first_release_select_events_that_have_moved() {
+        assert_eq!(selects("info"), [false, false, false]);
+        assert_eq!(selects("info,consensus=debug"), [true, true, false]);
+        assert_eq!(selects("consensus::log=warn,consensus=debug"), [false, true, false]);
+        assert_eq!(selects("info,paycore=debug"), [false, false, true]);
+        assert_eq!(selects("info,paycore::server::node=debug"), [false, false, true]);
+        assert_eq!(selects("storage::store=info,consensus=debug"), [true, false, false]);
+    }
 }

@@ -312,7 +312,7 @@ impl ShardRuntime {
         match done.0 {
             End::Landed { entry, sealed, result } => self.landed(*entry, sealed, result),
             End::Carried { peer, applied, leader_term } => {
-                self.carried((peer, applied), leader_term)
+                self.carried((peer, applied), leader_term);
             }
             End::TimePassed { leader_term, result } => self.time_passed(leader_term, result),
             End::ExternalCall(external_call) => self.external_call_ended(external_call),
@@ -373,7 +373,7 @@ impl ShardRuntime {
                 }
                 Effect::Carry { peer, after } => self.carry((peer, after)),
                 Effect::Delivered { cross_shard_batch, result } => {
-                    self.delivered(cross_shard_batch, result)
+                    self.delivered(cross_shard_batch, result);
                 }
             }
         }

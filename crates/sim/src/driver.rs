@@ -149,7 +149,7 @@ impl Driver {
                     queue.extend(orders);
                 }
                 RuntimeEffect::Room { account, orders, last } => {
-                    self.make_room(account, orders, last)
+                    self.make_room(account, orders, last);
                 }
                 RuntimeEffect::Forget => self.queues.clear(),
             }

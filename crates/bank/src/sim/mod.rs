@@ -24,7 +24,7 @@ use crate::clock::Clock;
 use app::Invocation;
 use app::config::Flag;
 use app::exit::Failure;
-use app::options::Reach;
+use app::options::Connection;
 
 /// Run a bank that misbehaves as it is told to, for tests
 #[derive(Debug, clap::Args)]
@@ -50,7 +50,7 @@ pub struct Args {
     #[arg(long)]
     test_clock: bool,
     #[command(flatten)]
-    reach: Reach,
+    reach: Connection,
 }
 
 impl Args {

@@ -179,8 +179,7 @@ impl Node {
         }
         let clock = ClusterClock::new(clocks, Clock::new(roster.members().len()));
         let clock = Arc::new(clock.with_test_clock(config.test_clock));
-        let witness = Arc::new(Witness::default());
-        let going_down = watch::Sender::new(false);
+        let (witness, going_down) = (Arc::new(Witness::default()), watch::Sender::new(false));
         let (desk, calls) = Desk::new(
             Arc::clone(&roster),
             Arc::clone(&witness),
@@ -195,9 +194,8 @@ impl Node {
                 desk.trace(*group);
             }
         }
-        for group in config.shards.groups().filter(|group| roster.has_left(*group)) {
-            desk.trace(group);
-        }
+        let left = config.shards.groups().filter(|group| roster.has_left(*group));
+        left.for_each(|group| desk.trace(group));
         let desk = Arc::new(desk);
         roads.lead_to(&desk);
         Ok(Self(Arc::new(Site {

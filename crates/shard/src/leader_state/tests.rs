@@ -84,7 +84,7 @@ impl Counter {
                 }
                 Effect::Carry { peer, after } => self.trips.push((peer, after)),
                 Effect::Delivered { cross_shard_batch, result } => {
-                    self.delivered.push((cross_shard_batch, result))
+                    self.delivered.push((cross_shard_batch, result));
                 }
             }
         }
