@@ -53,6 +53,7 @@ pub(super) fn pointer(path: &str) -> String {
             "units_minor" if is_money => "amount",
             "currency_code" if is_money => "currency",
             "ttl" => "ttl_ms",
+            "duration" => "duration_ms",
             other => other,
         };
         pointer.push('/');

@@ -268,7 +268,8 @@ async fn the_door_describes_itself_without_a_network() {
             let is_keyed = named.filter(|named| named["name"] == "Idempotency-Key").count() == 1;
             let has_none = ["/v1/batches", "/v1/payrolls", "/v1/postings:batch-list"]
                 .contains(&path.as_str())
-                || path.ends_with(":create-payment-code");
+                || path.ends_with(":create-payment-code")
+                || path == "/v1/clock:advance";
             assert_eq!(is_keyed, method == "post" && !has_none, "{method} {path}");
         }
     }

@@ -16,6 +16,7 @@ use tonic::transport::{Channel, Endpoint};
 use tonic_types::StatusExt;
 use wire::proto::v1;
 use wire::proto::v1::admin_client::AdminClient;
+use wire::proto::v1::clock_client::ClockClient;
 use wire::proto::v1::repayments_client::RepaymentsClient;
 
 /// A keyring of one key of tenant 1, or of the operator, which may send so many requests at once and then one a second.
@@ -228,5 +229,21 @@ async fn only_an_operator_repays_a_card_that_is_not_bound() {
         let mut http = Http::connect(&cluster.http).await;
         let refused = http.send("POST", "/v1/repayments", &headers, Some(body.as_bytes())).await;
         assert_eq!(refused.code(), expected);
+    }
+}
+
+#[tokio::test]
+async fn any_key_reads_the_clock_and_only_an_operator_may_ask_to_advance_it() {
+    for (scope, refusal) in
+        [(Scope::Tenant, "PERMISSION_DENIED"), (Scope::Admin, "TEST_CLOCK_ABSENT")]
+    {
+        let key = ApiKey::random().unwrap();
+        let (_source, keys) = watch::channel(ring(&key, scope, 100));
+        let cluster = Cluster::start_with_keys(keys).await;
+        let mut clock = ClockClient::new(channel(&cluster));
+        let read = clock.get_clock(shown(&key, v1::GetClockRequest {})).await.unwrap();
+        assert!(!read.into_inner().is_test_clock);
+        let advance = clock.advance_clock(shown(&key, v1::AdvanceClockRequest::default())).await;
+        assert_eq!(code(&advance.unwrap_err()), refusal);
     }
 }

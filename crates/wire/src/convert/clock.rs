@@ -21,7 +21,10 @@ pub fn advance_target(request: &AdvanceClockRequest, now: Time) -> Result<Time, 
             ("to_time", read_time(&time).ok_or_else(|| Refusal::field("to_time", wrong))?)
         }
         Some(Target::Duration(duration)) => {
-            let ms = Duration::try_from(duration).map_or(0, |duration| duration.as_millis());
+            // Converting the most negative duration overflows, so the sign is checked first.
+            let forward = Some(duration).filter(|it| it.seconds >= 0 && it.nanos >= 0);
+            let ms =
+                forward.and_then(|it| Duration::try_from(it).ok()).map_or(0, |it| it.as_millis());
             if ms == 0 {
                 let wrong = "must be at least 1 ms; the clock only moves forward";
                 return Err(Refusal::field("duration", wrong));

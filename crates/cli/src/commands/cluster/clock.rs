@@ -116,18 +116,28 @@ impl Operator {
                     .say(format_args!("node {node} is down; it follows the log when it is back"));
             }
         }
+        self.report_alarms(accepted.jump.is_some()).await?;
+        self.screen.show(&accepted)
+    }
+
+    /// Warns of the clock alarms that are left. Fails if the only nodes with a jump are too old to accept it.
+    async fn report_alarms(&mut self, has_accepted: bool) -> Result<(), Failure> {
         for status in started(&self.look_around().await?) {
             let (node, alarm) = (status.node_id, &status.clock_alarm);
-            let remedy = if is_old_release(status) {
-                "its release cannot accept a jump: upgrade it, or restart it after the others have accepted"
-            } else {
-                "check the machines' time service"
-            };
-            if !alarm.is_empty() {
-                self.screen.warn(format_args!("node {node}: {alarm}; {remedy}"));
+            // An older release reports its jump only in these words.
+            if is_old_release(status) && alarm.contains("would jump") {
+                let what = format!("node {node}: {alarm}, but its release cannot accept a jump");
+                if !has_accepted {
+                    let hint = "start the node with this release, and run the command again";
+                    return Err(Failure::config(what).with_hint(hint));
+                }
+                self.screen.warn(format_args!("{what}; restart it"));
+            } else if !alarm.is_empty() {
+                self.screen
+                    .warn(format_args!("node {node}: {alarm}; check the machines' time service"));
             }
         }
-        self.screen.show(&accepted)
+        Ok(())
     }
 
     /// Tells every waiting node to follow the jump to `to`, as it was seen at `seen_at`, until all groups have logged it.
