@@ -5,7 +5,7 @@
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
 TEST = cargo test --workspace
 
-# A simulated cluster is all computation, so the simulator is optimised: a seed takes a ninth of the time.
+# A simulated cluster is all computation, so the simulator is optimised.
 SIMULATED = --features sim/run --config profile.dev.package.consensus.opt-level=2 \
 	--config profile.dev.package.gateway.opt-level=1 --config profile.dev.package.sim.opt-level=1
 

@@ -1,6 +1,6 @@
 //! A shard on its leader: account actors, proposer, waiters, relay, timer.
 //!
-//! A shard has two entrances, one API to money, and two exits. What lies between the entrance and the log is here.
+//! This crate is what lies between a gateway and the log.
 //! Requests come in frames, one message a frame, and every record of a frame passes three places:
 //!
 //! 1. The *flights*: a request that is in flight already is joined, not proposed twice.
@@ -8,13 +8,13 @@
 //!    with a mailbox of its own, so that it cannot starve its shard.
 //! 3. The *group commit*, which turns whatever waits into one log entry after another.
 //!
-//! Beside clients, other shards come in: a cross-shard batch is a run of one channel's messages, and joins the group commit like a
-//! frame's records. What this shard writes to others the *relay* (`relay.rs`) carries, one cross-shard batch to each at a time.
+//! Other shards send *cross-shard batches*: runs of one channel's messages, which join the group commit like a frame's
+//! records. The *relay* (`relay.rs`) sends this shard's own, one at a time to each peer.
 //!
-//! All of it is one plain value for each leader term, the [`LeaderState`], which is told what happened and says what to do. The
-//! [`ShardRuntime`] opens leader states, and is a plain value too; actix is only its shell (`actor.rs`). Nothing here holds truth (A3): a
-//! leader term ends, the leader state is dropped, and no money has moved. Whoever waited then hears that the outcome is unknown, or that
-//! nothing was proposed; never nothing.
+//! The logic of one leader term is a plain value, the [`LeaderState`]: it is told what happened and returns effects. The
+//! [`ShardRuntime`] makes one for each term and is a plain value too; actix is only its shell (`actor.rs`). Nothing here holds
+//! truth (A3): when a term ends its state is dropped, and no money has moved. Every waiting caller is then told either that
+//! the outcome is unknown or that nothing was proposed.
 
 mod account;
 mod actor;

@@ -82,12 +82,6 @@ pub const fn loses_payment() -> bool {
     false
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn nothing_is_carried_along() {
-        assert_eq!((size_of::<Traffic>(), size_of::<Crew>(), size_of::<Shift>()), (0, 0, 0));
-    }
-}
+// A build without failpoints carries nothing along. Test builds have failpoints, so the compiler checks this.
+const _: () =
+    assert!(size_of::<Traffic>() == 0 && size_of::<Crew>() == 0 && size_of::<Shift>() == 0);
