@@ -8,6 +8,8 @@
     reason = "test support; each test file uses its part"
 )]
 
+mod openings;
+
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::net::SocketAddr;
@@ -26,6 +28,8 @@ use ledger::{
     Time,
 };
 use tokio::net::TcpListener;
+
+use self::openings::ReportsOpenings;
 use tokio::task::JoinHandle;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::transport::Server;
@@ -103,7 +107,7 @@ impl Cluster {
     pub(crate) fn config(&self, id: u64) -> NodeConfig {
         let shards = Shards::new(self.shards).unwrap();
         let mut config =
-            NodeConfig::new(id, self.data_dir(id), self.peers.clone(), shards, &ledger::NoProducts);
+            NodeConfig::new(id, self.data_dir(id), self.peers.clone(), shards, &ReportsOpenings);
         config.checkpoint = self.checkpoint;
         config.log.segment_bytes = 4 << 20;
         config.timing = Timing {
