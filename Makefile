@@ -1,6 +1,6 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
-.PHONY: fix lint ignored failpoints simulator seeds sim loom jepsen-short chaos \
-	full release matrix-short next-level released upgrade membership instructions deny jepsen bench
+.PHONY: fix lint ignored failpoints simulator seeds sim loom planted jepsen-short chaos \
+	full doc release matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
 TEST = cargo test --workspace
@@ -27,7 +27,6 @@ lint:
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets --features sim/run -- -D warnings
 	cargo clippy --workspace -- -D warnings
-	RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" cargo doc --workspace --no-deps
 	.ci/lint-python
 	bench/run --check
 
@@ -57,7 +56,6 @@ loom:
 	RUSTFLAGS="--cfg loom" CARGO_TARGET_DIR=target/loom cargo test -p group-commit --release
 
 # Naming a test gives these binaries the features of the test build: nothing is compiled twice, and paycore has failpoints.
-.PHONY: planted
 planted:
 	cargo build --workspace --bin paycore --bin jepsen --test system
 	mkdir -p target/planted
@@ -77,6 +75,7 @@ chaos: planted
 
 # What is too long for CI. Run it before a release; it takes hours.
 full:
+	$(MAKE) doc
 	$(MAKE) release
 	$(MAKE) sim SEEDS=1000
 	$(MAKE) matrix-short
@@ -84,6 +83,9 @@ full:
 	$(MAKE) membership
 	$(MAKE) instructions
 	$(MAKE) deny
+
+doc:
+	RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" cargo doc --workspace --no-deps
 
 release:
 	cargo build --release --workspace --bin paycore --bin jepsen
