@@ -46,10 +46,11 @@ seeds:
 	$(TEST) $(SIMULATED) --no-fail-fast --test seeds --test planted -- $(TESTS)
 
 # Fresh seeds: SEEDS of them, or as many as fit into FOR (and AT_LEAST that count), or the one SEED with its trace.
-# OUT is a directory for the reports.
+# FROM is the first seed, and OUT a directory for the reports.
 SEEDS ?= 50
+FROM ?= 1
 sim: simulator
-	target/debug/sim $(if $(SEED),--seed $(SEED) --print,$(if $(FOR),--for $(FOR) $(if $(AT_LEAST),--at-least $(AT_LEAST)),--seeds $(SEEDS)) $(if $(OUT),--out $(OUT)))
+	target/debug/sim $(if $(SEED),--seed $(SEED) --print,$(if $(FOR),--for $(FOR) $(if $(AT_LEAST),--at-least $(AT_LEAST)),--seeds $(SEEDS)) --from $(FROM) $(if $(OUT),--out $(OUT)))
 
 # Every interleaving of the group commit.
 loom:
