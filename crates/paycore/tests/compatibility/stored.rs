@@ -86,6 +86,7 @@ fn continue_on_the_same_day(source: Source) {
     let mut fixture = Fixture::unpack();
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let mut deployment = fixture.start(source);
+    fixture.manifest.recording.await_directory(&deployment.api);
     if source == Source::DataDirectory {
         assert_checkpoints_loaded(&deployment, &fixture);
     }
@@ -96,6 +97,7 @@ fn continue_on_the_same_day(source: Source) {
     // An open payment is sent to its bank again within the hour.
     start_offline_banks(&mut deployment, &fixture);
     deployment.restart(|_| fixture.set_clock(fixture.now() + SignedDuration::from_hours(1)));
+    fixture.manifest.recording.await_directory(&deployment.api);
     products::finish(&deployment, &fixture.manifest.recording);
     assert_nothing_lost(&deployment, &fixture);
 }
@@ -106,6 +108,7 @@ fn resume_at(source: Source, now: Timestamp) {
     assert!(age > DAY * OVERDUE_DAYS, "this machine's clock is wrong: it shows {now}");
     fixture.set_clock(now);
     let mut deployment = fixture.start(source);
+    fixture.manifest.recording.await_directory(&deployment.api);
     let recording = &fixture.manifest.recording;
     start_offline_banks(&mut deployment, &fixture);
     if source == Source::DataDirectory {

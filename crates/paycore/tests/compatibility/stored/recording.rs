@@ -63,6 +63,19 @@ impl Recording {
         self.rounds.iter().flat_map(|round| &round.writes)
     }
 
+    /// Waits until the gateway knows the recorded API keys and aliases. It serves before it has
+    /// read the directory.
+    pub(crate) fn await_directory(&self, api: &Api) {
+        let succeeded = || self.reads.iter().filter(|read| read.is_success());
+        crate::support::until("the gateway has read the directory", || {
+            let answers = api.send_all(succeeded().map(|read| &read.request));
+            let is_unknown = |read: &Exchange| {
+                matches!(read.answer["code"].as_str(), Some("UNAUTHENTICATED" | "ALIAS_NOT_FOUND"))
+            };
+            (!answers.iter().any(is_unknown)).then_some(())
+        });
+    }
+
     /// Every read gives its recorded answer.
     pub(crate) fn assert_same_reads(&self, api: &Api) {
         assert_same_answers("reads have changed", api, &self.reads);
