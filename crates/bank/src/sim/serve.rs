@@ -215,7 +215,7 @@ pub async fn serve(listener: TcpListener, bank: Bank) {
             Ok((socket, _)) => {
                 let bank = Arc::clone(&bank);
                 tokio::spawn(async move {
-                    // Whoever speaks nonsense is hung up on, and so is whom the bank's faults are meant for.
+                    // The connection is closed on a malformed request, and when an injected fault drops it.
                     let _ended = one(socket, bank).await;
                     drop(place);
                 });
