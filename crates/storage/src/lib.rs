@@ -5,5 +5,6 @@
 
 pub mod failpoint;
 pub mod log;
+mod page_cache;
 mod reclaim;
 pub mod store;

@@ -10,6 +10,7 @@ use std::{
 };
 
 use super::disk::{Disk, DiskFile};
+use crate::page_cache;
 use crate::reclaim::{self, Handle, Removed};
 
 /// A directory on a real disk.
@@ -131,7 +132,6 @@ impl DiskFile for RealFile {
 
     fn forget(&self, offset: u64, len: u64) {
         let Some(len) = NonZeroU64::new(len) else { return };
-        // Only advice, and a refusal of it no failure.
-        let _ = rustix::fs::fadvise(&*self.0, offset, Some(len), rustix::fs::Advice::DontNeed);
+        page_cache::evict(&self.0, offset, Some(len));
     }
 }

@@ -13,6 +13,7 @@ use std::{
 };
 
 use super::StoreError;
+use crate::page_cache;
 use crate::reclaim::{self, Handle};
 
 /// A tree of files.
@@ -163,7 +164,7 @@ impl FileWriter for RealFile {
     }
 
     fn forget(&self) {
-        forget(&self.file, 0, None);
+        page_cache::evict(&self.file, 0, None);
     }
 }
 
@@ -178,15 +179,9 @@ impl FileReader for RealFile {
 
     fn forget(&self, offset: u64, len: u64) {
         if let Some(len) = NonZeroU64::new(len) {
-            forget(&self.file, offset, Some(len));
+            page_cache::evict(&self.file, offset, Some(len));
         }
     }
-}
-
-/// Without a length, all that follows.
-fn forget(file: &fs::File, offset: u64, len: Option<NonZeroU64>) {
-    // Only advice, and a refusal of it no failure.
-    let _ = rustix::fs::fadvise(file, offset, len, rustix::fs::Advice::DontNeed);
 }
 
 /// How much of a file is read at once where a whole one is read: few calls, little memory.
