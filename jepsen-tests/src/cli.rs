@@ -23,9 +23,9 @@ const RATES_MAX: u64 = 2;
 /// Nothing can be said: the run was vacuous, or could not be carried out.
 const NOTHING: u8 = 2;
 
-/// Tests a cluster of real processes from outside.
+/// Test a cluster of real processes under injected faults
 ///
-/// Exit codes: 0 nothing was found, 1 something that must never happen was found, 2 the run says nothing.
+/// Exits with 0 if no violation was found, 1 on a violation, and 2 if the run was inconclusive.
 #[derive(Debug, Parser)]
 #[command(name = "jepsen")]
 struct Cli {
@@ -35,51 +35,52 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// One run
+    /// Run chosen workloads under chosen faults
     Run(Run),
-    /// W1 and W2 under four faults, half a minute each
+    /// Run workloads w1 and w2 under four faults, 30 seconds each
     Short(Around),
-    /// Every workload under every family of faults, for hours
+    /// Run every workload under every fault family; takes hours
     Matrix {
-        /// How often everything is run, each time from another seed
+        /// Number of rounds, each with a different seed
         #[arg(long, default_value_t = 1)]
         rounds: u64,
-        /// How long each run lasts
+        /// Duration of each run
         #[arg(long, value_parser = duration, default_value = "60s")]
         duration: Duration,
-        /// Only these families of faults
+        /// Run only these fault families
         #[arg(long, value_delimiter = ',')]
         fault: Vec<Family>,
         #[command(flatten)]
         around: Around,
     },
-    /// Kill leaders under load, and measure how long until the next success
+    /// Kill leaders under load and measure the time to the next successful request
     LeaderKill {
-        /// How often
+        /// Number of kills
         #[arg(long, default_value_t = 50)]
         times: u64,
         #[command(flatten)]
         around: Around,
     },
-    /// Judge a run that was kept once more
+    /// Check a saved run again
     Check {
-        /// The run's folder
+        /// Run directory
         dir: PathBuf,
     },
-    /// Show the checkers histories with planted mistakes
+    /// Test the checkers on histories with planted violations
     SelfTest,
 }
 
 #[derive(Debug, Args)]
 struct Run {
-    /// What callers do: w1 bank, w2 retry storm, w3 envelopes, w4 holds, w5 reads, w6 statements, w8 hot account, w9 administration,
-    /// w10 charges, w11 repayments of cards, w12 offers, w13 limits, w14 debit cards, w15 payment codes, w16 passwords, w17 payrolls
+    /// Workloads: w1 bank, w2 retry storm, w3 envelopes, w4 holds, w5 reads, w6 statements, w8 hot account, w9
+    /// administration, w10 charges, w11 card repayments, w12 offers, w13 limits, w14 debit cards, w15 payment codes,
+    /// w16 passwords, w17 payrolls
     #[arg(long, value_delimiter = ',', default_value = "w1,w5")]
     workload: Vec<Workload>,
-    /// What goes wrong: families n1 to n18, or single faults such as kill-leader
+    /// Faults to inject: families n1 to n18, or single faults such as kill-leader
     #[arg(long, value_delimiter = ',', default_value = "n2")]
     fault: Vec<Family>,
-    /// For how long
+    /// Duration of the run
     #[arg(long, value_parser = duration, default_value = "30s")]
     duration: Duration,
     #[command(flatten)]
@@ -88,31 +89,31 @@ struct Run {
 
 #[derive(Clone, Debug, Args)]
 struct Around {
-    /// What is drawn, is drawn from this
+    /// Random seed
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Calls a second, of all callers together
+    /// Total calls per second
     #[arg(long, default_value_t = 160)]
     rate: u64,
-    /// Callers
+    /// Number of concurrent callers
     #[arg(long, default_value_t = 40, value_parser = clap::value_parser!(u64).range(1..=256))]
     callers: u64,
-    /// Nodes
+    /// Number of nodes
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=9))]
     nodes: u64,
-    /// Where runs are kept
+    /// Directory for saved runs
     #[arg(long, value_name = "DIR", default_value = "runs/jepsen")]
     out: PathBuf,
-    /// The binary under test
+    /// paycore binary to test
     #[arg(long, value_name = "FILE", default_value = "target/release/paycore")]
     binary: PathBuf,
-    /// A planted build of it, for faults of clocks: an ordinary build's cannot be set wrong
+    /// paycore binary built with the `planted` feature, which clock faults need
     #[arg(long, value_name = "FILE")]
     planted: Option<PathBuf>,
-    /// Run on this machine's loopback, even if network namespaces can be had
+    /// Use the loopback interface even if network namespaces are available
     #[arg(long)]
     loopback: bool,
-    /// Keep the nodes' data after a run without a finding too
+    /// Keep the nodes' data even if no violation was found
     #[arg(long)]
     keep_data: bool,
 }

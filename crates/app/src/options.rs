@@ -9,20 +9,20 @@ use crate::config::Flag;
 use crate::config::settings::Secret;
 use crate::output::{Format, duration};
 
-/// How output looks, and which settings hold. Every command takes these, anywhere on the line.
+/// Output and settings flags, accepted anywhere on any command line.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Output and settings")]
 pub struct Global {
-    /// How data is written on stdout
+    /// Output format
     #[arg(short, long, value_name = "FORMAT", global = true, value_enum)]
     pub output: Option<Format>,
-    /// Say only what went wrong
+    /// Hide progress and notes; still print results, warnings and errors
     #[arg(short, long, global = true)]
     pub quiet: bool,
-    /// Write without colours (as does NO_COLOR)
+    /// Disable colours (same as setting NO_COLOR)
     #[arg(long, global = true)]
     pub no_color: bool,
-    /// The user's settings file, instead of ~/.config/paycore/config.toml
+    /// Settings file to use instead of ~/.config/paycore/config.toml
     #[arg(long, value_name = "FILE", global = true)]
     pub config: Option<PathBuf>,
 }
@@ -31,10 +31,10 @@ pub struct Global {
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Cluster")]
 pub struct Connection {
-    /// A gateway's gRPC door [default: client.endpoint of the settings]
+    /// gRPC address of a gateway [default: the client.endpoint setting]
     #[arg(short, long, visible_alias = "cluster", value_name = "URL")]
     pub endpoint: Option<String>,
-    /// How long the call may take, such as 500ms or 10s [default: client.timeout_ms of the settings]
+    /// Time limit for the call, such as 500ms or 10s [default: the client.timeout_ms setting]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     pub timeout: Option<Duration>,
     /// The API key and the tenant.
@@ -42,26 +42,25 @@ pub struct Connection {
     pub credentials: Credentials,
 }
 
-/// Who calls.
+/// The caller's credentials.
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Cluster")]
 pub struct Credentials {
-    /// The API key to show, where a gateway asks for one; better kept in PAYCORE_API_KEY, which no list of processes
-    /// shows [default: client.api_key of the settings]
+    /// API key. Prefer PAYCORE_API_KEY, which stays out of process listings [default: the client.api_key setting]
     #[arg(long, value_name = "KEY")]
     pub api_key: Option<Secret>,
-    /// Act for this tenant: operators only [default: client.tenant of the settings]
+    /// Act for this tenant (operators only) [default: the client.tenant setting]
     #[arg(long, value_name = "N")]
     pub tenant: Option<u32>,
 }
 
-/// The name of a request that changes something.
+/// Flags of a request that changes something.
 #[derive(Clone, Debug, Args)]
 pub struct KeyArg {
-    /// The request's key, to repeat it; a new one is made and shown when absent
+    /// Key that makes the request safe to retry [default: a new key, which is printed]
     #[arg(long, value_name = "KEY")]
     pub idempotency_key: Option<String>,
-    /// How the payer has proven who he is, where the risk engine wants to know (RISK_CHALLENGED)
+    /// Proof of the payer's identity, for the risk engine after RISK_CHALLENGED
     #[arg(long, value_name = "TEXT")]
     pub proof: Option<String>,
 }

@@ -23,12 +23,12 @@ pub use paint::Paint;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Format {
-    /// Text and tables, for people. May change with any release.
+    /// Text and tables. The layout may change with any release.
     #[default]
     Table,
     /// One JSON document. Fields are added, never renamed.
     Json,
-    /// One JSON object a line; lists become one line an item.
+    /// One JSON object per line; a list prints one line per item.
     Jsonl,
 }
 

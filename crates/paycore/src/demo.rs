@@ -51,28 +51,31 @@ const ACCOUNTS: [(&str, i64); 2] = [("acc_lin", 100_000), ("acc_wang", 50_000)];
 /// How far above a process's door its admin port lies.
 const ADMIN_ABOVE: u16 = 300;
 
-/// Run three replicas and a gateway in one process, and show what to type next
+/// Run a local demo cluster with sample accounts
+///
+/// Runs three nodes, a gateway and a simulated bank in one process, and prints commands to try.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore demo --random-ports")]
 pub(crate) struct Args {
-    /// The gateway's port; node N listens N above it, HTTP 100 above it, the bank 200, and every admin port is 300 above its door
+    /// Gateway's gRPC port. Node N uses PORT+N, HTTP PORT+100 and the bank PORT+200; each admin port is its gRPC port
+    /// plus 300
     #[arg(long, value_name = "PORT", default_value_t = 7_100, conflicts_with = "random_ports")]
     base_port: u16,
-    /// Let the system choose the ports
+    /// Use any free ports
     #[arg(long)]
     random_ports: bool,
-    /// Run a bench, and end with that. Those of transfers and envelope-rush put their load on the demo; the others start processes
-    /// of their own instead, on any free ports
+    /// Run a bench workload, then exit. The transfer workloads and envelope-rush use the demo cluster; the others start
+    /// their own processes on free ports
     #[arg(long, value_name = "WORKLOAD", value_enum)]
     bench: Option<Workload>,
-    /// Show the bench's report in a browser at the end
+    /// Open the bench report in a browser afterwards
     #[arg(long, requires = "bench")]
     open: bool,
-    /// Keep the data here instead of removing it on exit
+    /// Keep data in this directory instead of deleting it on exit
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Give a new demo a clock that `paycore clock advance` can move. START is a date (midnight UTC) or an RFC 3339 time, and the
-    /// present when absent. Kept data keeps its clock
+    /// Create the demo with a test clock, for `paycore clock advance`. START is a date (midnight UTC) or an RFC 3339
+    /// time, and defaults to now. An existing data directory keeps its clock
     #[arg(long, value_name = "START", num_args = 0..=1, require_equals = true, default_missing_value = "now", value_parser = test_clock_start, conflicts_with = "bench")]
     test_clock: Option<Time>,
     /// Flags for the bench, such as `-- --duration 10s`

@@ -13,35 +13,34 @@ use app::config::tls::Files;
 use app::config::{GatewaySpec, Topology, Trace};
 use app::exit::Failure;
 
-/// Run a gateway to a cluster
+/// Run a gateway, which serves the gRPC and HTTP APIs
 ///
-/// A gateway keeps nothing: it may be killed and started again at any time, and there may be many side by side.
+/// Gateways are stateless. You can run several, and kill or restart one at any time.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore gateway --topology cluster-config/dev-3.toml")]
 pub struct Args {
-    /// The cluster's topology file
+    /// Topology file of the cluster
     #[arg(long, value_name = "FILE")]
     topology: Option<PathBuf>,
-    /// Which of its gateways this is, counted from 1
+    /// Position of this gateway in the topology, starting at 1
     #[arg(long, value_name = "N", default_value_t = 1)]
     number: usize,
-    /// Where to listen for gRPC instead of where the topology says, as HOST:PORT
+    /// gRPC listen address, as HOST:PORT [default: from the topology]
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<String>,
-    /// Where to listen for HTTP/JSON instead of where the topology says, as HOST:PORT
+    /// HTTP/JSON listen address, as HOST:PORT [default: from the topology]
     #[arg(long, value_name = "ADDRESS")]
     http: Option<String>,
-    /// The file of API keys, as `paycore keys new` makes it; who has none of them is turned away
+    /// API key file written by `paycore keys new --file`; callers without a valid key are rejected
     #[arg(long, value_name = "FILE")]
     keys: Option<PathBuf>,
-    /// Take everybody who can reach this gateway for the operator, even from other machines
+    /// Disable authentication: treat every caller as the operator, even from other machines
     #[arg(long, conflicts_with = "keys")]
     open: bool,
-    /// Do without TLS, even towards other machines
+    /// Allow connections without TLS, even to and from other machines
     #[arg(long)]
     plaintext: bool,
-    /// Where to be asked how it does (/livez, /readyz, /metrics; always in plaintext) instead of where the topology says,
-    /// as HOST:PORT
+    /// Listen address for /livez, /readyz and /metrics, as HOST:PORT; never uses TLS [default: from the topology]
     #[arg(long, value_name = "ADDRESS")]
     admin: Option<String>,
 }

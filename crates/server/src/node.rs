@@ -44,35 +44,34 @@ const CONNECTIONS_MAX: usize = 4_096;
 /// How long it waits for one of them: one that lives needs a round trip and a sync.
 const HEIR_MAX: Duration = Duration::from_secs(1);
 
-/// Run one node of a cluster
+/// Run a cluster node
 ///
-/// The node keeps its log and checkpoints under --data and must never be given another node's directory, nor its own id
-/// to an empty one once it has taken part.
+/// The node stores its log and checkpoints under --data. Never give it another node's directory. Once it has joined a
+/// cluster, never start its id with an empty directory.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore node --topology cluster-config/dev-1.toml --id 1 --data data/n1"
 )]
 pub struct Args {
-    /// The cluster's topology file
+    /// Topology file of the cluster
     #[arg(long, value_name = "FILE")]
     topology: Option<PathBuf>,
-    /// Which of its nodes this is
+    /// Id of this node in the topology
     #[arg(long, value_name = "N")]
     id: Option<u64>,
-    /// Where the node keeps its log and checkpoints
+    /// Data directory for the log and checkpoints
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Where to listen instead of where the topology says that others reach it, as HOST:PORT
+    /// Listen address, as HOST:PORT [default: the node's address in the topology]
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<String>,
-    /// Do without TLS, even towards other machines
+    /// Allow connections without TLS, even to and from other machines
     #[arg(long)]
     plaintext: bool,
-    /// Join a cluster that exists: keep nothing before `paycore cluster add-node` or `move-replica` gives it something
+    /// Join an existing cluster: start empty and wait for `paycore cluster add-node` or `move-replica`
     #[arg(long)]
     join: bool,
-    /// Where to be asked how it does (/livez, /readyz, /metrics; always in plaintext) instead of where the topology says,
-    /// as HOST:PORT
+    /// Listen address for /livez, /readyz and /metrics, as HOST:PORT; never uses TLS [default: from the topology]
     #[arg(long, value_name = "ADDRESS")]
     admin: Option<String>,
 }

@@ -15,34 +15,34 @@ use sim::{Draw, Report, Summary};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Runs whole clusters from seeds, as many at a time as there are processors, and says what does not hold.
+/// Simulate whole clusters from random seeds and report violated invariants
 #[derive(Parser)]
 struct Flags {
-    /// Only this one.
+    /// Run only this seed
     #[arg(long)]
     seed: Option<u64>,
-    /// Print what happens in it.
+    /// Print the run's trace
     #[arg(long, requires = "seed")]
     print: bool,
-    /// Not what the seed draws, but this: as a run prints it.
+    /// Use this scenario, as printed by a run, instead of the one that the seed generates
     #[arg(long, requires = "seed")]
     draw: Option<Draw>,
-    /// How many.
+    /// Number of seeds to run
     #[arg(long, default_value_t = 50, conflicts_with = "within")]
     seeds: u64,
-    /// The first of them.
+    /// First seed
     #[arg(long, default_value_t = 1)]
     from: u64,
-    /// As many as fit into this time: `90s`, `8m`, `2h`.
+    /// Run seeds for this long, such as `90s`, `8m` or `2h`
     #[arg(long = "for", value_parser = duration)]
     within: Option<Duration>,
-    /// And on after that time, until so many count.
+    /// Continue after that time until this many runs count
     #[arg(long, default_value_t = 0, requires = "within")]
     at_least: u64,
-    /// Write `runs.jsonl`, one line for each seed, and `summary.txt` into this directory. Lines are added to those there.
+    /// Directory for `summary.txt` and `runs.jsonl`, to which one line per seed is appended
     #[arg(long)]
     out: Option<PathBuf>,
-    /// How many at a time; one for each processor, when it is not said.
+    /// Number of parallel runs [default: one per processor]
     #[arg(long)]
     threads: Option<usize>,
 }

@@ -10,28 +10,29 @@ use super::SLOW;
 /// How much later a payment is made that is made later, at the most.
 pub(super) const LATER_MS_MAX: u64 = 3_000;
 
-/// Parts in a hundred of requests, or of payments, that go wrong in each way.
+/// The percentage of requests or payments that suffer each fault.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct FaultProfile {
-    /// Requests in a hundred that are never answered, half of them before the bank has acted
+    /// Percentage of requests that get no response; half of them are dropped before the bank acts
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
     drop: u8,
-    /// Requests in a hundred whose answers take up to two seconds
+    /// Percentage of responses delayed by up to 2 seconds
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
     slow: u8,
-    /// Payments in a hundred that are made up to three seconds after they were asked for
+    /// Percentage of payments completed up to 3 seconds after the request
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
     later: u8,
-    /// Payments in a hundred that are declined
+    /// Percentage of payments declined
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
     decline: u8,
-    /// Payments in a hundred that are declined, and made all the same three seconds later
+    /// Percentage of payments declined and then paid anyway, 3 seconds later
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
     contradict: u8,
-    /// Payments in a hundred of which the bank tells by itself, twice: before it answers whoever has asked, or when they are made later
+    /// Percentage of payments also reported by callback, twice: before the response, or when a delayed payment
+    /// completes
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
     call_back: u8,
-    /// What all of it is drawn from
+    /// Random seed for the faults
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
 }

@@ -26,27 +26,27 @@ use app::config::Flag;
 use app::exit::Failure;
 use app::options::Connection;
 
-/// Run a bank that misbehaves as it is told to, for tests
+/// Run a simulated bank with configurable faults
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore bank-sim --secret secrets/sim --drop 10 --slow 10 --decline 5"
 )]
 pub struct Args {
-    /// Where to listen, as HOST:PORT
+    /// Listen address, as HOST:PORT
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:7300")]
     listen: String,
-    /// The file with the secret that requests and answers are signed under
+    /// File with the shared secret that signs requests and responses
     #[arg(long, value_name = "FILE")]
     secret: PathBuf,
-    /// Where it keeps what it has promised; nowhere when absent
+    /// File that stores the bank's payments across restarts [default: memory only]
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
     #[command(flatten)]
     fault_profile: FaultProfile,
-    /// Have a day's file at any time, and not only from 10:00 of the next day
+    /// Serve a day's reconciliation file at any time, instead of from 10:00 the next day
     #[arg(long)]
     files_at_once: bool,
-    /// Keep the days by the test clock of the cluster at --endpoint instead of this machine's clock
+    /// Use the test clock of the cluster at --endpoint instead of this machine's clock
     #[arg(long)]
     test_clock: bool,
     #[command(flatten)]

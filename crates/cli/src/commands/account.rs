@@ -27,38 +27,39 @@ enum Command {
     Close(Close),
 }
 
-/// Open a wallet
+/// Open an account
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore account open --currency CNY --opening 100.00 --alias acc_lin"
 )]
 struct Open {
-    /// Its currency, by ISO 4217, for ever
+    /// ISO 4217 currency code; cannot be changed later
     #[arg(long, value_name = "CODE")]
     currency: String,
-    /// What it begins with
+    /// Opening balance, such as 100.00
     #[arg(long, value_name = "AMOUNT")]
     opening: Option<String>,
-    /// A name for it, kept in the context file
+    /// Name for the account, such as acc_lin
     #[arg(long, value_name = "NAME")]
     alias: Option<String>,
-    /// Whose it is: accounts of one owner live together, and pay one another at the least cost
+    /// Owner's identifier. An owner's accounts share a shard, so transfers between them are fastest
     #[arg(long, value_name = "TEXT", conflicts_with = "id")]
     owner: Option<String>,
-    /// For a large merchant: spread his charges over so many buckets, best one for each shard. With several it can never be closed
+    /// Spread a large merchant's charges over N buckets, ideally one per shard. An account with several buckets cannot
+    /// be closed
     #[arg(long, value_name = "N", conflicts_with = "id", value_parser = clap::value_parser!(u32).range(1..=64))]
     buckets: Option<u32>,
-    /// Its id, instead of one made from the key
+    /// Account id [default: derived from the idempotency key]
     #[arg(long, value_name = "ID", value_parser = read_id)]
     id: Option<AccountId>,
-    /// Its class, 1 to 3, which says how much may be paid out of it (`paycore card identity`); 1 when absent. With --owner, his accounts that
-    /// are opened so use up his limits together
+    /// Identity class, 1 to 3, which sets the payment limits (see `paycore customer identity`). Accounts opened with a
+    /// class and the same --owner share their limits [default: 1]
     #[arg(long, value_name = "CLASS", value_parser = clap::value_parser!(u8).range(1..=3))]
     class: Option<u8>,
-    /// Its customer's name was compared with a register of identities: from class 2 on it must be
+    /// The customer's name was verified against an identity register (required for classes 2 and 3)
     #[arg(long, requires = "class")]
     name_checked: bool,
-    /// His face was: for class 3 it must be
+    /// The customer's face was verified (required for class 3)
     #[arg(long, requires = "class")]
     face_checked: bool,
     #[command(flatten)]
@@ -71,27 +72,27 @@ struct Open {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore account show acc_lin")]
 struct Show {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// Take an answer that may lag behind; its position says how far it goes
+    /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
     reach: Connection,
 }
 
-/// Freeze an account on somebody's authority
+/// Freeze an account
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore account freeze acc_lin --scope debit --authority risk")]
 struct Freeze {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// What it may no longer do
+    /// What the freeze blocks
     #[arg(long, value_enum)]
     scope: Scope,
-    /// Who says so
+    /// Authority that orders the freeze
     #[arg(long, value_enum)]
     authority: By,
     #[command(flatten)]
@@ -100,14 +101,14 @@ struct Freeze {
     reach: Connection,
 }
 
-/// Lift the freeze of one authority
+/// Lift one authority's freeze
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore account unfreeze acc_lin --authority risk")]
 struct Unfreeze {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// Whose freeze
+    /// Authority whose freeze is lifted
     #[arg(long, value_enum)]
     authority: By,
     #[command(flatten)]
@@ -116,11 +117,11 @@ struct Unfreeze {
     reach: Connection,
 }
 
-/// Close an account for ever, once nothing is left that would pay it or wait for it; what there is, it says
+/// Close an account permanently, or list what prevents it
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore account close acc_lin")]
 struct Close {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
     #[command(flatten)]
@@ -131,19 +132,19 @@ struct Close {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Scope {
-    /// Pay
+    /// Outgoing payments
     Debit,
-    /// Pay and be paid
+    /// Outgoing and incoming payments
     All,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum By {
-    /// The owner
+    /// The account's owner
     User,
     /// The risk department
     Risk,
-    /// A court; it stops the posting of holds too
+    /// A court; also blocks posting existing holds
     Judicial,
 }
 

@@ -12,10 +12,10 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show};
 
-/// Give accounts readable names that everybody of the tenant can use
+/// Manage account aliases
 ///
-/// A name reads `acc_` and up to 64 letters, digits, `_`, `-`, `.`, and can be used wherever an account is named. It stands
-/// for one account until it is taken away. Names that only this machine knows are made by `paycore account open --alias`.
+/// An alias is `acc_` followed by up to 64 letters, digits, `_`, `-` or `.`. The cluster stores it, so every caller of
+/// the tenant can use it in place of the account's id until it is dropped.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -24,15 +24,15 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Name an account
+    /// Create an alias for an account
     #[command(
         after_help = "Example:\n  paycore alias put acc_shop acc_0199a1b2c3d47e5f8a9b0c1d2e3f4a5b"
     )]
     Put {
-        /// The name, such as acc_lin
+        /// New alias, such as acc_lin
         #[arg(value_name = "NAME")]
         alias: String,
-        /// The account
+        /// Account id, or an existing alias
         #[arg(value_name = "ACCOUNT")]
         account: String,
         #[command(flatten)]
@@ -40,10 +40,10 @@ enum Command {
         #[command(flatten)]
         reach: Connection,
     },
-    /// Take a name away
+    /// Delete an alias
     #[command(after_help = "Example:\n  paycore alias drop acc_shop")]
     Drop {
-        /// The name
+        /// Alias to delete
         #[arg(value_name = "NAME")]
         alias: String,
         #[command(flatten)]
@@ -51,10 +51,10 @@ enum Command {
         #[command(flatten)]
         reach: Connection,
     },
-    /// Show which account a name stands for
+    /// Print the account id of an alias
     #[command(after_help = "Example:\n  paycore alias show acc_shop")]
     Show {
-        /// The name
+        /// Alias to look up
         #[arg(value_name = "NAME")]
         alias: String,
         #[command(flatten)]

@@ -15,17 +15,17 @@ use app::output::{Paint, Show, duration};
 /// The shortest time between two audits.
 const EVERY_MIN: Duration = Duration::from_millis(100);
 
-/// Check that the books of all shards add up, while money moves
+/// Check that the books balance across all shards
 ///
-/// Takes a consistent cut of the whole cluster and compares: each shard's books, and for each pair of shards what one owes
-/// the other with what was on its way between them. Ends with 1 when something does not add up.
+/// Takes a consistent snapshot without stopping payments. Checks each shard's trial balance, and that what each pair of
+/// shards owe each other matches the money in transit between them. Exits with 1 on a mismatch.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore audit --every 1s --for 1m")]
 pub struct Args {
-    /// Audit again and again, so often
+    /// Repeat the audit at this interval
     #[arg(long, value_name = "TIME", value_parser = duration, requires = "length")]
     every: Option<Duration>,
-    /// For so long
+    /// Keep repeating for this long
     #[arg(long = "for", value_name = "TIME", value_parser = duration, requires = "every", id = "length")]
     length: Option<Duration>,
     /// How to connect to the cluster.

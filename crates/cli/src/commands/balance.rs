@@ -11,17 +11,17 @@ use app::exit::Failure;
 use app::options::Connection;
 use app::output::{Paint, Show, time};
 
-/// Show what an account has, what is held, and what is available
+/// Show an account's posted, held and available balance
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore balance acc_lin")]
 pub struct Args {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// What it had at a time, such as 2026-12-01T00:00:00+08:00
+    /// Show the balance at a past time, such as 2026-12-01T00:00:00+08:00
     #[arg(long, value_name = "TIME", conflicts_with = "stale_ok")]
     at: Option<Timestamp>,
-    /// Take an answer that may lag behind; its position says how far it goes
+    /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
     /// How to connect to the cluster.

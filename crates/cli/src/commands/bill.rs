@@ -19,7 +19,7 @@ use app::exit::Failure;
 use app::options::Connection;
 use app::output::{Paint, Show};
 
-/// See what has become of an account in a month, and download files of a day
+/// Show monthly totals and download daily bills
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -32,38 +32,38 @@ enum Command {
     Download(Download),
 }
 
-/// Add a month's postings up
+/// Show an account's totals for a month
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore bill month acc_lin 2026-12")]
 struct Month {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// The month. Days are China's
+    /// Month, in China Standard Time (UTC+8)
     #[arg(value_name = "YYYY-MM", value_parser = read_month)]
     month: (Time, Time),
     #[command(flatten)]
     reach: Connection,
 }
 
-/// Download a file of a day that is over
+/// Download the bill of a past day as CSV
 ///
-/// It is CSV, and the same however often it is downloaded. It is written under its name only when it has come whole.
+/// Every download of a bill is identical. The output file appears only when the download is complete.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore bill download acc_shop 2026-12-20 --kind trade --out trade.csv"
 )]
 struct Download {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// The day, in China
+    /// Business day, such as 2026-12-20, in China Standard Time (UTC+8)
     #[arg(value_name = "DATE")]
     date: BusinessDate,
-    /// What it is about
+    /// Kind of bill
     #[arg(long, value_enum, default_value_t = Kind::Funds)]
     kind: Kind,
-    /// Where to write it; on the standard output, when absent
+    /// Output file [default: standard output]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -72,9 +72,9 @@ struct Download {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Kind {
-    /// What has become of a merchant's charges
+    /// Activity on a merchant's charges
     Trade,
-    /// What has moved on the account, the newest first
+    /// Postings on the account, newest first
     Funds,
 }
 

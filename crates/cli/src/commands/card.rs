@@ -17,7 +17,7 @@ use app::Invocation;
 use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 
-/// Bind cards to accounts, see their bills, have them repaid by themselves
+/// Manage bank cards, top-ups, withdrawals and autopay
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -28,23 +28,25 @@ pub struct Args {
 enum Command {
     Bind(Bind),
     List(List),
-    /// Call a card something else
+    /// Change a card's label
     #[command(after_help = "Example:\n  paycore card label acc_lin salary travel")]
     Label(Label),
-    /// Forget a card, and its autopay with it
+    /// Unbind a card and cancel its autopay
     #[command(after_help = "Example:\n  paycore card unbind acc_lin travel")]
     Unbind(One),
-    /// Ask a card's bank what it wants to be repaid
+    /// Fetch a card's current bill from its bank
     #[command(after_help = "Example:\n  paycore card bill acc_lin salary")]
     Bill(One),
-    /// Have a card's bank pay money into the card's account
+    /// Top up an account from one of its cards
     #[command(after_help = "Example:\n  paycore card top-up acc_lin salary 100.00")]
     TopUp(Money),
-    /// Pay money from an account to one of its cards, for a fee of 0.1 % unless a table says otherwise
+    /// Withdraw from an account to one of its cards
+    ///
+    /// The fee is 0.1% unless a published table sets another.
     #[command(after_help = "Example:\n  paycore card withdraw acc_lin salary 100.00")]
     Withdraw(Money),
     Autopay(Autopay),
-    /// Have a card no longer repaid by itself
+    /// Cancel a card's autopay
     #[command(after_help = "Example:\n  paycore card stop-autopay acc_lin salary")]
     StopAutopay(One),
     Remind(Remind),
@@ -55,21 +57,21 @@ enum Command {
 
 /// Bind a card to an account
 ///
-/// Its number is read from the standard input, so that no list of processes and no shell's history has it. It goes to its bank, which gives
-/// it another name; paycore keeps it nowhere.
+/// The card number is read from standard input, which keeps it out of process listings and shell history. The bank
+/// exchanges it for a token; paycore never stores the number.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore card bind acc_lin sim --label salary")]
 struct Bind {
-    /// Whose card it is to be: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// The card's bank, by its name in the cluster's topology
+    /// Issuing bank, as named in the topology
     #[arg(value_name = "BANK")]
     bank: String,
-    /// What you call it
+    /// Label to refer to the card by
     #[arg(long, value_name = "TEXT", default_value = "")]
     label: String,
-    /// It is somebody else's card: then less may be repaid at once
+    /// The card belongs to another person, which lowers the limit per repayment
     #[arg(long)]
     others: bool,
     #[command(flatten)]
@@ -78,14 +80,14 @@ struct Bind {
     reach: Connection,
 }
 
-/// Show an account's cards, and what may be repaid today
+/// List an account's cards and today's remaining repayment limit
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore card list acc_lin")]
 struct List {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// Take an answer that may lag behind; its position says how far it goes
+    /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
@@ -94,13 +96,13 @@ struct List {
 
 #[derive(Debug, clap::Args)]
 struct Label {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// The card: its label, or its name
+    /// Card label or resource name
     #[arg(value_name = "CARD")]
     card: String,
-    /// What you call it from now on
+    /// New label
     #[arg(value_name = "LABEL")]
     label: String,
     #[command(flatten)]
@@ -111,10 +113,10 @@ struct Label {
 
 #[derive(Debug, clap::Args)]
 struct One {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// The card: its label, or its name
+    /// Card label or resource name
     #[arg(value_name = "CARD")]
     card: String,
     #[command(flatten)]
@@ -125,13 +127,13 @@ struct One {
 
 #[derive(Debug, clap::Args)]
 struct Money {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// The card: its label, or its name
+    /// Card label or resource name
     #[arg(value_name = "CARD")]
     card: String,
-    /// How much, in the account's currency, such as 100.00
+    /// Amount in the account's currency, such as 100.00
     #[arg(value_name = "AMOUNT")]
     amount: String,
     #[command(flatten)]
@@ -140,34 +142,34 @@ struct Money {
     reach: Connection,
 }
 
-/// Have a card repaid by itself, once a month
+/// Set up monthly autopay for a card
 ///
-/// All of its bill, unless it is said otherwise. When the account cannot pay, it is tried again for some hours.
+/// Repays the full bill by default. If the account cannot pay, the repayment is retried for several hours.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore card autopay acc_lin salary --day 8 --at 09:00")]
 struct Autopay {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// The card: its label, or its name
+    /// Card label or resource name
     #[arg(value_name = "CARD")]
     card: String,
-    /// The day of the month; the last one, where a month is shorter. Days are China's
+    /// Day of the month; shorter months use their last day
     #[arg(long, value_name = "DAY", value_parser = clap::value_parser!(u8).range(1..=31))]
     day: u8,
-    /// The time of that day
+    /// Time of day, in China Standard Time (UTC+8)
     #[arg(long, value_name = "HH:MM", default_value = "09:00", value_parser = read_time)]
     at: (u32, u32),
-    /// Only the least that the bank asks for
+    /// Repay only the minimum due
     #[arg(long, conflicts_with = "amount")]
     minimum: bool,
-    /// The same amount each month, whatever the bill says
+    /// Repay this fixed amount, regardless of the bill
     #[arg(long, value_name = "AMOUNT")]
     amount: Option<String>,
-    /// Repay nothing: only tell me what is owed, by an event (`paycore event watch`)
+    /// Do not repay; only emit an event with the amount due (see `paycore event watch`)
     #[arg(long, conflicts_with_all = ["amount", "minimum", "or_card"])]
     remind: bool,
-    /// Another card, which pays where the account cannot, for what the tariff of the day says
+    /// Fallback card to pay from if the account cannot, at the fee in force that day
     #[arg(long, value_name = "CARD")]
     or_card: Option<String>,
     #[command(flatten)]
@@ -176,14 +178,14 @@ struct Autopay {
     reach: Connection,
 }
 
-/// Set or lift a limit of your own on what is paid and repaid in a day
+/// Set or remove a customer's own daily limit on payments and repayments
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore card limit acc_lin 5000.00")]
 struct Limit {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// How much, such as 5000.00; what the account's level allows, when absent
+    /// Daily limit, such as 5000.00; omit it to return to the limit of the customer's level
     #[arg(value_name = "AMOUNT")]
     amount: Option<String>,
     #[command(flatten)]
@@ -192,16 +194,16 @@ struct Limit {
     reach: Connection,
 }
 
-/// Say how far a customer is trusted
+/// Set a customer's level, which limits repayments and withdrawals
 ///
-/// From level 1 to 5 he may repay and withdraw 10,000, 20,000, 50,000, 100,000 or 200,000 in a day, unless the table `cards` says otherwise.
+/// Levels 1 to 5 allow 10,000, 20,000, 50,000, 100,000 and 200,000 a day, unless the `cards` table sets other limits.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore card level acc_lin 3")]
 struct Level {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// 1 to 5
+    /// Customer level, 1 to 5
     #[arg(value_name = "LEVEL", value_parser = clap::value_parser!(u32).range(1..=5))]
     level: u32,
     #[command(flatten)]
@@ -210,26 +212,26 @@ struct Level {
     reach: Connection,
 }
 
-/// Say who a customer is known to be
+/// Set a customer's identity class, which limits payments from the balance
 ///
-/// Out of an account of class 1 a customer may ever pay 1,000, of class 2 100,000 in a year, of class 3 200,000, unless the table `payments`
-/// says otherwise.
+/// Class 1 allows 1,000 in total, class 2 allows 100,000 a year and class 3 allows 200,000 a year, unless the
+/// `payments` table sets other limits.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore card identity acc_lin --class 2 --name-checked")]
 struct Identify {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// The account's class, 1 to 3
+    /// Identity class, 1 to 3
     #[arg(long, value_name = "CLASS", value_parser = clap::value_parser!(u32).range(1..=3))]
     class: u32,
-    /// His name was compared with a register of identities: from class 2 on it must be
+    /// The customer's name was verified against an identity register (required for classes 2 and 3)
     #[arg(long)]
     name_checked: bool,
-    /// His face was: for class 3 it must be
+    /// The customer's face was verified (required for class 3)
     #[arg(long)]
     face_checked: bool,
-    /// The person, as the account was opened with --owner: from then on all his accounts use up his limits and his free quota together
+    /// The --owner that the account was opened with. Accounts linked this way share their limits and fee-free quota
     #[arg(long, value_name = "NAME")]
     owner: Option<String>,
     #[command(flatten)]
@@ -238,13 +240,13 @@ struct Identify {
     reach: Connection,
 }
 
-/// Have a customer reminded before a card's bill is due
+/// Set a reminder before a card's bill is due
 ///
-/// He hears the event card.owes once for each unpaid bill, with or without an autopay.
+/// Emits one card.owes event for each unpaid bill, with or without autopay.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore card remind acc_lin salary --days 3")]
 struct Remind {
-    /// How many days before the due date, up to 25; 0 removes the reminder
+    /// Days before the due date, up to 25; 0 removes the reminder
     #[arg(long, value_name = "N")]
     days: u32,
     #[command(flatten)]

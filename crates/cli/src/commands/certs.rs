@@ -23,16 +23,16 @@ use app::output::{Paint, Show};
 /// How long development certificates are good: long enough to forget them, short enough that nobody builds on them.
 const GOOD_FOR_DAYS: i32 = 397;
 
-/// Make a development authority, and a certificate for every node and gateway of a topology
+/// Generate a development CA and certificates for a topology's nodes and gateways
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore config certs --out certs --topology cluster-config/dev-3.toml"
 )]
 pub(super) struct Args {
-    /// The directory to write them into; it is made when it is not there, and must hold no certificates yet
+    /// Output directory; created if missing, and must not contain certificates
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
-    /// The cluster's topology file
+    /// Topology file of the cluster
     #[arg(long, value_name = "FILE")]
     topology: PathBuf,
 }

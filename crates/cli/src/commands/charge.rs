@@ -15,7 +15,7 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show, time};
 
-/// Charge customers, pay charges, refund them, share them out
+/// Create, pay, refund, share and settle merchant charges
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -27,13 +27,13 @@ enum Command {
     Create(Create),
     Collect(Collect),
     Pay(Pay),
-    /// Close a charge that nobody has paid: nobody can any more
+    /// Close an unpaid charge so that it can no longer be paid
     #[command(after_help = "Example:\n  paycore charge close chg_0192000000008500800000000deadb12")]
     Close(One),
     Refund(Refund),
     Share(Share),
     ReturnShare(ReturnShare),
-    /// Let the merchant have what is left now, less the fee
+    /// Settle a charge now: pay the merchant the remainder, less the fee
     #[command(
         after_help = "Example:\n  paycore charge settle chg_0192000000008500800000000deadb12"
     )]
@@ -42,25 +42,26 @@ enum Command {
     Pending(pending::Pending),
 }
 
-/// Charge somebody
+/// Create a charge for a customer to pay
 ///
-/// The charge waits for its payment for 7 days. The merchant has the money on the next business day, less the fee.
+/// An unpaid charge expires after 7 days. A paid charge is settled to the merchant on the next business day, less the
+/// fee.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore charge create acc_shop 30.00 --currency CNY")]
 struct Create {
-    /// Who is paid: an alias, or an id
+    /// Merchant's account alias or id
     #[arg(value_name = "MERCHANT")]
     merchant: String,
-    /// How much, such as 30.00
+    /// Amount, such as 30.00
     #[arg(value_name = "AMOUNT")]
     amount: String,
-    /// Its currency, by its code in ISO 4217
+    /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
-    /// Let it wait until it is settled by hand, 30 days at the most: parts of it will be shared
+    /// Hold the funds for profit sharing until `paycore charge settle`, for at most 30 days
     #[arg(long)]
     shared: bool,
-    /// The merchant's own order number: he has one charge under it, and events and the trade bill show it
+    /// Merchant's order number, unique per merchant; appears in events and the trade bill
     #[arg(long, value_name = "NUMBER")]
     out_trade_no: Option<String>,
     #[command(flatten)]
@@ -69,30 +70,31 @@ struct Create {
     reach: Connection,
 }
 
-/// Charge whoever shows you a payment code (`paycore code payer`)
+/// Charge a customer's payment code
 ///
-/// He pays at once. When he cannot, the charge is closed.
+/// The code comes from `paycore code payer`. The customer pays immediately. If the payment is rejected, the charge is
+/// closed.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore charge collect acc_shop paycore:payers/0192… 30.00 --currency CNY"
 )]
 struct Collect {
-    /// Who is paid: an alias, or an id
+    /// Merchant's account alias or id
     #[arg(value_name = "MERCHANT")]
     merchant: String,
-    /// What the code says
+    /// Text of the scanned payment code
     #[arg(value_name = "CODE")]
     code: String,
-    /// How much, such as 30.00
+    /// Amount, such as 30.00
     #[arg(value_name = "AMOUNT")]
     amount: String,
-    /// Its currency, by its code in ISO 4217
+    /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
-    /// Let it wait until it is settled by hand, 30 days at the most: parts of it will be shared
+    /// Hold the funds for profit sharing until `paycore charge settle`, for at most 30 days
     #[arg(long)]
     shared: bool,
-    /// The merchant's own order number: he has one charge under it, which a rejected payment closes
+    /// Merchant's order number, unique per merchant; a rejected payment closes its charge
     #[arg(long, value_name = "NUMBER")]
     out_trade_no: Option<String>,
     #[command(flatten)]
@@ -107,16 +109,16 @@ struct Collect {
     after_help = "Example:\n  paycore charge pay chg_0192000000008500800000000deadb12 acc_lin 30.00 --currency CNY"
 )]
 struct Pay {
-    /// The charge
+    /// Charge id
     #[arg(value_name = "CHARGE", value_parser = read_charge)]
     charge: ChargeId,
-    /// Who pays: an alias, or an id
+    /// Payer's account alias or id
     #[arg(value_name = "PAYER")]
     payer: String,
-    /// What the payer has agreed to: what the charge asks for, or it is refused
+    /// Amount the payer agreed to; must equal the charge's amount
     #[arg(value_name = "AMOUNT")]
     amount: String,
-    /// Its currency, by its code in ISO 4217
+    /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
     #[command(flatten)]
@@ -127,7 +129,7 @@ struct Pay {
 
 #[derive(Debug, clap::Args)]
 struct One {
-    /// The charge
+    /// Charge id
     #[arg(value_name = "CHARGE", value_parser = read_charge)]
     charge: ChargeId,
     #[command(flatten)]
@@ -136,21 +138,21 @@ struct One {
     reach: Connection,
 }
 
-/// Give a part of a payment back to whoever paid
+/// Refund all or part of a charge
 ///
-/// In 50 parts at the most, within 365 days, and never more than was paid.
+/// A charge allows up to 50 refunds within 365 days. Their total cannot exceed the amount paid.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore charge refund chg_0192000000008500800000000deadb12 10.00 --currency CNY"
 )]
 struct Refund {
-    /// The charge
+    /// Charge id
     #[arg(value_name = "CHARGE", value_parser = read_charge)]
     charge: ChargeId,
-    /// How much, such as 10.00
+    /// Amount to refund, such as 10.00
     #[arg(value_name = "AMOUNT")]
     amount: String,
-    /// The charge's currency, by its code in ISO 4217: it says how many decimals there are
+    /// ISO 4217 code of the charge's currency
     #[arg(long, value_name = "CODE")]
     currency: String,
     #[command(flatten)]
@@ -159,19 +161,19 @@ struct Refund {
     reach: Connection,
 }
 
-/// Pay parts of a payment to others
+/// Share part of a paid charge with other accounts
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore charge share chg_0192000000008500800000000deadb12 acc_wang=5.00 --currency CNY"
 )]
 struct Share {
-    /// The charge
+    /// Charge id
     #[arg(value_name = "CHARGE", value_parser = read_charge)]
     charge: ChargeId,
-    /// For whom, and how much
+    /// Receivers and their amounts, up to 50
     #[arg(value_name = "ACCOUNT=AMOUNT", required = true, num_args = 1..=50)]
     shares: Vec<String>,
-    /// The charge's currency, by its code in ISO 4217: it says how many decimals there are
+    /// ISO 4217 code of the charge's currency
     #[arg(long, value_name = "CODE")]
     currency: String,
     #[command(flatten)]
@@ -180,24 +182,24 @@ struct Share {
     reach: Connection,
 }
 
-/// Give a share back, or a part of it
+/// Return all or part of a share to the merchant
 ///
-/// The merchant has it when he is settled with, or at once when he was before.
+/// The merchant receives it at settlement, or immediately if the charge is already settled.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore charge return-share chg_0192000000008500800000000deadb12 acc_wang 5.00 --currency CNY"
 )]
 struct ReturnShare {
-    /// The charge
+    /// Charge id
     #[arg(value_name = "CHARGE", value_parser = read_charge)]
     charge: ChargeId,
-    /// Who has the share: an alias, or an id
+    /// Alias or id of the account that received the share
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// How much of it, such as 5.00
+    /// Amount to return, such as 5.00
     #[arg(value_name = "AMOUNT")]
     amount: String,
-    /// The charge's currency, by its code in ISO 4217
+    /// ISO 4217 code of the charge's currency
     #[arg(long, value_name = "CODE")]
     currency: String,
     #[command(flatten)]
@@ -210,10 +212,10 @@ struct ReturnShare {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore charge show chg_0192000000008500800000000deadb12")]
 struct ShowOne {
-    /// The charge
+    /// Charge id
     #[arg(value_name = "CHARGE", value_parser = read_charge)]
     charge: ChargeId,
-    /// Take an answer that may lag behind; its position says how far it goes
+    /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]

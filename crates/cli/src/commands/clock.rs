@@ -26,12 +26,12 @@ enum Command {
         #[command(flatten)]
         reach: Connection,
     },
-    /// Move a test clock forward, and wait until every shard has done what came due
+    /// Advance a test clock and wait for all timers that come due
     ///
     /// Operators only. The cluster must have been created with a test clock. An advance cannot be undone.
     #[command(after_help = "Example:\n  paycore clock advance 40d")]
     Advance {
-        /// How far, such as 90m, 12h or 40d
+        /// Time to advance by, such as 90m, 12h or 40d
         #[arg(value_name = "DURATION", value_parser = duration, required_unless_present = "to")]
         by: Option<Duration>,
         /// Advance to this time instead: a date (midnight UTC) or an RFC 3339 time. Safe to repeat

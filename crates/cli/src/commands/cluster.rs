@@ -34,7 +34,7 @@ use drive::Operator;
 use hook::Hook;
 use roll::{Due, Roll};
 
-/// How a cluster does, and who keeps and leads its shards
+/// Inspect, resize, upgrade, back up and restore a cluster
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -44,13 +44,13 @@ pub struct Args {
 /// Flags of every command of this family.
 #[derive(Clone, Debug, clap::Args)]
 struct Around {
-    /// The cluster's topology file; one node of it that answers is enough
+    /// Topology file of the cluster; at least one of its nodes must be reachable
     #[arg(long, value_name = "FILE")]
     topology: Option<PathBuf>,
-    /// How long the whole command may take
+    /// Time limit for the whole command
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10m")]
     timeout: Duration,
-    /// With TLS: as which process of the topology it comes; nodes let nodes and gateways in
+    /// With TLS, the node or gateway whose certificate to present
     #[arg(long = "as", value_name = "PROCESS", default_value = "gateway-1")]
     process: String,
 }
@@ -60,7 +60,7 @@ struct Around {
 struct Change {
     #[command(flatten)]
     around: Around,
-    /// Do not ask before anything is changed
+    /// Do not ask for confirmation
     #[arg(long)]
     yes: bool,
 }
@@ -68,11 +68,12 @@ struct Change {
 /// Flags of commands that restart nodes.
 #[derive(Clone, Debug, clap::Args)]
 struct Rolling {
-    /// What restarts a node, run by this machine's shell, as `ssh {host} systemctl restart paycore-node@{node}`; {address} is
-    /// known too. Without it the node is asked to end, and whoever watches over it (systemd, Kubernetes) starts it again
+    /// Local shell command that restarts a node, such as `ssh {host} systemctl restart paycore-node@{node}`; {address}
+    /// is also substituted. Without a hook, each node is asked to exit and its supervisor (systemd, Kubernetes) must
+    /// restart it
     #[arg(long, value_name = "COMMAND")]
     hook: Option<String>,
-    /// How long a node may take to come back
+    /// Time limit for each node to come back
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "2m")]
     wait: Duration,
     #[command(flatten)]
@@ -88,7 +89,7 @@ impl Rolling {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show every node and every shard
+    /// Show the status of every node and shard
     #[command(
         after_help = "Example:\n  paycore cluster status --topology cluster-config/dev-3.toml"
     )]
@@ -96,13 +97,15 @@ enum Command {
         #[command(flatten)]
         around: Around,
     },
-    /// Give a new node its share of the replicas; it runs already, with `paycore node --join`
+    /// Add a node and move its share of replicas to it
+    ///
+    /// Start the node with `paycore node --join` first.
     #[command(after_help = "Example:\n  paycore cluster add-node 4 127.0.0.1:7104 --yes")]
     AddNode {
-        /// Its id, never used before
+        /// New node's id; must never have been used
         #[arg(value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
         node: u64,
-        /// Where it listens
+        /// New node's address
         #[arg(value_name = "HOST:PORT")]
         address: String,
         #[command(flatten)]
@@ -111,116 +114,122 @@ enum Command {
     /// Move one shard's replica to another node
     #[command(after_help = "Example:\n  paycore cluster move-replica 0 1 4 --yes")]
     MoveReplica {
-        /// The shard
+        /// Shard number
         #[arg(value_name = "SHARD")]
         shard: u16,
-        /// Who has it
+        /// Id of the node that has the replica
         #[arg(value_name = "FROM", value_parser = clap::value_parser!(u64).range(1..))]
         from: u64,
-        /// Who is to have it
+        /// Id of the destination node
         #[arg(value_name = "TO", value_parser = clap::value_parser!(u64).range(1..))]
         to: u64,
         #[command(flatten)]
         change: Change,
     },
-    /// Let another node lead a shard
+    /// Transfer a shard's leadership to another node
     #[command(after_help = "Example:\n  paycore cluster transfer-leader 0 2 --yes")]
     TransferLeader {
-        /// The shard
+        /// Shard number
         #[arg(value_name = "SHARD")]
         shard: u16,
-        /// Who is to lead
+        /// Node id of the new leader
         #[arg(value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
         node: u64,
         #[command(flatten)]
         change: Change,
     },
-    /// Spread the leaders, and on request the replicas, evenly over the nodes
+    /// Spread leaders evenly across the nodes
     #[command(after_help = "Example:\n  paycore cluster rebalance --replicas --yes")]
     Rebalance {
-        /// Move replicas too
+        /// Rebalance replicas too
         #[arg(long)]
         replicas: bool,
         #[command(flatten)]
         change: Change,
     },
-    /// Let nothing be led from a node, from now on and over restarts
+    /// Move leadership off a node
+    ///
+    /// The node stays drained across restarts, until `paycore cluster undrain`.
     #[command(after_help = "Example:\n  paycore cluster drain 2 --yes")]
     Drain {
-        /// The node
+        /// Node id
         #[arg(value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
         node: u64,
         #[command(flatten)]
         change: Change,
     },
-    /// Let a drained node lead again
+    /// Allow a drained node to lead again
     #[command(after_help = "Example:\n  paycore cluster undrain 2 --yes")]
     Undrain {
-        /// The node
+        /// Node id
         #[arg(value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
         node: u64,
         #[command(flatten)]
         change: Change,
     },
-    /// Give everything that a dead node kept to a new one, which runs already with `paycore node --join`
+    /// Replace a dead node with a new one
     ///
-    /// The dead node's id is retired for good: should it come back, it is not taken again.
+    /// Start the new node with `paycore node --join` first. The dead node's id is retired permanently, and it cannot
+    /// rejoin.
     #[command(after_help = "Example:\n  paycore cluster replace-node 2 4 127.0.0.1:7104 --yes")]
     ReplaceNode {
-        /// The node that died
+        /// Dead node's id
         #[arg(value_name = "DEAD", value_parser = clap::value_parser!(u64).range(1..))]
         dead: u64,
-        /// The id of the new one, never used before
+        /// New node's id; must never have been used
         #[arg(value_name = "NEW", value_parser = clap::value_parser!(u64).range(1..))]
         node: u64,
-        /// Where the new one listens
+        /// New node's address
         #[arg(value_name = "HOST:PORT")]
         address: String,
         #[command(flatten)]
         change: Change,
     },
-    /// Restart all nodes, one after the other, each when the others can do without it
+    /// Restart nodes one at a time without losing quorum
     ///
-    /// Each is drained, restarted, and drained no more when it is back and has caught up. A node that does not come back stops
-    /// everything.
+    /// Each node is drained, restarted, and undrained once it has caught up. The command stops if a node does not come
+    /// back.
     #[command(after_help = "Example:\n  paycore cluster restart --hook ./restart-{node}.sh --yes")]
     Restart {
-        /// These nodes alone
+        /// Ids of the nodes to restart [default: all]
         #[arg(value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
         nodes: Vec<u64>,
-        /// Leave alone who has started after this time: what an earlier command that was cut short has done
+        /// Skip nodes started after this time, to resume an interrupted restart
         #[arg(long, value_name = "TIME")]
         since: Option<Timestamp>,
         #[command(flatten)]
         rolling: Rolling,
     },
-    /// Restart all nodes whose release does not know a feature level, one after the other, and raise the cluster to it
+    /// Perform a rolling upgrade and raise the feature level
     ///
-    /// Until the level is raised, `paycore cluster restart` with the old release in place is the way back.
+    /// Restarts, one at a time, each node whose running release does not support the level. Until the level is raised,
+    /// you can roll back by installing the old release and running `paycore cluster restart`.
     #[command(after_help = "Example:\n  paycore cluster upgrade 2 --stay --yes")]
     Upgrade {
-        /// The level, which the new release knows
+        /// Target feature level; the new release must support it
         #[arg(value_name = "LEVEL", value_parser = clap::value_parser!(u32).range(1..))]
         level: u32,
-        /// Do not raise the level yet
+        /// Restart the nodes but keep the current level
         #[arg(long)]
         stay: bool,
         #[command(flatten)]
         rolling: Rolling,
     },
-    /// Raise the feature level, once every node's release knows it; there is no way back
+    /// Raise the feature level permanently
+    ///
+    /// Every node must run a release that supports the level.
     #[command(after_help = "Example:\n  paycore cluster raise-level 2 --yes")]
     RaiseLevel {
-        /// The level
+        /// Target feature level
         #[arg(value_name = "LEVEL", value_parser = clap::value_parser!(u32).range(1..))]
         level: u32,
         #[command(flatten)]
         change: Change,
     },
-    /// Let the cluster's clock follow a jump of the machines' clocks, as after more than seven days of downtime
+    /// Accept a jump of the machines' clocks, such as after more than 7 days of downtime
     ///
-    /// Shows the jump and asks first. Everything that came due in between then expires or runs, and that cannot be undone, so
-    /// check the machines' clocks before. Safe to repeat. A node that is down follows by itself when it is back.
+    /// Shows the jump and asks for confirmation. Everything that came due in between then expires or runs. That cannot
+    /// be undone, so check the machines' clocks first. Safe to repeat. A node that is down catches up when it returns.
     #[command(
         after_help = "Example:\n  paycore cluster accept-clock --topology cluster-config/dev-3.toml"
     )]
@@ -228,77 +237,77 @@ enum Command {
         #[command(flatten)]
         change: Change,
     },
-    /// Give a hold another deadline, counted from now
+    /// Set a new expiry time for a hold
     #[cfg(next_level)]
     #[command(
         after_help = "Example:\n  paycore cluster extend-hold hold_019200000000700080000000deadb123 15m"
     )]
     ExtendHold {
-        /// The hold
+        /// Hold id
         #[arg(value_name = "HOLD")]
         hold: ledger::HoldId,
-        /// How long it lasts from now on
+        /// Lifetime of the hold from now
         #[arg(value_name = "TIME", value_parser = duration)]
         time: Duration,
-        /// Whose it is
+        /// Tenant that owns the hold
         #[arg(long, value_name = "N", default_value_t = 0)]
         tenant: u32,
         #[command(flatten)]
         around: Around,
     },
-    /// Move everything away from a node, so that it can be stopped for ever
+    /// Move all replicas off a node so that it can be shut down permanently
     #[command(after_help = "Example:\n  paycore cluster remove-node 4 --yes")]
     RemoveNode {
-        /// The node
+        /// Node id
         #[arg(value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
         node: u64,
         #[command(flatten)]
         change: Change,
     },
-    /// Write everything that the cluster knows into a folder, as of one moment, while money moves
+    /// Take a consistent backup of a running cluster
     ///
-    /// The folder must be empty, not there, or hold a backup that was never finished. What was written is read back and
-    /// proven before it counts as a backup. Nobody is stopped; followers are read where there are any.
+    /// The directory must be missing, be empty, or hold an unfinished backup. The backup is read back and verified
+    /// before it is marked complete. Payments continue meanwhile, and data is read from followers where possible.
     #[command(
         after_help = "Example:\n  paycore cluster backup /backup/monday --topology cluster-config/dev-3.toml"
     )]
     Backup {
-        /// The folder
+        /// Backup directory
         #[arg(value_name = "DIR")]
         dir: PathBuf,
         #[command(flatten)]
         around: Around,
     },
-    /// Check a backup without restoring it: every byte, every record, and whether the books add up; no cluster is needed
+    /// Verify a backup offline: checksums, records and balances
     #[command(after_help = "Example:\n  paycore cluster check-backup /backup/monday")]
     CheckBackup {
-        /// The folder
+        /// Backup directory
         #[arg(value_name = "DIR")]
         dir: PathBuf,
     },
-    /// Make a node's data directory from a backup, before the first start of a new cluster of any size
+    /// Restore a node's data directory from a backup
     ///
-    /// Once for each node of the topology, on its machine. The first time, without --birth, draws what the nodes of the new
-    /// cluster have in common, and shows it; all others are given it. Nodes that were restored without it, or belong to
-    /// the old cluster, are turned away.
+    /// Run this for each node of the new cluster, on its machine, before its first start. The first run generates and
+    /// prints a restore id. Pass that id to all other runs with --restore-id. The new cluster rejects nodes with a
+    /// different restore id, and nodes of the old cluster.
     #[command(
         after_help = "Example:\n  paycore cluster restore /backup/monday --topology cluster-config/dev-1.toml --node 1 --data data/n1"
     )]
     Restore {
-        /// The folder
+        /// Backup directory
         #[arg(value_name = "DIR")]
         dir: PathBuf,
-        /// The new cluster's topology file: as many shards as the backup has, any nodes
+        /// Topology file of the new cluster; the shard count must match the backup, but the nodes may differ
         #[arg(long, value_name = "FILE")]
         topology: Option<PathBuf>,
-        /// Which of its nodes
+        /// Id of the node to restore
         #[arg(long, value_name = "N")]
         node: u64,
-        /// The node's data directory: empty, or not there
+        /// Node's data directory; must be missing or empty
         #[arg(long, value_name = "DATA")]
         data: PathBuf,
-        /// What the first node's restoration showed
-        #[arg(long, value_name = "HEX", value_parser = offline::birth)]
+        /// Restore id printed when the first node was restored
+        #[arg(long, visible_alias = "restore-id", value_name = "HEX", value_parser = offline::birth)]
         birth: Option<Birth>,
     },
 }

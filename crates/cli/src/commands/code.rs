@@ -14,7 +14,7 @@ use app::exit::Failure;
 use app::options::Connection;
 use app::output::{Paint, Show, time};
 
-/// Show the QR codes of merchants, charges and payers
+/// Show payment QR codes
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -23,20 +23,22 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// A merchant's code, to be printed: whoever reads it says how much he pays
+    /// Show a merchant's static code; the payer enters the amount
     #[command(after_help = "Example:\n  paycore code merchant acc_shop")]
     Merchant(One),
-    /// A charge's code, for the payment that it asks for
+    /// Show the code that pays a charge
     #[command(after_help = "Example:\n  paycore code charge chg_0192000000008500800000000deadb12")]
     Charge(OfCharge),
-    /// A payer's code, which a merchant reads (`paycore charge collect`): good for one payment, and for a minute
+    /// Show a customer's payment code, valid for one payment within a minute
+    ///
+    /// The merchant scans it and runs `paycore charge collect`.
     #[command(after_help = "Example:\n  paycore code payer acc_lin")]
     Payer(One),
 }
 
 #[derive(Debug, clap::Args)]
 struct One {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
     #[command(flatten)]
@@ -45,7 +47,7 @@ struct One {
 
 #[derive(Debug, clap::Args)]
 struct OfCharge {
-    /// The charge
+    /// Charge id
     #[arg(value_name = "CHARGE", value_parser = read_charge)]
     charge: ChargeId,
     #[command(flatten)]

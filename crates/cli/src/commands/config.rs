@@ -11,7 +11,7 @@ use app::config::{Problem, Topology, check_file};
 use app::exit::Failure;
 use app::output::{Paint, Show};
 
-/// Check configuration files, and show what holds
+/// Validate configuration, show settings and generate certificates
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -20,18 +20,20 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Check topology and settings files; a file with nodes is a topology
+    /// Validate topology and settings files
+    ///
+    /// A file that lists nodes is checked as a topology.
     #[command(after_help = "Example:\n  paycore config validate cluster-config/dev-3.toml")]
     Validate {
-        /// The files
+        /// Files to validate
         #[arg(value_name = "FILE", required = true)]
         files: Vec<PathBuf>,
     },
     Certs(certs::Args),
-    /// Show the settings that hold
+    /// Show the effective settings
     #[command(after_help = "Example:\n  paycore config show --origin")]
     Show {
-        /// Say where each value came from
+        /// Show where each value comes from
         #[arg(long)]
         origin: bool,
     },

@@ -12,9 +12,9 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show};
 
-/// See what the cluster knows of itself, and raise its feature level
+/// Show cluster metadata and raise the feature level
 ///
-/// An operator's command.
+/// Operators only.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -29,10 +29,12 @@ enum Command {
         #[command(flatten)]
         reach: Connection,
     },
-    /// Raise the feature level by one, once every node's release knows it; there is no way back
+    /// Raise the feature level by one, permanently
+    ///
+    /// Every node must run a release that supports the level.
     #[command(after_help = "Example:\n  paycore directory raise-level 2")]
     RaiseLevel {
-        /// The level
+        /// Target feature level
         #[arg(value_name = "LEVEL")]
         level: u32,
         #[command(flatten)]

@@ -18,7 +18,7 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show, duration, time};
 
-/// Send red envelopes, and claim shares of them
+/// Send and claim red envelopes
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -32,36 +32,36 @@ enum Command {
     Show(ShowOne),
 }
 
-/// Put money into an envelope, for whoever claims it first
+/// Send a red envelope
 ///
-/// What nobody has claimed after 24 hours goes back. A share has 0.01 to 200.00 at the most.
+/// Each share is between 0.01 and 200.00. Unclaimed money returns to the sender after 24 hours.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore envelope send acc_lin --total 88.88 --shares 10 --random"
 )]
 struct Send {
-    /// Who pays: an alias, or an id
+    /// Sender's account alias or id
     #[arg(value_name = "SENDER")]
     sender: String,
-    /// How much is in it, in the sender's currency, such as 88.88
+    /// Total amount in the sender's currency, such as 88.88
     #[arg(long, value_name = "AMOUNT")]
     total: String,
-    /// How many shares, 1 to 100
+    /// Number of shares, 1 to 100
     #[arg(long, value_name = "N", required_unless_present = "for_whom")]
     shares: Option<u32>,
-    /// Divide it by chance, and not equally
+    /// Split the total randomly instead of equally
     #[arg(long)]
     random: bool,
-    /// For these alone, each with his amount, such as acc_wang=5.20
+    /// Reserve a share for a named receiver, such as acc_wang=5.20; repeat for each receiver
     #[arg(long = "for", value_name = "RECEIVER=AMOUNT", conflicts_with_all = ["shares", "random"])]
     for_whom: Vec<String>,
-    /// One of the sender's cards that pays, by its label or its name: until its bank has paid there is nothing to claim
+    /// Pay with this card of the sender (label or resource name); shares can be claimed once the bank has paid
     #[arg(long, value_name = "CARD")]
     card: Option<String>,
-    /// Count it against the sender's limits, as `paycore pay` does
+    /// Apply the sender's payment limits, as `paycore pay` does
     #[arg(long)]
     within_limits: bool,
-    /// How long it can be claimed, such as 10m, instead of 24 hours and up to that
+    /// Time until the envelope expires, such as 10m; at most 24h [default: 24h]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     expires_in: Option<Duration>,
     #[command(flatten)]
@@ -70,18 +70,18 @@ struct Send {
     reach: Connection,
 }
 
-/// Claim a share for somebody
+/// Claim a share of an envelope
 ///
-/// Whoever has one already is shown the same, and gets nothing more.
+/// Each receiver gets one share. Claiming again shows the same share and pays nothing.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore envelope claim env_0192000000008100800000000deadb12 acc_wang"
 )]
 struct Claim {
-    /// The envelope
+    /// Envelope id
     #[arg(value_name = "ENVELOPE", value_parser = read_envelope)]
     envelope: EnvelopeId,
-    /// Who gets the share: an alias, or an id
+    /// Receiver's account alias or id
     #[arg(value_name = "RECEIVER")]
     receiver: String,
     #[command(flatten)]
@@ -90,14 +90,14 @@ struct Claim {
     reach: Connection,
 }
 
-/// Show an envelope, and who has claimed what
+/// Show an envelope and its claims
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore envelope show env_0192000000008100800000000deadb12")]
 struct ShowOne {
-    /// The envelope
+    /// Envelope id
     #[arg(value_name = "ENVELOPE", value_parser = read_envelope)]
     envelope: EnvelopeId,
-    /// Take an answer that may lag behind; its position says how far it goes
+    /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]

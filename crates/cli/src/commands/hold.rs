@@ -14,7 +14,7 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::output::duration;
 
-/// Set money aside, and move or release it later
+/// Reserve funds, then post or release them
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -29,28 +29,28 @@ enum Command {
     Show(Show),
 }
 
-/// Set money aside
+/// Reserve funds for a later payment
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore hold place acc_lin acc_shop 30.00 --currency CNY --for 15m"
 )]
 struct Place {
-    /// Who will pay: an alias, or an id
+    /// Payer's account alias or id
     #[arg(value_name = "DEBIT")]
     debit: String,
-    /// Who will be paid: an alias, or an id
+    /// Payee's account alias or id
     #[arg(value_name = "CREDIT")]
     credit: String,
-    /// How much at the most, such as 30.00
+    /// Amount to reserve, such as 30.00
     #[arg(value_name = "AMOUNT")]
     amount: String,
-    /// In what, by ISO 4217
+    /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
-    /// How long it lasts, such as 15m or 7d, up to 400d
+    /// Time until the hold expires, such as 15m or 7d; at most 400d
     #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     lasts: Duration,
-    /// Its id, instead of one made from the key
+    /// Hold id [default: derived from the idempotency key]
     #[arg(long, value_name = "ID", value_parser = read_hold)]
     id: Option<HoldId>,
     #[command(flatten)]
@@ -59,19 +59,19 @@ struct Place {
     reach: Connection,
 }
 
-/// Move held money, once or several times
+/// Pay all or part of a hold to its payee
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore hold post hold_019200000000700080000000deadb123 --amount 21.50 --release-rest"
 )]
 struct Post {
-    /// The hold
+    /// Hold id
     #[arg(value_name = "HOLD", value_parser = read_hold)]
     hold: HoldId,
-    /// How much, in the hold's currency [default: all that is left]
+    /// Amount in the hold's currency [default: the remaining amount]
     #[arg(long, value_name = "AMOUNT")]
     amount: Option<String>,
-    /// Release at once what is then left
+    /// Release the remainder after posting
     #[arg(long)]
     release_rest: bool,
     #[command(flatten)]
@@ -80,11 +80,11 @@ struct Post {
     reach: Connection,
 }
 
-/// Release what is left of a hold
+/// Release a hold's remaining funds
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore hold void hold_019200000000700080000000deadb123")]
 struct Void {
-    /// The hold
+    /// Hold id
     #[arg(value_name = "HOLD", value_parser = read_hold)]
     hold: HoldId,
     #[command(flatten)]
@@ -97,10 +97,10 @@ struct Void {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore hold show hold_019200000000700080000000deadb123")]
 struct Show {
-    /// The hold
+    /// Hold id
     #[arg(value_name = "HOLD", value_parser = read_hold)]
     hold: HoldId,
-    /// Take an answer that may lag behind; its position says how far it goes
+    /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]

@@ -16,7 +16,7 @@ use app::key_file::{NewKey, add};
 use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show};
 
-/// Make API keys for the callers of gateways, and take them away
+/// Create and revoke API keys
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -25,19 +25,21 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Make a key for --tenant, and show it, once
+    /// Create an API key for --tenant and print it once
     ///
-    /// What is kept is a keyed hash: a key that is lost cannot be found again, only replaced. The cluster's directory keeps
-    /// it; every gateway takes the key within two seconds. With --file it goes into a key file instead, as a gateway's
-    /// `--keys FILE`: so the operator's first key is made, whose tenant is 0.
+    /// Only a keyed hash is stored, so a lost key must be replaced. By default the cluster stores the hash, and every
+    /// gateway accepts the key within 2 seconds. With --file it goes into a key file for `paycore gateway --keys`.
+    /// Create the first operator key (tenant 0) that way.
     #[command(
         after_help = "Example:\n  paycore keys new --tenant 0 --scope admin --name root --file keys.toml"
     )]
     New(New),
-    /// Take a key of the cluster's directory away; every gateway refuses it within two seconds
+    /// Revoke an API key stored in the cluster
+    ///
+    /// Every gateway rejects the key within 2 seconds.
     #[command(after_help = "Example:\n  paycore keys revoke shop")]
     Revoke {
-        /// What the operator calls it
+        /// Name of the key
         #[arg(value_name = "NAME")]
         name: String,
         #[command(flatten)]
@@ -49,23 +51,23 @@ enum Command {
 
 #[derive(Debug, clap::Args)]
 struct New {
-    /// What it may do
+    /// Permissions of the key
     #[arg(long, value_name = "SCOPE", value_parser = ["read", "tenant", "admin"])]
     scope: String,
-    /// What the operator calls it
+    /// Name of the key
     #[arg(long, value_name = "NAME")]
     name: String,
-    /// A key file that is to keep it; made when it is not there
+    /// Store the key's hash in this key file, which is created if missing
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// When the key ends, such as 2027-01-01T00:00:00Z; never when absent
+    /// Expiry time, such as 2027-01-01T00:00:00Z [default: never]
     #[arg(long, value_name = "TIME")]
     expires: Option<Timestamp>,
-    /// In a key file: how many requests a second all keys of the tenant may send together; `paycore tenants put` says it to
-    /// the cluster
+    /// Rate limit shared by all of the tenant's keys, stored in the key file. To store it in the cluster, use `paycore
+    /// tenants put`
     #[arg(long, value_name = "N", requires = "file", value_parser = clap::value_parser!(u32).range(1..))]
     requests_per_second: Option<u32>,
-    /// How many at once, after a pause [default: as many as a second]
+    /// Maximum burst of requests [default: the value of --requests-per-second]
     #[arg(long, value_name = "N", requires = "requests_per_second", value_parser = clap::value_parser!(u32).range(1..))]
     burst: Option<u32>,
     #[command(flatten)]

@@ -10,7 +10,7 @@ use app::Invocation;
 use app::exit::Failure;
 use app::output::{Format, Paint, Screen, Show};
 
-/// Look into a node's log
+/// Inspect a node's Raft log
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -19,13 +19,13 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Walk a log's directory and tell what lies in it, damage included; nothing is changed
+    /// List a log's contents and any damage, without changing it
     #[command(after_help = "Example:\n  paycore log inspect /var/lib/paycore/log")]
     Inspect {
-        /// The directory with the log's segments
+        /// Directory of log segments
         #[arg(value_name = "DIR")]
         directory: PathBuf,
-        /// Tell only of segments, ends, and what is damaged
+        /// Show only segments, their ends and damage
         #[arg(long)]
         brief: bool,
     },

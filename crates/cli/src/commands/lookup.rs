@@ -14,22 +14,22 @@ use app::exit::Failure;
 use app::options::Connection;
 use app::output::{Paint, Show, time};
 
-/// Ask what became of a request, without sending it again
+/// Look up a request's outcome by its idempotency key
 ///
-/// Ends as the request itself ended: 0 when it was done, the rejection's own exit code when the ledger said no, and 4
-/// when nothing was done under this key so far.
+/// Does not resend the request. Exits with 0 if it succeeded, with the rejection's exit code if it was rejected, and
+/// with 4 if the key has no outcome yet.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore lookup acc_lin transfer 0199a1b2-c3d4-7e5f-8a9b-0c1d2e3f4a5b"
 )]
 pub struct Args {
-    /// What it was about: the account that paid (was opened, frozen, closed, credited), the hold, the envelope, the offer, or the charge
+    /// Account, hold, envelope, offer or charge that the request acted on; depends on OPERATION
     #[arg(value_name = "SUBJECT")]
     subject: String,
-    /// What it was to do
+    /// Operation of the request
     #[arg(value_name = "OPERATION", value_enum)]
     operation: Asked,
-    /// Its idempotency key
+    /// Idempotency key of the request
     #[arg(value_name = "KEY")]
     key: String,
     /// How to connect to the cluster.
@@ -39,33 +39,33 @@ pub struct Args {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Asked {
-    /// Open an account, by the account
+    /// Open an account (subject: the account)
     Open,
-    /// Freeze an account, by the account
+    /// Freeze an account (subject: the account)
     Freeze,
-    /// Lift a freeze, by the account
+    /// Lift a freeze (subject: the account)
     Unfreeze,
-    /// Close an account, by the account
+    /// Close an account (subject: the account)
     Close,
-    /// Transfer or multi-transfer, by who paid
+    /// Transfer or multi-transfer (subject: the payer)
     Transfer,
-    /// Place a hold, by who was to pay
+    /// Place a hold (subject: the payer)
     Hold,
-    /// Post a hold, by the hold
+    /// Post a hold (subject: the hold)
     Post,
-    /// Void a hold, by the hold
+    /// Void a hold (subject: the hold)
     Void,
-    /// Reverse a transfer, by who had been paid
+    /// Reverse a transfer (subject: the original payee)
     Reverse,
-    /// Claim a share, by the envelope
+    /// Claim a share (subject: the envelope)
     Claim,
-    /// Accept or return an offer, by the offer
+    /// Accept or return an offer (subject: the offer)
     Answer,
-    /// Close, refund, share or settle a charge, by the charge
+    /// Close, refund, share or settle a charge (subject: the charge)
     Charge,
-    /// Change a customer or his cards, top up, withdraw, or repay a card that he has bound, by the account
+    /// Change a customer or card, top up, withdraw, or repay a bound card (subject: the account)
     Customer,
-    /// Change where events are sent, by the account
+    /// Change a webhook endpoint (subject: the account)
     Endpoint,
 }
 

@@ -13,7 +13,7 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show, time};
 
-/// Offer money that its receiver accepts or returns
+/// Send transfers that the receiver must accept
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -28,25 +28,25 @@ enum Command {
     Show(ShowOne),
 }
 
-/// Pay somebody who has to accept it
+/// Send money for the receiver to accept
 ///
-/// What he has not accepted after 24 hours goes back.
+/// The money returns to the sender if it is not accepted within 24 hours.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore offer send acc_lin acc_wang 20.00 --currency CNY")]
 struct Send {
-    /// Who pays: an alias, or an id
+    /// Sender's account alias or id
     #[arg(value_name = "SENDER")]
     sender: String,
-    /// Who may accept it: an alias, or an id
+    /// Receiver's account alias or id
     #[arg(value_name = "RECEIVER")]
     receiver: String,
-    /// How much, such as 20.00
+    /// Amount, such as 20.00
     #[arg(value_name = "AMOUNT")]
     amount: String,
-    /// Its currency, by its code in ISO 4217
+    /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
-    /// Count it against the sender's limits, as `paycore pay` does
+    /// Apply the sender's payment limits, as `paycore pay` does
     #[arg(long)]
     within_limits: bool,
     #[command(flatten)]
@@ -55,16 +55,16 @@ struct Send {
     reach: Connection,
 }
 
-/// Take an offer's money
+/// Accept an offer
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore offer accept off_0192000000008300800000000deadb12 acc_wang"
 )]
 struct Accept {
-    /// The offer
+    /// Offer id
     #[arg(value_name = "OFFER", value_parser = read_offer)]
     offer: OfferId,
-    /// Who accepts it: whom the sender has named, by an alias or an id
+    /// Alias or id of the receiver named in the offer
     #[arg(value_name = "RECEIVER")]
     receiver: String,
     #[command(flatten)]
@@ -73,11 +73,11 @@ struct Accept {
     reach: Connection,
 }
 
-/// Give an offer's money back to its sender
+/// Return an offer's money to its sender
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore offer return off_0192000000008300800000000deadb12")]
 struct Return {
-    /// The offer
+    /// Offer id
     #[arg(value_name = "OFFER", value_parser = read_offer)]
     offer: OfferId,
     #[command(flatten)]
@@ -90,10 +90,10 @@ struct Return {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore offer show off_0192000000008300800000000deadb12")]
 struct ShowOne {
-    /// The offer
+    /// Offer id
     #[arg(value_name = "OFFER", value_parser = read_offer)]
     offer: OfferId,
-    /// Take an answer that may lag behind; its position says how far it goes
+    /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]

@@ -11,7 +11,7 @@ use app::options::{Connection, KeyArg};
 
 /// Set and check payment passwords
 ///
-/// They are read from the standard input, so that no list of processes and no shell's history has them.
+/// Passwords are read from standard input, which keeps them out of process listings and shell history.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -21,19 +21,21 @@ pub struct Args {
 #[derive(Debug, Subcommand)]
 enum Command {
     Set(Set),
-    /// Show a password, for one payment within five minutes; after five wrong ones in a row none is looked at for three hours
+    /// Check a password, authorising one payment within 5 minutes
+    ///
+    /// Five wrong attempts in a row lock the password for 3 hours.
     #[command(after_help = "Example:\n  paycore password check acc_lin")]
     Check(One),
 }
 
-/// Set a password, 6 to 64 bytes; an empty line takes it away
+/// Set a password of 6 to 64 bytes; an empty line removes it
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore password set acc_lin --change")]
 struct Set {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// There is one already, which comes first: only operators may do without
+    /// Read the current password first, then the new one. Only operators can replace a password without it
     #[arg(long)]
     change: bool,
     #[command(flatten)]
@@ -44,7 +46,7 @@ struct Set {
 
 #[derive(Debug, clap::Args)]
 struct One {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
     #[command(flatten)]

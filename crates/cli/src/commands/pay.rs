@@ -8,32 +8,34 @@ use app::Invocation;
 use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 
-/// Pay somebody, a charge, or what a code asks for, within the payer's limits
+/// Pay an account, charge or QR code within the payer's limits
 ///
-/// A transfer moves money and asks nothing; this is what a customer's own application does. By printed codes 500 may be paid in a day, by others
-/// 1,000, or 5,000 when he has confirmed it. Out of his account somebody of whom nothing is known may pay 1,000 and no more (`paycore card
-/// identity`). What a card pays is a repayment, which says what has become of it (`paycore repayment show rep_… --wait`).
+/// Unlike `paycore transfer`, this applies the customer's limits. By default, static codes allow 500 a day, and other
+/// codes 1,000 a day or 5,000 with --confirmed. An unverified customer can pay 1,000 in total from the balance (see
+/// `paycore customer identity`).
+///
+/// A payment by card is tracked as a repayment. Follow it with `paycore repayment show rep_… --wait`.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore pay acc_lin chg_0192000000008500800000000deadb12 30.00 --currency CNY --card salary"
 )]
 pub struct Args {
-    /// Who pays: an alias, or an id
+    /// Payer's account alias or id
     #[arg(value_name = "PAYER")]
     payer: String,
-    /// Who is paid: an account, a charge, or what a code says (`paycore:…`, see `paycore code`)
+    /// Account, charge id, or text of a QR code (`paycore:…`, see `paycore code`)
     #[arg(value_name = "PAYEE")]
     payee: String,
-    /// How much, such as 30.00
+    /// Amount, such as 30.00
     #[arg(value_name = "AMOUNT")]
     amount: String,
-    /// Its currency, by its code in ISO 4217
+    /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
-    /// One of the payer's cards that pays, by its label or its name; his account does, when absent
+    /// Pay with this card of the payer (label or resource name) instead of the balance
     #[arg(long, value_name = "CARD")]
     card: Option<String>,
-    /// The payer has confirmed it, by a fingerprint for instance. It replaces no payment password (`paycore password check`)
+    /// The payer confirmed the payment, for example by fingerprint. Does not replace `paycore password check`
     #[arg(long)]
     confirmed: bool,
     #[command(flatten)]

@@ -18,15 +18,15 @@ use app::exit::{Failure, Verdict};
 use app::options::Connection;
 use app::output::{Format, Show};
 
-/// Read every account, every hold, and the money between shards, as of one moment, while money moves
+/// Export a consistent snapshot of all accounts and holds
 ///
-/// Takes a consistent cut of the whole cluster and writes what it found as it comes: accounts, active holds, channels with
-/// money, and a summary with the audit of the cut. Ends with 1 when something does not add up. Operators only; it may take
-/// a minute at the most: give it as long with --timeout when there are many accounts.
+/// Streams accounts, active holds, money in transit between shards and an audit summary, without stopping payments.
+/// Exits with 1 if the books do not balance. Operators only. The snapshot lasts one minute; use --timeout 60s for a
+/// large cluster.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore read-all --currency CNY --timeout 60s -o jsonl")]
 pub struct Args {
-    /// Only what is in this currency
+    /// Export only this currency
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
     /// How to connect to the cluster.

@@ -28,7 +28,7 @@ use app::output::{Paint, Show, time};
 /// How often a repayment is looked at whose end is waited for.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-/// Repay credit cards
+/// Repay credit cards and reconcile with banks
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -48,43 +48,43 @@ enum Command {
 
 /// Repay a credit card
 ///
-/// The account pays at once. The card's bank is then asked until it has said for certain what it did: either the card is repaid, or the
-/// money goes back.
+/// The account is debited immediately. The bank is then queried until it gives a final result: either the card is
+/// repaid or the money is returned.
 ///
-/// With --full or --minimum the bank is asked for the card's bill first. Repeated with its --idempotency-key the command shows what was repaid
-/// under that key, whatever the bill says by then; under a new key it repays what the bank still asks for, which may not count a repayment
-/// that is under way.
+/// --full and --minimum fetch the card's bill first. A retry with the same --idempotency-key shows the original
+/// repayment, even if the bill has changed. A new key repays what the bank currently reports as due, which may not
+/// reflect a repayment in progress.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment send acc_lin sim/tok_lin 600.00 --currency CNY"
 )]
 struct Send {
-    /// Who pays: an alias, or an id
+    /// Payer's account alias or id
     #[arg(value_name = "PAYER")]
     payer: String,
-    /// Which card: one of the account's (`paycore card list`), by its label or its name, or any as BANK/TOKEN: what its bank calls it, and
-    /// never its number. That form skips the customer's limits and fees, and is for operators only
+    /// Label or resource name of a bound card (see `paycore card list`). Operators can also give BANK/TOKEN, which
+    /// bypasses the customer's limits and fees; TOKEN is the bank's token, never the card number
     #[arg(value_name = "CARD")]
     card: String,
-    /// How much, such as 600.00
+    /// Amount, such as 600.00
     #[arg(value_name = "AMOUNT", required_unless_present_any = ["full", "minimum"], requires = "currency")]
     amount: Option<String>,
-    /// Its currency, by its code in ISO 4217
+    /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
-    /// All of the card's bill, instead of an amount
+    /// Repay the full bill instead of AMOUNT
     #[arg(long, conflicts_with_all = ["amount", "currency", "minimum"])]
     full: bool,
-    /// The least that the card's bill asks for, instead of an amount
+    /// Repay the minimum due instead of AMOUNT
     #[arg(long, conflicts_with_all = ["amount", "currency"])]
     minimum: bool,
-    /// The amount is a part of what the card's bill asks for: that is kept with the repayment
+    /// Record AMOUNT as a partial repayment of the bill
     #[arg(long, requires = "amount", conflicts_with_all = ["full", "minimum"])]
     partial: bool,
-    /// The amount is the payer's own, whatever the bill asks for: that is kept with the repayment
+    /// Record AMOUNT as chosen by the payer, independent of the bill
     #[arg(long, requires = "amount", conflicts_with_all = ["full", "minimum", "partial"])]
     free: bool,
-    /// Another of the account's cards that pays, by its label or its name; the account does, when absent
+    /// Pay with another bound card (label or resource name) instead of the balance
     #[arg(long, value_name = "CARD")]
     from: Option<String>,
     #[command(flatten)]
@@ -106,68 +106,70 @@ impl Send {
     }
 }
 
-/// Show how far a repayment is
+/// Show a repayment's status
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment show rep_0192000000008400800000000deadb12 --wait"
 )]
 struct ShowOne {
-    /// The repayment
+    /// Repayment id
     #[arg(value_name = "REPAYMENT", value_parser = read_repayment)]
     repayment: RepaymentId,
-    /// Wait until its bank has said what it did
+    /// Wait for the bank's final result
     #[arg(long, conflicts_with = "stale_ok")]
     wait: bool,
-    /// Take an answer that may lag behind; its position says how far it goes
+    /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
     reach: Connection,
 }
 
-/// Say what a card's bank has told you
+/// Record a bank's result manually
 ///
-/// For a bank that answers no inquiry. If it has not paid, the payer has his money back at once: so it must be certain that it never will.
-/// Before the bank's cut-off --not-paid is rejected (BANK_MAY_STILL_PAY). What the bank has said for certain before stays so. Operators only.
+/// Use this when the bank does not answer status queries. --not-paid refunds the payer immediately, so confirm first
+/// that the bank will never pay. It is rejected with BANK_MAY_STILL_PAY before the bank's cut-off. A final result
+/// already received from the bank is not changed. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment resolve rep_0192000000008400800000000deadb12 --not-paid"
 )]
 #[group(id = "verdict", required = true, args = ["paid", "not_paid"])]
 struct Resolve {
-    /// The repayment
+    /// Repayment id
     #[arg(value_name = "REPAYMENT", value_parser = read_repayment)]
     repayment: RepaymentId,
-    /// It is the bank that was asked for the money, and not the one that was to be paid
+    /// Resolve the debit of the funding card instead of the payment to the receiving card
     #[arg(long)]
     funding: bool,
-    /// The bank has made the payment
+    /// The bank made the payment
     #[arg(long)]
     paid: bool,
-    /// The bank has not, and never will
+    /// The bank did not make the payment and never will
     #[arg(long)]
     not_paid: bool,
     #[command(flatten)]
     reach: Connection,
 }
 
-/// Say whose a bank's payment in suspense is
+/// Assign a payment in suspense to an account
 ///
-/// What the bank took in without being asked is paid to the account. What it paid out unasked, or although the payer had his money back, is
-/// taken from the account with --collect. Each payment is cleared whole, and once. Operators only.
+/// Money that the bank collected unexpectedly is credited to the account. With --collect, money that the bank paid out
+/// unexpectedly, or after the payer was refunded, is debited from the account. Each payment is cleared once, in full.
+/// Operators only.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore repayment clear sim by-hand-1 acc_lin --collect")]
 struct Clear {
-    /// The bank, as the topology names it
+    /// Bank, as named in the topology
     #[arg(value_name = "BANK")]
     bank: String,
-    /// The payment, as `paycore repayment suspense` lists it
+    /// Payment reference from `paycore repayment suspense`
     #[arg(value_name = "REFERENCE")]
     reference: String,
-    /// Whose it is: an alias, or an id
+    /// Alias or id of the account to credit or debit
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// The bank has paid the money out, and the account pays for it
+    /// Debit the account for money that the bank paid out
     #[arg(long)]
     collect: bool,
     #[command(flatten)]

@@ -8,14 +8,16 @@ use app::Invocation;
 use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 
-/// Undo a transfer, whole, once
+/// Reverse a transfer in full
+///
+/// A transfer can be reversed only once.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore reverse tr_0-1042-3 acc_wang")]
 pub struct Args {
-    /// The transfer, as it was shown when it was made
+    /// Transfer id
     #[arg(value_name = "TRANSFER", value_parser = read_transfer)]
     transfer: TransferId,
-    /// An account that it paid: an alias, or an id
+    /// Alias or id of an account that the transfer credited
     #[arg(value_name = "CREDITED")]
     credited: String,
     #[command(flatten)]

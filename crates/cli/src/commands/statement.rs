@@ -20,32 +20,32 @@ use app::exit::{Failure, UNKNOWN};
 use app::options::Connection;
 use app::output::{Format, Paint, Show, time};
 
-/// Show an account's statement, newest first
+/// List an account's postings, newest first
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore statement acc_lin --limit 50")]
 pub struct Args {
-    /// The account: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// How many postings at the most
+    /// Maximum number of postings
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u32).range(1..=i64::from(PAGE_SIZE_MAX)))]
     limit: u32,
-    /// Where to go on, as the page before said
+    /// Continue from this cursor, printed with the previous page
     #[arg(long, value_name = "CURSOR")]
     cursor: Option<String>,
-    /// Only from this time on, such as 2026-12-01T00:00:00+08:00
+    /// List only postings at or after this time, such as 2026-12-01T00:00:00+08:00
     #[arg(long, value_name = "TIME")]
     since: Option<Timestamp>,
-    /// Only before this time
+    /// List only postings before this time
     #[arg(long, value_name = "TIME")]
     until: Option<Timestamp>,
-    /// Only money that moved for this reason
+    /// List only postings of this kind
     #[arg(long, value_enum)]
     kind: Option<Kind>,
-    /// Only money that moved for a card in this way, or came back from it
+    /// List only card postings of this kind, including returned money
     #[arg(long, value_enum, value_name = "KIND")]
     repayment_kind: Option<ByCard>,
-    /// Take an answer that may lag behind
+    /// Allow a stale read
     #[arg(long)]
     stale_ok: bool,
     /// How to connect to the cluster.
@@ -59,23 +59,23 @@ enum Kind {
     Opening,
     /// A transfer
     Transfer,
-    /// Held money that was posted
+    /// A posted hold
     Post,
-    /// The undoing of a transfer
+    /// A reversal of a transfer
     Reversal,
-    /// Money that another shard refused
+    /// A transfer returned by the payee's shard
     Return,
-    /// Money for a red envelope, or from one
+    /// A red envelope sent or claimed
     Envelope,
-    /// Money that was offered, or accepted
+    /// An offer sent or accepted
     Offer,
-    /// Money for a card, or from one
+    /// A payment to or from a card
     Repayment,
-    /// Money for a charge, or from one
+    /// A payment to or from a charge
     Charge,
-    /// Money from any of these, back with whoever had paid it
+    /// Money returned to the payer of an envelope, offer, repayment or charge
     Refund,
-    /// Money that the account could not take before
+    /// Unclaimed funds that could not be credited earlier
     Unclaimed,
 }
 
@@ -85,11 +85,11 @@ enum ByCard {
     TopUp,
     /// From the account to a card
     Withdrawal,
-    /// A credit card was repaid
+    /// A credit card repayment
     Repayment,
-    /// Somebody was paid by a card
+    /// A payment by card
     Payment,
-    /// What a card had paid went back to it
+    /// A refund to a card
     Refund,
 }
 

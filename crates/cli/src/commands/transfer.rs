@@ -12,16 +12,16 @@ use app::options::{Connection, KeyArg};
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore transfer acc_lin acc_wang 8.88 --currency CNY")]
 pub struct Args {
-    /// Who pays: an alias, or an id
+    /// Payer's account alias or id
     #[arg(value_name = "DEBIT")]
     debit: String,
-    /// Who is paid: an alias, or an id
+    /// Payee's account alias or id
     #[arg(value_name = "CREDIT")]
     credit: String,
-    /// How much, such as 8.88
+    /// Amount, such as 8.88
     #[arg(value_name = "AMOUNT")]
     amount: String,
-    /// In what, by ISO 4217
+    /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
     #[command(flatten)]

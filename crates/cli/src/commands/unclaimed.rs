@@ -12,7 +12,7 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show, time};
 
-/// List and release money that its receivers could not take
+/// List and release funds that could not be credited
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -25,9 +25,9 @@ enum Command {
     Release(Release),
 }
 
-/// List the unclaimed money of all tenants
+/// List the unclaimed funds of all tenants
 ///
-/// For example a share of an envelope that was claimed for a closed account. Operators only.
+/// An example is an envelope share claimed for a closed account. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore unclaimed list")]
 struct List {
@@ -35,19 +35,19 @@ struct List {
     reach: Connection,
 }
 
-/// Pay unclaimed money to another account
+/// Pay unclaimed funds to another account
 ///
-/// Only money that its receiver can never take, and only once. If the other account cannot take it either, it stays in the list, possibly
-/// under a new name. Operators only.
+/// Funds can be released once, and only if the original receiver can never be credited. If the new account cannot be
+/// credited either, they stay in the list, possibly under a new id. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore unclaimed release ord_0192000000008200800000000deadb12 acc_lin"
 )]
 struct Release {
-    /// The money, as `paycore unclaimed list` names it
+    /// Id from `paycore unclaimed list`
     #[arg(value_name = "UNCLAIMED", value_parser = |name: &str| unclaimed_id("name", name))]
     unclaimed: UnclaimedId,
-    /// Who is paid: an alias, or an id
+    /// Alias or id of the account to credit
     #[arg(value_name = "ACCOUNT")]
     account: String,
     #[command(flatten)]

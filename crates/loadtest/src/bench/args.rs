@@ -12,111 +12,112 @@ use app::config::Flag;
 use app::options::{Credentials, reach};
 use app::output::duration;
 
-/// Puts load on a cluster through its public door, then proves that nothing was lost or doubled.
+/// Run a load test and verify that no money was lost or doubled
 ///
-/// Starts three nodes and a gateway of its own, unless `--cluster` names one that is there. Leaves a folder with the
-/// numbers, a page to look at, and everything that `paycore verify` needs.
+/// Starts three nodes and a gateway, unless --cluster names an existing cluster. Writes a run directory with the
+/// measurements, report.html, and the history that `paycore verify` checks.
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore bench transfer-uniform --spawn 3 --duration 30s")]
 pub struct Args {
-    /// What is done.
+    /// Workload to run
     pub(super) workload: Workload,
-    /// Start so many node processes and a gateway on this machine, with their data in the run's folder. 3 if nothing
-    /// is said.
+    /// Number of local nodes to start, with one gateway; their data goes in the run directory [default: 3]
     #[arg(long, value_name = "NODES", value_parser = clap::value_parser!(u8).range(1..=9))]
     pub(super) spawn: Option<u8>,
-    /// Use a cluster that is there: one of its gateways' gRPC doors. Certificates and key are those of the settings. Only
-    /// an operator's key will do: accounts are opened with money in them, and the books are audited.
+    /// gRPC address of an existing cluster's gateway. Uses the certificates and API key from the settings. Needs an
+    /// operator key, to open funded accounts and audit the books
     #[arg(long, value_name = "URL", conflicts_with = "spawn")]
     pub(super) cluster: Option<String>,
     #[command(flatten)]
     pub(super) credentials: Credentials,
-    /// With --cluster: nobody else moves money there meanwhile, so that the trial balance of every shard is drawn up too.
+    /// With --cluster, declare that there is no other traffic, so that each shard's trial balance is checked too
     #[arg(long, requires = "cluster")]
     pub(super) alone: bool,
-    /// How many shards the cluster has.
+    /// Number of shards in the cluster
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(super) shards: u16,
-    /// What the nodes that are started keep their checkpoints in.
+    /// Checkpoint store of the nodes that the bench starts
     #[arg(long, value_enum, default_value_t = Store::Sled)]
     pub(super) store: Store,
-    /// How long requests are made. 30s if nothing is said; 60s for midnight.
+    /// Duration of the load [default: 30s; 60s for midnight]
     #[arg(long, value_parser = duration)]
     pub(super) duration: Option<Duration>,
-    /// How many requests are made, instead of for how long.
+    /// Send this many requests instead of running for a duration
     #[arg(long, conflicts_with = "duration", value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) count: Option<u64>,
-    /// How many accounts take part.
+    /// Number of accounts
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(2..=100_000_000))]
     pub(super) accounts: u32,
-    /// Requests in one frame at the most. 8192 if nothing is said; 1 for transfer-single, checkout, offer, repayment and wallet, 64 for
-    /// envelope-rush and spring-festival.
+    /// Maximum requests per frame [default: 8192; 1 for transfer-single, checkout, offer, repayment and wallet; 64 for
+    /// envelope-rush and spring-festival]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=8_192))]
     pub(super) batch: Option<u16>,
-    /// How many connections. 4 if nothing is said; 256 for transfer-single, 64 for checkout, offer, repayment and wallet, 50 for envelope-rush and
-    /// spring-festival.
+    /// Number of connections [default: 4; 256 for transfer-single; 64 for checkout, offer, repayment and wallet; 50 for
+    /// envelope-rush and spring-festival]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=4_096))]
     pub(super) connections: Option<u16>,
-    /// How many frames, or single calls, each connection keeps open.
+    /// Frames or single calls in flight per connection
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=16_384))]
     pub(super) inflight: u16,
-    /// Requests a second, begun on time whether or not earlier ones are answered (open loop). Without it, each answer
-    /// makes room for the next request (closed loop). spring-festival: so many at midnight, 6000 if nothing is said; midnight: 5000.
+    /// Requests per second, sent on schedule regardless of responses (open loop). Without a rate, each response
+    /// triggers the next request (closed loop). For spring-festival this is the peak rate [default: 6000 for
+    /// spring-festival; 5000 for midnight]
     #[arg(long, value_name = "R", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     pub(super) rate: Option<u64>,
-    /// What was surely not done, such as a request refused as OVERLOADED, is not sent again: its caller has gone.
+    /// Do not retry requests that certainly had no effect, such as those refused with OVERLOADED
     #[arg(long)]
     pub(super) no_retries: bool,
-    /// transfer-hot: how many of a hundred transfers pay the one merchant.
+    /// transfer-hot: percentage of transfers that pay the hot merchant
     #[arg(long, default_value = "80%", value_parser = percent)]
     pub(super) hot: u8,
-    /// How many of a hundred transfers pay an account of another shard. As chance has it if nothing is said: with four
-    /// shards, three of four.
+    /// Percentage of transfers that cross shards [default: random payees, which gives 75% with four shards]
     #[arg(long, value_name = "P%", value_parser = percent)]
     pub(super) cross: Option<u8>,
-    /// envelope-rush, spring-festival: shares in each envelope. 100 if nothing is said; 10 for spring-festival.
+    /// envelope-rush, spring-festival: shares per envelope [default: 100; 10 for spring-festival]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=100))]
     pub(super) shares: Option<u16>,
-    /// envelope-rush, spring-festival: how many people claim each share; one of them gets it.
+    /// envelope-rush, spring-festival: claims per share, of which one succeeds
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..=10_000))]
     pub(super) claims: u16,
-    /// envelope-rush, spring-festival: how often somebody looks at an envelope for each share that is paid out.
+    /// envelope-rush, spring-festival: envelope reads per share paid
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u16).range(0..=1_000))]
     pub(super) views: u16,
-    /// repayment, wallet: how many of a hundred requests the bank drops, how many it answers late, and how many payments it makes late, declines,
-    /// and declines but makes all the same.
+    /// repayment, wallet: rate of each bank fault (dropped request, slow response, late payment, decline, and payment
+    /// after a decline)
     #[arg(long, default_value = "5%", value_parser = percent)]
     pub(super) bank_errors: u8,
-    /// midnight: how many things fall due at once, 20 seconds after the beginning.
+    /// midnight: number of autopays and holds that come due together, 20 seconds into the run
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(2..=1_000_000))]
     pub(super) due: u32,
-    /// How requests are carried. Single calls for transfer-single, checkout, offer, repayment and wallet, else a session.
-    #[arg(long, value_enum)]
+    /// API to send requests through [default: unary for transfer-single, checkout, offer, repayment and wallet;
+    /// otherwise session]
+    #[arg(long, visible_alias = "api", value_name = "API", value_enum)]
     pub(super) door: Option<Api>,
-    /// What idempotency keys look like: UUIDv7 in the order of time, or free-form without any order.
+    /// Kind of idempotency keys
     #[arg(long, value_enum, default_value_t = KeyOrder::Ordered)]
     pub(super) keys: KeyOrder,
-    /// Faults at times after the beginning, such as `leader-kill@10s,gateway-kill@20s`. Kinds: leader-kill, node-kill,
-    /// gateway-kill, all-kill, and for repayment and wallet bank-kill. What is killed is started again after 2 s.
+    /// Faults to inject, timed from the start, such as `leader-kill@10s,gateway-kill@20s`. Faults: leader-kill,
+    /// node-kill, gateway-kill, all-kill, and bank-kill (repayment and wallet only). Killed processes restart after 2
+    /// seconds
     #[arg(long, value_name = "FAULT@TIME", value_delimiter = ',', conflicts_with = "cluster")]
     pub(super) chaos: Vec<ScheduledFault>,
-    /// What the run's requests are made from. A new one if nothing is said; it is printed.
+    /// Random seed for the requests [default: a new seed, which is printed]
     #[arg(long)]
     pub(super) seed: Option<u64>,
-    /// The run's folder. A new one in `runs` if nothing is said.
+    /// Run directory [default: a new directory under `runs`]
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
-    /// Every frame of a session asks to be traced, and the report names the traces in which the slowest requests were answered. Gateways
-    /// and nodes send them to their collector: those that the run starts, to the one in `PAYCORE__TRACE__OTLP`.
+    /// Trace every session frame, and list the slowest requests' traces in the report. Processes started by the bench
+    /// export to the collector in `PAYCORE__TRACE__OTLP`
     #[arg(long)]
     pub(super) trace: bool,
-    /// Show the report in a browser at the end: the program that BROWSER names, or the desktop's.
+    /// Open the report afterwards, with BROWSER or the default browser
     #[arg(long)]
     pub(super) open: bool,
-    /// An earlier run's folder, or `last`: its rates and latencies are shown beside this run's.
+    /// Compare rates and latencies with an earlier run: its directory, or `last`
     #[arg(long, value_name = "DIR")]
     pub(super) baseline: Option<PathBuf>,
-    /// What must be reached, such as `p99<=100ms,pause_max<=5s,posted_per_s>=150000`.
+    /// Objectives that the run must meet, such as `p99<=100ms,pause_max<=5s,posted_per_s>=150000`
     #[arg(long, value_name = "EXPR", value_delimiter = ',')]
     pub(super) slo: Vec<Objective>,
 }
@@ -135,28 +136,27 @@ impl Args {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Workload {
-    /// Transfers between any two accounts.
+    /// Batched transfers between random accounts
     TransferUniform,
-    /// Transfers of which most pay one merchant.
+    /// Transfers that mostly pay one merchant
     TransferHot,
-    /// Transfers between any two accounts, each a request of its own.
+    /// Transfers between random accounts, one per call
     TransferSingle,
-    /// Far more people than there are shares claim red envelopes. Shares that are paid out count as posted.
+    /// Red envelopes with far more claims than shares. Only paid shares count as posted
     EnvelopeRush,
-    /// New Year's Eve: the same, with a warm-up, an evening, a countdown, a midnight of ten times the beginning, a long tail, and
-    /// envelopes that expire. Unless --chaos says otherwise, a leader of the run's own cluster is killed at midnight.
+    /// Red envelopes on New Year's Eve: warm-up, evening, countdown, a tenfold midnight peak, a long tail and expiries.
+    /// If the bench started the cluster, a leader is killed at midnight unless --chaos is given
     SpringFestival,
-    /// Merchants charge, customers pay, and merchants are settled with; one customer in ten has everything back.
+    /// Charges are created, paid and settled; one in ten is fully refunded
     Checkout,
-    /// Transfers that their receivers confirm; one in ten is returned.
+    /// Offers are sent and accepted; one in ten is returned
     Offer,
-    /// Credit cards are repaid at a bank of the run's own, which errs.
+    /// Credit card repayments through a simulated bank with faults
     Repayment,
-    /// Customers with bound cards top up, withdraw, repay, pay by card, online and by all three codes; merchants refund and share, employers pay
-    /// wages. With fees and limits, at a bank of the run's own, which errs.
+    /// A mix of top-ups, withdrawals, repayments, card, online and QR payments, refunds, profit sharing and payroll,
+    /// with fees, limits and a simulated bank with faults
     Wallet,
-    /// Transfers between any two accounts, while as many things fall due at once as --due says: cards that are repaid by themselves, and
-    /// holds that nobody has posted.
+    /// Transfers between random accounts, while --due autopays and hold expiries come due together
     Midnight,
 }
 
@@ -187,11 +187,11 @@ impl Workload {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Store {
-    /// sled's files.
+    /// sled, on disk
     Sled,
-    /// redb's files.
+    /// redb, on disk
     Redb,
-    /// Nothing that survives the process.
+    /// In memory; lost when the process exits
     Memory,
 }
 
@@ -199,11 +199,11 @@ pub(super) enum Store {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Api {
-    /// One stream for each connection, whose frames carry many requests.
+    /// One gRPC stream per connection, with many requests per frame
     Session,
-    /// One gRPC call for each request.
+    /// One gRPC call per request
     Unary,
-    /// One HTTP call for each request, in JSON; each caller has a connection.
+    /// One HTTP/JSON call per request, and one connection per caller
     Http,
 }
 
@@ -211,9 +211,9 @@ pub(super) enum Api {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum KeyOrder {
-    /// UUIDv7s of the time at which they are used, in rising order.
+    /// UUIDv7 keys in time order
     Ordered,
-    /// Free-form texts without time or order.
+    /// Free-form keys in random order
     Random,
 }
 

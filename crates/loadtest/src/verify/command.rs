@@ -21,11 +21,13 @@ use app::Invocation;
 use app::exit;
 use app::output::{Paint, Show};
 
-/// Checks again, offline, what a run of `bench` kept: nothing lost, nothing doubled, the books balanced.
+/// Verify a saved bench run offline
+///
+/// Checks that no payment was lost or doubled and that the books balance.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore verify last")]
 pub struct Args {
-    /// The run's folder, or `last` for the newest run of this directory.
+    /// Run directory, or `last` for the latest run started from the current directory
     dir: PathBuf,
 }
 

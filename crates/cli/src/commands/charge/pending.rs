@@ -10,14 +10,14 @@ use app::exit::Failure;
 use app::options::Connection;
 use app::output::{Paint, Show};
 
-/// Show what waits with a merchant's charges, bucket by bucket
+/// Show a merchant's unsettled funds by bucket
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore charge pending acc_shop")]
 pub(super) struct Pending {
-    /// Who was paid: an alias, or an id
+    /// Merchant's account alias or id
     #[arg(value_name = "MERCHANT")]
     merchant: String,
-    /// Take an answer that may lag behind
+    /// Allow a stale read
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]

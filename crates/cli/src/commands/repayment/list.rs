@@ -9,22 +9,23 @@ use app::exit::Failure;
 use app::options::Connection;
 use app::output::{Paint, Show};
 
-/// List an account's repayments, top-ups, withdrawals and payments by card
+/// List an account's repayments, top-ups, withdrawals and card payments
 ///
-/// The oldest first, each as it is now. Also what one card has paid another, which no statement shows.
+/// Lists the oldest first, each with its current status. Includes card-to-card payments, which do not appear on
+/// statements.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore repayment list acc_lin")]
 pub(super) struct Args {
-    /// Whose: an alias, or an id
+    /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// Only what went from or to this card of the account's, by its label or its name
+    /// List only payments from or to this card (label or resource name)
     #[arg(long, value_name = "CARD")]
     card: Option<String>,
-    /// Go on where an earlier list has ended
+    /// Continue after this event id, printed by the previous call
     #[arg(long, value_name = "EVENT")]
     after: Option<EventId>,
-    /// End with the page of events by which there are so many
+    /// Stop after N results; the last page is printed in full, so there may be more than N
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u16).range(1..))]
     limit: u16,
     #[command(flatten)]

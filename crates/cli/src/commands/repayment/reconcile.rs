@@ -14,26 +14,26 @@ use app::options::Connection;
 use app::output::{Paint, Show, money};
 use bank::{Reconciled, Reconciler};
 
-/// Compare a bank's file of a day with the books
+/// Reconcile a bank's daily file with the ledger
 ///
-/// Where the bank has paid and the ledger has not heard of it, the ledger is told. If the payer had his money back already, what the bank
-/// has paid is booked apart: somebody owes it. Ends with 1 when something differs that a person has to see to. Operators only. All that
-/// is booked is compared; told is the ledger only of repayments of one tenant, which --tenant names.
+/// Records payments that the bank made but had not confirmed. If the payer was already refunded, the payment is booked
+/// to suspense. So is any difference between the booked and the listed amount, once (see `paycore repayment suspense`).
+/// For a past day, the file's total is settled once between the bank and the reserve.
 ///
-/// Where the bank lists another amount than was booked, or nothing, the difference goes to suspense, once: see `paycore repayment suspense`.
-/// Of a day that is over, what the file adds up to is settled between the bank and the reserve, once.
+/// Compares the payments of all tenants, but updates only the repayments of --tenant. Exits with 1 if a difference
+/// needs manual review. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore repayment reconcile sim 2026-12-31 --topology cluster.toml"
 )]
 pub(super) struct Args {
-    /// The bank, as the topology names it
+    /// Bank, as named in the topology
     #[arg(value_name = "BANK")]
     bank: String,
-    /// The business day, in China's time, such as 2026-12-31. Its file is there from 10:00 of the next
+    /// Business day, such as 2026-12-31, in China Standard Time (UTC+8). Its file is available from 10:00 the next day
     #[arg(value_name = "DATE")]
     date: BusinessDate,
-    /// The cluster's topology file, which says where the bank is
+    /// Topology file with the bank's address
     #[arg(long, value_name = "FILE")]
     topology: Option<PathBuf>,
     #[command(flatten)]

@@ -10,10 +10,10 @@ use app::exit::Failure;
 use app::options::Connection;
 use app::output::{Paint, Show, time};
 
-/// List banks' payments that wait in suspense
+/// List bank payments in suspense
 ///
-/// Those of all tenants, the oldest first, each with what `paycore repayment clear` takes. The card is shown of the operator's own, and of the
-/// tenant's that --tenant names. Operators only.
+/// Lists all tenants' payments, oldest first, with the arguments for `paycore repayment clear`. Cards are shown only
+/// for the operator's own payments and those of --tenant. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore repayment suspense")]
 pub(super) struct Args {
