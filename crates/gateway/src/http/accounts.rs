@@ -11,13 +11,13 @@ use super::views::{Account, Posted};
 
 /// Open an account
 ///
-/// With or without an opening balance.
+/// An opening balance is optional and requires an operator key.
 #[utoipa::path(
     post, path = "/v1/accounts", tag = "Accounts",
     request_body = OpenAccount,
     responses((
-        status = 201, description = "Opened, final", body = Posted,
-        headers(("Location" = String, description = "Where the account can be read")),
+        status = 201, description = "Opened", body = Posted,
+        headers(("Location" = String, description = "The path of the new account")),
     )),
 )]
 pub(super) async fn open(call: Call, key: IdempotencyKey, body: Body<OpenAccount>) -> Answer {
@@ -29,7 +29,7 @@ pub(super) async fn open(call: Call, key: IdempotencyKey, body: Body<OpenAccount
     get, path = "/v1/accounts/{id}", tag = "Accounts",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`"),
-        ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
+        ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),
     ),
     responses((status = 200, description = "The account", body = Account)),
 )]
@@ -43,12 +43,12 @@ pub(super) async fn show(call: Call, id: Id, request: HttpRequest) -> Answer {
 
 /// Freeze an account
 ///
-/// On somebody's authority. Freezing again replaces that authority's freeze.
+/// Freezes the account on behalf of an authority. Freezing again replaces that authority's freeze.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}:freeze", tag = "Accounts",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`")),
     request_body = FreezeAccount,
-    responses((status = 200, description = "Frozen, final", body = Posted)),
+    responses((status = 200, description = "Frozen", body = Posted)),
 )]
 pub(super) async fn freeze(
     call: Call,
@@ -61,12 +61,12 @@ pub(super) async fn freeze(
 
 /// Lift a freeze
 ///
-/// The one of this authority.
+/// Lifts the given authority's freeze. Freezes by other authorities remain.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}:unfreeze", tag = "Accounts",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`")),
     request_body = UnfreezeAccount,
-    responses((status = 200, description = "Lifted, final", body = Posted)),
+    responses((status = 200, description = "Lifted", body = Posted)),
 )]
 pub(super) async fn unfreeze(
     call: Call,
@@ -79,14 +79,14 @@ pub(super) async fn unfreeze(
 
 /// Close an account
 ///
-/// For ever, once it has neither balance nor holds, and nothing is left that would pay it or waits for it: `ACCOUNT_IN_USE` names all that
-/// is in the way, as `blockers` in its metadata. Envelopes and offers that it has sent are, as `sent`, until they are taken or have come
-/// back. The body may be absent.
+/// Closing is permanent. The account must have no balance, no holds, and no open orders that could pay it or depend on
+/// it. `ACCOUNT_IN_USE` lists every blocker in `metadata.blockers`. Envelopes and offers sent from the account are
+/// listed as `sent` until they are claimed or refunded. The body is optional.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}:close", tag = "Accounts",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`")),
     request_body = CloseAccount,
-    responses((status = 200, description = "Closed, final", body = Posted)),
+    responses((status = 200, description = "Closed", body = Posted)),
 )]
 pub(super) async fn close(
     call: Call,

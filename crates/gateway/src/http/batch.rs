@@ -33,11 +33,11 @@ use crate::router::Halt;
 /// Batches that may be read, carried out and answered at once: as many as the requests that may be in flight.
 const BATCHES_MAX: usize = 16;
 
-/// Many requests.
+/// A batch of independent requests.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct Batch {
-    /// 1 to 8,192 requests, of at most 4 MiB together.
+    /// 1 to 8,192 requests, at most 4 MiB in total.
     #[serde(default)]
     #[schema(required = true, value_type = Vec<Item>, min_items = 1, max_items = 8192)]
     requests: Bounded<Item, BATCH_REQUESTS_MAX>,
@@ -47,13 +47,13 @@ impl Document for Batch {
     const BYTES_MAX: usize = MESSAGE_BYTES_MAX;
 }
 
-/// One request of a batch: its key, the name of what it is about if a single call had that in its path, and exactly one
-/// of the methods.
+/// One request in a batch: an idempotency key, exactly one operation, and `name` if that operation's own route has an
+/// id in its path.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 #[schema(as = Request)]
 pub(super) struct Item {
-    /// The caller's name for this request.
+    /// Idempotency key.
     #[serde(default)]
     #[schema(required = true, min_length = 1, max_length = 255)]
     idempotency_key: String,
@@ -61,43 +61,43 @@ pub(super) struct Item {
     /// `offers/off_…`, or the bare id.
     #[serde(default)]
     name: String,
-    /// As `POST /v1/accounts`.
+    /// The body of `POST /v1/accounts`.
     #[serde(default, deserialize_with = "object")]
     open_account: Option<OpenAccount>,
-    /// As `POST /v1/accounts/{id}:freeze`.
+    /// The body of `POST /v1/accounts/{id}:freeze`.
     #[serde(default, deserialize_with = "object")]
     freeze_account: Option<FreezeAccount>,
-    /// As `POST /v1/accounts/{id}:unfreeze`.
+    /// The body of `POST /v1/accounts/{id}:unfreeze`.
     #[serde(default, deserialize_with = "object")]
     unfreeze_account: Option<UnfreezeAccount>,
-    /// As `POST /v1/accounts/{id}:close`.
+    /// The body of `POST /v1/accounts/{id}:close`.
     #[serde(default, deserialize_with = "object")]
     close_account: Option<CloseAccount>,
-    /// As `POST /v1/transfers`.
+    /// The body of `POST /v1/transfers`.
     #[serde(default, deserialize_with = "object")]
     transfer: Option<Transfer>,
-    /// As `POST /v1/multi-transfers`.
+    /// The body of `POST /v1/multi-transfers`.
     #[serde(default, deserialize_with = "object")]
     multi_transfer: Option<MultiTransfer>,
-    /// As `POST /v1/transfers/{id}:reverse`.
+    /// The body of `POST /v1/transfers/{id}:reverse`.
     #[serde(default, deserialize_with = "object")]
     reverse_transfer: Option<ReverseTransfer>,
-    /// As `POST /v1/holds`.
+    /// The body of `POST /v1/holds`.
     #[serde(default, deserialize_with = "object")]
     place_hold: Option<PlaceHold>,
-    /// As `POST /v1/holds/{id}:post`.
+    /// The body of `POST /v1/holds/{id}:post`.
     #[serde(default, deserialize_with = "object")]
     post_hold: Option<PostHold>,
-    /// As `POST /v1/holds/{id}:void`.
+    /// The body of `POST /v1/holds/{id}:void`.
     #[serde(default, deserialize_with = "object")]
     void_hold: Option<VoidHold>,
-    /// As `POST /v1/envelopes/{id}:claim`.
+    /// The body of `POST /v1/envelopes/{id}:claim`.
     #[serde(default, deserialize_with = "object")]
     claim_envelope: Option<ClaimEnvelope>,
-    /// As `POST /v1/offers/{id}:accept`.
+    /// The body of `POST /v1/offers/{id}:accept`.
     #[serde(default, deserialize_with = "object")]
     accept_offer: Option<AcceptOffer>,
-    /// As `POST /v1/offers/{id}:return`.
+    /// The body of `POST /v1/offers/{id}:return`.
     #[serde(default, deserialize_with = "object")]
     return_offer: Option<ReturnOffer>,
 }
@@ -138,10 +138,10 @@ fn place(at: usize, method: &str, field: &str) -> Place {
     })
 }
 
-/// What became of the requests of a batch.
+/// The outcomes of a batch.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Outcomes {
-    /// One for each request, in their order.
+    /// One outcome per request, in request order.
     pub(super) outcomes: Vec<Outcome>,
 }
 
@@ -170,11 +170,11 @@ impl FromRequest for Room {
     }
 }
 
-/// Send many requests
+/// Submit a batch
 ///
-/// Each by itself: not all or nothing. They are usually carried out in order, but what must come after something else
-/// should wait for its outcome. The answer is 200 whatever became of them; each has its own outcome. JSON that does not
-/// fit the schema refuses the whole batch, and none of it is carried out.
+/// The requests are independent; the batch is not atomic. They usually run in order, but this is not guaranteed: wait
+/// for an outcome before sending a request that depends on it. The status is 200 even if requests are rejected, so
+/// check each outcome. If the JSON does not match the schema, the whole batch is refused and nothing is applied.
 #[utoipa::path(
     post, path = "/v1/batches", tag = "Batches",
     request_body = Batch,

@@ -1,4 +1,4 @@
-//! Sums over an account's statement, and files of a day of it.
+//! Reports derived from an account's statement.
 
 use actix_web::http::header::CONTENT_DISPOSITION;
 use actix_web::web::Bytes;
@@ -16,78 +16,78 @@ use super::repayments::RepaymentKind;
 use super::views::{Balance, JournalKind, Side, time};
 use crate::services::bills::{Parts, moment};
 
-/// What an account had at a time.
+/// An account's balance at a given time.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct BalanceAt {
-    /// `accounts/acc_…`.
+    /// The account: `accounts/acc_…`.
     account: String,
-    /// Its balance then; what was held of it is not remembered.
+    /// The posted balance. Past held amounts are not recorded.
     balance: Balance,
-    /// The time of the last posting before then; absent where there was none.
+    /// The time of the last posting up to the requested time. Absent if there is none.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false, format = DateTime)]
     post_time: String,
 }
 
-/// Postings of one kind on one side.
+/// The total of the postings of one kind and side.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct SummaryLine {
-    /// Why money moved.
+    /// The kind of posting.
     kind: JournalKind,
-    /// What the repayments on the other side are, where the postings say it: each kind of them has lines of its own.
+    /// The `repayment_kind` of the postings, if set. Each repayment kind has its own lines.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     repayment_kind: Option<RepaymentKind>,
-    /// Which side of the account.
+    /// Debit or credit.
     side: Side,
-    /// How many.
+    /// The number of postings.
     count: u64,
-    /// How much altogether.
+    /// The total amount.
     amount: Balance,
 }
 
-/// What has become of an account from one time to another.
+/// An account's activity over a period.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Summary {
-    /// `accounts/acc_…`.
+    /// The account: `accounts/acc_…`.
     account: String,
-    /// What it had before.
+    /// The balance at the start of the period.
     opening: Balance,
-    /// What it had after.
+    /// The balance at the end of the period.
     closing: Balance,
-    /// Every kind that there was.
+    /// One line for each kind and side that occurred.
     lines: Vec<SummaryLine>,
 }
 
-/// What a file is about.
+/// The kind of bill.
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum BillKind {
-    /// What has become of a merchant's charges: a line for each payment, refund, sharing and settlement.
+    /// A merchant's trade bill: one row per payment, refund, profit share and settlement.
     Trade,
-    /// What has moved on the account: a line for each posting, with the balance after it, the newest first.
+    /// A funds bill: one row per posting, newest first, with the resulting balance.
     Funds,
 }
 
-/// A file, and what proves that it came whole.
+/// A daily bill's location and checksum.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Bill {
-    /// Where it is.
+    /// The path to download the CSV file from.
     download_url: String,
-    /// How many lines there are without the first, which names the columns.
+    /// The number of rows, excluding the header.
     rows: u64,
     /// The SHA-256 of the file, in hexadecimal.
     sha256: String,
 }
 
-/// Read what an account had
+/// Read a historical balance
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/balance", tag = "Accounts",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
-        ("at" = String, Query, format = DateTime, description = "When, in log time: what was posted at this very millisecond counts"),
+        ("at" = String, Query, format = DateTime, description = "The log time, inclusive to the millisecond"),
     ),
-    responses((status = 200, description = "What it had then", body = BalanceAt)),
+    responses((status = 200, description = "The balance at that time", body = BalanceAt)),
 )]
 pub(super) async fn balance(call: Call, id: Id, request: HttpRequest) -> Answer {
     let mut parameters = Parameters::read(&request, &["at"])?;
@@ -100,17 +100,17 @@ pub(super) async fn balance(call: Call, id: Id, request: HttpRequest) -> Answer 
     Ok(HttpResponse::Ok().json(BalanceAt { account, balance, post_time: time(post_time) }))
 }
 
-/// Add postings up
+/// Summarize a period
 ///
-/// From one time to another, for instance of a month.
+/// Totals an account's postings by kind and side over a period, such as a month.
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/summary", tag = "Accounts",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
-        ("since" = String, Query, format = DateTime, description = "From when on, in log time"),
-        ("until" = String, Query, format = DateTime, description = "Until before when, in log time"),
+        ("since" = String, Query, format = DateTime, description = "Start of the period in log time, inclusive"),
+        ("until" = String, Query, format = DateTime, description = "End of the period in log time, exclusive"),
     ),
-    responses((status = 200, description = "The sums", body = Summary)),
+    responses((status = 200, description = "The totals", body = Summary)),
 )]
 pub(super) async fn summary(call: Call, id: Id, request: HttpRequest) -> Answer {
     let mut parameters = Parameters::read(&request, &["since", "until"])?;
@@ -149,15 +149,15 @@ async fn parts(call: &Call, id: &Id, request: &HttpRequest) -> Result<Parts, Pro
     Ok(call.doors.bill(&call.grant, &asked, call.deadline).await?)
 }
 
-/// Read how long a day's file is, and its hash
+/// Read a daily bill's row count and checksum
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/bills/{date}", tag = "Accounts",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
-        ("date" = String, Path, format = Date, description = "The business day. Days are China's"),
-        ("kind" = BillKind, Query, description = "What the file is about"),
+        ("date" = String, Path, format = Date, description = "The business day in China Standard Time (UTC+8)"),
+        ("kind" = BillKind, Query, description = "The kind of bill"),
     ),
-    responses((status = 200, description = "Where it is, and what proves that it came whole", body = Bill)),
+    responses((status = 200, description = "The bill's download path, row count and checksum", body = Bill)),
 )]
 pub(super) async fn describe(call: Call, id: Id, request: HttpRequest) -> Answer {
     let mut parts = parts(&call, &id, &request).await?;
@@ -170,15 +170,15 @@ pub(super) async fn describe(call: Call, id: Id, request: HttpRequest) -> Answer
     Ok(HttpResponse::Ok().json(Bill { download_url, rows, sha256 }))
 }
 
-/// Download a day's file
+/// Download a daily bill
 ///
-/// The same however often it is asked for.
+/// The business day must have ended. Every download returns the same bytes.
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/bills/{date}/csv", tag = "Accounts",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
-        ("date" = String, Path, format = Date, description = "The business day. Days are China's"),
-        ("kind" = BillKind, Query, description = "What the file is about"),
+        ("date" = String, Path, format = Date, description = "The business day in China Standard Time (UTC+8)"),
+        ("kind" = BillKind, Query, description = "The kind of bill"),
     ),
     responses((status = 200, description = "The file", body = String, content_type = "text/csv")),
 )]

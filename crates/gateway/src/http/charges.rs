@@ -13,24 +13,25 @@ use super::outcome::{Answer, done};
 use super::requests::{Money, Wanted};
 use super::views::{Balance, Position, Posted, shown, time};
 
-/// Makes a charge.
+/// Creates a charge.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct CreateCharge {
-    /// Who is paid.
+    /// The merchant.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     merchant_account: String,
-    /// How much.
+    /// The amount.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
-    /// Whether the merchant shares parts of it: then it waits until he says that he has done.
+    /// Enable profit sharing. Settlement then waits for `:settle`, for at most 30 days.
     #[serde(default)]
     is_shared: bool,
-    /// The merchant's own order number, if he has one: 1 to 32 letters, digits and `_-|*`. It is shown on the charge, its events and the
-    /// trade bill. A merchant has one charge under a number, whatever the key: asking again for the same gives that charge while it is unpaid,
-    /// and then `CHARGE_PAID` or `CHARGE_CLOSED`; asking for something else gives `TRADE_NO_CONFLICT`.
+    /// Optional merchant order number: 1 to 32 letters, digits or `_-|*`. It appears on the charge, its events and the
+    /// trade bill. It is unique per merchant, regardless of idempotency key. Repeating a request returns the existing
+    /// charge while it is unpaid, and `CHARGE_PAID` or `CHARGE_CLOSED` afterwards. Reusing the number with different
+    /// fields returns `TRADE_NO_CONFLICT`.
     #[serde(default)]
     #[schema(pattern = "^[0-9A-Za-z_|*-]{0,32}$")]
     out_trade_no: String,
@@ -38,15 +39,15 @@ pub(super) struct CreateCharge {
 
 impl Document for CreateCharge {}
 
-/// Pays a charge, whole.
+/// Pays a charge in full.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct PayCharge {
-    /// Who pays.
+    /// The payer.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     payer_account: String,
-    /// What the payer has agreed to: what the charge asks for, or it is refused.
+    /// The amount that the payer agreed to. Must equal the charge's amount.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
@@ -64,7 +65,7 @@ impl Wanted for PayCharge {
     }
 }
 
-/// Closes a charge that nobody has paid. There is nothing to say.
+/// Closes an unpaid charge. Has no fields.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct CloseCharge {}
@@ -79,7 +80,7 @@ impl Wanted for CloseCharge {
     }
 }
 
-/// Gives a part of a payment back.
+/// Refunds all or part of a charge.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct RefundCharge {
@@ -91,11 +92,11 @@ pub(super) struct RefundCharge {
 
 impl Document for RefundCharge {}
 
-/// A part for somebody else.
+/// One receiver's profit share.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "a part")]
 pub(super) struct ChargeShare {
-    /// For whom.
+    /// The receiver.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     account: String,
@@ -105,11 +106,11 @@ pub(super) struct ChargeShare {
     units_minor: i64,
 }
 
-/// Pays parts of a payment to others.
+/// Pays profit shares from a charge.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct ShareCharge {
-    /// 1 to 50 parts.
+    /// 1 to 50 shares.
     #[serde(default)]
     #[schema(required = true, value_type = Vec<ChargeShare>, min_items = 1, max_items = 50)]
     shares: Bounded<ChargeShare, RECEIVERS_MAX>,
@@ -128,15 +129,15 @@ impl Wanted for ShareCharge {
     }
 }
 
-/// Gives a share back, or a part of it.
+/// Returns all or part of a profit share.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct ReturnShare {
-    /// Who has the share.
+    /// The account that received the share.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     account: String,
-    /// How much of it.
+    /// The amount to return.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
@@ -154,7 +155,7 @@ impl Wanted for ReturnShare {
     }
 }
 
-/// Settles a charge. There is nothing to say.
+/// Settles a charge. Has no fields.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct SettleCharge {}
@@ -170,15 +171,15 @@ impl Wanted for SettleCharge {
 }
 
 shown! {
-    /// Where a charge is in its life.
+    /// The state of a charge.
     ChargeState {
-        /// Made, and not paid yet.
+        /// Awaiting payment.
         Unpaid,
-        /// Over: nobody has paid it.
+        /// Closed or expired without payment. Final.
         Closed,
-        /// Paid, and the merchant does not have the money yet.
+        /// Paid but not yet settled.
         Paid,
-        /// The merchant has the money.
+        /// Settled to the merchant.
         Settled,
     }
 }
@@ -186,30 +187,30 @@ shown! {
 /// A payment to a merchant.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Charge {
-    /// `charges/chg_…`.
+    /// The charge: `charges/chg_…`.
     name: String,
-    /// Who is paid.
+    /// The merchant.
     merchant_account: String,
-    /// How much it asks for.
+    /// The amount charged.
     amount: Balance,
-    /// Where it is in its life.
+    /// The current state.
     state: ChargeState,
-    /// Who has paid it; absent while nobody has.
+    /// The payer. Absent until the charge is paid.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     payer_account: String,
-    /// What has gone back to him.
+    /// The total refunded to the payer.
     refunded: Balance,
-    /// What others have of it.
+    /// The total that profit-sharing receivers hold.
     shared: Balance,
-    /// What the merchant was charged for it, less what he has had back.
+    /// The merchant's fee, net of refunded fees.
     fee: Balance,
-    /// Until when it waits to be paid, in log time: at this very millisecond it does not.
+    /// The payment deadline in log time, exclusive.
     #[schema(format = DateTime)]
     expire_time: String,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     position: Position,
-    /// The merchant's own order number, of a charge that has one.
+    /// The merchant order number, if any.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     out_trade_no: String,
@@ -233,15 +234,15 @@ impl From<v1::Charge> for Charge {
     }
 }
 
-/// Charge somebody
+/// Create a charge
 ///
-/// The charge waits for its payment for 7 days. A merchant has one charge under each `out_trade_no`.
+/// The charge expires if it is not paid within 7 days. `out_trade_no` is unique per merchant.
 #[utoipa::path(
     post, path = "/v1/charges", tag = "Charges",
     request_body = CreateCharge,
     responses((
-        status = 201, description = "Made, final", body = Posted,
-        headers(("Location" = String, description = "Where the charge can be read")),
+        status = 201, description = "Created", body = Posted,
+        headers(("Location" = String, description = "The path of the new charge")),
     )),
 )]
 pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateCharge>) -> Answer {
@@ -263,7 +264,7 @@ pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateCha
     post, path = "/v1/charges/{id}:pay", tag = "Charges",
     params(("id" = String, Path, pattern = "^chg_[0-9a-fA-F]{32}$", description = "The charge, `chg_…`")),
     request_body = PayCharge,
-    responses((status = 200, description = "Paid, final", body = Posted)),
+    responses((status = 200, description = "Paid", body = Posted)),
 )]
 pub(super) async fn pay(call: Call, key: IdempotencyKey, id: Id, body: Body<PayCharge>) -> Answer {
     call.carry_out(key, id.0, body.0).await
@@ -271,12 +272,12 @@ pub(super) async fn pay(call: Call, key: IdempotencyKey, id: Id, body: Body<PayC
 
 /// Close a charge
 ///
-/// Nobody can pay it any more. One that is paid is refunded instead. The body may be absent.
+/// Closes an unpaid charge so that it can no longer be paid. To cancel a paid charge, refund it. The body is optional.
 #[utoipa::path(
     post, path = "/v1/charges/{id}:close", tag = "Charges",
     params(("id" = String, Path, pattern = "^chg_[0-9a-fA-F]{32}$", description = "The charge, `chg_…`")),
     request_body = CloseCharge,
-    responses((status = 200, description = "Closed, final", body = Posted)),
+    responses((status = 200, description = "Closed", body = Posted)),
 )]
 pub(super) async fn close(
     call: Call,
@@ -287,14 +288,15 @@ pub(super) async fn close(
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Refund a part of a charge
+/// Refund a charge
 ///
-/// The money goes back to whoever paid: in 50 parts at the most, within 365 days, and never more than was paid.
+/// Refunds all or part of the charge to its payer. At most 50 refunds are allowed, within 365 days, totalling no more
+/// than the amount paid.
 #[utoipa::path(
     post, path = "/v1/charges/{id}:refund", tag = "Charges",
     params(("id" = String, Path, pattern = "^chg_[0-9a-fA-F]{32}$", description = "The charge, `chg_…`")),
     request_body = RefundCharge,
-    responses((status = 200, description = "Refunded, final", body = Posted)),
+    responses((status = 200, description = "Refunded", body = Posted)),
 )]
 pub(super) async fn refund(
     call: Call,
@@ -309,15 +311,15 @@ pub(super) async fn refund(
     Ok(done(call.doors.refund_charge(&call.grant, &asked, call.caller()).await?))
 }
 
-/// Share parts of a charge
+/// Pay profit shares
 ///
-/// Others are paid from it before the merchant is settled with. If one of them cannot be paid, nobody is; of those on other shards that is
-/// known only later, and what they cannot take waits for them.
+/// Pays parts of a charge to other accounts before settlement. If a receiver on the same shard cannot be credited, the
+/// whole request is rejected. A share that another shard cannot credit is kept for its receiver as unclaimed funds.
 #[utoipa::path(
     post, path = "/v1/charges/{id}:share", tag = "Charges",
     params(("id" = String, Path, pattern = "^chg_[0-9a-fA-F]{32}$", description = "The charge, `chg_…`")),
     request_body = ShareCharge,
-    responses((status = 200, description = "Shared, final", body = Posted)),
+    responses((status = 200, description = "Shared", body = Posted)),
 )]
 pub(super) async fn share(
     call: Call,
@@ -328,14 +330,15 @@ pub(super) async fn share(
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Give a share back
+/// Return a profit share
 ///
-/// Or a part of it. The merchant has it when he is settled with, or at once when he was before.
+/// Returns all or part of a share. The merchant receives it at settlement, or immediately if the charge is already
+/// settled.
 #[utoipa::path(
     post, path = "/v1/charges/{id}:return-share", tag = "Charges",
     params(("id" = String, Path, pattern = "^chg_[0-9a-fA-F]{32}$", description = "The charge, `chg_…`")),
     request_body = ReturnShare,
-    responses((status = 200, description = "Given back, final", body = Posted)),
+    responses((status = 200, description = "Returned", body = Posted)),
 )]
 pub(super) async fn return_share(
     call: Call,
@@ -348,12 +351,12 @@ pub(super) async fn return_share(
 
 /// Settle a charge
 ///
-/// The merchant has what is left now, less the fee, and not only on the next business day. The body may be absent.
+/// Pays the remainder to the merchant, less the fee, without waiting for the next business day. The body is optional.
 #[utoipa::path(
     post, path = "/v1/charges/{id}:settle", tag = "Charges",
     params(("id" = String, Path, pattern = "^chg_[0-9a-fA-F]{32}$", description = "The charge, `chg_…`")),
     request_body = SettleCharge,
-    responses((status = 200, description = "Settled, final", body = Posted)),
+    responses((status = 200, description = "Settled", body = Posted)),
 )]
 pub(super) async fn settle(
     call: Call,
@@ -369,7 +372,7 @@ pub(super) async fn settle(
     get, path = "/v1/charges/{id}", tag = "Charges",
     params(
         ("id" = String, Path, pattern = "^chg_[0-9a-fA-F]{32}$", description = "The charge, `chg_…`"),
-        ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
+        ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),
     ),
     responses((status = 200, description = "The charge", body = Charge)),
 )]

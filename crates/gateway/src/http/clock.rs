@@ -13,7 +13,7 @@ use super::extract::{Body, Call, Document, Parameters};
 use super::outcome::Answer;
 use super::views::time;
 
-/// What the clock shows.
+/// A reading of the cluster clock.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct ClockReading {
     /// The cluster's time.
@@ -33,10 +33,10 @@ impl From<v1::ClockReading> for ClockReading {
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields, expecting = "an object")]
 pub(super) struct AdvanceClock {
-    /// To this time. A clock that is past it stays where it is, so the call is safe to repeat.
+    /// Advance to this time. Has no effect if the clock is already past it, so it is safe to retry.
     #[schema(format = DateTime, nullable = false)]
     to_time: Option<String>,
-    /// By this many milliseconds. Every call advances again, so an `Idempotency-Key` is refused.
+    /// Advance by this many milliseconds. Every call advances the clock, so an `Idempotency-Key` is refused.
     #[schema(nullable = false, minimum = 1, example = 86_400_000)]
     duration_ms: Option<u64>,
 }
@@ -67,7 +67,7 @@ impl AdvanceClock {
 
 /// Read the clock
 ///
-/// The time by which the cluster dates payments and decides deadlines.
+/// The cluster clock timestamps payments and decides deadlines.
 #[utoipa::path(
     get, path = "/v1/clock", tag = "Clock",
     responses((status = 200, description = "The clock", body = ClockReading)),
@@ -80,8 +80,8 @@ pub(super) async fn show_clock(call: Call, request: HttpRequest) -> Answer {
 
 /// Advance a test clock
 ///
-/// When it returns, every shard is at the new time and has done what came due. Operators only. A cluster that was not created with a
-/// test clock refuses with `TEST_CLOCK_ABSENT`.
+/// On return, every shard has reached the new time and processed everything that came due. Operators only. Returns
+/// `TEST_CLOCK_ABSENT` if the cluster was created without a test clock.
 #[utoipa::path(
     post, path = "/v1/clock:advance", tag = "Clock",
     request_body = AdvanceClock,

@@ -19,30 +19,30 @@ use super::views::{Balance, Position, Posted, shown, time};
 #[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct BindCard {
-    /// The card's bank, by its name in the cluster's configuration.
+    /// The issuing bank's name in the cluster configuration.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(required = true, pattern = "^[0-9a-z-]{1,63}$")]
     bank: String,
-    /// The card's number: 12 to 19 digits, perhaps with spaces or hyphens between.
+    /// The card number: 12 to 19 digits, optionally separated by spaces or hyphens.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(required = true, pattern = "^[0-9]([ -]?[0-9]){11,18}$")]
     number: String,
-    /// What its customer calls it.
+    /// The customer's label for the card, at most 64 bytes.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(max_length = 64)]
     label: String,
-    /// Whether it is somebody else's card: then less may be repaid at once.
+    /// Whether the card belongs to a third party. Such cards have a lower limit per repayment.
     #[serde(default)]
     is_others: bool,
 }
 
 impl Document for BindCard {}
 
-/// Calls a card something else.
+/// Changes a card's label.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct LabelCard {
-    /// What its customer calls it from now on.
+    /// The new label, at most 64 bytes.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(required = true, max_length = 64)]
     label: String,
@@ -58,7 +58,7 @@ impl Wanted for LabelCard {
     }
 }
 
-/// Forgets a card. There is nothing to say.
+/// Unbinds a card. Has no fields.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct UnbindCard {}
@@ -73,26 +73,26 @@ impl Wanted for UnbindCard {
     }
 }
 
-/// How much of a card's bill is repaid by itself.
+/// How much of the bill autopay repays.
 #[derive(Clone, Copy, Debug, Default, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Part {
-    /// All of it.
+    /// The full amount due.
     #[default]
     Full,
-    /// The least that the bank asks for.
+    /// The minimum payment.
     Minimum,
-    /// The same amount each month, whatever the bill says.
+    /// A fixed amount each month, regardless of the bill.
     Fixed,
-    /// Nothing: its customer is told what is owed, by an event.
+    /// No payment. An event notifies the customer of the amount due.
     Nothing,
 }
 
-/// Has a card repaid by itself.
+/// Sets up autopay for a card.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct SetAutopay {
-    /// The day of the month; the last one, where a month is shorter. Days are China's.
+    /// The day of the month in China Standard Time (UTC+8). Shorter months use their last day.
     #[serde(default)]
     #[schema(required = true, minimum = 1, maximum = 31)]
     day: u32,
@@ -104,14 +104,15 @@ pub(super) struct SetAutopay {
     #[serde(default)]
     #[schema(maximum = 59)]
     minute: u32,
-    /// How much of the bill; all of it, when absent.
+    /// How much of the bill to repay. Defaults to `full`.
     #[serde(default)]
     part: Part,
-    /// How much each month, in whole minor units of the account's currency: with `fixed` alone.
+    /// The monthly amount, in minor units of the account's currency. Only when `part` is `fixed`.
     #[serde(default, deserialize_with = "minor")]
     #[schema(minimum = 1, maximum = 1_000_000_000_000_000_i64)]
     units_minor: i64,
-    /// Another of the account's cards: it pays where the account cannot, for what the tariff of the day says.
+    /// Optional fallback card, bound to the same account. It is debited if the account cannot pay, with the fee in
+    /// effect on that day.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}/cards/card_[0-9a-fA-F]{16}$")]
     or_card: String,
@@ -145,7 +146,7 @@ impl Wanted for SetAutopay {
     }
 }
 
-/// Has a card no longer repaid by itself. There is nothing to say.
+/// Cancels a card's autopay. Has no fields.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct StopAutopay {}
@@ -164,7 +165,7 @@ impl Wanted for StopAutopay {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct SetReminder {
-    /// How many days before its bill is due the customer is reminded; 0 or absent removes the reminder.
+    /// Days before the due date to send the reminder. 0 or absent removes the reminder.
     #[serde(default)]
     #[schema(minimum = 0, maximum = 25)]
     remind_days: u32,
@@ -180,11 +181,12 @@ impl Wanted for SetReminder {
     }
 }
 
-/// Says how far a customer is trusted.
+/// Sets a customer's level.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct SetLevel {
-    /// He may repay and withdraw 10,000, 20,000, 50,000, 100,000 or 200,000 in a day.
+    /// The level, 1 to 5. By default, the daily limit on repayments and withdrawals is 10,000, 20,000, 50,000, 100,000
+    /// or 200,000 yuan respectively.
     #[serde(default)]
     #[schema(required = true, minimum = 1, maximum = 5)]
     level: u32,
@@ -192,33 +194,35 @@ pub(super) struct SetLevel {
 
 impl Document for SetLevel {}
 
-/// Says who a customer is known to be.
+/// Sets a customer's identity verification class.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct SetIdentity {
-    /// The account's class: of the first 1,000 may ever be paid, of the second 100,000 in a year, of the third 200,000.
+    /// The account class. By default, payments are limited to 1,000 yuan in total for class 1, 100,000 a year for class
+    /// 2 and 200,000 a year for class 3.
     #[serde(default)]
     #[schema(required = true, minimum = 1, maximum = 3)]
     class: u32,
-    /// Whether his name was compared with a register of identities: from the second class on it must be.
+    /// Whether the customer's name was verified against an identity register. Required for classes 2 and 3.
     #[serde(default)]
     is_name_checked: bool,
-    /// Whether his face was: for the third class it must be.
+    /// Whether the customer passed face verification. Required for class 3.
     #[serde(default)]
     is_face_checked: bool,
-    /// The person, as the `owner` that the account was opened with: from then on all his accounts use up his limits and his free quota together.
+    /// The `owner` that the account was opened with. Setting it permanently pools the limits and the fee-free quota
+    /// across that person's accounts.
     #[serde(default)]
     owner: String,
 }
 
 impl Document for SetIdentity {}
 
-/// Sets a limit of the customer's own, or takes it away.
+/// Sets or removes a daily limit chosen by the customer.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct SetLimit {
-    /// What he may pay, repay and withdraw in a day at the most, in whole minor units. When absent, his level limits what he repays and
-    /// withdraws.
+    /// The daily limit on payments, repayments and withdrawals, in minor units. If absent, the level's limit applies to
+    /// repayments and withdrawals.
     #[serde(default)]
     #[schema(nullable = false, minimum = 1, maximum = 1_000_000_000_000_000_i64)]
     day_max_minor: Option<i64>,
@@ -227,31 +231,31 @@ pub(super) struct SetLimit {
 impl Document for SetLimit {}
 
 shown! {
-    /// How much of a card's bill is repaid by itself.
+    /// How much of the bill autopay repays.
     AutopayPart {
-        /// All of it.
+        /// The full amount due.
         Full,
-        /// The least that the bank asks for.
+        /// The minimum payment.
         Minimum,
         /// The same amount each month.
         Fixed,
-        /// Nothing: its customer is told what is owed.
+        /// No payment. The customer is notified of the amount due.
         Nothing,
     }
-    /// How a month's autopay ended.
+    /// The result of a monthly autopay run.
     AutopayEnd {
-        /// The repayment was made; what became of it, it says itself.
+        /// A repayment was created. Read the repayment for its result.
         Repaid,
-        /// The bill asked for nothing.
+        /// Nothing was due.
         NothingOwed,
-        /// Nobody could pay for hours, or the bank said nothing.
+        /// No funding source could pay during the retry period, or the bank did not respond.
         Missed,
-        /// Its customer was told what is owed.
+        /// The customer was notified of the amount due.
         Told,
     }
 }
 
-/// A card that is repaid by itself.
+/// A card's autopay settings and status.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Autopay {
     /// The day of the month.
@@ -260,98 +264,100 @@ pub(super) struct Autopay {
     hour: u32,
     /// The minute of that hour.
     minute: u32,
-    /// How much of the bill.
+    /// How much of the bill autopay repays.
     part: AutopayPart,
-    /// How much each month, if it is fixed.
+    /// The monthly amount, if fixed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     amount: Option<Balance>,
-    /// When it is next done, or tried again, in log time.
+    /// The next run or retry, in log time.
     #[schema(format = DateTime)]
     next_time: String,
-    /// How the last one ended, and `unspecified` when there was none.
+    /// The result of the last run, or `unspecified` if there was none.
     last_end: AutopayEnd,
-    /// When that was, in log time.
+    /// When the last run finished, in log time.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime, nullable = false)]
     last_time: Option<String>,
-    /// The card that pays where the account cannot; absent where none does.
+    /// The fallback card, debited if the account cannot pay. Absent if there is none.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     or_card: String,
 }
 
-/// A card that somebody has bound.
+/// A bound card.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Card {
-    /// `accounts/acc_…/cards/card_…`.
+    /// The card: `accounts/acc_…/cards/card_…`.
     name: String,
-    /// Its bank.
+    /// The issuing bank.
     bank: String,
-    /// Whose network it belongs to.
+    /// The card network: `unionpay`, `visa`, `mastercard`, `amex`, `jcb` or `other`.
     brand: String,
     /// The last four digits of its number.
     last_four: String,
-    /// A keyed hash of its number: the same on every account of a tenant. Absent where the cluster had no secret for it.
+    /// A keyed hash of the card number, the same across a tenant's accounts. Absent if the card was bound in a cluster
+    /// without `[passwords]`.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     fingerprint: String,
-    /// What its customer calls it.
+    /// The customer's label for the card, at most 64 bytes.
     label: String,
-    /// Whether it is somebody else's.
+    /// Whether the card belongs to a third party. Such cards have a lower limit per repayment.
     is_others: bool,
     /// Its autopay, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     autopay: Option<Autopay>,
-    /// How many days before its bill is due the customer is reminded; 0 when he is not.
+    /// Days before the due date that the reminder is sent. 0 if there is no reminder.
     remind_days: u32,
 }
 
-/// What is known of whoever owns an account.
+/// The customer profile of an account.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Customer {
-    /// `accounts/acc_…`.
+    /// The account: `accounts/acc_…`.
     account: String,
-    /// How far he is trusted, from 1 to 5.
+    /// The customer's level, 1 to 5.
     level: u32,
-    /// What he may repay and withdraw in a day at the most.
+    /// The daily limit on repayments and withdrawals.
     day_max: Balance,
-    /// What today's repayments and withdrawals have taken of it.
+    /// The part of `day_max` used by today's repayments and withdrawals from this account.
     repaid_today: Balance,
-    /// His cards, the first bound first.
+    /// The bound cards, oldest first.
     cards: Vec<Card>,
-    /// Whether he has a payment password.
+    /// Whether a payment password is set.
     has_password: bool,
-    /// His account's class, 1 to 3.
+    /// The account class, 1 to 3.
     class: u32,
-    /// Whether his name was compared with a register of identities.
+    /// Whether the customer's name was verified against an identity register.
     is_name_checked: bool,
-    /// Whether his face was.
+    /// Whether the customer passed face verification.
     is_face_checked: bool,
-    /// What he may pay out of his account: in this year, and of the first class ever.
+    /// The limit on payments from the balance: lifetime for class 1, otherwise for this year.
     pay_max: Balance,
-    /// What he has paid of it.
+    /// The part of `pay_max` used by this account.
     paid: Balance,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     position: Position,
 }
 
-/// What a card's bank wants to be repaid.
+/// A credit card bill, as reported by the bank.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct CardBill {
-    /// `accounts/acc_…/cards/card_…`.
+    /// The card: `accounts/acc_…/cards/card_…`.
     name: String,
-    /// All of it.
+    /// The full amount due.
     amount: Balance,
-    /// The least that it asks for.
+    /// The minimum payment.
     minimum: Balance,
-    /// Until when, as `2026-12-31`.
+    /// The due date, such as `2026-12-31`.
     due_date: String,
-    /// When the bank has said so.
+    /// When the bill was fetched from the bank.
     #[schema(format = DateTime)]
     fetch_time: String,
-    /// The day on which the bank counts what is repaid now, as `2026-12-31`: after `due_date` that is too late.
+    /// The date on which the bank would credit a repayment made now, such as `2026-12-31`. If it is after `due_date`,
+    /// the repayment is late.
     value_date: String,
 }
 
@@ -410,12 +416,12 @@ impl From<v1::Customer> for Customer {
 
 /// Bind a card
 ///
-/// The card's number goes to its bank, which gives it another name; it is kept nowhere and written into no log.
+/// The card number is exchanged for a token at the bank and is never stored or logged.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/cards", tag = "Customers",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = BindCard,
-    responses((status = 201, description = "Bound, final", body = Posted)),
+    responses((status = 201, description = "Bound", body = Posted)),
 )]
 pub(super) async fn bind(call: Call, key: IdempotencyKey, id: Id, body: Body<BindCard>) -> Answer {
     call.moves()?;
@@ -426,7 +432,7 @@ pub(super) async fn bind(call: Call, key: IdempotencyKey, id: Id, body: Body<Bin
     Ok(done(call.doors.bind_card(&call.grant, &asked, call.caller()).await?))
 }
 
-/// Call a card something else
+/// Change a card's label
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/cards/{card}:label", tag = "Customers",
     params(
@@ -434,7 +440,7 @@ pub(super) async fn bind(call: Call, key: IdempotencyKey, id: Id, body: Body<Bin
         ("card" = String, Path, pattern = "^card_[0-9a-fA-F]{16}$", description = "The card"),
     ),
     request_body = LabelCard,
-    responses((status = 200, description = "Done, final", body = Posted)),
+    responses((status = 200, description = "Updated", body = Posted)),
 )]
 pub(super) async fn label(
     call: Call,
@@ -445,9 +451,9 @@ pub(super) async fn label(
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Forget a card
+/// Unbind a card
 ///
-/// Its autopay goes with it; what is under way to it goes on. The body may be absent.
+/// Also cancels its autopay. Payments in progress continue. The body is optional.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/cards/{card}:unbind", tag = "Customers",
     params(
@@ -455,7 +461,7 @@ pub(super) async fn label(
         ("card" = String, Path, pattern = "^card_[0-9a-fA-F]{16}$", description = "The card"),
     ),
     request_body = UnbindCard,
-    responses((status = 200, description = "Forgotten, final", body = Posted)),
+    responses((status = 200, description = "Unbound", body = Posted)),
 )]
 pub(super) async fn unbind(
     call: Call,
@@ -466,9 +472,10 @@ pub(super) async fn unbind(
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Have a card repaid by itself
+/// Set up autopay
 ///
-/// On a day of each month, from the account. When that cannot pay, it is tried again for some hours.
+/// Repays the card from the account on a given day each month. If the account cannot pay, autopay retries for several
+/// hours.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/cards/{card}:autopay", tag = "Customers",
     params(
@@ -476,7 +483,7 @@ pub(super) async fn unbind(
         ("card" = String, Path, pattern = "^card_[0-9a-fA-F]{16}$", description = "The card"),
     ),
     request_body = SetAutopay,
-    responses((status = 200, description = "Set, final", body = Posted)),
+    responses((status = 200, description = "Updated", body = Posted)),
 )]
 pub(super) async fn autopay(
     call: Call,
@@ -487,9 +494,9 @@ pub(super) async fn autopay(
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Have a card no longer repaid by itself
+/// Cancel autopay
 ///
-/// The body may be absent.
+/// The body is optional.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/cards/{card}:stop-autopay", tag = "Customers",
     params(
@@ -497,7 +504,7 @@ pub(super) async fn autopay(
         ("card" = String, Path, pattern = "^card_[0-9a-fA-F]{16}$", description = "The card"),
     ),
     request_body = StopAutopay,
-    responses((status = 200, description = "Stopped, final", body = Posted)),
+    responses((status = 200, description = "Stopped", body = Posted)),
 )]
 pub(super) async fn stop_autopay(
     call: Call,
@@ -508,9 +515,9 @@ pub(super) async fn stop_autopay(
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Remind a customer before a card's bill is due
+/// Set a bill reminder
 ///
-/// He hears `paycore.card.owes.v1` once for each unpaid bill, with or without an autopay.
+/// Emits one `paycore.card.owes.v1` event before each unpaid bill is due, with or without autopay.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/cards/{card}:remind", tag = "Customers",
     params(
@@ -518,7 +525,7 @@ pub(super) async fn stop_autopay(
         ("card" = String, Path, pattern = "^card_[0-9a-fA-F]{16}$", description = "The card"),
     ),
     request_body = SetReminder,
-    responses((status = 200, description = "Set, final", body = Posted)),
+    responses((status = 200, description = "Updated", body = Posted)),
 )]
 pub(super) async fn remind(
     call: Call,
@@ -529,12 +536,14 @@ pub(super) async fn remind(
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Say how far a customer is trusted
+/// Set a customer's level
+///
+/// The level determines the daily limit on repayments and withdrawals.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/customer:set-level", tag = "Customers",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = SetLevel,
-    responses((status = 200, description = "Set, final", body = Posted)),
+    responses((status = 200, description = "Updated", body = Posted)),
 )]
 pub(super) async fn set_level(
     call: Call,
@@ -554,14 +563,14 @@ pub(super) async fn set_level(
     Ok(done(call.doors.change_customer(&call.grant, about, call.caller()).await?))
 }
 
-/// Set a limit of the customer's own
+/// Set a customer's own daily limit
 ///
-/// The lower one counts: his own, or his level's.
+/// The lower of this and the level's limit applies.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/customer:set-limit", tag = "Customers",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = SetLimit,
-    responses((status = 200, description = "Set, final", body = Posted)),
+    responses((status = 200, description = "Updated", body = Posted)),
 )]
 pub(super) async fn set_limit(
     call: Call,
@@ -581,14 +590,14 @@ pub(super) async fn set_limit(
     Ok(done(call.doors.change_customer(&call.grant, about, call.caller()).await?))
 }
 
-/// Say who a customer is known to be
+/// Set a customer's identity verification class
 ///
-/// That decides what he may pay out of his account.
+/// The class determines the limit on payments from the balance.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/customer:set-identity", tag = "Customers",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = SetIdentity,
-    responses((status = 200, description = "Set, final", body = Posted)),
+    responses((status = 200, description = "Updated", body = Posted)),
 )]
 pub(super) async fn set_identity(
     call: Call,
@@ -617,9 +626,9 @@ pub(super) async fn set_identity(
     get, path = "/v1/accounts/{id}/customer", tag = "Customers",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
-        ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
+        ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),
     ),
-    responses((status = 200, description = "The customer, and his cards", body = Customer)),
+    responses((status = 200, description = "The customer profile, with the bound cards", body = Customer)),
 )]
 pub(super) async fn show(call: Call, id: Id, request: HttpRequest) -> Answer {
     let mut parameters = Parameters::read(&request, &["stale_ok"])?;
@@ -651,14 +660,14 @@ pub(super) async fn card(call: Call, id: Id) -> Answer {
     Ok(HttpResponse::Ok().json(Card::from(card)))
 }
 
-/// Ask for a card's bill
+/// Fetch a card's bill
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/cards/{card}/bill", tag = "Customers",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
         ("card" = String, Path, pattern = "^card_[0-9a-fA-F]{16}$", description = "The card"),
     ),
-    responses((status = 200, description = "What its bank wants to be repaid", body = CardBill)),
+    responses((status = 200, description = "The bill, as reported by the bank", body = CardBill)),
 )]
 pub(super) async fn bill(call: Call, id: Id) -> Answer {
     call.charge()?;

@@ -17,19 +17,19 @@ use super::views::{Balance, Position, Posted, shown, time};
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Split {
-    /// Into equal shares; the last one has what cannot be divided.
+    /// Equal shares. The last share includes the remainder.
     Even,
-    /// By chance.
+    /// Random shares.
     Lucky,
-    /// Among the receivers that are named.
+    /// A fixed amount for each named receiver.
     Directed,
 }
 
-/// What is meant for somebody.
+/// One receiver's share of a directed envelope.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "a share")]
 pub(super) struct DirectedShare {
-    /// For whom.
+    /// The receiver.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     account: String,
@@ -39,37 +39,39 @@ pub(super) struct DirectedShare {
     units_minor: i64,
 }
 
-/// Makes an envelope and pays it from the sender's account.
+/// Creates an envelope and funds it from the sender's account.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct CreateEnvelope {
-    /// Who pays; what nobody claims goes back there.
+    /// The sender. The unclaimed remainder is refunded to this account.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     sender_account: String,
-    /// How much is in it: 1 to 20,000 minor units for each share.
+    /// The total: 1 to 20,000 minor units per share.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
-    /// How many shares. With named receivers it may be absent.
+    /// The number of shares. Optional for a directed envelope.
     #[serde(default)]
     #[schema(minimum = 1, maximum = 100)]
     share_count: u32,
     /// How it is divided.
     #[schema(required = true, nullable = false)]
     split: Option<Split>,
-    /// Who may claim, and how much each: of a directed envelope only.
+    /// Directed envelopes only: the receivers and their amounts.
     #[serde(default)]
     #[schema(value_type = Vec<DirectedShare>, max_items = 100)]
     receivers: Bounded<DirectedShare, SHARES_MAX>,
-    /// The sender's card that pays; his account, when absent. Until its bank has paid there is nothing to claim.
+    /// The sender's funding card. Omit it to pay from the balance. The envelope cannot be claimed until the bank has
+    /// paid.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(pattern = "^((accounts/)?acc_[0-9A-Za-z_.-]{1,64}/cards/)?card_[0-9a-fA-F]{16}$")]
     from_card: String,
-    /// Whether it counts against the sender's limits, as a customer's payment does.
+    /// Count the amount against the sender's limits, like a customer payment.
     #[serde(default)]
     is_within_limits: bool,
-    /// How long it can be claimed once it is paid, in log time: 1 ms to 24 hours, in milliseconds. 24 hours, when absent.
+    /// How long the envelope stays open once funded, in milliseconds of log time: 1 ms to 24 hours. Defaults to 24
+    /// hours.
     #[serde(default)]
     #[schema(nullable = false, minimum = 1, maximum = 86_400_000)]
     ttl_ms: Option<u64>,
@@ -109,22 +111,22 @@ impl CreateEnvelope {
 shown! {
     /// How an envelope is divided.
     EnvelopeSplit {
-        /// Into equal shares; the last one has what cannot be divided.
+        /// Equal shares. The last share includes the remainder.
         Even,
-        /// By chance.
+        /// Random shares.
         Lucky,
-        /// Among the receivers that are named.
+        /// A fixed amount for each named receiver.
         Directed,
     }
-    /// Where an envelope is in its life.
+    /// The state of an envelope.
     EnvelopeState {
-        /// Made, and not paid yet.
+        /// Awaiting payment.
         Unpaid,
         /// Shares can be claimed.
         Open,
         /// Every share was claimed.
         Empty,
-        /// Its time is over; what was left went back.
+        /// Expired. The remainder was refunded.
         Expired,
     }
 }
@@ -132,37 +134,37 @@ shown! {
 /// A share that was claimed.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct EnvelopeShare {
-    /// By whom: `accounts/acc_…`.
+    /// The receiver: `accounts/acc_…`.
     account: String,
-    /// How much.
+    /// The amount.
     amount: Balance,
-    /// Whether it is the greatest so far; of equal ones, the first.
+    /// Whether this is the largest share so far. The earliest claim wins a tie.
     is_luckiest: bool,
 }
 
 /// A red envelope.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Envelope {
-    /// `envelopes/env_…`.
+    /// The envelope: `envelopes/env_…`.
     name: String,
-    /// Who pays.
+    /// The sender.
     sender_account: String,
-    /// How much was in it.
+    /// The original total.
     amount: Balance,
-    /// How many shares it was made with.
+    /// The total number of shares.
     share_count: u32,
     /// How it is divided.
     split: EnvelopeSplit,
-    /// Where it is in its life.
+    /// The current state.
     state: EnvelopeState,
-    /// What nobody has claimed.
+    /// The unclaimed amount.
     remaining: Balance,
-    /// The shares that were claimed, in that order.
+    /// The claimed shares, in claim order.
     shares: Vec<EnvelopeShare>,
-    /// When it expires, in log time: at this very millisecond it has.
+    /// The first instant at which it is expired, in log time.
     #[schema(format = DateTime)]
     expire_time: String,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     position: Position,
 }
 
@@ -190,14 +192,14 @@ impl From<v1::Envelope> for Envelope {
 
 /// Send a red envelope
 ///
-/// Makes it, and pays it from the sender's account. Each receiver may claim one share of it within 24 hours, or `ttl_ms`; then what is
-/// left goes back to the sender.
+/// Creates an envelope and funds it from the sender's account. Each receiver can claim one share within `ttl_ms`, by
+/// default 24 hours. The remainder is then refunded to the sender.
 #[utoipa::path(
     post, path = "/v1/envelopes", tag = "Envelopes",
     request_body = CreateEnvelope,
     responses((
-        status = 201, description = "Made and paid, final", body = Posted,
-        headers(("Location" = String, description = "Where the envelope can be read")),
+        status = 201, description = "Created and paid", body = Posted,
+        headers(("Location" = String, description = "The path of the new envelope")),
     )),
 )]
 pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateEnvelope>) -> Answer {
@@ -209,13 +211,13 @@ pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateEnv
 
 /// Claim a share
 ///
-/// For one receiver. Whoever has a share already is answered with the same, and gets nothing more. The share is final now, and
-/// reaches the receiver's account a moment later.
+/// A claim is final, and the receiver is credited shortly after. A receiver who already has a share gets the same
+/// result and no more money.
 #[utoipa::path(
     post, path = "/v1/envelopes/{id}:claim", tag = "Envelopes",
     params(("id" = String, Path, pattern = "^env_[0-9a-fA-F]{32}$", description = "The envelope, `env_…`")),
     request_body = ClaimEnvelope,
-    responses((status = 200, description = "Claimed, final: `share_minor` says how much", body = Posted)),
+    responses((status = 200, description = "Claimed. `share_minor` has the amount", body = Posted)),
 )]
 pub(super) async fn claim(
     call: Call,
@@ -231,7 +233,7 @@ pub(super) async fn claim(
     get, path = "/v1/envelopes/{id}", tag = "Envelopes",
     params(
         ("id" = String, Path, pattern = "^env_[0-9a-fA-F]{32}$", description = "The envelope, `env_…`"),
-        ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
+        ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),
     ),
     responses((status = 200, description = "The envelope", body = Envelope)),
 )]

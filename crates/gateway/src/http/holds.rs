@@ -9,15 +9,15 @@ use super::outcome::Answer;
 use super::requests::{PlaceHold, PostHold, VoidHold};
 use super::views::{Hold, Posted};
 
-/// Set money aside
+/// Place a hold
 ///
-/// Until it is posted, voided, or the hold expires.
+/// Reserves funds until the hold is posted, is voided or expires.
 #[utoipa::path(
     post, path = "/v1/holds", tag = "Holds",
     request_body = PlaceHold,
     responses((
-        status = 201, description = "Placed, final", body = Posted,
-        headers(("Location" = String, description = "Where the hold can be read")),
+        status = 201, description = "Placed", body = Posted,
+        headers(("Location" = String, description = "The path of the new hold")),
     )),
 )]
 pub(super) async fn place(call: Call, key: IdempotencyKey, body: Body<PlaceHold>) -> Answer {
@@ -29,7 +29,7 @@ pub(super) async fn place(call: Call, key: IdempotencyKey, body: Body<PlaceHold>
     get, path = "/v1/holds/{id}", tag = "Holds",
     params(
         ("id" = String, Path, pattern = "^hold_[0-9a-fA-F]{32}$", description = "The hold, `hold_…`"),
-        ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
+        ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),
     ),
     responses((status = 200, description = "The hold", body = Hold)),
 )]
@@ -41,27 +41,27 @@ pub(super) async fn show(call: Call, id: Id, request: HttpRequest) -> Answer {
     Ok(HttpResponse::Ok().json(Hold::from(hold)))
 }
 
-/// Move held money
+/// Post (capture) a hold
 ///
-/// May be done several times while something is left. Without a body, all that is left.
+/// A hold can be posted in several parts. Without a body, the whole remaining amount is posted.
 #[utoipa::path(
     post, path = "/v1/holds/{id}:post", tag = "Holds",
     params(("id" = String, Path, pattern = "^hold_[0-9a-fA-F]{32}$", description = "The hold, `hold_…`")),
     request_body = PostHold,
-    responses((status = 200, description = "Posted, final", body = Posted)),
+    responses((status = 200, description = "Posted", body = Posted)),
 )]
 pub(super) async fn post(call: Call, key: IdempotencyKey, id: Id, body: Body<PostHold>) -> Answer {
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Release a hold
+/// Void a hold
 ///
-/// What is left of it. The body may be absent.
+/// Releases the remaining amount. The body is optional.
 #[utoipa::path(
     post, path = "/v1/holds/{id}:void", tag = "Holds",
     params(("id" = String, Path, pattern = "^hold_[0-9a-fA-F]{32}$", description = "The hold, `hold_…`")),
     request_body = VoidHold,
-    responses((status = 200, description = "Released, final", body = Posted)),
+    responses((status = 200, description = "Released", body = Posted)),
 )]
 pub(super) async fn void(call: Call, key: IdempotencyKey, id: Id, body: Body<VoidHold>) -> Answer {
     call.carry_out(key, id.0, body.0).await

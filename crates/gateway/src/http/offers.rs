@@ -12,23 +12,23 @@ use super::outcome::{Answer, done};
 use super::requests::{AcceptOffer, Money, ReturnOffer};
 use super::views::{Balance, Position, Posted, shown, time};
 
-/// Makes an offer and pays it from the sender's account.
+/// Creates an offer and funds it from the sender's account.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct CreateOffer {
-    /// Who pays.
+    /// The sender.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     sender_account: String,
-    /// Who may accept it.
+    /// The receiver: `accounts/acc_…`.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     receiver_account: String,
-    /// How much.
+    /// The amount.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
-    /// Whether it counts against the sender's limits, as a customer's payment does.
+    /// Count the amount against the sender's limits, like a customer payment.
     #[serde(default)]
     is_within_limits: bool,
 }
@@ -36,36 +36,36 @@ pub(super) struct CreateOffer {
 impl Document for CreateOffer {}
 
 shown! {
-    /// Where an offer is in its life.
+    /// The state of an offer.
     OfferState {
-        /// Made, and not paid yet.
+        /// Awaiting payment.
         Unpaid,
-        /// Its receiver may accept it.
+        /// Waiting for the receiver.
         Open,
-        /// Its receiver has it.
+        /// Accepted by the receiver.
         Accepted,
-        /// Its sender has it back.
+        /// Refunded to the sender.
         Returned,
     }
 }
 
-/// A transfer that its receiver confirms.
+/// A transfer that the receiver must accept.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Offer {
-    /// `offers/off_…`.
+    /// The offer: `offers/off_…`.
     name: String,
-    /// Who pays.
+    /// The sender.
     sender_account: String,
-    /// Who may accept it.
+    /// The receiver: `accounts/acc_…`.
     receiver_account: String,
-    /// How much.
+    /// The amount.
     amount: Balance,
-    /// Where it is in its life.
+    /// The current state.
     state: OfferState,
-    /// When it goes back by itself, in log time: at this very millisecond it has.
+    /// The deadline for accepting, in log time, exclusive. The sender is then refunded automatically.
     #[schema(format = DateTime)]
     expire_time: String,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     position: Position,
 }
 
@@ -83,15 +83,16 @@ impl From<v1::Offer> for Offer {
     }
 }
 
-/// Offer money
+/// Create an offer
 ///
-/// The sender pays at once. The receiver accepts it within 24 hours, or returns it; if he does neither, the money goes back.
+/// The sender pays immediately. The receiver has 24 hours to accept or return the offer; after that, the sender is
+/// refunded.
 #[utoipa::path(
     post, path = "/v1/offers", tag = "Offers",
     request_body = CreateOffer,
     responses((
-        status = 201, description = "Made and paid, final", body = Posted,
-        headers(("Location" = String, description = "Where the offer can be read")),
+        status = 201, description = "Created and paid", body = Posted,
+        headers(("Location" = String, description = "The path of the new offer")),
     )),
 )]
 pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateOffer>) -> Answer {
@@ -110,12 +111,12 @@ pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateOff
 
 /// Accept an offer
 ///
-/// The money reaches the receiver's account a moment later. Accepting what was accepted changes nothing.
+/// The receiver is credited shortly after. Accepting it again has no effect.
 #[utoipa::path(
     post, path = "/v1/offers/{id}:accept", tag = "Offers",
     params(("id" = String, Path, pattern = "^off_[0-9a-fA-F]{32}$", description = "The offer, `off_…`")),
     request_body = AcceptOffer,
-    responses((status = 200, description = "Accepted, final", body = Posted)),
+    responses((status = 200, description = "Accepted", body = Posted)),
 )]
 pub(super) async fn accept(
     call: Call,
@@ -128,12 +129,12 @@ pub(super) async fn accept(
 
 /// Return an offer
 ///
-/// The money goes back to its sender. Returning what was returned changes nothing. The body may be absent.
+/// Refunds the sender. Returning it again has no effect. The body is optional.
 #[utoipa::path(
     post, path = "/v1/offers/{id}:return", tag = "Offers",
     params(("id" = String, Path, pattern = "^off_[0-9a-fA-F]{32}$", description = "The offer, `off_…`")),
     request_body = ReturnOffer,
-    responses((status = 200, description = "Returned, final", body = Posted)),
+    responses((status = 200, description = "Returned", body = Posted)),
 )]
 pub(super) async fn give_back(
     call: Call,
@@ -149,7 +150,7 @@ pub(super) async fn give_back(
     get, path = "/v1/offers/{id}", tag = "Offers",
     params(
         ("id" = String, Path, pattern = "^off_[0-9a-fA-F]{32}$", description = "The offer, `off_…`"),
-        ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
+        ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),
     ),
     responses((status = 200, description = "The offer", body = Offer)),
 )]

@@ -28,10 +28,11 @@ use super::{
 #[openapi(
     info(
         title = "paycore",
-        description = "A payment core: accounts, and money between them, exactly once.\n\nEvery call that changes something \
-            carries an `Idempotency-Key`: made once per intent, and sent again with every retry. The first final outcome under \
-            a key is the only one. After 504, or no answer at all, send the same key again. Every error code is described \
-            under [/docs/errors](/docs/errors).",
+        description = "Accounts, transfers and wallet products on a double-entry ledger.\n\nMutating calls take an \
+            `Idempotency-Key`. Generate it once per operation and send it with every retry. The first final outcome for a key, \
+            success or rejection, is permanent. After a 504 or no response, retry with the same key.\n\nLog time is the \
+            cluster clock as recorded in a shard's log. It never runs backwards, and it decides all deadlines.\n\nError codes \
+            are listed at [/docs/errors](/docs/errors).",
         license(name = "Apache-2.0", identifier = "Apache-2.0"),
     ),
     servers((url = "/", description = "This gateway")),
@@ -129,14 +130,13 @@ fn may_be_silent(path: &str) -> bool {
     verbs.iter().any(|verb| path.rsplit(':').next() == Some(verb))
 }
 
-const TIMEOUT: &str = "How long the caller waits: one to eight digits and a unit, which is H, M, S, m (milliseconds), \
-    u or n. 10S when absent; more than a minute is read as a minute";
+const TIMEOUT: &str = "The request timeout: one to eight digits and a unit, which is H, M, S, m (milliseconds), \
+    u or n. Defaults to 10S and is capped at one minute";
 
-const REQUEST_ID: &str =
-    "The caller's name for this call, which its answer repeats; one is made when absent";
+const REQUEST_ID: &str = "A request id, echoed in the response. Generated if absent";
 
-const TRACEPARENT: &str = "The caller's name for the trace that this call is part of, as W3C's Trace Context has it. The \
-    answer to a call that is traced carries the call's own";
+const TRACEPARENT: &str = "The caller's W3C Trace Context. If the call is traced, the response carries the \
+    `traceparent` of the call's own span";
 
 fn complete(operation: &mut Operation, statuses: &[u16]) {
     let timeout = header("Grpc-Timeout", TIMEOUT)
@@ -174,8 +174,8 @@ const KEY_PATTERN: &str = r#"^([A-Za-z0-9!#$%&'*+./:=@^_`|~-]+|"([ !#-\[\]-~]|\\
 fn idempotency_key() -> Parameter {
     header(
         "Idempotency-Key",
-        "The caller's name for what it wants, after draft 07 of the IETF's document: a string in double quotes, or a bare \
-         token. Best is a UUIDv7; any text of 1 to 255 bytes will do. Made once, and sent with every retry",
+        "Makes retries safe. Generate it once and send it with every retry. Prefer a UUIDv7; any string of 1 to 255 bytes \
+        works. Send it as a quoted string (IETF draft 07) or a bare token",
     )
     .required(Required::True)
     .schema(Some(text().min_length(Some(1)).max_length(Some(255)).pattern(Some(KEY_PATTERN))))
@@ -188,7 +188,7 @@ fn replayed(operation: &mut Operation) {
     for response in operation.responses.responses.values_mut() {
         if let RefOr::T(response) = response {
             let header = HeaderBuilder::new()
-                .description(Some("`true` when this repeats an earlier answer; else absent"))
+                .description(Some("`true` if this is the stored outcome of an earlier request"))
                 .schema(Some(text()));
             response.headers.insert("Idempotent-Replayed".to_owned(), header.build().into());
         }
@@ -212,8 +212,9 @@ fn problem_of(status: u16) -> Response {
         ResponseBuilder::new().description(codes.join(", ")).content(PROBLEM_JSON, content.build());
     if entries().any(|Entry { retry_after_ms, .. }| retry_after_ms.is_some()) {
         let seconds = ObjectBuilder::new().schema_type(Type::Integer).minimum(Some(1));
-        let header =
-            HeaderBuilder::new().description(Some("Seconds to wait first")).schema(Some(seconds));
+        let header = HeaderBuilder::new()
+            .description(Some("Seconds to wait before retrying"))
+            .schema(Some(seconds));
         response = response.header("Retry-After", header.build());
     }
     response.build()

@@ -53,43 +53,43 @@ pub(super) fn done(posted: v1::Posted) -> HttpResponse {
     response.json(posted)
 }
 
-/// What became of one request: exactly one of three things.
+/// The result of one request.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Outcome {
-    /// The ledger did it. Final.
+    /// The ledger applied the request. Final.
     Posted(Posted),
-    /// The ledger said no. Final: the same key will be answered so for ever.
+    /// The ledger rejected the request. Final: a retry with the same key gets the same rejection.
     Rejected(Rejected),
-    /// Nobody answered for the ledger. Not final: the same key may be sent again.
+    /// The attempt got no outcome from the ledger. Not final: the same key can be sent again.
     Failed(Failed),
 }
 
-/// The ledger said no.
+/// A final rejection by the ledger.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Rejected {
-    /// Why: a code of the catalogue, described under `/docs/errors/`.
+    /// The error code. See `/docs/errors`.
     code: String,
-    /// The same for a person, in English.
+    /// A human-readable message in English.
     message: String,
-    /// What the message says in numbers, by name; amounts are in minor units.
+    /// Machine-readable details. Amounts are in minor units.
     metadata: BTreeMap<String, String>,
-    /// Whether this repeats an earlier answer.
+    /// Whether this is the stored outcome of an earlier request with the same key.
     replayed: bool,
 }
 
-/// Nobody answered for the ledger.
+/// An attempt that got no outcome from the ledger.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Failed {
-    /// Why: a code of the catalogue, described under `/docs/errors/`.
+    /// The error code. See `/docs/errors`.
     code: String,
-    /// The same for a person, in English.
+    /// A human-readable message in English.
     message: String,
-    /// Whether the request may have been carried out. If false, it was not.
+    /// Whether the request may have been applied. If false, this attempt was not.
     outcome_unknown: bool,
-    /// Whether sending it again, with the same key and the same fields, makes sense.
+    /// Whether to retry with the same key and fields.
     retryable: bool,
-    /// What is wrong where; pointers are into the whole body.
+    /// The invalid fields. Pointers are relative to the whole request body.
     errors: Vec<Wrong>,
 }
 
@@ -134,37 +134,38 @@ impl Failed {
     }
 }
 
-/// What kind of request a key was used for.
+/// The operation that an idempotency key was used for.
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Operation {
-    /// By the account.
+    /// Subject: the account.
     OpenAccount,
-    /// By the account.
+    /// Subject: the account.
     FreezeAccount,
-    /// By the account.
+    /// Subject: the account.
     UnfreezeAccount,
-    /// By the account.
+    /// Subject: the account.
     CloseAccount,
-    /// By the debit account; of several legs, by the initiator.
+    /// Subject: the debit account, or the initiator of a multi-leg transfer.
     Transfer,
-    /// By the debit account.
+    /// Subject: the debit account.
     PlaceHold,
-    /// By the hold.
+    /// Subject: the hold.
     PostHold,
-    /// By the hold.
+    /// Subject: the hold.
     VoidHold,
-    /// By the credited account.
+    /// Subject: the credited account.
     ReverseTransfer,
-    /// By the envelope.
+    /// Subject: the envelope.
     ClaimEnvelope,
-    /// By the offer: whether it was accepted or returned.
+    /// Accepting or returning an offer. Subject: the offer.
     AnswerOffer,
-    /// By the charge: whether it was closed, refunded, shared or settled.
+    /// Closing, refunding, sharing or settling a charge. Subject: the charge.
     ChangeCharge,
-    /// By the account: whatever was asked of its customer and his cards, top-ups, withdrawals, and repayments of cards that he has bound, too.
+    /// Any customer or card operation, including top-ups, withdrawals and repayments of bound cards. Subject: the
+    /// account.
     ChangeCustomer,
-    /// By the account: whatever was asked of its endpoint.
+    /// Any webhook endpoint operation. Subject: the account.
     ChangeEndpoint,
 }
 
@@ -190,17 +191,17 @@ impl Operation {
     }
 }
 
-/// Look an outcome up
+/// Look up an outcome
 ///
-/// What became of a request, without sending it again.
+/// Returns a request's outcome by idempotency key, without resending the request.
 #[utoipa::path(
     get, path = "/v1/outcomes", tag = "Outcomes",
     params(
-        ("subject" = String, Query, description = "The account, hold, envelope, offer or charge that the request was about: `acc_…`, `hold_…`, `env_…`, `off_…` or `chg_…`"),
-        ("operation" = Operation, Query, description = "What kind of request it was; this says what its subject is"),
-        ("idempotency_key" = String, Query, min_length = 1, max_length = 255, description = "Its key"),
+        ("subject" = String, Query, description = "The resource that the request acted on: `acc_…`, `hold_…`, `env_…`, `off_…` or `chg_…`. For a transfer or a new hold, the debit account; for a reversal, the credited account"),
+        ("operation" = Operation, Query, description = "The request's operation, which determines the type of `subject`"),
+        ("idempotency_key" = String, Query, min_length = 1, max_length = 255, description = "The request's idempotency key"),
     ),
-    responses((status = 200, description = "What became of it", body = Outcome)),
+    responses((status = 200, description = "The outcome", body = Outcome)),
 )]
 pub(super) async fn look_up(call: Call, request: HttpRequest) -> Answer {
     let mut said = Parameters::read(&request, &["subject", "operation", "idempotency_key"])?;

@@ -40,7 +40,7 @@ pub(super) async fn error(code: Id) -> Answer {
         ("Code", format!("<code>{code}</code>")),
         ("What it means", meaning(*kind).to_owned()),
         ("What to do", escape(action)),
-        ("Send it again?", again),
+        ("Retry?", again),
         ("HTTP status", http.to_string()),
         ("gRPC status", format!("<code>{grpc}</code>")),
     ];
@@ -55,16 +55,14 @@ pub(super) async fn error(code: Id) -> Answer {
 const fn meaning(kind: Kind) -> &'static str {
     match kind {
         Kind::Rejection => {
-            "The ledger said no. That is final: the same key is answered so for ever."
+            "The ledger rejected the request. This is final: the same idempotency key gets the same rejection."
         }
-        Kind::NotProposed => {
-            "Nothing was done, and nothing will be unless the request is sent again."
-        }
+        Kind::NotProposed => "This attempt was not applied and will not be applied later.",
         Kind::Unknown => {
-            "It may have been done. Send the same key again, or look its outcome up, to learn which."
+            "The request may have been applied. Retry with the same idempotency key, or look up its outcome."
         }
         Kind::Refusal => {
-            "The request was not understood, or names what is not there. Nothing was done."
+            "The request is invalid, is not allowed, or names something that does not exist. It was not applied."
         }
     }
 }

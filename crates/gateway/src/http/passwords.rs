@@ -10,25 +10,25 @@ use super::key::IdempotencyKey;
 use super::outcome::{Answer, done};
 use super::views::Posted;
 
-/// Sets a payment password, or takes it away.
+/// Sets, changes or removes a payment password.
 #[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct SetPassword {
-    /// The one so far; absent where there is none, and for operators.
+    /// The current password. Omit it if none is set or the caller is an operator.
     #[serde(default, deserialize_with = "quiet")]
     old_password: String,
-    /// The new one, 6 to 64 bytes; none, when absent.
+    /// The new password, 6 to 64 bytes. Omit it to remove the password.
     #[serde(default, deserialize_with = "quiet")]
     new_password: String,
 }
 
 impl Document for SetPassword {}
 
-/// Shows a payment password.
+/// Verifies a payment password.
 #[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct CheckPassword {
-    /// What its owner says.
+    /// The password that the customer entered.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(required = true)]
     password: String,
@@ -38,12 +38,12 @@ impl Document for CheckPassword {}
 
 /// Set a payment password
 ///
-/// Whoever is no operator has to show the one so far. The cluster's nodes never see it.
+/// Callers other than operators must send the current password. The password never reaches the cluster's nodes.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/password:set", tag = "Customers",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = SetPassword,
-    responses((status = 200, description = "Set, final", body = Posted)),
+    responses((status = 200, description = "Updated", body = Posted)),
 )]
 pub(super) async fn set(
     call: Call,
@@ -59,15 +59,15 @@ pub(super) async fn set(
     Ok(done(call.doors.set_password(&call.grant, &asked, call.caller()).await?))
 }
 
-/// Check a payment password
+/// Verify a payment password
 ///
-/// A right one lets its owner pay, top up, withdraw or repay once, within five minutes. After five wrong ones in a row none is looked at for
-/// three hours, and he can do none of these.
+/// Success authorizes one payment, top-up, withdrawal or repayment within five minutes. Five wrong attempts in a row
+/// lock the password, and with it these operations, for three hours.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/password:check", tag = "Customers",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = CheckPassword,
-    responses((status = 200, description = "It is right", body = Posted)),
+    responses((status = 200, description = "The password is correct", body = Posted)),
 )]
 pub(super) async fn check(
     call: Call,

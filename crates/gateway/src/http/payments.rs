@@ -12,59 +12,61 @@ use super::outcome::{Answer, done};
 use super::requests::Money;
 use super::views::{Posted, time};
 
-/// Pays somebody.
+/// Creates a customer payment.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct Pay {
-    /// Who is paid: an account or a charge. With `paycore:` before it, it was read from a code.
+    /// The payee: an account or a charge. The prefix `paycore:` marks a scanned QR code.
     #[serde(default)]
     #[schema(
         required = true,
         pattern = "^(paycore:)?((accounts/)?acc_|(charges/)?chg_)[0-9A-Za-z_.-]{1,64}$"
     )]
     payee: String,
-    /// How much: what a charge asks for, or it is refused.
+    /// The amount. When paying a charge, it must equal the charge's amount.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
-    /// The payer's card that pays; his account, when absent.
+    /// The payer's funding card. Omit it to pay from the balance.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(pattern = "^((accounts/)?acc_[0-9A-Za-z_.-]{1,64}/cards/)?card_[0-9a-fA-F]{16}$")]
     from_card: String,
-    /// Whether the payer has confirmed it, by a fingerprint for instance: then more may be paid by codes. It replaces no payment password.
+    /// Whether the payer confirmed the payment, for example by fingerprint. This raises the QR code limit. It does not
+    /// replace the payment password.
     #[serde(default)]
     is_confirmed: bool,
 }
 
 impl Document for Pay {}
 
-/// Makes a payment code. There is nothing to say.
+/// Creates a payment code. Has no fields.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct CreatePaymentCode {}
 
 impl Document for CreatePaymentCode {}
 
-/// Charges whoever shows a payment code.
+/// Charges a customer's payment code.
 #[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct CollectCharge {
-    /// Who is paid.
+    /// The merchant.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     merchant_account: String,
-    /// How much.
+    /// The amount.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
-    /// Whether the merchant shares parts of it: then it waits until he says that he has done.
+    /// Enable profit sharing. Settlement then waits for `:settle`, for at most 30 days.
     #[serde(default)]
     is_shared: bool,
-    /// The merchant's own order number, as when a charge is created. A payment that is rejected closes the charge, and uses the number up.
+    /// Optional merchant order number, as in `POST /v1/charges`. A rejected payment closes the charge, and the number
+    /// cannot be reused.
     #[serde(default)]
     #[schema(pattern = "^[0-9A-Za-z_|*-]{0,32}$")]
     out_trade_no: String,
-    /// What the payer's code says.
+    /// The scanned payment code.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(required = true, pattern = "^paycore:payers/[0-9a-f]{76}$")]
     payment_code: String,
@@ -72,26 +74,27 @@ pub(super) struct CollectCharge {
 
 impl Document for CollectCharge {}
 
-/// What a merchant reads off a payer's telephone.
+/// A single-use code that a merchant scans from the payer's phone.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct PaymentCode {
-    /// As a QR code has it.
+    /// The QR code's content.
     code: String,
-    /// Until when it is good, in log time.
+    /// When the code expires, in log time.
     #[schema(format = DateTime)]
     expire_time: String,
 }
 
-/// Pay somebody
+/// Make a customer payment
 ///
-/// An account, a charge, or whatever a code that the payer has read asks for. It counts against his limits, and one of his cards may pay.
+/// Pays an account, a charge or a scanned QR code. It counts against the payer's limits and can be funded by a bound
+/// card.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}:pay", tag = "Customers",
-    params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "Who pays")),
+    params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The payer")),
     request_body = Pay,
     responses(
-        (status = 200, description = "Paid, final", body = Posted),
-        (status = 201, description = "Paid, and a charge made for it; or asked of a card's bank: the repayment that it names says what became of that", body = Posted),
+        (status = 200, description = "Paid", body = Posted),
+        (status = 201, description = "`resource` is the charge that was created and paid or, for a card payment, the repayment that tracks the result", body = Posted),
     ),
 )]
 pub(super) async fn pay(call: Call, key: IdempotencyKey, id: Id, body: Body<Pay>) -> Answer {
@@ -109,12 +112,12 @@ pub(super) async fn pay(call: Call, key: IdempotencyKey, id: Id, body: Body<Pay>
     Ok(done(call.doors.pay(&call.grant, &asked, call.caller()).await?))
 }
 
-/// Make a payment code
+/// Create a payment code
 ///
-/// A merchant reads it off the payer's telephone. It is good for one payment, and for a minute. The body may be absent.
+/// A merchant scans the code from the payer's phone. It is valid for one payment and one minute. The body is optional.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}:create-payment-code", tag = "Customers",
-    params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "Whose account is to pay")),
+    params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The paying account")),
     request_body = CreatePaymentCode,
     responses((status = 200, description = "The code", body = PaymentCode)),
 )]
@@ -127,13 +130,13 @@ pub(super) async fn create_code(call: Call, id: Id, _: Body<CreatePaymentCode>) 
     Ok(HttpResponse::Ok().json(PaymentCode { code, expire_time: time(expire_time) }))
 }
 
-/// Charge whoever shows a payment code
+/// Charge a payment code
 ///
-/// He pays at once. When he cannot, the charge is closed.
+/// Creates a charge and pays it with the customer's payment code. If the payment is rejected, the charge is closed.
 #[utoipa::path(
     post, path = "/v1/charges:collect", tag = "Charges",
     request_body = CollectCharge,
-    responses((status = 201, description = "Made and paid, final", body = Posted)),
+    responses((status = 201, description = "Created and paid", body = Posted)),
 )]
 pub(super) async fn collect(call: Call, key: IdempotencyKey, body: Body<CollectCharge>) -> Answer {
     call.moves()?;

@@ -17,7 +17,7 @@ use super::requests::Money;
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct Payroll {
-    /// Who pays.
+    /// The payer.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     payer_account: String,
@@ -25,7 +25,7 @@ pub(super) struct Payroll {
     #[serde(default)]
     #[schema(required = true, min_length = 1, max_length = 64)]
     batch: String,
-    /// What these rows must add up to.
+    /// The control total. Must equal the sum of the rows in this request.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
@@ -43,11 +43,11 @@ impl Document for Payroll {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct PayrollRow {
-    /// Its name in the batch, such as an employee's number: 1 to 64 bytes, without white space.
+    /// The row's id within the batch, such as an employee number: 1 to 64 bytes, without white space.
     #[serde(default)]
     #[schema(required = true, min_length = 1, max_length = 64)]
     id: String,
-    /// Who is paid.
+    /// The payee.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     account: String,
@@ -57,12 +57,15 @@ pub(super) struct PayrollRow {
     units_minor: i64,
 }
 
-/// Pay many wallets from one account
+/// Submit a payroll
 ///
-/// A row is a transfer under the idempotency key `payroll BATCH ID`, as in `paycore payroll`: however often and in whichever order rows are
-/// sent, the payer pays each id of a batch once. Nothing is sent unless every row can be read, the rows add up to `amount`, and the payer has
-/// enough for those that have no outcome yet (`INVALID_FIELD` otherwise). Then each row has its own outcome. Send rows that failed again
-/// under the same ids, and without the others if they were past the rate; give a rejected one a new id, unless its code is `KEY_REUSED`.
+/// Pays many wallets from one account. Each row is a transfer with the idempotency key `payroll BATCH ID`, as in
+/// `paycore payroll`. The payer pays each id in a batch once, however often and in whatever order rows are sent.
+///
+/// The call fails with `INVALID_FIELD` and pays nothing unless every row is valid, the rows add up to `amount`, and the
+/// payer can cover the rows that have no outcome yet. After those checks, each row has its own outcome. Resend failed
+/// rows with the same ids; if they were rate limited, resend only those rows. Give a rejected row a new id, unless its
+/// code is `KEY_REUSED`.
 #[utoipa::path(
     post, path = "/v1/payrolls", tag = "Batches",
     request_body = Payroll,

@@ -9,27 +9,28 @@ use super::extract::{Call, Id, Parameters};
 use super::outcome::Answer;
 use super::views::{Balance, Position};
 
-/// What waits with a merchant's charges, before fees.
+/// A merchant's unsettled funds, before fees.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct PendingBalance {
     /// The merchant.
     account: String,
-    /// The sum of his buckets. Each is read by itself, so this is not of one instant.
+    /// The sum over all buckets. Buckets are read separately, so the sum is not an atomic snapshot.
     pending: Balance,
-    /// His own first: the only one, unless he was opened with more.
+    /// The buckets, starting with the one co-located with the account. There is only one unless the account was opened
+    /// with more.
     buckets: Vec<Bucket>,
 }
 
-/// A part of a merchant's charges.
+/// A partition of a merchant's charges.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Bucket {
-    /// Where it lives.
+    /// The shard that stores the bucket.
     shard: u32,
-    /// How many charges are unpaid or not settled.
+    /// The number of unpaid or unsettled charges.
     charges: u32,
-    /// What they have.
+    /// The money held by those charges.
     pending: Balance,
-    /// Up to where this is true, in its shard's log.
+    /// The position in that shard's log that these figures reflect.
     position: Position,
 }
 
@@ -50,9 +51,9 @@ impl From<v1::PendingBalance> for PendingBalance {
     get, path = "/v1/accounts/{id}/pending", tag = "Charges",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The merchant, `acc_…`"),
-        ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
+        ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),
     ),
-    responses((status = 200, description = "What he was paid and does not have yet", body = PendingBalance)),
+    responses((status = 200, description = "The merchant's paid but unsettled charges", body = PendingBalance)),
 )]
 pub(super) async fn pending_balance(call: Call, id: Id, request: HttpRequest) -> Answer {
     let mut parameters = Parameters::read(&request, &["stale_ok"])?;

@@ -36,56 +36,56 @@ pub(super) struct Problem {
     allow: Option<&'static str>,
 }
 
-/// A problem's document.
+/// An error response (RFC 9457 problem details).
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = Problem)]
 pub(super) struct Document {
-    /// Where this code is described, by this very server.
+    /// The path of this error code's documentation on this server.
     #[schema(format = "uri-reference")]
     r#type: String,
-    /// The code for a person.
+    /// The error code in human-readable form.
     title: String,
     /// The HTTP status.
     status: u16,
-    /// What is wrong with this request, for a person, in English.
+    /// A human-readable explanation in English. The wording may change.
     detail: String,
-    /// The path that was called.
+    /// The request path.
     #[schema(format = "uri-reference")]
     instance: String,
-    /// The code: stable for ever, the same as gRPC's reason.
+    /// The error code. It is stable, and equals the gRPC `ErrorInfo` reason.
     code: String,
-    /// Whether sending it again, with the same key and the same fields, makes sense.
+    /// Whether to retry with the same key and fields.
     retryable: bool,
-    /// `unknown` when the request may have been carried out; otherwise absent, and it was not.
+    /// `unknown` if the request may have been applied. Absent if this attempt was not.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     outcome: Option<String>,
-    /// What is wrong where.
+    /// The invalid fields.
     errors: Vec<Wrong>,
-    /// What the detail says in numbers, by name; amounts are in minor units.
+    /// Machine-readable details. Amounts are in minor units.
     metadata: BTreeMap<String, String>,
-    /// The name of this call: the caller's `X-Request-Id`, or one made for it.
+    /// The caller's `X-Request-Id`, or a generated id.
     request_id: String,
-    /// The id of the trace that this call is part of, 32 hexadecimal digits; absent when it is not traced.
+    /// The trace id, 32 hexadecimal digits. Absent if the call is not traced.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     trace_id: Option<String>,
 }
 
-/// One thing that is wrong, and where: exactly one of the three places.
+/// An invalid field. Exactly one of `pointer`, `header` and `parameter` is set.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Wrong {
-    /// What it should be.
+    /// What is wrong, and what to send instead.
     detail: String,
-    /// In the body: its JSON pointer (RFC 6901).
+    /// The JSON pointer (RFC 6901) of a body field.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pointer: Option<String>,
-    /// In a header: its name.
+    /// The name of a header.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     header: Option<&'static str>,
-    /// In the path or the query: its name.
+    /// The name of a path or query parameter.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     parameter: Option<String>,

@@ -12,81 +12,81 @@ use super::outcome::{Answer, done};
 use super::requests::Money;
 use super::views::Posted;
 
-/// Writes down a bank's payment that nobody had asked for.
+/// Books an unsolicited bank payment.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct WriteDownPayment {
-    /// The bank, by its name in the cluster's configuration.
+    /// The bank's name in the cluster configuration.
     #[serde(default)]
     #[schema(required = true)]
     bank: String,
-    /// What the bank calls the payment.
+    /// The bank's reference for the payment.
     #[serde(default)]
     #[schema(required = true, pattern = "^[!-~]{1,64}$")]
     reference: String,
-    /// How much.
+    /// The amount.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
-    /// Whether the bank has taken the money from a card, and not paid it out.
+    /// True for a collection from a card, false for a payout.
     #[serde(default)]
     is_funding: bool,
 }
 
 impl Document for WriteDownPayment {}
 
-/// Says what a bank's files list of a payment.
+/// Reports the amount that a bank's settlement files list for a payment.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct CorrectRepayment {
-    /// The bank, by its name in the cluster's configuration.
+    /// The bank's name in the cluster configuration.
     #[serde(default)]
     #[schema(required = true)]
     bank: String,
-    /// What the files list, in minor units of the repayment's currency; 0 when none lists it.
+    /// The listed amount, in minor units of the repayment's currency. 0 if no file lists the payment.
     #[serde(default, deserialize_with = "optional_minor")]
     #[schema(required = true, nullable = false, minimum = 0)]
     listed_minor: Option<i64>,
-    /// Whether it is the bank that was asked for the money.
+    /// True for the funding card's bank, false for the receiving card's bank.
     #[serde(default)]
     is_funding: bool,
 }
 
 impl Document for CorrectRepayment {}
 
-/// Says what one side of a bank's file of a day adds up to.
+/// Reports a bank's total collections or payouts for a business day.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct SettleBankDay {
-    /// The bank, by its name in the cluster's configuration.
+    /// The bank's name in the cluster configuration.
     #[serde(default)]
     #[schema(required = true)]
     bank: String,
-    /// The business day, as `2026-12-31`: one that is over, and 399 days ago at the most.
+    /// A completed business day, at most 399 days ago, such as `2026-12-31`.
     #[serde(default)]
     #[schema(required = true, pattern = "^[0-9]{4}-[0-9]{2}-[0-9]{2}$")]
     date: String,
-    /// How much.
+    /// The amount.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
-    /// Whether it is what the bank has taken from cards, and not what it has paid out.
+    /// True for collections from cards, false for payouts.
     #[serde(default)]
     is_funding: bool,
 }
 
 impl Document for SettleBankDay {}
 
-/// Write down what a bank has moved without being asked
+/// Book an unsolicited bank payment
 ///
-/// It waits in suspense until somebody says whose it is. `ORDER_EXISTS` when it was written down before. A reference that names a repayment
-/// is refused: resolve that. Operators only.
+/// The payment stays in suspense until it is cleared. Returns `ORDER_EXISTS` if it is already booked. A reference that
+/// names a repayment is refused; resolve that repayment instead. Operators only.
 #[utoipa::path(
     post, path = "/v1/suspense:write-down", tag = "Repayments",
     request_body = WriteDownPayment,
     responses((
-        status = 201, description = "Written down, final", body = Posted,
-        headers(("Location" = String, description = "Where the payment can be read")),
+        status = 201, description = "Booked", body = Posted,
+        headers(("Location" = String, description = "The path of the new payment")),
     )),
 )]
 pub(super) async fn write_down_payment(
@@ -102,18 +102,19 @@ pub(super) async fn write_down_payment(
     Ok(done(call.doors.write_down_payment(&call.grant, &asked, call.caller()).await?))
 }
 
-/// Book by how much a bank's files differ from a repayment
+/// Book a reconciliation difference
 ///
-/// The difference goes to suspense; no customer's money moves. Once for each payment, and once more if it was missing altogether and is
-/// listed after all: `ORDER_EXISTS` when there is no more to book, which a repetition may hear, too; `ORDER_NOT_FOUND` when no such payment
-/// is booked as made. Operators only.
+/// Books to suspense the difference between a completed payment and the bank's settlement files. No customer money
+/// moves. A payment can be corrected once, and a second time if it was missing from the files and appears later.
+/// Returns `ORDER_EXISTS` if nothing is left to book, which can also happen on a retry, and `ORDER_NOT_FOUND` if no
+/// such completed payment was booked. Operators only.
 #[utoipa::path(
     post, path = "/v1/repayments/{id}:correct", tag = "Repayments",
     params(("id" = String, Path, pattern = "^rep_[0-9a-fA-F]{32}$", description = "The repayment, `rep_…`")),
     request_body = CorrectRepayment,
     responses((
-        status = 201, description = "Booked, final", body = Posted,
-        headers(("Location" = String, description = "Where the correction can be read")),
+        status = 201, description = "Booked", body = Posted,
+        headers(("Location" = String, description = "The path of the new correction")),
     )),
 )]
 pub(super) async fn correct_repayment(
@@ -139,16 +140,16 @@ pub(super) async fn correct_repayment(
     Ok(done(call.doors.correct_repayment(&call.grant, &asked, call.caller()).await?))
 }
 
-/// Book that a bank has settled one side of a day
+/// Book a bank settlement
 ///
-/// What it took in goes into the reserve, and what it paid out comes out of it. Once for each bank, day, currency and side: said again, it
-/// changes nothing, and with another amount it is `ORDER_EXISTS`. Operators only.
+/// Books a day's collections into the reserve, or its payouts out of it, once per bank, day, currency and direction.
+/// Repeating it has no effect; a different amount returns `ORDER_EXISTS`. Operators only.
 #[utoipa::path(
     post, path = "/v1/bank-settlements", tag = "Repayments",
     request_body = SettleBankDay,
     responses((
-        status = 201, description = "Settled, final", body = Posted,
-        headers(("Location" = String, description = "Where the settlement can be read")),
+        status = 201, description = "Settled", body = Posted,
+        headers(("Location" = String, description = "The path of the new settlement")),
     )),
 )]
 pub(super) async fn settle_bank_day(

@@ -13,31 +13,31 @@ use super::outcome::{Answer, done};
 use super::requests::{Money, Wanted};
 use super::views::{Balance, Position, Posted, shown, time};
 
-/// Makes a repayment and pays it from the payer's account.
+/// Creates a repayment and funds it from the payer's account.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct CreateRepayment {
-    /// Who pays.
+    /// The payer.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     payer_account: String,
-    /// Which card: one that the payer has bound, `card_…`; or any other as `banks/BANK/cards/TOKEN`, with what its bank calls it and never
-    /// its number. That form skips the customer's limits and fees, and is for operators only.
+    /// The card to repay: a bound card, `card_…`, or any card as `banks/BANK/cards/TOKEN`. TOKEN is the bank's token,
+    /// never the card number. The second form bypasses customer limits and fees, and requires an operator key.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(
         required = true,
         pattern = "^(card_[0-9a-fA-F]{16}|(banks/)?[^/]{1,63}/(cards/)?[!-.0-~]{1,64})$"
     )]
     card: String,
-    /// How much: 50,000.00 at the most.
+    /// The amount, at most 50,000.00.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
-    /// Another card of the payer's that pays it; his account does, when absent. Only for a card that he has bound.
+    /// The funding card: another of the payer's cards. Omit it to pay from the balance. Only for repaying a bound card.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(pattern = "^card_[0-9a-fA-F]{16}$")]
     from_card: String,
-    /// How the payer came to the amount; the card's bill says what is asked for. Only for a card that he has bound.
+    /// How the payer chose the amount, relative to the card's bill. Only for repaying a bound card.
     #[serde(default)]
     #[schema(nullable = false)]
     portion: Option<Portion>,
@@ -45,17 +45,18 @@ pub(super) struct CreateRepayment {
 
 impl Document for CreateRepayment {}
 
-/// How a payer came to the amount of a repayment. It is his word: a bill may have changed since he saw it.
+/// How the payer chose the repayment amount. It is not verified, because the bill may have changed since the payer saw
+/// it.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Portion {
-    /// All that the card's bill asked for.
+    /// The full amount due.
     Full,
-    /// The least that it asked for.
+    /// The minimum payment.
     Minimum,
-    /// A part of what it asked for.
+    /// Part of the amount due.
     Partial,
-    /// An amount of his own, whatever it asked for.
+    /// A custom amount, independent of the bill.
     Free,
 }
 
@@ -85,7 +86,7 @@ impl Portion {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct TopUp {
-    /// How much: 50,000.00 at the most.
+    /// The amount, at most 50,000.00.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
@@ -106,7 +107,7 @@ impl Wanted for TopUp {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct Withdraw {
-    /// How much: 50,000.00 at the most.
+    /// The amount, at most 50,000.00.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
@@ -124,51 +125,51 @@ impl Wanted for Withdraw {
 }
 
 shown! {
-    /// What a repayment is.
+    /// The kind of repayment.
     RepaymentKind {
-        /// A credit card is repaid.
+        /// A credit card repayment.
         Repayment,
-        /// Money goes from an account to a card.
+        /// A withdrawal from an account to a card.
         Withdrawal,
-        /// Money comes from a card into an account.
+        /// A top-up from a card to an account.
         TopUp,
-        /// Somebody is paid by a card.
+        /// A payment funded by a card.
         Payment,
-        /// A bank has moved money that nobody had asked it for.
+        /// An unsolicited bank payment.
         Unasked,
-        /// What a card has paid goes back to it.
+        /// A refund to a card.
         Refund,
-        /// The operator clears a bank's payment out of suspense.
+        /// An operator's clearing of a suspense item.
         Clearing,
-        /// A bank's files lack a payment that was booked, or a part of it: that is in suspense.
+        /// All or part of a booked payment that is missing from the bank's settlement files, held in suspense.
         Unlisted,
-        /// A bank has settled one side of a business day.
+        /// A bank's settlement of one day's collections or payouts.
         Settlement,
     }
-    /// How far a repayment has come.
+    /// A stage in the progress of a repayment.
     RepaymentStage {
-        /// A card's bank was asked for the money.
+        /// Waiting for the funding card's bank.
         Funding,
-        /// It has not paid: over.
+        /// The funding card's bank did not pay. Final.
         NotFunded,
-        /// The money is in transit, and who is to have it was asked to take it.
+        /// The money is in transit, waiting for the receiving side to accept it.
         UnderWay,
-        /// The money has come through the payer's account, and is on its way to the payee.
+        /// The money has passed through the payer's account and is in transit to the payee.
         Paying,
-        /// It is where it was to go: over.
+        /// The money reached its destination. Final.
         Done,
-        /// The payer has it back: over.
+        /// The payer was refunded. Final.
         Refunded,
     }
-    /// Where a repayment is in its life.
+    /// The state of a repayment.
     RepaymentState {
-        /// Made, and not paid yet.
+        /// Awaiting payment.
         Unpaid,
-        /// Paid, and its bank has not said for certain what it did.
+        /// In progress: waiting for a definite result from a bank.
         UnderWay,
-        /// The card is repaid.
+        /// The money reached its destination.
         Done,
-        /// The payer has his money back, or never paid.
+        /// The payer was refunded, or was never debited.
         Refunded,
     }
 }
@@ -183,9 +184,9 @@ impl RepaymentKind {
 /// A stage that a repayment has reached.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct RepaymentProgress {
-    /// Which.
+    /// The stage.
     stage: RepaymentStage,
-    /// When, in log time.
+    /// When the stage was reached, in log time.
     #[schema(format = DateTime)]
     reach_time: String,
 }
@@ -196,55 +197,57 @@ impl From<v1::RepaymentProgress> for RepaymentProgress {
     }
 }
 
-/// A credit-card repayment.
+/// A credit card repayment, withdrawal, top-up or card payment.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Repayment {
-    /// `repayments/rep_…`.
+    /// The repayment: `repayments/rep_…`.
     name: String,
-    /// What it is.
+    /// The kind of repayment.
     kind: RepaymentKind,
-    /// Who pays; of a top-up, whose account it is.
+    /// The payer, or the credited account of a top-up.
     payer_account: String,
-    /// Which card it goes to; absent when it goes to none.
+    /// The receiving card. Absent if there is none.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     card: String,
-    /// Which card the money comes from; absent when it comes from the account.
+    /// The funding card. Absent if paid from the balance.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     from_card: String,
-    /// Who is paid by a card; absent of all else.
+    /// The payee of a card payment. Absent for other kinds.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     payee: String,
-    /// How much.
+    /// The amount.
     amount: Balance,
-    /// How the payer came to that; absent when he has not said.
+    /// How the payer chose the amount, if specified.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     portion: Option<Portion>,
-    /// What it costs beside that.
+    /// The fee, in addition to `amount`.
     fee: Balance,
-    /// Where it is in its life.
+    /// The current state.
     state: RepaymentState,
-    /// When the payer paid, in log time; absent while he has not.
+    /// When the payer was debited or card funding was requested, in log time. Absent until then.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime, nullable = false)]
     pay_time: Option<String>,
-    /// The day on which the card's bank counts it, as `2026-12-31`: it has a cut-off, and holidays. Absent until that bank was asked.
+    /// The date on which the bank credits the card, allowing for its cut-off and holidays, such as `2026-12-31`. Absent
+    /// until the payment is sent to that bank.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     value_date: String,
-    /// Every stage that it has reached, the first first.
+    /// The stages reached, oldest first.
     progress: Vec<RepaymentProgress>,
-    /// How often its bank was asked.
+    /// The number of inquiries sent to the bank.
     inquiries: u32,
-    /// Since when it needs a person, in log time: its bank had not said what it did by the third day after it was asked. It stays under way
-    /// until the bank or an operator says that. Absent before, and after.
+    /// When the repayment began to need manual review, in log time: the bank had given no result by the third day after
+    /// the request. It stays in progress until the bank or an operator gives the result. Present only while review is
+    /// needed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime, nullable = false)]
     manual_time: Option<String>,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     position: Position,
 }
 
@@ -271,29 +274,30 @@ impl From<v1::Repayment> for Repayment {
     }
 }
 
-/// A page of repayments. It may be empty although there are more.
+/// A page of repayments. It can be empty even if more follow.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct RepaymentList {
     /// The oldest first.
     data: Vec<Repayment>,
-    /// What to ask for those after these with, now or whenever there are more; absent where the account has had no event.
+    /// Pass this as `cursor` to get the next page, or to poll for new repayments later. Absent if the account has no
+    /// events.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     next_cursor: String,
-    /// Whether there may be more now.
+    /// Whether more results may be available now.
     has_more: bool,
 }
 
 /// Repay a credit card
 ///
-/// The payer pays at once. The card's bank is then asked until it has said for certain what it did: either the card is repaid, or the
-/// money goes back.
+/// The payer is debited immediately. The card's bank is then polled until it gives a definite result. Either the card
+/// is repaid or the payer is refunded.
 #[utoipa::path(
     post, path = "/v1/repayments", tag = "Repayments",
     request_body = CreateRepayment,
     responses((
-        status = 201, description = "Made and paid, final; whether the card is repaid says the repayment", body = Posted,
-        headers(("Location" = String, description = "Where the repayment can be read")),
+        status = 201, description = "Started. Read the repayment for the bank's result", body = Posted,
+        headers(("Location" = String, description = "The path of the new repayment")),
     )),
 )]
 pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateRepayment>) -> Answer {
@@ -311,9 +315,9 @@ pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateRep
     Ok(done(call.doors.create_repayment(&call.grant, &asked, call.caller()).await?))
 }
 
-/// Top an account up
+/// Top up an account
 ///
-/// The card's bank is asked for the money, which goes into the account when it has come.
+/// Collects money from a bound card. The account is credited once the bank has paid.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/cards/{card}:top-up", tag = "Repayments",
     params(
@@ -321,15 +325,15 @@ pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateRep
         ("card" = String, Path, pattern = "^card_[0-9a-fA-F]{16}$", description = "The card"),
     ),
     request_body = TopUp,
-    responses((status = 201, description = "Asked for, final; whether the money has come says the repayment", body = Posted)),
+    responses((status = 201, description = "Started. Read the repayment named by `resource` for the bank's result", body = Posted)),
 )]
 pub(super) async fn top_up(call: Call, key: IdempotencyKey, id: Id, body: Body<TopUp>) -> Answer {
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Withdraw money to a card
+/// Withdraw to a card
 ///
-/// It costs 0.1 %, and 0.10 at the least. What does not reach the card goes back, with the fee.
+/// By default the fee is 0.1%, with a minimum of 0.10. If the payout fails, the amount and the fee are refunded.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/cards/{card}:withdraw", tag = "Repayments",
     params(
@@ -337,7 +341,7 @@ pub(super) async fn top_up(call: Call, key: IdempotencyKey, id: Id, body: Body<T
         ("card" = String, Path, pattern = "^card_[0-9a-fA-F]{16}$", description = "The card"),
     ),
     request_body = Withdraw,
-    responses((status = 201, description = "Paid, final; whether the card has it says the repayment", body = Posted)),
+    responses((status = 201, description = "The account was debited. Read the repayment named by `resource` for the bank's result", body = Posted)),
 )]
 pub(super) async fn withdraw(
     call: Call,
@@ -353,7 +357,7 @@ pub(super) async fn withdraw(
     get, path = "/v1/repayments/{id}", tag = "Repayments",
     params(
         ("id" = String, Path, pattern = "^rep_[0-9a-fA-F]{32}$", description = "The repayment, `rep_…`"),
-        ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
+        ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),
     ),
     responses((status = 200, description = "The repayment", body = Repayment)),
 )]
@@ -368,15 +372,15 @@ pub(super) async fn show(call: Call, id: Id, request: HttpRequest) -> Answer {
 
 /// List an account's repayments
 ///
-/// Its top-ups, withdrawals, payments by card and refunds to cards too, or those of one of its cards: each as it is now, in the order in
-/// which they began.
+/// Includes top-ups, withdrawals, card payments and card refunds, oldest first, in their current state. Can be filtered
+/// by card.
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/repayments", tag = "Repayments",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`"),
-        ("card" = Option<String>, Query, pattern = "^card_[0-9a-fA-F]{16}$", description = "Only those from or to this card of the account's"),
-        ("limit" = Option<i32>, Query, minimum = 0, description = "How many of the account's events are looked through: 1 to 1,000; 100 when absent or 0. More is read as 1,000"),
-        ("cursor" = Option<String>, Query, pattern = "^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$", description = "Only those that began after this event; from the first on when absent"),
+        ("card" = Option<String>, Query, pattern = "^card_[0-9a-fA-F]{16}$", description = "Only repayments from or to this bound card"),
+        ("limit" = Option<i32>, Query, minimum = 0, description = "The number of account events to scan. 0 or absent means 100; values above 1,000 are treated as 1,000"),
+        ("cursor" = Option<String>, Query, pattern = "^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$", description = "Only repayments created after this event. Omit it to start from the oldest"),
     ),
     responses((
         status = 200, description = "A page, the oldest repayment first", body = RepaymentList,

@@ -29,11 +29,12 @@ pub(super) trait Wanted: Sized {
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an amount with its currency")]
 pub(super) struct Money {
-    /// 1 to 10^15 whole minor units of the currency: fen, cents, yen. A fraction is refused, also `1.0`.
+    /// The amount in minor units, such as fen, cents or yen: an integer from 1 to 10^15. A decimal point is refused,
+    /// even in `1.0`.
     #[serde(default, deserialize_with = "minor")]
     #[schema(required = true, minimum = 1, maximum = 1_000_000_000_000_000_i64, example = 888)]
     amount: i64,
-    /// ISO 4217, three capitals.
+    /// ISO 4217 currency code in upper case.
     #[serde(default)]
     #[schema(required = true, pattern = "^[A-Z]{3}$", example = "CNY")]
     currency: String,
@@ -45,33 +46,33 @@ impl From<Money> for v1::Money {
     }
 }
 
-/// What kind of account a request may open.
+/// The kinds of account that a caller can open.
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum OpenKind {
-    /// A customer's money: grows by credits, never below zero.
+    /// Customer funds. Credits increase the balance, which is never negative.
     Wallet,
 }
 
-/// What a frozen account shall no longer do.
+/// What the freeze blocks.
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Scope {
-    /// Pay.
+    /// Debits.
     Debit,
-    /// Pay and be paid.
+    /// Debits and credits.
     All,
 }
 
-/// Who freezes, or lifts a freeze. Each lifts only its own.
+/// The authority behind a freeze. Each can lift only its own freeze.
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Power {
-    /// The owner.
+    /// The account holder.
     User,
     /// The risk department.
     Risk,
-    /// A court; it stops the posting of holds too.
+    /// A court. Also blocks posting existing holds.
     Judicial,
 }
 
@@ -89,28 +90,29 @@ impl Power {
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct OpenAccount {
-    /// The new account's name, `accounts/acc_…` or `acc_…`. When absent, an id is derived from the key, so that a retry
-    /// names the same account; the answer's `resource` says which.
+    /// The new account: `accounts/acc_…` or `acc_…`. If absent, the id is derived from the idempotency key, so a retry
+    /// gets the same account. The response's `resource` has the name.
     #[serde(default)]
     #[schema(pattern = "^((accounts/)?acc_[0-9A-Za-z_.-]{1,64})?$")]
     account: String,
-    /// Whose account it will be, as the caller knows them, at most 255 bytes; it is not stored. Accounts of one owner live
-    /// together. Not allowed together with `account`.
+    /// The caller's identifier for the account holder, at most 255 bytes. It is not stored. Accounts with the same
+    /// owner are co-located. Send the same value with every retry. Cannot be combined with `account`.
     #[serde(default)]
     owner: String,
-    /// ISO 4217, three capitals. For ever.
+    /// ISO 4217 currency code in upper case. Cannot be changed later.
     #[serde(default)]
     #[schema(required = true, pattern = "^[A-Z]{3}$", example = "CNY")]
     currency_code: String,
-    /// A wallet when absent.
+    /// Defaults to `wallet`.
     #[serde(default)]
     kind: Option<OpenKind>,
-    /// What the account begins with, in its currency; nothing when absent.
+    /// Optional opening balance, in the account's currency. Requires an operator key.
     #[serde(default, deserialize_with = "object")]
     opening_balance: Option<Money>,
-    /// For a large merchant: over how many buckets his charges are spread, 1 to 64, for ever; one when absent. With as many as there are shards
-    /// all of them take his payments. An account with several cannot be closed. Their number is part of the derived id: send the same with every
-    /// retry, and not together with `account`.
+    /// For high-volume merchants: the number of buckets to spread charges over, 1 to 64. Defaults to 1 and cannot be
+    /// changed later. With as many buckets as shards, every shard takes the merchant's payments. An account with
+    /// several buckets cannot be closed. The count is part of the derived id, so send the same value with every retry.
+    /// Cannot be combined with `account`.
     #[serde(default)]
     #[schema(minimum = 1, maximum = 64)]
     buckets: Option<u32>,
@@ -136,13 +138,13 @@ impl Wanted for OpenAccount {
     }
 }
 
-/// Freezes an account on somebody's authority. Freezing again replaces that authority's freeze.
+/// Freezes an account on behalf of an authority. Freezing again replaces that authority's freeze.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct FreezeAccount {
-    /// What it shall no longer do.
+    /// What the freeze blocks.
     scope: Scope,
-    /// Who says so.
+    /// The authority that orders the freeze.
     authority: Power,
 }
 
@@ -168,7 +170,7 @@ impl Wanted for FreezeAccount {
 #[derive(Clone, Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct UnfreezeAccount {
-    /// Whose freeze.
+    /// The authority whose freeze is lifted.
     authority: Power,
 }
 
@@ -181,7 +183,7 @@ impl Wanted for UnfreezeAccount {
     }
 }
 
-/// Closes an account that has neither balance nor holds, for ever. There is nothing to say.
+/// Permanently closes an account with no balance and no holds. Has no fields.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct CloseAccount {}
@@ -198,15 +200,15 @@ impl Wanted for CloseAccount {
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct Transfer {
-    /// Who pays: `accounts/acc_…` or `acc_…`.
+    /// The payer: `accounts/acc_…` or `acc_…`.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     debit_account: String,
-    /// Who is paid.
+    /// The payee.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     credit_account: String,
-    /// How much; both accounts must have the currency.
+    /// The amount. Both accounts must have this currency.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
@@ -229,11 +231,11 @@ impl Wanted for Transfer {
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "a leg")]
 pub(super) struct TransferLeg {
-    /// Who pays.
+    /// The payer.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     debit_account: String,
-    /// Who is paid.
+    /// The payee.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     credit_account: String,
@@ -243,19 +245,20 @@ pub(super) struct TransferLeg {
     units_minor: i64,
 }
 
-/// Moves money by several legs, all or nothing.
+/// Posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded
+/// (`RETURNED`).
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct MultiTransfer {
-    /// On whose behalf: one of the accounts that are debited.
+    /// The initiating account. Must be one of the debited accounts.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     initiator_account: String,
-    /// ISO 4217; all accounts must have it.
+    /// ISO 4217 currency code. All accounts must have this currency.
     #[serde(default)]
     #[schema(required = true, pattern = "^[A-Z]{3}$", example = "CNY")]
     currency_code: String,
-    /// 1 to 64 legs. All debits must be of accounts that live together.
+    /// 1 to 64 legs. All debited accounts must be co-located (opened with the same `owner`).
     #[serde(default)]
     #[schema(required = true, value_type = Vec<TransferLeg>, min_items = 1, max_items = 64)]
     legs: Bounded<TransferLeg, LEGS_MAX>,
@@ -279,7 +282,7 @@ impl Wanted for MultiTransfer {
     }
 }
 
-/// Undoes a transfer, whole, once, whatever the key.
+/// Reverses a transfer in full. A transfer can be reversed only once, regardless of idempotency key.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct ReverseTransfer {
@@ -298,28 +301,29 @@ impl Wanted for ReverseTransfer {
     }
 }
 
-/// Sets money aside until it is posted, voided, or the hold expires.
+/// Reserves funds until the hold is posted, is voided or expires.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct PlaceHold {
-    /// The new hold's name, `holds/hold_…` or `hold_…`, whose last three digits must be those of the debit account. When
-    /// absent, an id is derived from the debit account and the key; the answer's `resource` says which.
+    /// The new hold: `holds/hold_…` or `hold_…`. Its last three digits must match those of the debit account. If
+    /// absent, the id is derived from the debit account and the idempotency key. The response's `resource` has the
+    /// name.
     #[serde(default)]
     #[schema(pattern = "^((holds/)?hold_[0-9a-fA-F]{32})?$")]
     hold: String,
-    /// Who will pay.
+    /// The payer.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     debit_account: String,
-    /// Who will be paid.
+    /// The payee.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     credit_account: String,
-    /// How much at the most; both accounts must have the currency.
+    /// The amount to reserve. Both accounts must have this currency.
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
-    /// How long it lasts in log time: 1 ms to 400 days, in milliseconds.
+    /// The hold's lifetime in milliseconds of log time: 1 ms to 400 days.
     #[serde(default)]
     #[schema(
         required = true,
@@ -348,15 +352,15 @@ impl Wanted for PlaceHold {
     }
 }
 
-/// Moves held money. May be done several times while something is left.
+/// Posts (captures) held funds. A hold can be posted in several parts.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct PostHold {
-    /// How much, 1 to 10^15 whole minor units of the hold's currency; all that is left when absent.
+    /// The amount, 1 to 10^15 minor units of the hold's currency. Defaults to the remaining amount.
     #[serde(default, deserialize_with = "optional_minor")]
     #[schema(minimum = 1, maximum = 1_000_000_000_000_000_i64)]
     units_minor: Option<i64>,
-    /// Whether what is then left is released at once. Otherwise it stays held.
+    /// Release the remainder after posting. By default it stays held.
     #[serde(default)]
     release_rest: bool,
 }
@@ -370,7 +374,7 @@ impl Wanted for PostHold {
     }
 }
 
-/// Releases what is left of a hold. There is nothing to say.
+/// Releases the remaining amount of a hold. Has no fields.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct VoidHold {}
@@ -387,7 +391,7 @@ impl Wanted for VoidHold {
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct ClaimEnvelope {
-    /// Who gets the share.
+    /// The receiver.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     receiver_account: String,
@@ -402,11 +406,11 @@ impl Wanted for ClaimEnvelope {
     }
 }
 
-/// Takes an offer's money.
+/// Accepts an offer.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct AcceptOffer {
-    /// Who accepts it: whom the sender has named.
+    /// The accepting account. Must be the offer's receiver.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     receiver_account: String,
@@ -421,7 +425,7 @@ impl Wanted for AcceptOffer {
     }
 }
 
-/// Gives an offer's money back. There is nothing to say.
+/// Returns an offer to its sender. Has no fields.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct ReturnOffer {}

@@ -14,18 +14,18 @@ use super::views::{JournalKind, Statement};
 
 /// Read a statement
 ///
-/// Newest first. The next page has its address in the `Link` header, too.
+/// Lists an account's postings, newest first. The `Link` header also points to the next page.
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/postings", tag = "Accounts",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`"),
-        ("limit" = Option<i32>, Query, minimum = 0, description = "How many at the most: 1 to 1,000; 100 when absent or 0. More is read as 1,000"),
-        ("cursor" = Option<String>, Query, description = "The `next_cursor` of the page before; absent for the newest page"),
-        ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
-        ("since" = Option<String>, Query, format = DateTime, description = "Only postings from this log time on"),
+        ("limit" = Option<i32>, Query, minimum = 0, description = "Maximum number of results. 0 or absent means 100; values above 1,000 are treated as 1,000"),
+        ("cursor" = Option<String>, Query, description = "The previous page's `next_cursor`. Omit it for the newest page"),
+        ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),
+        ("since" = Option<String>, Query, format = DateTime, description = "Only postings at or after this log time"),
         ("until" = Option<String>, Query, format = DateTime, description = "Only postings before this log time"),
-        ("kind" = Option<JournalKind>, Query, description = "Only postings of this kind. A page may then have fewer than asked for, and yet not be the last"),
-        ("repayment_kind" = Option<RepaymentKind>, Query, description = "Only postings for repayments of this kind, and their refunds; in the same way"),
+        ("kind" = Option<JournalKind>, Query, description = "Only postings of this kind. A filtered page can be short even if more pages follow"),
+        ("repayment_kind" = Option<RepaymentKind>, Query, description = "Only postings of this kind of repayment, including their refunds. Pages can be short, as with `kind`"),
     ),
     responses((
         status = 200, description = "A page", body = Statement,
@@ -78,7 +78,7 @@ pub(super) async fn postings(call: Call, id: Id, request: HttpRequest) -> Answer
     Ok(response.json(page))
 }
 
-/// Whose statements are asked for.
+/// The accounts whose statements to read.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct BatchListPostings {
@@ -86,12 +86,12 @@ pub(super) struct BatchListPostings {
     #[serde(default)]
     #[schema(required = true, min_items = 1, max_items = 1000)]
     parents: Vec<String>,
-    /// How many postings of each at the most: 1 to 1,000; 100 when absent or 0. More than 1,000, or than 16,000 divided by
-    /// the number of accounts, is read as that.
+    /// Maximum number of postings per account. 0 or absent means 100. It is capped at 1,000, and at 16,000 divided by
+    /// the number of accounts.
     #[serde(default)]
     #[schema(minimum = 0)]
     limit: u32,
-    /// Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question.
+    /// Allow a stale read. By default the response reflects every write acknowledged before the request.
     #[serde(default)]
     stale_ok: bool,
 }
@@ -101,26 +101,28 @@ impl Document for BatchListPostings {
     const BYTES_MAX: usize = 128 << 10;
 }
 
-/// The newest page of many statements. Each is true by itself: together they may show one side of a transfer alone.
+/// The newest page of several statements. Each page is consistent, but together they may show only one side of a
+/// transfer.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Statements {
-    /// One for each account, in the order of `parents`. When the tenant's rate allows only the first ones, at least one, the
-    /// list ends after them: ask again for the others.
+    /// One entry per account, in the order of `parents`. If the tenant's rate limit is reached, the list is cut short,
+    /// to no fewer than one entry. Request the remaining accounts again.
     data: Vec<AccountPostings>,
 }
 
-/// The beginning of one account's statement.
+/// The newest page of one account's statement.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct AccountPostings {
-    /// Null when the tenant has no account of this id or name.
+    /// Null if the tenant has no account with this id or alias.
     #[schema(required = true)]
     page: Option<Statement>,
 }
 
-/// Read many statements
+/// Read several statements
 ///
-/// The newest page of each; `GET /v1/accounts/{id}/postings` goes on from its `next_cursor`. Each account counts as one
-/// request against the tenant's rate. It changes nothing, and needs no key.
+/// Returns the newest page for each account. For further pages, pass its `next_cursor` to
+/// `GET /v1/accounts/{id}/postings`. Each account counts as one request against the tenant's rate limit. The call is
+/// read-only and needs no idempotency key.
 #[utoipa::path(
     post, path = "/v1/postings:batch-list", tag = "Accounts", request_body = BatchListPostings,
     responses((status = 200, description = "A page for each account", body = Statements)),

@@ -10,48 +10,49 @@ use super::key::IdempotencyKey;
 use super::outcome::{Answer, done};
 use super::views::{Balance, Posted, time};
 
-/// What a bank says for certain about a payment.
+/// A bank's definite result for a payment.
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum BankVerdict {
-    /// It was made.
+    /// The bank made the payment.
     Paid,
-    /// It was not, and never will be. `BANK_MAY_STILL_PAY` while the payment is open and the bank's cut-off has not passed.
+    /// The bank did not and will not make the payment. Rejected with `BANK_MAY_STILL_PAY` while the payment is open and
+    /// the bank's cut-off has not passed.
     NotPaid,
 }
 
-/// Says what became of a repayment at its bank.
+/// Records the bank's result for a repayment.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct ResolveRepayment {
-    /// What the bank has said.
+    /// The bank's result.
     #[serde(default)]
     #[schema(required = true, nullable = false)]
     verdict: Option<BankVerdict>,
-    /// Whether it is the bank that was asked for the money, and not the one that was to be paid.
+    /// True for the funding card's bank, false for the receiving card's bank.
     #[serde(default)]
     is_funding: bool,
 }
 
 impl Document for ResolveRepayment {}
 
-/// Says whose a bank's payment in suspense is.
+/// Clears a suspense item against an account.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct ClearSuspense {
-    /// The bank, by its name in the cluster's configuration.
+    /// The bank's name in the cluster configuration.
     #[serde(default)]
     #[schema(required = true)]
     bank: String,
-    /// The payment, as it is listed.
+    /// The item's reference, from `GET /v1/suspense`.
     #[serde(default)]
     #[schema(required = true)]
     reference: String,
-    /// Who is paid, or pays.
+    /// The account to credit or debit.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     account: String,
-    /// Whether the bank has paid the money out, so that the account pays.
+    /// True to debit the account for a bank payout, false to credit it.
     #[serde(default)]
     is_collected: bool,
 }
@@ -61,19 +62,19 @@ impl Document for ClearSuspense {}
 /// A bank's payment in suspense.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct SuspenseCase {
-    /// What it is cleared by.
+    /// The reference to pass to `POST /v1/suspense:clear`.
     reference: String,
-    /// Its bank. Absent unless the payment is the operator's own, or the tenant's for whom he asks.
+    /// The bank. Absent unless the payment belongs to the operator, or to the tenant that the operator is acting for.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     bank: String,
-    /// Its card, `banks/BANK/cards/TOKEN`; absent likewise.
+    /// The card: `banks/BANK/cards/TOKEN`. Absent in the same cases as `bank`.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     card: String,
-    /// How much.
+    /// The amount.
     amount: Balance,
-    /// Whether somebody owes it; otherwise it is owed to somebody.
+    /// True for a receivable, false for a payable.
     is_collected: bool,
     /// When it was booked, in log time.
     #[schema(format = DateTime)]
@@ -93,27 +94,27 @@ impl From<v1::SuspenseCase> for SuspenseCase {
     }
 }
 
-/// A page of what waits in suspense.
+/// A page of suspense items.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct SuspenseList {
     /// The oldest first.
     data: Vec<SuspenseCase>,
-    /// Asks for the next page; null on the last one.
+    /// Pass this as `cursor` to get the next page. Null on the last page.
     #[schema(required = true)]
     next_cursor: Option<String>,
     /// Whether there is a next page.
     has_more: bool,
 }
 
-/// Say what a card's bank has told you
+/// Resolve a repayment
 ///
-/// What the bank has said for certain before stays so. But if it has paid although the payer had his money back, that goes to suspense, once.
-/// Operators only.
+/// Records the result that the bank gave to an operator. An earlier definite result is not overwritten. If the bank
+/// paid after the payer was refunded, the amount is booked to suspense, once. Operators only.
 #[utoipa::path(
     post, path = "/v1/repayments/{id}:resolve", tag = "Repayments",
     params(("id" = String, Path, pattern = "^rep_[0-9a-fA-F]{32}$", description = "The repayment, `rep_…`")),
     request_body = ResolveRepayment,
-    responses((status = 200, description = "Heard, final", body = Posted)),
+    responses((status = 200, description = "Recorded", body = Posted)),
 )]
 pub(super) async fn resolve_repayment(
     call: Call,
@@ -137,15 +138,15 @@ pub(super) async fn resolve_repayment(
     Ok(done(call.doors.resolve_repayment(&call.grant, &asked, call.caller()).await?))
 }
 
-/// List banks' payments that wait in suspense
+/// List suspense items
 ///
-/// Those of all tenants. Operators only.
+/// Lists the bank payments in suspense, for all tenants. Operators only.
 #[utoipa::path(
     get, path = "/v1/suspense", tag = "Repayments",
     params(
-        ("currency_code" = String, Query, pattern = "^[A-Z]{3}$", description = "Those in this currency, by ISO 4217"),
-        ("limit" = Option<i32>, Query, minimum = 0, description = "How many at the most: 1 to 1,000; 100 when absent or 0. More is read as 1,000"),
-        ("cursor" = Option<String>, Query, description = "The `next_cursor` of the page before; absent for the first page"),
+        ("currency_code" = String, Query, pattern = "^[A-Z]{3}$", description = "ISO 4217 currency code"),
+        ("limit" = Option<i32>, Query, minimum = 0, description = "Maximum number of results. 0 or absent means 100; values above 1,000 are treated as 1,000"),
+        ("cursor" = Option<String>, Query, description = "The previous page's `next_cursor`. Omit it for the first page"),
     ),
     responses((status = 200, description = "A page", body = SuspenseList)),
 )]
@@ -164,16 +165,17 @@ pub(super) async fn list_suspense(call: Call, request: HttpRequest) -> Answer {
     Ok(HttpResponse::Ok().json(SuspenseList { data, next_cursor, has_more }))
 }
 
-/// Say whose a bank's payment in suspense is
+/// Clear a suspense item
 ///
-/// It leaves suspense whole and once, within 399 days of its booking. `ORDER_NOT_FOUND` when no such payment was put there;
-/// `ORDER_NOT_PAYABLE`, or `RETURNED` from another shard, when it was cleared before. Operators only.
+/// Clears the item against an account, once and in full, within 399 days of its booking. Returns `ORDER_NOT_FOUND` if
+/// there is no such item. If it is already cleared, returns `ORDER_NOT_PAYABLE`, or `RETURNED` across shards. Operators
+/// only.
 #[utoipa::path(
     post, path = "/v1/suspense:clear", tag = "Repayments",
     request_body = ClearSuspense,
     responses((
-        status = 201, description = "Cleared, final", body = Posted,
-        headers(("Location" = String, description = "Where the clearing can be read")),
+        status = 201, description = "Cleared", body = Posted,
+        headers(("Location" = String, description = "The path of the new clearing")),
     )),
 )]
 pub(super) async fn clear_suspense(

@@ -9,24 +9,24 @@ use super::extract::{Call, Id, Parameters};
 use super::outcome::Answer;
 use super::views::time;
 
-/// A table.
+/// A versioned configuration table, such as fees or limits.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Table {
-    /// Its name.
+    /// The table name.
     name: String,
-    /// Whether no published table is in force, so that the content is what applies without one. Of `charges` that is what the gateway is
-    /// configured with now, whatever time is asked for.
+    /// True if no published table is in effect. `content` then holds the defaults. For `charges`, the defaults are the
+    /// gateway's current configuration, whatever time was requested.
     is_built_in: bool,
-    /// From when on it is in force; absent when it is built in.
+    /// When the table takes effect. Absent for a built-in table.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false, format = DateTime)]
     effective_time: String,
     /// The version of the change that published it; 0 when it is built in.
     version: u64,
-    /// What stands in it: a JSON document.
+    /// The table's content, as a JSON document.
     content: String,
-    /// Every value that applies at the time asked for, as a JSON document: the content, and the built-in values for what it does not name.
-    /// Absent of tables that paycore itself does not read.
+    /// The effective values at the requested time, as a JSON document: `content` merged over the built-in defaults.
+    /// Absent for tables that paycore itself does not use.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     applied_content: String,
@@ -47,13 +47,13 @@ impl From<v1::Table> for Table {
 
 /// Read a table
 ///
-/// The one that was, is or will be in force at a time, as far as is published. Of `cards`, `payments`, `bank_days` and `charges` there is
-/// always one: the built-in values, where none is published. Operators only.
+/// Returns the table in effect at a past, present or future time, given what has been published. `cards`, `payments`,
+/// `bank_days` and `charges` fall back to built-in values. Operators only.
 #[utoipa::path(
     get, path = "/v1/tables/{id}", tag = "Tables",
     params(
-        ("id" = String, Path, pattern = "^[0-9A-Za-z_.-]{1,64}$", description = "Its name"),
-        ("at" = Option<String>, Query, format = DateTime, description = "When, in whole milliseconds; now, if absent"),
+        ("id" = String, Path, pattern = "^[0-9A-Za-z_.-]{1,64}$", description = "The table name"),
+        ("at" = Option<String>, Query, format = DateTime, description = "The time, in whole milliseconds. Defaults to now"),
     ),
     responses((status = 200, description = "The table", body = Table)),
 )]

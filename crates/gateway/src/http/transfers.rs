@@ -6,25 +6,25 @@ use super::outcome::Answer;
 use super::requests::{MultiTransfer, ReverseTransfer, Transfer};
 use super::views::Posted;
 
-/// Move money
+/// Create a transfer
 ///
-/// From one account to another.
+/// Moves money from one account to another.
 #[utoipa::path(
     post, path = "/v1/transfers", tag = "Transfers",
     request_body = Transfer,
-    responses((status = 200, description = "Posted, final", body = Posted)),
+    responses((status = 200, description = "Posted", body = Posted)),
 )]
 pub(super) async fn transfer(call: Call, key: IdempotencyKey, body: Body<Transfer>) -> Answer {
     call.carry_out(key, String::new(), body.0).await
 }
 
-/// Move money by several legs
+/// Create a multi-leg transfer
 ///
-/// All or nothing.
+/// All legs are debited atomically. A leg that another shard cannot credit is refunded (`RETURNED`).
 #[utoipa::path(
     post, path = "/v1/multi-transfers", tag = "Transfers",
     request_body = MultiTransfer,
-    responses((status = 200, description = "Posted, final", body = Posted)),
+    responses((status = 200, description = "Posted", body = Posted)),
 )]
 pub(super) async fn multi_transfer(
     call: Call,
@@ -34,14 +34,14 @@ pub(super) async fn multi_transfer(
     call.carry_out(key, String::new(), body.0).await
 }
 
-/// Undo a transfer
+/// Reverse a transfer
 ///
-/// Whole, once, whatever the key.
+/// Reverses it in full. A transfer can be reversed only once, regardless of idempotency key.
 #[utoipa::path(
     post, path = "/v1/transfers/{id}:reverse", tag = "Transfers",
     params(("id" = String, Path, pattern = "^tr_[0-9]{1,5}-[0-9]{1,18}-[0-9]{1,5}$", description = "The transfer, `tr_…`", example = "tr_0-17-0")),
     request_body = ReverseTransfer,
-    responses((status = 200, description = "Posted, final", body = Posted)),
+    responses((status = 200, description = "Posted", body = Posted)),
 )]
 pub(super) async fn reverse(
     call: Call,

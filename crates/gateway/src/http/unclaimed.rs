@@ -11,11 +11,11 @@ use super::outcome::Answer;
 use super::requests::Wanted;
 use super::views::{Balance, Posted, time};
 
-/// Pays unclaimed money to another account.
+/// Pays unclaimed funds to a different account.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct ReleaseUnclaimed {
-    /// Who is paid.
+    /// The payee.
     #[serde(default)]
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     credit_account: String,
@@ -32,16 +32,17 @@ impl Wanted for ReleaseUnclaimed {
     }
 }
 
-/// Money that its receiver could not take.
+/// A payout that could not be credited to its receiver.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Unclaimed {
-    /// `unclaimed/ord_…`.
+    /// The unclaimed funds: `unclaimed/ord_…`.
     name: String,
-    /// Whom it was meant for.
+    /// The intended receiver.
     receiver_account: String,
-    /// How much.
+    /// The amount.
     amount: Balance,
-    /// When it is offered to its receiver again, in log time. Absent when he can never take it: only then can it be released.
+    /// When the credit is next retried, in log time. Absent if the receiver can never be credited; only then can the
+    /// funds be released.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false, format = DateTime)]
     retry_time: String,
@@ -58,26 +59,26 @@ impl From<v1::Unclaimed> for Unclaimed {
     }
 }
 
-/// A page of unclaimed money.
+/// A page of unclaimed funds.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct UnclaimedList {
-    /// What was found, shard by shard.
+    /// The results, ordered by shard.
     data: Vec<Unclaimed>,
-    /// Asks for the next page; null on the last one.
+    /// Pass this as `cursor` to get the next page. Null on the last page.
     #[schema(required = true)]
     next_cursor: Option<String>,
     /// Whether there is a next page, which may be empty.
     has_more: bool,
 }
 
-/// List unclaimed money
+/// List unclaimed funds
 ///
-/// What orders paid to accounts that could not take it, of all tenants. Operators only.
+/// Lists payouts that could not be credited to their receivers, for all tenants. Operators only.
 #[utoipa::path(
     get, path = "/v1/unclaimed", tag = "Unclaimed money",
     params(
-        ("limit" = Option<i32>, Query, minimum = 0, description = "How many at the most: 1 to 1,000; 100 when absent or 0. More is read as 1,000"),
-        ("cursor" = Option<String>, Query, description = "The `next_cursor` of the page before; absent for the first page"),
+        ("limit" = Option<i32>, Query, minimum = 0, description = "Maximum number of results. 0 or absent means 100; values above 1,000 are treated as 1,000"),
+        ("cursor" = Option<String>, Query, description = "The previous page's `next_cursor`. Omit it for the first page"),
     ),
     responses((status = 200, description = "A page", body = UnclaimedList)),
 )]
@@ -96,15 +97,16 @@ pub(super) async fn list_unclaimed(call: Call, request: HttpRequest) -> Answer {
     Ok(HttpResponse::Ok().json(UnclaimedList { data, next_cursor, has_more }))
 }
 
-/// Pay unclaimed money to another account
+/// Release unclaimed funds
 ///
-/// Once: afterwards it is `ORDER_NOT_FOUND`. `UNCLAIMED_STILL_OWED` while its receiver may still take it. If the account is on another shard
-/// and cannot take it either, the money is listed again, under a new name. Operators only.
+/// Pays the funds to a different account. A second release gets `ORDER_NOT_FOUND`. Rejected with `UNCLAIMED_STILL_OWED`
+/// while the original receiver may still be credited. If the new account is on another shard and cannot be credited
+/// either, the funds are listed again under a new name. Operators only.
 #[utoipa::path(
     post, path = "/v1/unclaimed/{id}:release", tag = "Unclaimed money",
-    params(("id" = String, Path, pattern = "^ord_[0-9a-fA-F]{32}$", description = "The money, `ord_…`")),
+    params(("id" = String, Path, pattern = "^ord_[0-9a-fA-F]{32}$", description = "The unclaimed funds, `ord_…`")),
     request_body = ReleaseUnclaimed,
-    responses((status = 200, description = "Released, final", body = Posted)),
+    responses((status = 200, description = "Released", body = Posted)),
 )]
 pub(super) async fn release_unclaimed(
     call: Call,

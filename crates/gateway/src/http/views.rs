@@ -6,12 +6,12 @@ use wire::proto::v1;
 
 use super::repayments::RepaymentKind;
 
-/// An amount or a balance. A balance may be 0 and, of the bank's own accounts, negative.
+/// An amount or a balance. Balances can be 0, and those of system accounts can be negative.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Balance {
-    /// Minor units of the currency: fen, cents, yen.
+    /// The amount in minor units, such as fen, cents or yen.
     amount: i64,
-    /// ISO 4217.
+    /// ISO 4217 currency code.
     currency: String,
 }
 
@@ -22,22 +22,22 @@ impl From<Option<v1::Money>> for Balance {
     }
 }
 
-/// The ledger did it.
+/// The outcome of a request that the ledger applied.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Posted {
-    /// Where it stands in the log, and the transfer's name if it moved money: `transfers/tr_…`.
+    /// The request's position in the log, which is also the transfer's name if it moved money: `transfers/tr_…`.
     transfer: String,
-    /// When, in log time.
+    /// When it was posted, in log time.
     #[schema(format = DateTime)]
     post_time: String,
-    /// Whether this repeats an earlier answer: the ledger changed nothing now.
+    /// Whether this is the stored outcome of an earlier request with the same key. If so, this attempt changed nothing.
     pub(super) replayed: bool,
-    /// What the request made: `accounts/acc_…`, `holds/hold_…`, `envelopes/env_…`, `offers/off_…`, `repayments/rep_…`,
-    /// `charges/chg_…` or `accounts/acc_…/cards/card_…`; else absent.
+    /// The created resource, if any: `accounts/acc_…`, `holds/hold_…`, `envelopes/env_…`, `offers/off_…`,
+    /// `repayments/rep_…`, `charges/chg_…` or `accounts/acc_…/cards/card_…`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub(super) resource: Option<String>,
-    /// What an envelope gave, in minor units of its currency; else absent.
+    /// The claimed envelope share, in minor units of the envelope's currency. Absent for other operations.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, minimum = 1)]
     share_minor: Option<i64>,
@@ -57,7 +57,7 @@ pub(super) fn time(time: Option<impl ToString>) -> String {
     time.map(|time| time.to_string()).unwrap_or_default()
 }
 
-/// Up to which point of the log an answer is true.
+/// The point in a shard's log that a response reflects.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Position {
     /// The log index of the shard that answered.
@@ -81,7 +81,7 @@ macro_rules! shown {
         #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
         #[serde(rename_all = "snake_case")]
         pub(super) enum $name {
-            /// Never sent.
+            /// Not set.
             Unspecified,
             $($(#[$what])* $variant,)*
         }
@@ -98,107 +98,108 @@ macro_rules! shown {
 }
 
 shown! {
-    /// What kind of account.
+    /// The kind of account. Callers can open only wallets; all other kinds are system accounts.
     AccountKind {
-        /// A customer's money.
+        /// Customer funds.
         Wallet,
-        /// The other side of opening balances.
+        /// The contra account for opening balances.
         Opening,
         /// What the shard owes another shard.
         DueTo,
         /// What another shard owes the shard.
         DueFrom,
-        /// Money that came back to a payer who is gone.
+        /// Funds without an owner to credit, such as money returned to a closed account.
         Suspense,
-        /// What is in envelopes.
+        /// Funds in red envelopes.
         Envelope,
-        /// What receivers could not take; they are offered it again each day.
+        /// Payouts that could not be credited to their receivers. The credit is retried daily.
         Unclaimed,
-        /// What waits for its receivers to accept it.
+        /// Funds in offers awaiting acceptance.
         Offer,
-        /// What is on its way to the banks whose cards are repaid.
+        /// Card repayments in transit to banks.
         Repayment,
-        /// What a bank is owed for what it has paid out.
+        /// Payable to a bank for its payouts.
         BankOut,
-        /// What banks have paid although the payer had his money back.
+        /// Receivable for bank payouts made after the payer was refunded.
         Late,
-        /// What merchants were paid and have not been settled with.
+        /// Paid charges not yet settled to merchants.
         Charge,
-        /// What was earned by fees.
+        /// Fee income.
         Fees,
-        /// Nothing: what is known of customers has no money.
+        /// The control account for customer profiles. Always zero.
         Customer,
-        /// What a bank owes for what it has taken in.
+        /// Receivable from a bank for its collections.
         BankIn,
-        /// Nothing: where events are sent has no money.
+        /// The control account for webhook endpoints. Always zero.
         Endpoint,
-        /// What a bank has settled, inwards less outwards.
+        /// A bank's net settlements: inflows less outflows.
         Reserve,
     }
-    /// Where an account is in its life.
+    /// The state of an account.
     AccountState {
-        /// In use, frozen or not.
+        /// Open, and possibly frozen.
         Open,
-        /// Closed, for ever.
+        /// Permanently closed.
         Closed,
     }
-    /// What a frozen account may no longer do.
+    /// What a freeze blocks.
     FreezeScope {
-        /// Pay.
+        /// Debits.
         Debit,
-        /// Pay and be paid.
+        /// Debits and credits.
         All,
     }
-    /// On whose authority an account is frozen.
+    /// The authority behind a freeze.
     Authority {
-        /// The owner.
+        /// The account holder.
         User,
         /// The risk department.
         Risk,
         /// A court.
         Judicial,
     }
-    /// Where a hold is in its life.
+    /// The state of a hold.
     HoldState {
-        /// Something is held.
+        /// Funds are reserved.
         Active,
-        /// Posted to the end.
+        /// Posted, with nothing left reserved.
         Posted,
         /// Released by request.
         Voided,
-        /// Released by time.
+        /// Released on expiry.
         Expired,
     }
-    /// Which side of an account a posting stands on.
+    /// Whether a posting is a debit or a credit.
     Side {
-        /// The account paid.
+        /// The account was debited.
         Debit,
-        /// The account was paid.
+        /// The account was credited.
         Credit,
     }
-    /// Why money moved.
+    /// The kind of posting.
     JournalKind {
         /// An opening balance.
         Opening,
-        /// A transfer, of one leg or many.
+        /// A single-leg or multi-leg transfer.
         Transfer,
-        /// Held money that was posted.
+        /// A posted (captured) hold.
         Post,
-        /// The undoing of a transfer.
+        /// A reversal of a transfer.
         Reversal,
-        /// Money that the payee's shard refused, back with its payer.
+        /// A transfer returned to the payer because the payee's shard rejected it.
         Return,
-        /// Money for a red envelope, or from one.
+        /// A payment into or out of a red envelope.
         Envelope,
-        /// Money that was offered, or accepted.
+        /// An offer that was sent or accepted.
         Offer,
-        /// Money for a card, or from one.
+        /// A payment to or from a card.
         Repayment,
-        /// Money for a charge, or from one.
+        /// A payment into or out of a charge.
         Charge,
-        /// Money from any of these, back with whoever had paid it: refunded, expired, returned or not paid out.
+        /// Money back to the payer of an envelope, offer, repayment or charge, after a refund, expiry, return or failed
+        /// payout.
         Refund,
-        /// Money that an account could not take before.
+        /// Unclaimed funds that could not be credited earlier.
         Unclaimed,
     }
 }
@@ -208,37 +209,37 @@ pub(super) use shown;
 /// One freeze of an account.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Freeze {
-    /// On whose authority.
+    /// The authority that ordered the freeze.
     authority: Authority,
-    /// What the account may no longer do.
+    /// What a freeze blocks.
     scope: FreezeScope,
 }
 
 /// An account.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Account {
-    /// `accounts/acc_…`.
+    /// The account: `accounts/acc_…`.
     name: String,
-    /// What kind.
+    /// The kind of account.
     kind: AccountKind,
-    /// Where it is in its life.
+    /// The current state.
     state: AccountState,
-    /// What its journals add up to, on its normal side.
+    /// The posted balance, on the account's normal side.
     posted: Balance,
-    /// What its active holds set aside.
+    /// The amount reserved by active holds.
     held: Balance,
-    /// What it can pay now: posted less held.
+    /// The available balance: posted less held.
     available: Balance,
-    /// How often it has changed, from 1 on.
+    /// Starts at 1 and increases with each change.
     version: u64,
     /// When it was opened, in log time.
     #[schema(format = DateTime)]
     create_time: String,
-    /// Who has frozen it.
+    /// The active freezes.
     freezes: Vec<Freeze>,
-    /// How many active holds it has.
+    /// The number of active holds.
     active_holds: u32,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     position: Position,
 }
 
@@ -264,27 +265,27 @@ impl From<v1::Account> for Account {
     }
 }
 
-/// Money set aside.
+/// A reservation of funds.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Hold {
-    /// `holds/hold_…`.
+    /// The hold: `holds/hold_…`.
     name: String,
-    /// Who pays.
+    /// The payer.
     debit_account: String,
-    /// Who is paid.
+    /// The payee.
     credit_account: String,
-    /// What it began with.
+    /// The amount originally reserved.
     amount: Balance,
-    /// What was moved to the credit account.
+    /// The amount posted to the credit account.
     posted: Balance,
-    /// What is still held.
+    /// The amount still reserved.
     remaining: Balance,
-    /// Where it is in its life.
+    /// The current state.
     state: HoldState,
-    /// When it expires, in log time: at this very millisecond it has.
+    /// The first instant at which it is expired, in log time.
     #[schema(format = DateTime)]
     expire_time: String,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     position: Position,
 }
 
@@ -307,34 +308,33 @@ impl From<v1::Hold> for Hold {
 /// One line of a statement.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Posting {
-    /// The transfer that wrote it: `transfers/tr_…`.
+    /// The transfer that it belongs to: `transfers/tr_…`.
     transfer: String,
-    /// Its leg of the transfer, from 0 on.
+    /// The zero-based index of the leg within the transfer.
     leg: u32,
-    /// Which side of the account it stands on.
+    /// Whether a posting is a debit or a credit.
     side: Side,
-    /// How much.
+    /// The amount.
     amount: Balance,
-    /// The account's balance after it.
+    /// The account's balance after this posting.
     balance: Balance,
-    /// What is on the other side: `accounts/acc_…`, `envelopes/env_…`, `offers/off_…`, `repayments/rep_…` or
-    /// `charges/chg_…`.
+    /// The counterparty: `accounts/acc_…`, `envelopes/env_…`, `offers/off_…`, `repayments/rep_…` or `charges/chg_…`.
     counter_account: String,
-    /// When, in log time.
+    /// When it was posted, in log time.
     #[schema(format = DateTime)]
     post_time: String,
-    /// Why money moved.
+    /// The kind of posting.
     kind: JournalKind,
-    /// The name of a kind of posting that `kind` has no value for; `kind` is then the nearest one. Else absent.
+    /// The kind's name if `kind` has no value for it, otherwise absent. `kind` is then the closest listed value.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     exact_kind: Option<String>,
-    /// What the repayment on the other side is, if one is there. It is read from the repayment, so it is absent of one that is forgotten or
-    /// another tenant's, of the shards' own accounts, and where many statements are read at once.
+    /// If the counterparty is a repayment, its kind. Absent if the repayment is no longer retained or belongs to
+    /// another tenant, for system accounts, and in `POST /v1/postings:batch-list`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     repayment_kind: Option<RepaymentKind>,
-    /// The transfer that it undoes, if it does: `transfers/tr_…`; else absent.
+    /// The transfer that this posting reverses, if any: `transfers/tr_…`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     reverses: Option<String>,
@@ -363,12 +363,12 @@ impl From<v1::Posting> for Posting {
 pub(super) struct Statement {
     /// Newest first.
     data: Vec<Posting>,
-    /// Asks for the next page; null on the last one.
+    /// Pass this as `cursor` to get the next page. Null on the last page.
     #[schema(required = true)]
     pub(super) next_cursor: Option<String>,
     /// Whether there is a next page.
     has_more: bool,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     position: Position,
 }
 
