@@ -1,7 +1,7 @@
 //! `paycore demo`: three real replicas and a gateway in one process, for looking.
 //!
 //! Each node has a thread, a port, a log and a data directory of its own, and syncs what it writes; only the process is
-//! shared. Two accounts are opened, a bank stands ready whose cards can be repaid, and the screen shows what to type next.
+//! shared. Three accounts are opened, a bank stands ready whose cards can be repaid, and the screen shows what to type next.
 
 mod bench;
 
@@ -21,6 +21,7 @@ use wire::proto::cluster::{ReadRequest, ReplicaStatus, StatusQuestion};
 use wire::proto::v1::directory_client::DirectoryClient;
 use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::{Alias, Money, OpenAccountRequest, PutAliasRequest};
+use wire::status::Said;
 
 use app::Invocation;
 use app::config::{Topology, Trace};
@@ -46,7 +47,11 @@ const READY_MAX: Duration = Duration::from_secs(30);
 const ASK_EVERY: Duration = Duration::from_millis(20);
 
 /// The accounts of the demo: alias, and opening balance in fen.
-const ACCOUNTS: [(&str, i64); 2] = [("acc_lin", 100_000), ("acc_wang", 50_000)];
+const ACCOUNTS: [(&str, i64); 3] =
+    [("acc_lin", 10_000_000), ("acc_wang", 5_000_000), ("acc_shop", 10_000_000)];
+
+/// The accounts in data that release 0.1.0 kept. Their keys replay only with these balances.
+const RELEASED_ACCOUNTS: [(&str, i64); 2] = [("acc_lin", 100_000), ("acc_wang", 50_000)];
 
 /// How far above a process's door its admin port lies.
 const ADMIN_ABOVE: u16 = 300;
@@ -316,19 +321,29 @@ async fn open_accounts(topology: &Topology) -> Result<(), Failure> {
     let mut payments = PaymentsClient::new(channel.clone());
     let mut directory = DirectoryClient::new(channel);
     let mut aliases = Aliases::open(context::path()?)?;
-    for (alias, opening) in ACCOUNTS {
-        let request = OpenAccountRequest {
-            idempotency_key: format!("paycore demo: {alias}"),
-            currency_code: "CNY".to_owned(),
-            opening_balance: Some(Money { currency_code: "CNY".to_owned(), units_minor: opening }),
-            ..OpenAccountRequest::default()
-        };
+    let request = |(alias, opening): (&str, i64)| OpenAccountRequest {
+        idempotency_key: format!("paycore demo: {alias}"),
+        currency_code: "CNY".to_owned(),
+        opening_balance: Some(Money { currency_code: "CNY".to_owned(), units_minor: opening }),
+        ..OpenAccountRequest::default()
+    };
+    let [first, ..] = ACCOUNTS;
+    let is_released = payments.open_account(request(first)).await.is_err_and(|status| {
+        matches!(Said::read(&status), Said::Coded { entry, .. } if entry.code == "KEY_REUSED")
+    });
+    let accounts = if is_released { RELEASED_ACCOUNTS.as_slice() } else { ACCOUNTS.as_slice() };
+    for &(alias, opening) in accounts {
+        let request = request((alias, opening));
         let posted = payments.open_account(request).await.map_err(|status| {
             Failure::internal(format!("{alias} could not be opened: {status}"))
         })?;
         let name = posted.into_inner().resource;
         let id = name.trim_start_matches("accounts/").parse::<AccountId>();
-        aliases.set(alias, id.map_err(|why| Failure::internal(format!("{name}: {why}")))?)?;
+        let id = id.map_err(|why| Failure::internal(format!("{name}: {why}")))?;
+        // The user may have an `acc_shop` in another cluster, and this file may be its only record.
+        if alias != "acc_shop" || aliases.resolve(alias).is_err() {
+            aliases.set(alias, id)?;
+        }
         let named = Alias { alias: alias.to_owned(), account: name };
         let request = PutAliasRequest {
             idempotency_key: format!("paycore demo: name {alias}"),
