@@ -18,6 +18,7 @@ mod disks;
 mod envelopes;
 mod failpoints;
 mod http;
+mod manual;
 mod operations;
 mod payments;
 mod processes;

@@ -1,0 +1,15 @@
+//! The manual, read at run time: its examples run, its links lead somewhere, and its words are the field's.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    clippy::arithmetic_side_effects,
+    reason = "a test that cannot go on has failed"
+)]
+
+mod demo;
+mod examples;
+mod links;
+mod page;
+mod sdk_example;
+mod wording;
