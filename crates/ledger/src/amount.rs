@@ -12,6 +12,7 @@ use bincode::error::{DecodeError, EncodeError};
 use rust_decimal::Decimal;
 use rust_decimal::prelude::ToPrimitive;
 
+use crate::currencies;
 use crate::rejection::Rejection;
 
 /// The largest amount a request may name, in minor units: ten trillion yuan. It leaves room for nine thousand of them
@@ -82,10 +83,7 @@ impl Currency {
     /// # Errors
     /// [`Rejection::UnknownCurrency`] when ISO 4217 has no such code, or it has no minor unit (gold, test codes).
     pub fn from_code(code: &str) -> Result<Self, Rejection> {
-        iso_currency::Currency::from_code(code)
-            .filter(|known| known.exponent().is_some())
-            .map(|known| Self(known.numeric()))
-            .ok_or(Rejection::UnknownCurrency)
+        currencies::number_of(code).map(Self).ok_or(Rejection::UnknownCurrency)
     }
 
     /// Reads the ISO 4217 number.
@@ -97,10 +95,7 @@ impl Currency {
         if number == Self::CNY.0 {
             return Ok(Self::CNY);
         }
-        iso_currency::Currency::from_numeric(number)
-            .filter(|known| known.exponent().is_some())
-            .map(|known| Self(known.numeric()))
-            .ok_or(Rejection::UnknownCurrency)
+        currencies::by_number(number).map(|_| Self(number)).ok_or(Rejection::UnknownCurrency)
     }
 
     /// The ISO 4217 number.
@@ -112,13 +107,13 @@ impl Currency {
     /// The three-letter code.
     #[must_use]
     pub fn code(self) -> &'static str {
-        self.known().code()
+        self.known().0
     }
 
     /// Digits after the decimal point: 2 for CNY, 0 for JPY, 3 for KWD.
     #[must_use]
     pub fn exponent(self) -> u32 {
-        self.known().exponent().map_or(0, u32::from)
+        self.known().1
     }
 
     /// Minor units in one major unit: 100 for CNY.
@@ -140,8 +135,8 @@ impl Currency {
         }
     }
 
-    fn known(self) -> iso_currency::Currency {
-        iso_currency::Currency::from_numeric(self.0).expect("checked when the currency was read")
+    fn known(self) -> (&'static str, u32) {
+        currencies::by_number(self.0).expect("checked when the currency was read")
     }
 }
 

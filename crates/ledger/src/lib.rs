@@ -38,6 +38,7 @@ mod channels;
 pub mod codec;
 mod cold;
 mod commands;
+mod currencies;
 mod cut_image;
 mod cuts;
 pub mod directory;

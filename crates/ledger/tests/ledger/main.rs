@@ -9,6 +9,7 @@
 
 mod bad_inputs;
 mod channels;
+mod currencies;
 mod denials;
 mod directory;
 mod encoding;
