@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use ledger::directory::LEVEL_2;
 use ledger::{Authority, Command, Directory, TenantId};
 use tokio::sync::watch;
 use tonic::metadata::MetadataMap;
@@ -174,7 +175,7 @@ impl Grant {
     }
 
     /// An opening balance comes from the bank's own books, which are the operator's; and courts speak to him alone.
-    fn allow(&self, intent: Intent) -> Result<Intent, Refusal> {
+    fn allow(&self, mut intent: Intent) -> Result<Intent, Refusal> {
         let command = &intent.request.command;
         let forbidden = if matches!(command, Command::Open { opening: Some(_), .. }) {
             Some(Forbidden::OpeningBalance)
@@ -187,8 +188,29 @@ impl Grant {
         };
         match forbidden.filter(|_| !self.scopes.allow(Scope::Admin)) {
             Some(forbidden) => Err(Refusal::PermissionDenied(forbidden)),
-            None => Ok(intent),
+            None => {
+                if let Some(marked) = self.operator_freeze(command) {
+                    intent.request.command = marked;
+                }
+                Ok(intent)
+            }
         }
+    }
+
+    /// The command that records a risk freeze or unfreeze as the operator's, if it is one.
+    fn operator_freeze(&self, command: &Command) -> Option<Command> {
+        let (account, scope) =
+            if let Command::Freeze { account, scope, authority: Authority::Risk } = *command {
+                (account, Some(scope))
+            } else if let Command::Unfreeze { account, authority: Authority::Risk } = *command {
+                (account, None)
+            } else {
+                return None;
+            };
+        // Until the directory has been read, a refusal is better than a freeze that a tenant can lift.
+        let is_level_1 = self.directory.version() > 0 && self.directory.level() < LEVEL_2;
+        (self.scopes.allow(Scope::Admin) && !is_level_1)
+            .then_some(Command::OperatorFreeze { account, scope })
     }
 }
 

@@ -224,6 +224,7 @@ fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
         | Command::Make { .. }
         | Command::Deny { .. }
         | Command::Allow(_)
+        | Command::OperatorFreeze { .. }
         | Command::Defer(_) => Vec::new(),
         #[cfg(next_level)]
         Command::Extend { .. } => Vec::new(),

@@ -9,6 +9,7 @@
 use bincode::{Decode, Encode};
 
 use crate::amount::{Amount, Currency};
+use crate::extended::extended;
 use crate::id::{AccountId, TenantId, Time};
 use crate::plant::Plant;
 use crate::rejection::Rejection;
@@ -241,12 +242,16 @@ pub enum Authority {
 }
 
 /// The freezes of an account, one place for each authority.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Freezes {
     user: Option<FreezeScope>,
     risk: Option<FreezeScope>,
     judicial: Option<FreezeScope>,
+    /// The risk freeze that the operator placed, which a tenant can neither lift nor narrow.
+    operator: Option<FreezeScope>,
 }
+
+extended!(Freezes { user, risk; judicial + operator });
 
 impl Freezes {
     /// The freeze of one authority.
@@ -254,7 +259,10 @@ impl Freezes {
     pub const fn of(&self, authority: Authority) -> Option<FreezeScope> {
         match authority {
             Authority::User => self.user,
-            Authority::Risk => self.risk,
+            Authority::Risk => match (self.risk, self.operator) {
+                (Some(FreezeScope::All), _) | (_, None) => self.risk,
+                (_, Some(_)) => self.operator,
+            },
             Authority::Judicial => self.judicial,
         }
     }
@@ -270,16 +278,34 @@ impl Freezes {
         self
     }
 
+    /// These freezes after the operator has replaced or lifted the risk freeze, whoever placed it.
+    pub(crate) const fn with_operator_risk(self, scope: Option<FreezeScope>) -> Self {
+        Self { risk: None, operator: scope, ..self }
+    }
+
+    pub(crate) const fn has_operator_risk(self) -> bool {
+        self.operator.is_some()
+    }
+
+    /// The widest scope among the freezes.
+    pub(crate) fn widest(self) -> Option<FreezeScope> {
+        let scope = if self.stops_credit() { FreezeScope::All } else { FreezeScope::Debit };
+        self.stops_debit().then_some(scope)
+    }
+
     /// Whether any freeze stops debits: every freeze does.
     #[must_use]
     pub const fn stops_debit(&self) -> bool {
-        self.user.is_some() || self.risk.is_some() || self.judicial.is_some()
+        self.user.is_some()
+            || self.risk.is_some()
+            || self.judicial.is_some()
+            || self.operator.is_some()
     }
 
     /// Whether any freeze stops credits.
     #[must_use]
     pub fn stops_credit(&self) -> bool {
-        [self.user, self.risk, self.judicial].contains(&Some(FreezeScope::All))
+        [self.user, self.risk, self.judicial, self.operator].contains(&Some(FreezeScope::All))
     }
 }
 
@@ -330,7 +356,7 @@ impl Account {
             holds: 0,
             currency,
             kind,
-            freezes: Freezes { user: None, risk: None, judicial: None },
+            freezes: Freezes { user: None, risk: None, judicial: None, operator: None },
             closed: false,
         }
     }
@@ -419,6 +445,11 @@ impl Account {
     #[must_use]
     pub fn after_freeze(&self, authority: Authority, scope: Option<FreezeScope>) -> Self {
         Self { freezes: self.freezes.with(authority, scope), ..self.changed() }
+    }
+
+    /// The account after the operator has set or lifted its risk freeze.
+    pub(crate) fn after_operator_freeze(&self, scope: Option<FreezeScope>) -> Self {
+        Self { freezes: self.freezes.with_operator_risk(scope), ..self.changed() }
     }
 
     /// The account, closed: whoever does that has seen that nothing keeps it open.

@@ -143,6 +143,7 @@ impl Ledger {
                 Command::Open { .. }
                 | Command::Freeze { .. }
                 | Command::Unfreeze { .. }
+                | Command::OperatorFreeze { .. }
                 | Command::Close { .. }
                 | Command::Transfer { .. }
                 | Command::MultiTransfer { .. }
@@ -231,6 +232,11 @@ impl Ledger {
                 let executed = self.execute(position, request, fetched);
                 if request.command.is_reported() && executed.is_ok() {
                     self.report_done(position, request);
+                    if scoped.operation.changes_freeze()
+                        && self.await_buckets(position, (scoped, fingerprint))
+                    {
+                        return Said::Later { replayed: false };
+                    }
                 }
                 let outcome = match executed {
                     Ok(Some(dispatch)) => {
@@ -275,10 +281,13 @@ impl Ledger {
             Command::Unfreeze { account, authority } => {
                 self.unfreeze_account(*tenant, *account, *authority)?;
             }
+            Command::OperatorFreeze { account, scope } => {
+                self.operator_freeze(*tenant, *account, *scope)?;
+            }
             Command::Close { account } => self.close(*tenant, *account)?,
             Command::Transfer { debit, credit, amount, currency } => {
                 let leg = crate::batch::Leg { debit: *debit, credit: *credit, amount: *amount };
-                return self.transfer(position, *tenant, *currency, leg);
+                return self.transfer(position, (*tenant, None), *currency, leg);
             }
             Command::MultiTransfer { initiator, currency, legs } => {
                 return self.multi_transfer(position, *tenant, (*initiator, *currency), legs);

@@ -25,7 +25,7 @@ use crate::channels::Message;
 use crate::codec;
 #[cfg(next_level)]
 use crate::commands::LEVEL_EXTEND;
-use crate::directory::{LEVEL_FIRST, Name, Record};
+use crate::directory::{LEVEL_2, LEVEL_FIRST, Name, Record};
 use crate::hash;
 use crate::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::key::{Key, Operation, ScopedKey};
@@ -241,6 +241,13 @@ pub enum Command {
     Allow(Box<Allowed>),
     /// Reports to a payer that the risk department lets his payment wait. Moves nothing.
     Defer(Box<Deferred>),
+    /// Sets or lifts a risk freeze as the operator. A tenant cannot lift it. Needs feature level 2.
+    OperatorFreeze {
+        /// The account.
+        account: AccountId,
+        /// What it may no longer do; `None` lifts the freeze.
+        scope: Option<FreezeScope>,
+    },
     /// Gives an active hold another deadline, counted from now. Known from feature level [`LEVEL_EXTEND`] on.
     #[cfg(next_level)]
     Extend {
@@ -258,13 +265,25 @@ impl Command {
         if let Self::Allow(allowed) = self { &allowed.command } else { self }
     }
 
+    /// The plain freeze or unfreeze with which an [`Self::OperatorFreeze`] shares its fingerprint
+    /// and its event. A retry is therefore recognised after the feature level was raised.
+    #[must_use]
+    pub const fn plain_freeze(&self) -> Option<Self> {
+        let Self::OperatorFreeze { account, scope } = *self else { return None };
+        let authority = Authority::Risk;
+        Some(match scope {
+            Some(scope) => Self::Freeze { account, scope, authority },
+            None => Self::Unfreeze { account, authority },
+        })
+    }
+
     /// What it does, as far as keys are concerned.
     #[must_use]
     pub const fn operation(&self) -> Operation {
         match self {
             Self::Open { .. } => Operation::Open,
-            Self::Freeze { .. } => Operation::Freeze,
-            Self::Unfreeze { .. } => Operation::Unfreeze,
+            Self::Freeze { .. } | Self::OperatorFreeze { scope: Some(_), .. } => Operation::Freeze,
+            Self::Unfreeze { .. } | Self::OperatorFreeze { scope: None, .. } => Operation::Unfreeze,
             Self::Close { .. } => Operation::Close,
             Self::Transfer { .. } | Self::MultiTransfer { .. } => Operation::Transfer,
             Self::Hold { .. } => Operation::Hold,
@@ -308,7 +327,8 @@ impl Command {
             | Self::Make { .. }
             | Self::Act { .. }
             | Self::Allow(_)
-            | Self::Defer(_) => false,
+            | Self::Defer(_)
+            | Self::OperatorFreeze { .. } => false,
             // Nobody is asked about anything else.
             Self::Deny { operation, .. } => {
                 !matches!(operation, Operation::Transfer | Operation::Hold | Operation::Act)
@@ -325,6 +345,9 @@ impl Command {
             Self::Make { order, terms, .. } => products.terms_level(*order, terms),
             Self::Act { order, action } => products.action_level(*order, action),
             Self::Allow(allowed) => allowed.command.level(products),
+            Self::OperatorFreeze { .. }
+            | Self::Direct { name: Name::AllTenants | Name::TenantPair(..), .. }
+            | Self::Direct { record: Record::Allowed | Record::AllowedUntil(_), .. } => LEVEL_2,
             Self::Open { .. }
             | Self::Freeze { .. }
             | Self::Unfreeze { .. }
@@ -377,7 +400,8 @@ impl Command {
             | Self::WholeCut { .. }
             | Self::StateCut { .. }
             | Self::Deny { .. }
-            | Self::Defer(_) => false,
+            | Self::Defer(_)
+            | Self::OperatorFreeze { .. } => false,
             Self::Allow(allowed) => allowed.command.asks_tables(),
             Self::Make { order, .. } | Self::Act { order, .. } => {
                 let kinds = [AccountKind::Charge, AccountKind::Customer, AccountKind::Repayment];
@@ -395,6 +419,7 @@ impl Command {
             Self::Open { account, .. }
             | Self::Freeze { account, .. }
             | Self::Unfreeze { account, .. }
+            | Self::OperatorFreeze { account, .. }
             | Self::Close { account } => account.to_u128(),
             Self::Transfer { debit, .. } | Self::Hold { debit, .. } => debit.to_u128(),
             Self::MultiTransfer { initiator, .. } => initiator.to_u128(),
@@ -670,6 +695,11 @@ fn fingerprint(request: &Request, record: &[u8]) -> u128 {
     }
     if let Command::Allow(_) = request.command {
         return hash::fingerprint(record.get(NAME_BYTES + allowed::HEAD_BYTES..).unwrap_or(&[]));
+    }
+    if let Some(plain) = request.command.plain_freeze() {
+        let mut bytes = Vec::new();
+        codec::put_hot(&plain, &mut bytes);
+        return hash::fingerprint(&bytes);
     }
     let drawn = if matches!(request.command, Command::Make { .. }) { CHANCE_BYTES } else { 0 };
     let end = record.len().saturating_sub(drawn);

@@ -24,10 +24,13 @@ use hashbrown::hash_map::Entry;
 
 use crate::amount::{Amount, Currency};
 use crate::batch::LEGS_MAX;
+use crate::bucket_freezes::BucketFreeze;
 use crate::directory::{Name, Record};
 use crate::event::Notice;
+use crate::extended::extended;
 use crate::hash::{self, Fixed};
 use crate::id::{AccountId, OrderId, Time, TransferId};
+use crate::isolation::Origin;
 use crate::journal::JournalKind;
 use crate::key::ScopedKey;
 #[cfg(feature = "planted")]
@@ -111,7 +114,7 @@ impl Refusal {
 }
 
 /// Money for an account of the peer's.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Payment {
     /// The transfer it belongs to, by its name at home.
     pub transfer: TransferId,
@@ -131,7 +134,11 @@ pub struct Payment {
     pub is_whole: bool,
     /// The transfer that it undoes, if it does, by its name on the payee's shard.
     pub reverses: Option<TransferId>,
+    /// The paying side, if the payee's shard must check tenant isolation. Never set at level 1.
+    pub origin: Option<Origin>,
 }
+
+extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_whole; reverses + origin });
 
 impl Payment {
     /// Whether an order has paid it: then no key waits for what becomes of it.
@@ -186,6 +193,17 @@ pub enum Message {
     },
     /// An order has something to say to an account of the receiver's. It is settled like a payment, so that nothing of it is kept for long.
     Notice(Notice),
+    /// A merchant with a bucket on the receiving shard was frozen or unfrozen.
+    Freeze(BucketFreeze),
+    /// The sender has applied the [`Self::Freeze`] of this request.
+    FreezeConfirmed(TransferId),
+}
+
+impl Message {
+    /// Whether it carries no money but counts towards [`UNSETTLED_MAX`].
+    const fn is_notice(&self) -> bool {
+        matches!(self, Self::Notice(_) | Self::Freeze(_))
+    }
 }
 
 /// A message on its way: its number in the channel, from 1 on.
@@ -261,11 +279,12 @@ impl Channel {
             | Message::Told(_)
             | Message::Heard { .. }
             | Message::WholeMarker(_)
+            | Message::Freeze(_)
+            | Message::FreezeConfirmed(_)
             | Message::Notice(_) => None,
         });
         let markers = markers.collect();
-        let notices =
-            len(sent.iter().filter(|message| matches!(message, Message::Notice(_))).count());
+        let notices = len(sent.iter().filter(|message| message.is_notice()).count());
         Self {
             cursors,
             sent,
@@ -288,7 +307,7 @@ impl Channel {
 
     /// Sends a message.
     pub(crate) fn send(&mut self, message: Message) {
-        if matches!(message, Message::Notice(_)) {
+        if message.is_notice() {
             self.notices = self.notices.saturating_add(1);
         }
         if matches!(message, Message::Pay(_)) {
@@ -403,6 +422,8 @@ impl Channel {
                 | Message::Heard { .. }
                 | Message::WholeMarker(_)
                 | Message::StateMarker { .. }
+                | Message::Freeze(_)
+                | Message::FreezeConfirmed(_)
                 | Message::Notice(_) => None,
             },
         )
@@ -421,12 +442,14 @@ impl Channel {
                 | Message::Heard { .. }
                 | Message::WholeMarker(_)
                 | Message::StateMarker { .. }
+                | Message::Freeze(_)
+                | Message::FreezeConfirmed(_)
                 | Message::Notice(_) => true,
             };
             if number > self.cursors.acked || !is_settled {
                 return;
             }
-            if matches!(self.sent.pop_front(), Some(Message::Notice(_))) {
+            if self.sent.pop_front().is_some_and(|message| message.is_notice()) {
                 self.notices = self.notices.saturating_sub(1);
             }
             self.cursors.dropped = number;
@@ -451,7 +474,7 @@ pub(crate) struct Pending {
     pub(crate) scoped: ScopedKey,
     /// What its business fields hashed to.
     pub(crate) fingerprint: u128,
-    /// The legs that are not settled, a bit for each.
+    /// The legs that are not settled, a bit for each. For a freeze, the shards that have not confirmed it.
     pub(crate) open: u64,
     /// The legs that came back, a bit for each.
     pub(crate) returned: u64,
@@ -461,6 +484,12 @@ pub(crate) struct Pending {
     pub(crate) reverses: Option<TransferId>,
     /// The order that has made the payment, if one has, and what it is then reminded of.
     pub(crate) spent_by: Option<Box<SpentBy>>,
+}
+
+impl Pending {
+    const fn is_freeze(&self) -> bool {
+        self.scoped.operation.changes_freeze()
+    }
 }
 
 /// An order that has made a payment, and what it wants to be reminded of when that is settled.
@@ -595,6 +624,13 @@ impl Channels {
         Some(pending)
     }
 
+    /// A peer has confirmed a freeze. Returns the request if that was the last confirmation.
+    pub(crate) fn freeze_confirmed(&mut self, request: &TransferId, peer: u16) -> Option<Pending> {
+        let pending = self.pending.get_mut(request).filter(|pending| pending.is_freeze())?;
+        pending.open &= !1_u64.checked_shl(peer.into()).unwrap_or(0);
+        if pending.open == 0 { self.pending.remove(request) } else { None }
+    }
+
     /// Whether cursors, payments and the requests that wait for them agree.
     pub(crate) fn are_sound(&self) -> bool {
         let mut open: HashMap<TransferId, u64, Fixed> = HashMap::default();
@@ -621,11 +657,12 @@ impl Channels {
             }
         }
         let waits = |(transfer, pending): (&TransferId, &Pending)| {
-            open.get(transfer) == Some(&pending.open)
+            (pending.is_freeze() || open.get(transfer) == Some(&pending.open))
                 && self.by_key(&pending.scoped).is_some_and(|(found, _)| found == *transfer)
         };
+        let freezes = self.pending.iter().filter(|(_, pending)| pending.is_freeze()).count();
         payers == self.by_payer
-            && self.pending.len() == open.len()
+            && self.pending.len() == open.len().saturating_add(freezes)
             && self.pending.iter().all(waits)
             && self.pending.iter().filter(|(_, pending)| pending.reverses.is_some()).count()
                 == self.undoing.len()

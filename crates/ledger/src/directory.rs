@@ -3,7 +3,7 @@
 //! It is kept by the *meta group*, one more ledger beside those of the shards, with channels to all of them and no
 //! accounts: nodes and who keeps what, as these report it; tenants, their API keys' hashes and their aliases; tables
 //! that take effect at a time of their own; and the feature level. Gateways follow the whole of it. What decides inside a
-//! shard's ledger (tables and the level) goes to every shard over its channel, so that each shard's log says itself what
+//! shard's ledger (tables, the level, tenant isolation) goes to every shard over its channel, so that each shard's log says itself what
 //! was in force at each of its entries; and so does who the nodes are and who keeps
 //! what, so that each can tell whoever asks the wrong one.
 //!
@@ -86,6 +86,8 @@ pub struct Directory {
     aliases: BTreeMap<TenantId, usize>,
     /// The parts of the records in the digest: derived.
     digest: u128,
+    /// Derived, because every payment asks.
+    isolates_tenants: bool,
 }
 
 /// What stands in front of the records.
@@ -168,6 +170,18 @@ impl Directory {
         }
     }
 
+    /// Whether tenants need the operator's permission to pay each other.
+    #[must_use]
+    pub const fn isolates_tenants(&self) -> bool {
+        self.isolates_tenants
+    }
+
+    /// The version of a record's last change; 0 if it was never written.
+    #[must_use]
+    pub fn version_of(&self, name: &Name) -> u64 {
+        self.records.get(name).map_or(0, |(version, _)| *version)
+    }
+
     /// The nodes, as they reported themselves, those included that were retired.
     pub fn nodes(&self) -> impl Iterator<Item = (u64, &NodeRecord)> {
         let nodes = self.records.range(Name::Node(0)..=Name::Node(u64::MAX));
@@ -231,6 +245,11 @@ impl Directory {
         }
         self.by_version.insert(version, name.clone());
         self.records.insert(name, (version, record));
+        self.isolates_tenants = match self.get(&Name::AllTenants) {
+            Some(record) => *record != Record::Allowed,
+            // A shard of a new cluster is isolated before it first hears from the meta group.
+            None => self.level() >= LEVEL_2 && self.version_of(&Name::Level) == 0,
+        };
     }
 
     /// The meta group has told the time.

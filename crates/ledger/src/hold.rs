@@ -8,6 +8,7 @@
 use bincode::{Decode, Encode};
 
 use crate::amount::{Amount, Currency};
+use crate::extended::extended;
 use crate::id::{AccountId, HoldId, TenantId, Time};
 
 /// Active holds of one account at the most: bringing an account up to log time is then a bounded piece of work.
@@ -42,7 +43,7 @@ pub enum HoldChange {
 }
 
 /// A hold.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Hold {
     /// Its id.
     pub id: HoldId,
@@ -66,7 +67,11 @@ pub struct Hold {
     pub state: HoldState,
     /// When it was put down as ended, in log time. For one that expired untouched, this is later than the deadline.
     pub ended_at: Option<Time>,
+    /// When it was placed, if the payee is on another shard, which has yet to check tenant isolation.
+    pub agreed_at: Option<Time>,
 }
+
+extended!(Hold { id, debit, credit, amount, posted, remaining, expires_at, tenant, currency, state; ended_at + agreed_at });
 
 impl Hold {
     /// The hold, ended: nothing remains.

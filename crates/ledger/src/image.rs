@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bincode::{Decode, Encode};
 
-use crate::account::AccountKind;
+use crate::account::{AccountKind, FreezeScope};
 use crate::amount::Currency;
 use crate::channels::{Channel, Cursors, Message, Pending};
 use crate::codec;
@@ -19,7 +19,7 @@ use crate::directory::{Directory, Head, Row};
 use crate::hash;
 use crate::history::History;
 use crate::hold::Hold;
-use crate::id::{Time, TransferId};
+use crate::id::{AccountId, TenantId, Time, TransferId};
 use crate::journal::LinePlace;
 use crate::ledger::{Books, Ledger, Stored};
 use crate::order::Order;
@@ -72,6 +72,7 @@ pub struct Image {
     holds: Vec<Arc<Page<Hold>>>,
     orders: Vec<Arc<Page<Kept>>>,
     sent: Vec<Arc<Page<Gift>>>,
+    bucket_freezes: Arc<BTreeMap<(AccountId, TenantId), FreezeScope>>,
     channels: Vec<(u16, Channel)>,
     pending: Vec<(TransferId, Pending)>,
     cuts: Cuts,
@@ -105,6 +106,7 @@ impl Ledger {
             holds: self.holds.image(),
             orders: self.orders.image(),
             sent: self.sent.image(),
+            bucket_freezes: Arc::clone(&self.bucket_freezes),
             channels: self
                 .channels
                 .peers()
@@ -201,9 +203,18 @@ impl Image {
             .chain(facts)
             .chain(holds)
             .chain(cuts)
+            .chain(self.freeze_pages())
             .chain(self.order_pages())
             .chain(self.sent_pages())
             .chain(waiting)
+    }
+
+    fn freeze_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let mut freezes = self.bucket_freezes.iter();
+        (0_u32..).map_while(move |number| {
+            let page: Vec<_> = freezes.by_ref().take(PAGE_MESSAGES).collect();
+            (!page.is_empty()).then(|| (page_name(b'm', number), page_bytes(&page)))
+        })
     }
 
     /// Their bodies may be long: fewer of them make a page.
@@ -403,6 +414,10 @@ impl Restore {
                 for gift in read_page::<Vec<Gift>>(value)? {
                     self.ledger.sent.put(gift);
                 }
+            }
+            Some(b'm') => {
+                let freezes: Vec<((AccountId, TenantId), FreezeScope)> = read_page(value)?;
+                Arc::make_mut(&mut self.ledger.bucket_freezes).extend(freezes);
             }
             Some(b'c') => self.channel_page(name, value)?,
             Some(b'w') => {

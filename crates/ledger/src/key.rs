@@ -111,6 +111,12 @@ pub enum Operation {
     Extend,
 }
 
+impl Operation {
+    pub(crate) const fn changes_freeze(self) -> bool {
+        matches!(self, Self::Freeze | Self::Unfreeze)
+    }
+}
+
 /// A key within its scope: what the ledger looks up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct ScopedKey {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::account::{Account, AccountKind};
+use crate::account::{Account, AccountKind, FreezeScope};
 use crate::amount::Currency;
 use crate::channels::{Channel, Channels, Numbered, PeerSet, Refusal};
 use crate::cold::{ColdName, ColdValue, KeptOutcome};
@@ -69,6 +69,8 @@ pub struct Ledger {
     /// What the business does with them.
     pub(crate) products: &'static dyn Products,
     pub(crate) sent: Sent,
+    /// The frozen merchants of other shards that have a bucket here.
+    pub(crate) bucket_freezes: Arc<BTreeMap<(AccountId, TenantId), FreezeScope>>,
     pub(crate) recent: Recent,
     pub(crate) totals: BTreeMap<(Currency, AccountKind), i128>,
     /// The accounts' and active holds' part of the digest.
@@ -114,6 +116,7 @@ impl Ledger {
             orders: Orders::new(),
             products: &NoProducts,
             sent: Sent::new(),
+            bucket_freezes: Arc::default(),
             recent: Recent::new(),
             totals: BTreeMap::new(),
             counted: 0,
@@ -349,7 +352,8 @@ impl Ledger {
         let (recent, orders) = (self.recent.digest(), self.orders.digest());
         let rest =
             [recent, orders, self.sent.digest(), channels, cuts, self.directory.digest(), facts];
-        rest.into_iter().fold(self.sealed, u128::wrapping_add)
+        let freezes = self.bucket_freezes.iter().map(|freeze| hash::part(&freeze));
+        rest.into_iter().chain(freezes).fold(self.sealed, u128::wrapping_add)
     }
 
     /// Begins to gather what [`Self::missing`] names. Good until something leaves memory.

@@ -37,14 +37,14 @@ use std::sync::Arc;
 use bincode::{Decode, Encode};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::account::AccountKind;
+use crate::account::{AccountKind, FreezeScope};
 use crate::amount::{Amount, Currency};
 use crate::batch::{Command, LEGS_MAX};
 use crate::directory::{Directory, LEVEL_FIRST};
 use crate::hold::{Hold, HoldChange};
 use crate::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::journal::{JournalKind, Posting};
-use crate::orders::Orders;
+use crate::ledger::Ledger;
 use crate::outcome::Posted;
 use crate::rejection::Rejection;
 
@@ -192,7 +192,8 @@ pub struct Making {
     pub kind: AccountKind,
     /// On which terms, as its product writes them.
     pub terms: Vec<u8>,
-    /// What pays it at once, if it wants to be paid.
+    /// What pays it at once, if it wants to be paid: an account, or the making order itself
+    /// ([`OrderId::payee`]) if both are of one kind.
     pub paid: Option<Draw>,
 }
 
@@ -213,6 +214,9 @@ pub struct Step {
     pub pays: Vec<Payout>,
     /// Whether what it pays goes back to whoever had paid it: no freeze stops that, and statements call it a refund.
     pub refunds: bool,
+    /// When its payments were agreed, if earlier than now. They still reach a tenant whose permission
+    /// has been withdrawn since.
+    pub agreed_at: Option<Time>,
     /// An order that it makes. Then it moves no money of its own. If it cannot be made or paid, nothing changes: whoever asked hears
     /// why, and an order that was due is told so ([`Occasion::Refused`]).
     pub makes: Option<Making>,
@@ -278,7 +282,7 @@ pub struct Present<'a> {
     pub now: Time,
     /// The tables that the operator has published, as far as the shard was told.
     pub directory: &'a Directory,
-    pub(crate) orders: &'a Orders,
+    pub(crate) ledger: &'a Ledger,
 }
 
 impl<'a> Present<'a> {
@@ -290,7 +294,23 @@ impl<'a> Present<'a> {
 
     /// The shard's open orders of a group ([`Products::group`]), in the order of their ids.
     pub fn group(self, name: u128) -> impl Iterator<Item = &'a Order> {
-        self.orders.group(name)
+        self.ledger.orders.group(name)
+    }
+
+    /// The widest freeze of a tenant's account on this shard, or of a merchant with a bucket here.
+    /// Always `None` at feature level 1, where products ignore freezes.
+    #[must_use]
+    pub fn freeze(self, account: AccountId, tenant: TenantId) -> Option<FreezeScope> {
+        self.ledger.freeze_of(account, tenant)
+    }
+
+    /// Checks an account that a tenant's new order will pay later.
+    ///
+    /// # Errors
+    /// [`Rejection::AccountNotFound`] if tenants are isolated, and this shard knows that the account
+    /// is missing or hidden from the tenant.
+    pub fn check_receiver(self, receiver: AccountId, tenant: TenantId) -> Result<(), Rejection> {
+        self.ledger.check_receiver(self.ledger.origin(tenant, None), &receiver)
     }
 }
 

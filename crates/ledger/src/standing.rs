@@ -126,6 +126,8 @@ impl Standing {
                 | Message::Record { .. }
                 | Message::Told(_)
                 | Message::Heard { .. }
+                | Message::Freeze(_)
+                | Message::FreezeConfirmed(_)
                 | Message::Notice(_) => None,
             },
         )
@@ -142,6 +144,8 @@ impl Standing {
             | Message::Record { .. }
             | Message::Told(_)
             | Message::Heard { .. }
+            | Message::Freeze(_)
+            | Message::FreezeConfirmed(_)
             | Message::Notice(_) => None,
         })
     }

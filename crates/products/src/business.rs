@@ -23,7 +23,7 @@ impl Products for Business {
     ) -> Result<Step, Rejection> {
         let now = present.now;
         match order.kind() {
-            AccountKind::Envelope => envelope::decide(order, occasion, now),
+            AccountKind::Envelope => envelope::decide(order, occasion, present),
             AccountKind::Offer => offer::decide(order, occasion, present),
             AccountKind::Repayment => repayment::decide(order, occasion, present),
             AccountKind::Charge => merchant::decide(order, occasion, present),

@@ -143,7 +143,7 @@ pub(crate) fn decide(
         }
         #[cfg(next_level)]
         Occasion::Due if now < Body::of(order).expires_at => Ok(reminder::send(Body::of(order))),
-        Occasion::Made { terms, chance: _ } => make(terms, now),
+        Occasion::Made { terms, chance: _ } => make(order, terms, present),
         Occasion::Paid { payer, amount } => pay(Body::of(order), (payer, amount), now),
         Occasion::Asked(action) => {
             let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
@@ -156,7 +156,7 @@ pub(crate) fn decide(
     }
 }
 
-fn make(terms: &[u8], now: Time) -> Result<Step, Rejection> {
+fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     let terms = codec::get_hot::<Terms>(terms).map_err(|_| Rejection::InvalidCommand)?;
     // Such an id names no account, wherever it says it is.
     if AccountKind::reserves(terms.receiver) || OrderId::of_payee(terms.receiver).is_some() {
@@ -165,8 +165,9 @@ fn make(terms: &[u8], now: Time) -> Result<Step, Rejection> {
     if terms.receiver == terms.sender {
         return Err(Rejection::SameAccount);
     }
+    present.check_receiver(terms.receiver, order.tenant)?;
     let reports = Happened::OfferCreated { amount: terms.amount }.to(terms.sender);
-    let body = Body { terms, state: State::Unpaid, expires_at: now.plus_ms(PAY_MS) };
+    let body = Body { terms, state: State::Unpaid, expires_at: present.now.plus_ms(PAY_MS) };
     Ok(Step { reports, ..body.step() })
 }
 
@@ -205,7 +206,8 @@ fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
             let body = Body { state: State::Accepted, ..body };
             let pays = vec![Payout { receiver, amount }];
             let reports = Happened::OfferAccepted { amount }.to_both(receiver, sender);
-            Ok(Step { pays, reports, ends: true, ..body.step() })
+            let agreed_at = Some(Time(body.expires_at.0.saturating_sub(OPEN_MS)));
+            Ok(Step { pays, agreed_at, reports, ends: true, ..body.step() })
         }
         // It is due now, so the ledger asks at once what to do with the money.
         (State::Open, Action::Return) => {

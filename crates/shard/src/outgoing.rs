@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use consensus::Replica;
+use ledger::directory::LEVEL_2;
 use ledger::{AccountId, Command, HoldId, Ledger, Rejection, Request, Shards, Time, UNSETTLED_MAX};
 
 /// What the leader state asks of the ledger.
@@ -139,9 +140,15 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         }
         // Who paid from another shard gets his money back there.
         Command::Reverse { transfer, .. } => pays_shard(transfer.shard),
+        // A merchant's freeze goes to the shards of its buckets.
+        Command::Freeze { account, .. }
+        | Command::Unfreeze { account, .. }
+        | Command::OperatorFreeze { account, .. } => {
+            if books.level() >= LEVEL_2 {
+                account.all_buckets().for_each(|bucket| pays_shard(shard(&bucket)));
+            }
+        }
         Command::Open { .. }
-        | Command::Freeze { .. }
-        | Command::Unfreeze { .. }
         | Command::Close { .. }
         | Command::Hold { .. }
         | Command::Void { .. }

@@ -388,6 +388,7 @@ impl Client {
             | Command::Act { .. }
             | Command::Deny { .. }
             | Command::Allow(_)
+            | Command::OperatorFreeze { .. }
             | Command::Defer(_) => None,
         };
         let Some(credit) = credit else { return };

@@ -191,6 +191,7 @@ impl Effects {
             | Command::Act { .. }
             | Command::Deny { .. }
             | Command::Allow(_)
+            | Command::OperatorFreeze { .. }
             | Command::Defer(_) => return,
         };
         let came_back = match promise.outcome {
@@ -255,6 +256,7 @@ impl Effects {
             | Command::Act { .. }
             | Command::Deny { .. }
             | Command::Allow(_)
+            | Command::OperatorFreeze { .. }
             | Command::Defer(_) => {}
         }
     }

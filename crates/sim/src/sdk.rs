@@ -128,6 +128,7 @@ fn wanted(request: &Request) -> client::Request {
         | Command::Make { .. }
         | Command::Deny { .. }
         | Command::Allow(_)
+        | Command::OperatorFreeze { .. }
         | Command::Defer(_) => unreachable!("no client works with {request:?}"),
     };
     wanted.with_key(format!("{:032x}", request.key.to_u128()))

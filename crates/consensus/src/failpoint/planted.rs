@@ -173,6 +173,8 @@ fn part(command: &Command) -> Option<Part> {
         | Message::Record { .. }
         | Message::Told(_)
         | Message::Heard { .. }
+        | Message::Freeze(_)
+        | Message::FreezeConfirmed(_)
         | Message::Notice(_) => None,
     }
 }

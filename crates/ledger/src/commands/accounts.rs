@@ -4,6 +4,7 @@ use crate::account::{Account, AccountKind, Authority, FreezeScope, Side};
 use crate::amount::{Amount, Currency};
 use crate::blockers::{Blocker, Blockers};
 use crate::buckets::Buckets;
+use crate::directory::LEVEL_2;
 use crate::id::{AccountId, OrderId, TenantId};
 use crate::journal::{Journal, JournalKind, PostedLeg};
 use crate::ledger::Ledger;
@@ -63,8 +64,31 @@ impl Ledger {
         let account = self.owned(&id, tenant)?;
         account.check_open()?;
         account.freezes.of(authority).ok_or(Rejection::NotFrozen)?;
+        if authority == Authority::Risk && account.freezes.has_operator_risk() {
+            return Err(Rejection::AccountFrozen);
+        }
 
         self.write_account(account.after_freeze(authority, None), None);
+        Ok(())
+    }
+
+    /// Sets or lifts a risk freeze as the operator. Level 1 does not record who placed it.
+    pub(crate) fn operator_freeze(
+        &mut self,
+        tenant: TenantId,
+        id: AccountId,
+        scope: Option<FreezeScope>,
+    ) -> Result<(), Rejection> {
+        let account = self.owned(&id, tenant)?;
+        account.check_open()?;
+        scope.or(account.freezes.of(Authority::Risk)).ok_or(Rejection::NotFrozen)?;
+
+        let after = if self.directory.level() >= LEVEL_2 {
+            account.after_operator_freeze(scope)
+        } else {
+            account.after_freeze(Authority::Risk, scope)
+        };
+        self.write_account(after, None);
         Ok(())
     }
 

@@ -4,11 +4,11 @@
 
 use crate::account::{Account, AccountKind, Side};
 use crate::amount::Amount;
-use crate::channels::{Message, Payment, REFUSED_MAX, Refusal, Turn};
+use crate::channels::{Message, Payment, Pending, REFUSED_MAX, Refusal, Turn};
 use crate::cold::{Incoming, KeptOutcome};
 use crate::commands::transfer::Draft;
 use crate::cuts::Extent;
-use crate::id::{OrderId, TenantId};
+use crate::id::{OrderId, TenantId, TransferId};
 use crate::journal::{Journal, JournalKind, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::order::Payout;
@@ -75,6 +75,12 @@ impl Ledger {
                 self.hear(notice);
                 self.unanswered.push((from, *number, None));
             }
+            Message::Freeze(freeze) => self.take_freeze(from, freeze),
+            Message::FreezeConfirmed(request) => {
+                if let Some(done) = self.channels.freeze_confirmed(request, from) {
+                    self.conclude(*request, done);
+                }
+            }
             Message::Marker(cut) => self.meet_cut(*cut, Extent::Sums, from),
             Message::WholeMarker(cut) => self.meet_cut(*cut, Extent::Whole, from),
             Message::StateMarker { cut, .. } => self.meet_cut(*cut, Extent::State, from),
@@ -92,6 +98,7 @@ impl Ledger {
             return self.take_paid(position, from, (order, payment)).map_err(refusal);
         }
         let payee = self.payee(&credit).map_err(refusal)?;
+        self.check_visible(payment.origin, &payee).map_err(refusal)?;
         if payee.currency != currency {
             return Err(Refusal::CurrencyMismatch);
         }
@@ -188,8 +195,14 @@ impl Ledger {
 
     /// One leg of a request is settled; with the last one the request has its outcome.
     fn leg_settled(&mut self, payment: &Payment, refused: Option<Refusal>) {
-        let transfer = payment.transfer;
-        let Some(done) = self.channels.leg_settled(payment, refused) else { return };
+        if let Some(done) = self.channels.leg_settled(payment, refused) {
+            self.conclude(payment.transfer, done);
+        }
+    }
+
+    /// Gives a request that waited for other shards its outcome.
+    #[inline]
+    fn conclude(&mut self, transfer: TransferId, done: Pending) {
         let outcome = match done.why {
             Some(why) => Err(Rejection::Returned { why, legs: done.returned }),
             None => Ok(Posted { transfer, at: self.now }),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use crate::channels::Message;
 use crate::directory::{
-    Directory, Heard, Name, NodeRecord, Placement, Record, TABLE_NOTICE_MS, TELL_EVERY_MS,
+    Directory, Heard, LEVEL_2, Name, NodeRecord, Placement, Record, TABLE_NOTICE_MS, TELL_EVERY_MS,
 };
 use crate::id::{TenantId, Time};
 use crate::ledger::Ledger;
@@ -48,6 +48,9 @@ impl Ledger {
         if tenant != TenantId(0) && !is_own {
             return Err(Rejection::InvalidCommand);
         }
+        if matches!(name, Name::AllTenants | Name::TenantPair(..)) {
+            return self.set_permission(name, *record == Record::Allowed);
+        }
         let is_known = self.directory.get(name);
         if is_known == Some(record) {
             return Ok(());
@@ -70,7 +73,7 @@ impl Ledger {
         match name {
             // Nodes and shards speak for themselves.
             Name::Node(_) | Name::Shard(_) => Err(Rejection::InvalidCommand),
-            Name::Tenant(_) => Ok(()),
+            Name::Tenant(_) | Name::AllTenants | Name::TenantPair(..) => Ok(()),
             // Whoever wants another account or key under a name first takes the old one away.
             Name::ApiKey(_) | Name::Alias(..) => {
                 if is_taken {
@@ -173,7 +176,7 @@ impl Ledger {
         Ok(known != Some(record))
     }
 
-    pub(super) fn write_record(&mut self, name: &Name, record: &Record) {
+    pub(crate) fn write_record(&mut self, name: &Name, record: &Record) {
         let version = Arc::make_mut(&mut self.directory).write(name.clone(), record.clone());
         self.note_level(record);
         if name.is_for_shards() {
@@ -210,7 +213,11 @@ impl Ledger {
         match (message, is_from_meta) {
             (Message::Record { name, version, record }, true) => {
                 let directory = Arc::make_mut(&mut self.directory);
+                let level_before = directory.level();
                 directory.take(name.clone(), *version, record.clone());
+                if level_before < LEVEL_2 && directory.level() >= LEVEL_2 {
+                    self.send_earlier_freezes();
+                }
                 self.note_level(record);
                 self.heard_meta = true;
             }

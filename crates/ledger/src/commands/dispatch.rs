@@ -4,6 +4,7 @@ use crate::account::{Account, AccountKind, Side};
 use crate::amount::{Amount, Currency};
 use crate::channels::{Payment, Pending, SpentBy};
 use crate::id::{AccountId, TransferId};
+use crate::isolation::Origin;
 use crate::journal::{JournalKind, PostedLeg, Remote};
 use crate::key::ScopedKey;
 use crate::ledger::Ledger;
@@ -22,6 +23,8 @@ pub(crate) struct Dispatch {
     pub(crate) reverses: Option<TransferId>,
     /// The order that pays, if one does.
     pub(crate) spent_by: Option<Box<SpentBy>>,
+    /// The paying side, if tenant isolation applies.
+    pub(crate) origin: Option<Origin>,
 }
 
 /// One leg whose payee is on another shard.
@@ -69,7 +72,7 @@ impl Ledger {
         dispatch: Dispatch,
     ) {
         let transfer = self.transfer_at(position);
-        let Dispatch { currency, kind, legs, away, reverses, spent_by } = dispatch;
+        let Dispatch { currency, kind, legs, away, reverses, spent_by, origin } = dispatch;
         let mut open = 0_u64;
         for Away { leg, debit, credit, amount } in away {
             open |= 1_u64.checked_shl(u32::from(leg)).unwrap_or(0);
@@ -84,6 +87,7 @@ impl Ledger {
                 leg,
                 is_whole,
                 reverses,
+                origin,
             };
             let peer = self.shard_of(&credit);
             self.channels.pay(peer, payment);

@@ -34,8 +34,10 @@ impl Ledger {
         if payer.currency != *currency {
             return Err(Rejection::CurrencyMismatch);
         }
+        let origin = self.origin(tenant, None);
         if self.is_here(credit) {
             let payee = self.payee(credit)?;
+            self.check_visible(origin, &payee)?;
             payee.check_open()?;
             if payee.currency != *currency {
                 return Err(Rejection::CurrencyMismatch);
@@ -58,6 +60,7 @@ impl Ledger {
             currency: *currency,
             state: HoldState::Active,
             ended_at: None,
+            agreed_at: (origin.is_some() && !self.is_here(credit)).then_some(self.now),
         };
         self.write_hold(placed);
         self.report_hold(&placed, HoldChange::Placed, amount.minor());
@@ -107,8 +110,9 @@ impl Ledger {
             return Ok(None);
         }
         let Hold { debit, credit, currency, .. } = hold;
+        let origin = hold.agreed_at.and_then(|at| self.origin(tenant, Some(at)));
         let away = vec![Away { leg: 0, debit, credit, amount }];
-        Ok(Some(Dispatch { currency, kind, legs: 1, away, reverses: None, spent_by: None }))
+        Ok(Some(Dispatch { currency, kind, legs: 1, away, reverses: None, spent_by: None, origin }))
     }
 
     pub(crate) fn void_hold(

@@ -9,7 +9,7 @@
 use std::sync::Arc;
 
 use crate::directory::{LEVEL_FIRST, LEVEL_MAX, LevelUnknown, Name, Record};
-use crate::id::OrderId;
+use crate::id::{OrderId, Time};
 use crate::ledger::Ledger;
 use crate::rejection::Rejection;
 
@@ -29,6 +29,8 @@ impl Ledger {
         if level > LEVEL_FIRST {
             let record = Record::Level(level);
             if self.is_meta() {
+                // Before the level, so that no shard takes itself for part of an upgraded, open cluster.
+                self.write_record(&Name::AllTenants, &Record::AllowedUntil(Time(0)));
                 self.write_record(&Name::Level, &record);
             } else {
                 // Versions belong to the meta group, and start at 1. Its record replaces this one.

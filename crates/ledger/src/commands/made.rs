@@ -20,6 +20,13 @@ pub(crate) struct Made {
     paid: Option<(Account, Amount)>,
 }
 
+impl Made {
+    /// What it takes out of its maker's own balance, in minor units.
+    pub(crate) const fn handed_over(&self) -> u64 {
+        if self.paid.is_none() { self.order.balance } else { 0 }
+    }
+}
+
 impl Ledger {
     /// What a step makes, if it makes something.
     pub(crate) fn made(
@@ -50,12 +57,15 @@ impl Ledger {
             return Ok(Made { order, step, paid: None });
         };
 
-        let debit = self.drawn(&order, Draw { payer, amount })?;
+        // Orders of one kind share a control account, so money between them needs no journal.
+        let is_handed_over = payer == maker.payee() && maker.kind() == Some(*kind);
+        let debit =
+            (!is_handed_over).then(|| self.drawn(&order, Draw { payer, amount })).transpose()?;
         let body = step.body.map_or_else(Arc::default, Arc::from);
         let order = Order { body, due: step.due, ..order };
         let step = self.decide_quietly(&order, Occasion::Paid { payer, amount })?;
         let order = Order { balance: amount.minor(), ..order };
-        Ok(Made { order, step, paid: Some((debit, amount)) })
+        Ok(Made { order, step, paid: debit.map(|debit| (debit, amount)) })
     }
 
     pub(crate) fn write_made(&mut self, position: u16, Made { order, step, paid }: Made) {

@@ -16,6 +16,7 @@ use crate::event::{Event, EventKey, EventPlace, Notice, REPORT_BYTES_MAX};
 use crate::fetched::Fetched;
 use crate::hash;
 use crate::id::{AccountId, OrderId, TenantId, Time, TransferId};
+use crate::isolation::{OPERATOR, Origin};
 use crate::journal::{Journal, JournalKind, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::order::{
@@ -62,7 +63,7 @@ impl Ledger {
 
     /// When something is decided now, and what is in force.
     pub(crate) fn present(&self) -> Present<'_> {
-        Present { now: self.now, directory: &self.directory, orders: &self.orders }
+        Present { now: self.now, directory: &self.directory, ledger: self }
     }
 
     /// An order, if memory has it: an open one always, an ended one until it lies in a volume.
@@ -138,6 +139,11 @@ impl Ledger {
         }
         if step.insists {
             self.can_be_taken(&order, &step)?;
+        } else {
+            let origin = self.payout_origin(&order, &step);
+            step.pays
+                .iter()
+                .try_for_each(|payout| self.check_receiver(origin, &payout.receiver))?;
         }
         let made = self.made(position, &order, &step).transpose()?;
         let refused = step.refuses;
@@ -203,11 +209,12 @@ impl Ledger {
         position: u16,
         (payer, currency): (Account, Currency),
         (id, credit, amount): (OrderId, AccountId, Amount),
+        origin: Option<Origin>,
     ) -> Result<(), Rejection> {
         if payer.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
-        let (order, step) = self.paid((id, credit), payer.id, (amount, currency))?;
+        let (order, step) = self.paid((id, credit), payer.id, (amount, currency), origin)?;
         let debit = payer.after_debit(amount)?;
 
         self.keep_payer(payer.id, id);
@@ -224,7 +231,8 @@ impl Ledger {
         (id, payment): (OrderId, &Payment),
     ) -> Result<(), Rejection> {
         let Payment { transfer, debit: payer, amount, currency, .. } = *payment;
-        let (order, step) = self.paid((id, payment.credit), payer, (amount, currency))?;
+        let (order, step) =
+            self.paid((id, payment.credit), payer, (amount, currency), payment.origin)?;
         let due = self.system_account(AccountKind::DueFrom(from), currency);
         let debit = due.moved(Side::Debit, amount)?;
 
@@ -233,14 +241,22 @@ impl Ledger {
         Ok(())
     }
 
-    /// What a payment makes of an order. Whatever its product has against it, the payer hears that it is not payable.
+    /// What a payment makes of an order. The product's rejections, except a freeze, become "not payable".
     fn paid(
         &self,
         (id, credit): (OrderId, AccountId),
         payer: AccountId,
         (amount, currency): (Amount, Currency),
+        origin: Option<Origin>,
     ) -> Result<(Order, Step), Rejection> {
         let order = self.orders.get(&id).ok_or(Rejection::OrderNotPayable)?;
+        // Any tenant may return a share, and repay what the operator collects into suspense.
+        let is_return = credit != id.payee()
+            || (order.tenant == OPERATOR && order.kind() == AccountKind::Repayment);
+        let is_exempt = is_return && order.currency == currency;
+        if !is_exempt && !self.may_pay(origin, order.tenant) {
+            return Err(Rejection::OrderNotPayable);
+        }
         if order.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
@@ -253,7 +269,9 @@ impl Ledger {
         } else {
             self.products.share_returned(order, (payer, amount), self.present())
         };
-        let step = step.map_err(|_| Rejection::OrderNotPayable)?;
+        let step = step.map_err(|why| {
+            if why == Rejection::AccountFrozen { why } else { Rejection::OrderNotPayable }
+        })?;
         self.check_owner(order, &step).map_err(|_| Rejection::OrderNotPayable)?;
         assert!(step.is_quiet(), "{id}: an order pays nothing in answer to a payment");
         Ok((Order { balance, ..order.clone() }, step))
@@ -274,7 +292,7 @@ impl Ledger {
 
     /// Does what a product has decided: one journal with all payments, then the order as it is after them, and whom it concerns.
     fn follow(&mut self, position: u16, mut order: Order, mut step: Step, made: Option<Made>) {
-        let kind = step.journal_kind();
+        let (kind, origin) = (step.journal_kind(), self.payout_origin(&order, &step));
         let (pays, clears) = (std::mem::take(&mut step.pays), std::mem::take(&mut step.clears));
         let payments =
             pays.len().saturating_add(clears.len()).saturating_add(step.draws.iter().len());
@@ -292,7 +310,7 @@ impl Ledger {
             let debit = draft.put(control.moved(Side::Debit, amount).expect(UNBOUNDED));
             let mut counter = order.id.payee();
             let credit = if draft.ledger.is_here(&receiver) {
-                let credited = draft.receiver(payout, order.currency, kind);
+                let credited = draft.receiver(payout, order.currency, kind, origin);
                 if credited.is_ok() {
                     received.push(payout);
                 }
@@ -321,7 +339,7 @@ impl Ledger {
             self.report_not_received(order.id, refused);
         }
         for (leg, payout) in away {
-            self.send_payout((transfer, leg), &order, (payout, kind));
+            self.send_payout((transfer, leg), &order, (payout, kind), origin);
         }
         for payout in received {
             if step.refunds {
@@ -330,6 +348,8 @@ impl Ledger {
                 self.report_received(order.id, payout);
             }
         }
+        let handed_over = made.as_ref().map_or(0, Made::handed_over);
+        order.balance = order.balance.checked_sub(handed_over).expect(ENOUGH);
         let told = step.tells.take();
         self.write_order(order, step);
         if let Some(made) = made {
@@ -340,12 +360,18 @@ impl Ledger {
         }
     }
 
+    /// The origin of a step's payouts. Refunds have none: they reach any tenant.
+    fn payout_origin(&self, order: &Order, step: &Step) -> Option<Origin> {
+        self.origin(order.tenant, step.agreed_at).filter(|_| !step.refunds)
+    }
+
     /// Sends money from an order to another shard. No key waits for what becomes of it.
     fn send_payout(
         &mut self,
         (transfer, leg): (TransferId, u8),
         order: &Order,
         (payout, kind): (Payout, JournalKind),
+        origin: Option<Origin>,
     ) {
         let Payout { receiver, amount } = payout;
         let payment = Payment {
@@ -358,6 +384,7 @@ impl Ledger {
             leg,
             is_whole: false,
             reverses: None,
+            origin,
         };
         self.channels.pay(self.shard_of(&receiver), payment);
     }
@@ -508,9 +535,10 @@ impl Ledger {
     /// Whether everybody who lives here can take what a step pays him.
     fn can_be_taken(&self, order: &Order, step: &Step) -> Result<(), Rejection> {
         let draft = Draft { ledger: self, accounts: Vec::new() };
+        let origin = self.payout_origin(order, step);
         let mut here = step.pays.iter().filter(|payout| self.is_here(&payout.receiver));
         here.try_for_each(|payout| {
-            draft.receiver(*payout, order.currency, step.journal_kind()).map(drop)
+            draft.receiver(*payout, order.currency, step.journal_kind(), origin).map(drop)
         })
     }
 
@@ -521,7 +549,7 @@ impl Ledger {
         let payout = Payout { receiver, amount };
         let draft = Draft { ledger: self, accounts: Vec::new() };
         if self.is_here(&receiver)
-            && let Err(why) = draft.receiver(payout, order.currency, JournalKind::Order)
+            && let Err(why) = draft.receiver(payout, order.currency, JournalKind::Order, None)
         {
             return Step { due: self.offers_again(why), ..Step::default() };
         }
@@ -595,8 +623,10 @@ impl Draft<'_> {
         payout: Payout,
         currency: Currency,
         kind: JournalKind,
+        origin: Option<Origin>,
     ) -> Result<Account, Rejection> {
         let receiver = self.account(&payout.receiver)?;
+        self.ledger.check_visible(origin, &receiver)?;
         if receiver.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }

@@ -20,6 +20,7 @@ impl Command {
                 | Self::Open { opening: None, .. }
                 | Self::Freeze { .. }
                 | Self::Unfreeze { .. }
+                | Self::OperatorFreeze { .. }
                 | Self::Close { .. }
         )
     }
@@ -42,6 +43,8 @@ impl Ledger {
     pub(crate) fn report_done(&mut self, position: u16, Request { command, .. }: &Request) {
         let posted = Posted { transfer: self.transfer_at(position), at: self.now };
         let subject = OrderId::from_u128(command.subject());
+        let plain = command.plain_freeze();
+        let command = plain.as_ref().unwrap_or(command);
         for report in self.products.done(command, posted, self.order(&subject)) {
             match self.order(&subject).filter(|_| !self.is_here(&report.to)).cloned() {
                 Some(order) => self.send_report(&order, report),
@@ -58,13 +61,14 @@ impl Ledger {
     }
 
     /// The same where the account could not take the money. An event is read in its account's currency, so another has none.
+    /// An account that is hidden from the paying tenant gets no event either.
     #[cold]
     pub(crate) fn report_not_received(
         &mut self,
         order: OrderId,
         (payout, why): (Payout, Rejection),
     ) {
-        if why != Rejection::CurrencyMismatch
+        if !matches!(why, Rejection::CurrencyMismatch | Rejection::AccountNotFound)
             && let Some(report) = self.products.not_received(order, payout)
         {
             self.report_here(order, report);

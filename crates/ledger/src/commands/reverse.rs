@@ -101,7 +101,7 @@ impl Ledger {
         let (kind, legs, reverses) = (JournalKind::Reversal, [leg], Some(transfer));
         self.write(position, &Journal { kind, legs: &legs, reverses });
         let away = vec![Away { leg: 0, debit: credit, credit: payer, amount }];
-        Ok(Dispatch { currency, kind, legs: 1, away, reverses, spent_by: None })
+        Ok(Dispatch { currency, kind, legs: 1, away, reverses, spent_by: None, origin: None })
     }
 
     fn undoing(&self, tenant: TenantId, legs: &[Leg]) -> Result<Vec<PostedLeg>, Rejection> {

@@ -33,7 +33,7 @@ impl Ledger {
         assert!(is_alone && goes_on && is_sound, "{id}: a step that pays does nothing else");
         self.touch_account(payer);
         let leg = Leg { debit: payer, credit: payee, amount };
-        let dispatch = self.transfer(position, tenant, currency, leg)?;
+        let dispatch = self.transfer(position, (tenant, step.agreed_at), currency, leg)?;
 
         self.write_order(order, step);
         let Some(dispatch) = dispatch else {

@@ -4,7 +4,8 @@ use crate::account::{Account, AccountKind};
 use crate::amount::{Amount, Currency};
 use crate::batch::{LEGS_MAX, Leg};
 use crate::commands::dispatch::{Away, Dispatch};
-use crate::id::{AccountId, OrderId, TenantId};
+use crate::id::{AccountId, OrderId, TenantId, Time};
+use crate::isolation::Origin;
 use crate::journal::{Journal, JournalKind, PostedLeg};
 use crate::ledger::Ledger;
 use crate::rejection::Rejection;
@@ -14,7 +15,7 @@ impl Ledger {
     pub(crate) fn transfer(
         &mut self,
         position: u16,
-        tenant: TenantId,
+        (tenant, agreed_at): (TenantId, Option<Time>),
         currency: Currency,
         leg: Leg,
     ) -> Result<Option<Dispatch>, Rejection> {
@@ -23,15 +24,19 @@ impl Ledger {
             return Err(Rejection::SameAccount);
         }
         let payer = self.owned(&debit, tenant)?;
+        let origin = self.origin(tenant, agreed_at);
         if !self.is_here(&credit) {
-            return self.transfer_away(position, currency, payer, (credit, amount)).map(Some);
+            return self
+                .transfer_away(position, currency, (payer, origin), (credit, amount))
+                .map(Some);
         }
         if let Some(order) = OrderId::of_payee(credit) {
             return self
-                .pay_order(position, (payer, currency), (order, credit, amount))
+                .pay_order(position, (payer, currency), (order, credit, amount), origin)
                 .map(|()| None);
         }
         let payee = self.payee(&credit)?;
+        self.check_visible(origin, &payee)?;
         if payer.currency != currency || payee.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
@@ -48,7 +53,7 @@ impl Ledger {
         &mut self,
         position: u16,
         currency: Currency,
-        payer: Account,
+        (payer, origin): (Account, Option<Origin>),
         (credit, amount): (AccountId, Amount),
     ) -> Result<Dispatch, Rejection> {
         if payer.currency != currency {
@@ -65,7 +70,7 @@ impl Ledger {
         };
         self.write(position, &Journal::new(kind, &[leg]));
         let away = vec![Away { leg: 0, debit: payer.id, credit, amount }];
-        Ok(Dispatch { currency, kind, legs: 1, away, reverses: None, spent_by: None })
+        Ok(Dispatch { currency, kind, legs: 1, away, reverses: None, spent_by: None, origin })
     }
 
     /// Moves money by several legs, in order, all or nothing: a later leg may pay with what an earlier one brought.
@@ -83,6 +88,7 @@ impl Ledger {
         if legs.len() > LEGS_MAX || !same_slot {
             return Err(Rejection::LegsTooFar);
         }
+        let origin = self.origin(tenant, None);
         let mut draft = Draft { ledger: self, accounts: Vec::new() };
         let mut posted = Vec::with_capacity(legs.len());
         let mut away = Vec::new();
@@ -106,6 +112,7 @@ impl Ledger {
                 continue;
             }
             let payee = draft.account(credit)?;
+            draft.ledger.check_visible(origin, &payee)?;
             if payer.currency != currency || payee.currency != currency {
                 return Err(Rejection::CurrencyMismatch);
             }
@@ -126,6 +133,7 @@ impl Ledger {
             away,
             reverses: None,
             spent_by: None,
+            origin,
         }))
     }
 }

@@ -33,6 +33,10 @@ pub enum Name {
     Table(String, Time),
     /// The feature level.
     Level,
+    /// The permission for all tenants to pay each other. A cluster created at level 1 has it by default.
+    AllTenants,
+    /// The permission for two tenants to pay each other, the lower number first.
+    TenantPair(TenantId, TenantId),
 }
 
 /// What is known under a name. Encoded: variants are only ever added at the end (A10).
@@ -54,6 +58,10 @@ pub enum Record {
     Table(String),
     /// A feature level.
     Level(u32),
+    /// A permission that is in force. A command withdraws it with [`Self::Gone`].
+    Allowed,
+    /// A permission that was withdrawn at this log time.
+    AllowedUntil(Time),
 }
 
 /// A node, as it reports itself.
@@ -103,6 +111,12 @@ pub struct ApiKeyRecord {
 }
 
 impl Name {
+    /// The name of the permission for two tenants, given in either order.
+    #[must_use]
+    pub fn tenant_pair(one: TenantId, other: TenantId) -> Self {
+        Self::TenantPair(one.min(other), one.max(other))
+    }
+
     /// Whether it has a form that the directory takes, and this record may stand under it: one of its own kind, or, where
     /// somebody may take it away, nothing any more.
     pub(crate) fn takes(&self, record: &Record) -> bool {
@@ -114,6 +128,7 @@ impl Name {
                 )
                 | (Self::ApiKey(_), Record::ApiKey(_))
                 | (Self::Alias(..), Record::Alias(_))
+                | (Self::AllTenants | Self::TenantPair(..), Record::Allowed | Record::Gone)
                 | (Self::Level, Record::Level(_)) => true,
                 (Self::Node(_), Record::Node(node)) => {
                     (1..=ADDRESS_BYTES_MAX).contains(&node.address.len()) && node.level_max > 0
@@ -130,7 +145,8 @@ impl Name {
 
     fn is_sound(&self) -> bool {
         match self {
-            Self::Node(_) | Self::Shard(_) | Self::Level => true,
+            Self::Node(_) | Self::Shard(_) | Self::Level | Self::AllTenants => true,
+            Self::TenantPair(low, high) => low < high,
             Self::Tenant(tenant) => *tenant != TenantId(0),
             Self::ApiKey(name) | Self::Alias(_, name) | Self::Table(name, _) => is_name(name),
         }
@@ -140,7 +156,12 @@ impl Name {
     /// keeps some shard, and tells whoever asks it for another one where to go.
     pub(crate) const fn is_for_shards(&self) -> bool {
         match self {
-            Self::Node(_) | Self::Shard(_) | Self::Table(..) | Self::Level => true,
+            Self::Node(_)
+            | Self::Shard(_)
+            | Self::Table(..)
+            | Self::Level
+            | Self::AllTenants
+            | Self::TenantPair(..) => true,
             Self::Tenant(_) | Self::ApiKey(_) | Self::Alias(..) => false,
         }
     }

@@ -166,6 +166,7 @@ fn pay() -> Message {
         kind: JournalKind::Reversal,
         leg: 3,
         is_whole: true,
+        origin: None,
         reverses: Some(transfer_id()),
     })
 }
@@ -206,6 +207,10 @@ fn name(command: &Command) -> &'static str {
         Command::Deliver { message: Some((_, Message::Told(_))), .. } => "deliver-told",
         Command::Deliver { message: Some((_, Message::Heard { .. })), .. } => "deliver-heard",
         Command::Deliver { message: Some((_, Message::Notice(_))), .. } => "deliver-notice",
+        Command::Deliver { message: Some((_, Message::Freeze(_))), .. } => "deliver-freeze",
+        Command::Deliver { message: Some((_, Message::FreezeConfirmed(_))), .. } => {
+            "deliver-freeze-confirmed"
+        }
         Command::Direct { record, .. } | Command::Report { record, .. } => match record {
             Record::Gone => "direct-gone",
             Record::Node(_) => "report-node",
@@ -215,6 +220,8 @@ fn name(command: &Command) -> &'static str {
             Record::Alias(_) => "direct-alias",
             Record::Table(_) => "direct-table",
             Record::Level(_) => "direct-level",
+            Record::Allowed => "direct-allowed",
+            Record::AllowedUntil(_) => "direct-allowed-until",
         },
         Command::WholeCut { .. } => "whole-cut",
         Command::StateCut { .. } => "state-cut",
@@ -223,6 +230,7 @@ fn name(command: &Command) -> &'static str {
         Command::Deny { .. } => "deny",
         Command::Allow(_) => "allow",
         Command::Defer(_) => "defer",
+        Command::OperatorFreeze { .. } => "operator-freeze",
     }
 }
 

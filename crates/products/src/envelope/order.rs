@@ -8,8 +8,10 @@
 //! Its sender may give it less than 24 hours. He hears that it is paid and how it ended, wherever he lives; whoever opens it hears of his share when he has it.
 
 use bincode::{Decode, Encode};
+use ledger::directory::LEVEL_2;
 use ledger::{
-    AccountId, AccountKind, Amount, Occasion, Order, OrderId, Payout, Rejection, Step, Time, codec,
+    AccountId, AccountKind, Amount, Occasion, Order, OrderId, Payout, Present, Rejection, Step,
+    Time, codec,
 };
 
 use super::{Division, Envelope, OPEN_MS, Opening, Secret, Share};
@@ -87,7 +89,7 @@ pub struct Body {
     pub is_paid: bool,
     /// The envelope. Until it is paid, it expires when its time to be paid is over.
     pub envelope: Envelope,
-    /// How long it will be open, where its sender has said so; 0 otherwise, and once it is paid.
+    /// How long it will be open, where its sender has said so; 0 otherwise. Level 1 clears it on payment.
     ttl_ms: Appended<u64>,
 }
 
@@ -99,6 +101,10 @@ impl Body {
     #[must_use]
     pub fn of(order: &Order) -> Self {
         codec::get_hot(&order.body).expect("an envelope's body was written here")
+    }
+
+    const fn open_ms(&self) -> u64 {
+        if self.ttl_ms.0 == 0 { OPEN_MS } else { self.ttl_ms.0 }
     }
 
     fn step(&self) -> Step {
@@ -121,10 +127,15 @@ pub fn receiver(action: &[u8]) -> Option<AccountId> {
 }
 
 /// What becomes of an envelope.
-pub(crate) fn decide(order: &Order, occasion: Occasion<'_>, now: Time) -> Result<Step, Rejection> {
+pub(crate) fn decide(
+    order: &Order,
+    occasion: Occasion<'_>,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let now = present.now;
     match occasion {
         Occasion::Made { terms, chance } => make(terms, chance, now),
-        Occasion::Paid { payer, amount } => pay(Body::of(order), (payer, amount), now),
+        Occasion::Paid { payer, amount } => pay(Body::of(order), (payer, amount), present),
         Occasion::Asked(action) => {
             let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
             let Action::Open { receiver } = action;
@@ -156,14 +167,21 @@ fn make(terms: &[u8], chance: &[u8; 32], now: Time) -> Result<Step, Rejection> {
 }
 
 /// Its sender pays exactly what is to be in it, once.
-fn pay(mut body: Body, (payer, amount): (AccountId, Amount), now: Time) -> Result<Step, Rejection> {
+fn pay(
+    mut body: Body,
+    (payer, amount): (AccountId, Amount),
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let now = present.now;
     let is_late = body.envelope.expires_at <= now;
     if body.is_paid || is_late || payer != body.sender || amount != body.envelope.total {
         return Err(Rejection::OrderNotPayable);
     }
     body.is_paid = true;
-    let Appended(ttl_ms) = std::mem::take(&mut body.ttl_ms);
-    body.envelope.expires_at = now.plus_ms(if ttl_ms == 0 { OPEN_MS } else { ttl_ms });
+    body.envelope.expires_at = now.plus_ms(body.open_ms());
+    if present.level() < LEVEL_2 {
+        body.ttl_ms = Appended(0);
+    }
     Ok(Step { reports: Happened::EnvelopePaid { total: amount }.to(payer), ..body.step() })
 }
 
@@ -185,7 +203,8 @@ fn open(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection
             let ends = body.envelope.left == 0;
             let emptied = || Happened::EnvelopeEmptied { total: body.envelope.total };
             let reports = if ends { emptied().to(body.sender) } else { None };
-            Ok(Step { pays, reports, ends, share: share(new), ..body.step() })
+            let agreed_at = Some(Time(body.envelope.expires_at.0.saturating_sub(body.open_ms())));
+            Ok(Step { pays, agreed_at, reports, ends, share: share(new), ..body.step() })
         }
     }
 }

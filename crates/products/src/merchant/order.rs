@@ -19,8 +19,8 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Currency, Draw, Occasion, Order, OrderId, Payout,
-    Present, Rejection, Report, Step, Time, codec,
+    AccountId, AccountKind, Amount, Clearing, Currency, Draw, FreezeScope, Occasion, Order,
+    OrderId, Payout, Present, Rejection, Report, Step, Time, codec,
 };
 
 use super::funded::{self, Funded};
@@ -233,10 +233,10 @@ pub(crate) fn decide(
     let now = present.now;
     match occasion {
         Occasion::Made { terms, chance: _ } => make(order.id, terms, present),
-        Occasion::Paid { payer, amount } => pay(order, (payer, amount), now),
+        Occasion::Paid { payer, amount } => pay(order, (payer, amount), present),
         Occasion::Asked(action) => {
             let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
-            ask(order, action, now)
+            ask(order, action, present)
         }
         Occasion::Told(_) | Occasion::Refused(_) | Occasion::Spent { .. } => {
             Err(Rejection::InvalidCommand)
@@ -300,12 +300,19 @@ fn make(id: OrderId, terms: &[u8], present: Present<'_>) -> Result<Step, Rejecti
 }
 
 /// Anybody else pays exactly what it asks for, once.
-fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result<Step, Rejection> {
-    let body = Body::of(order);
+fn pay(
+    order: &Order,
+    (payer, amount): (AccountId, Amount),
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let (body, now) = (Body::of(order), present.now);
     let Terms { merchant, fee, share_cap, .. } = body.terms;
     if body.paid.is_some() || body.until <= now || payer == merchant || amount != body.terms.amount
     {
         return Err(Rejection::OrderNotPayable);
+    }
+    if present.freeze(merchant, order.tenant) == Some(FreezeScope::All) {
+        return Err(Rejection::AccountFrozen);
     }
     let today = BusinessDate::at(now);
     let payment = Payment::new((amount, today), fee.of(amount.minor()), share_cap);
@@ -338,8 +345,8 @@ pub(crate) fn take_back(
     Ok(Step { body, due, owner, reports, ..Step::default() })
 }
 
-fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
-    let body = Body::of(order);
+fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Rejection> {
+    let (body, now) = (Body::of(order), present.now);
     let Some((payer, payment)) = body.paid else {
         return match action {
             // Closing what is over changes nothing.
@@ -349,10 +356,13 @@ fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
         };
     };
     let is_over = order.ended_at.is_some();
+    // Pending money is the merchant's, so a freeze holds it like the balance.
+    let is_frozen = present.freeze(body.terms.merchant, order.tenant).is_some();
     match action {
         Action::Close => Err(Rejection::ChargePaid),
         Action::Refund(_) if is_over => Err(Rejection::RefundTooLate),
         Action::Share(_) | Action::Settle if is_over => Err(Rejection::SharingFinished),
+        Action::Refund(_) | Action::Share(_) if is_frozen => Err(Rejection::AccountFrozen),
         Action::Refund(amount) => refund(order, body, (payer, amount), now),
         Action::Share(shares) => share(order, body, (payer, payment), shares),
         Action::Settle => settle(order, body, (payer, payment), now),

@@ -13,12 +13,12 @@
 //! A repayment that has ended never changes, so what is reported later still is booked in the same way by an order of its own ([`late`]).
 //!
 //! When somebody pays another by a card, his bank's money goes through his account, as two entries that follow each other. What the payee
-//! cannot be paid stays there.
+//! cannot be paid stays there. If the account was frozen while the bank was being asked, the money bypasses it and returns to the card.
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Currency, Limit, Occasion, Order, OrderId, Payout,
-    Present, Rejection, Spending, Step, Time, codec,
+    AccountId, AccountKind, Amount, Clearing, Currency, FreezeScope, Limit, Occasion, Order,
+    OrderId, Payout, Present, Rejection, Spending, Step, Time, codec,
 };
 
 use crate::appended::Appended;
@@ -298,25 +298,25 @@ pub(crate) fn decide(
 fn go(order: &Order, occasion: Occasion<'_>, present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
     match occasion {
-        Occasion::Made { terms, chance: _ } => make(terms, present),
+        Occasion::Made { terms, chance: _ } => make(order, terms, present),
         Occasion::Paid { payer, amount } => pay(order, (payer, amount), now),
         Occasion::Asked(action) => {
             match codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)? {
-                Action::Hear(side, word) => hear(order, (side, word), now),
-                Action::NotPaid(side) => resolve_not_paid(order, side, now),
+                Action::Hear(side, word) => hear(order, (side, word), present),
+                Action::NotPaid(side) => resolve_not_paid(order, side, present),
                 Action::Release(receiver) => suspense::release(order, receiver, now),
                 Action::HearFrom(bank, side, word) => {
                     let terms = Body::of(order).terms;
                     let is_its = terms.card(side).is_some_and(|card| card.bank == bank);
                     if is_its {
-                        hear(order, (side, word), now)
+                        hear(order, (side, word), present)
                     } else {
                         Err(Rejection::OrderNotFound)
                     }
                 }
             }
         }
-        Occasion::Due => Ok(go_on(Body::of(order), now)),
+        Occasion::Due => Ok(go_on(order, now)),
         Occasion::Spent { note: _, refused } => Ok(paid(Body::of(order), refused.is_none(), now)),
         Occasion::Refused(_) => {
             let body = Body::of(order);
@@ -331,7 +331,7 @@ fn go(order: &Order, occasion: Occasion<'_>, present: Present<'_>) -> Result<Ste
     }
 }
 
-fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
+fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
     let terms = codec::get_hot::<Terms>(terms).map_err(|_| Rejection::InvalidCommand)?;
     let Terms { kind, account, amount, from, to, .. } = &terms;
@@ -357,6 +357,11 @@ fn make(terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     };
     if !is_way || !from.iter().chain(to).all(BankCard::is_sound) {
         return Err(Rejection::InvalidCommand);
+    }
+    // The ledger checks what the account pays. A card must not even be debited.
+    let stops = |scope| scope == FreezeScope::All || *kind != Kind::TopUp;
+    if from.is_some() && present.freeze(*account, order.tenant).is_some_and(stops) {
+        return Err(Rejection::AccountFrozen);
     }
     let left = Cards::at(present.directory, now).order_max(false);
     if amount.minor() > left && *kind != Kind::Refund {
@@ -419,7 +424,9 @@ fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result
         return suspense::collect(order, (payer, amount), now);
     }
     let is_waiting = body.course.is_none() && now < body.until;
-    if !is_waiting || payer != body.terms.account || Ok(amount) != body.terms.whole() {
+    let is_returned = body.terms.kind == Kind::Refund && OrderId::of_payee(payer).is_some();
+    let is_payer = payer == body.terms.account || is_returned;
+    if !is_waiting || !is_payer || Ok(amount) != body.terms.whole() {
         return Err(Rejection::OrderNotPayable);
     }
     let (cost, window_ms) =
@@ -429,18 +436,19 @@ fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result
 }
 
 /// Before the cut-off a request in flight may still reach the bank and be paid, whatever the operator was told.
-fn resolve_not_paid(order: &Order, side: Bank, now: Time) -> Result<Step, Rejection> {
+fn resolve_not_paid(order: &Order, side: Bank, present: Present<'_>) -> Result<Step, Rejection> {
     if let Some(payment) = Body::of(order).course.and_then(|course| course.payment(side))
         && payment.fate() == Fate::Open
-        && now < payment.cut_off()
+        && present.now < payment.cut_off()
     {
         return Err(Rejection::BankMayStillPay { until: payment.cut_off() });
     }
-    hear(order, (side, Word::Declined), now)
+    hear(order, (side, Word::Declined), present)
 }
 
 /// What a bank says twice, or when it is too late, changes nothing.
-fn hear(order: &Order, said: (Bank, Word), now: Time) -> Result<Step, Rejection> {
+fn hear(order: &Order, said: (Bank, Word), present: Present<'_>) -> Result<Step, Rejection> {
+    let now = present.now;
     if order.ended_at.is_some() {
         return Ok(Step::answer(order, 0));
     }
@@ -453,6 +461,10 @@ fn hear(order: &Order, said: (Bank, Word), now: Time) -> Result<Step, Rejection>
         let is_over = course.state() == State::NotFunded && before.state() == State::Funding;
         return Ok(if is_over { not_paid(heard, now) } else { heard.step(due) });
     };
+    // A frozen account could not pass a payment on, so the money stays in transit, to be returned.
+    let is_stopped =
+        course.paying().is_some() && present.freeze(body.terms.account, order.tenant).is_some();
+    let moved = if is_stopped { Move::FromCard } else { moved };
     move_money(Body { course: Some(course), ..body }, moved, (due, now))
 }
 
@@ -514,7 +526,8 @@ fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
     if let Some(paying) = course.paying() {
         let spends = Some(Spending { payer, payee: payee?, amount, note: Vec::new() });
         let paying = Body { course: Some(paying), ..body.clone() };
-        return Some(Step { spends, ..paying.step(now.plus_ms(DAY_MS)) });
+        let agreed_at = Some(course.made_at());
+        return Some(Step { spends, agreed_at, ..paying.step(now.plus_ms(DAY_MS)) });
     }
     if course.state() == State::Done
         && let Some(step) = refunds::go_on(body.clone(), now)
@@ -532,7 +545,8 @@ fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
 }
 
 /// Its time has come: to be over, or to ask a bank.
-fn go_on(body: Body, now: Time) -> Step {
+fn go_on(order: &Order, now: Time) -> Step {
+    let body = Body::of(order);
     let Some(course) = body.course else {
         if body.terms.kind == Kind::Clearing {
             return suspense::collected(&body.terms);
@@ -550,6 +564,10 @@ fn go_on(body: Body, now: Time) -> Step {
         let reports = Happened::Repayment { kind, state: State::NotFunded, amount }.to(account);
         return Step { reports, ends: true, ..body.step(now) };
     };
+    if course.goal() == Goal::Payee && order.balance > 0 {
+        let refunded = Body { course: Some(course.paid(false)), ..body };
+        return refunds::return_to_card(order.id, &refunded, now);
+    }
     if let Some(step) = pay_on(&body, course, now) {
         return step;
     }

@@ -62,13 +62,24 @@ pub(super) fn go_on(mut body: Body, now: Time) -> Option<Step> {
         let due = if owed.is_some() { now.plus_ms(1) } else { body.until };
         return Some(Step { tells: tells(&body, true), ..body.step(due) });
     }
-    let makes = owed.map(|amount| {
-        let (kind, account, to) = (Kind::Refund, body.terms.account, body.terms.from.clone());
-        let (fee, from, payee, counted) = (0, None, None, None);
-        let terms = Terms { kind, account, amount, fee, from, to, payee, counted }.encode();
-        Making { kind: AccountKind::Repayment, terms, paid: Some(Draw { payer: account, amount }) }
-    });
+    let makes =
+        owed.map(|amount| card_refund(&body.terms, Draw { payer: body.terms.account, amount }));
     Some(Step { makes, ..wait(body, now) })
+}
+
+/// Ends a payment that a freeze has stopped, and refunds the card out of the payment's own balance.
+pub(super) fn return_to_card(payment: OrderId, body: &Body, now: Time) -> Step {
+    let whole = Draw { payer: payment.payee(), amount: body.terms.amount };
+    let makes = Some(card_refund(&body.terms, whole));
+    Step { makes, tells: tells(body, false), ends: true, ..body.step(now) }
+}
+
+/// The order that sends money back to the card of a payment.
+fn card_refund(payment: &Terms, paid: Draw) -> Making {
+    let (kind, account, to) = (Kind::Refund, payment.account, payment.from.clone());
+    let (amount, fee, from, payee, counted) = (paid.amount, 0, None, None, None);
+    let terms = Terms { kind, account, amount, fee, from, to, payee, counted }.encode();
+    Making { kind: AccountKind::Repayment, terms, paid: Some(paid) }
 }
 
 /// All that has arrived is handled: the payment waits for more, if more can come.

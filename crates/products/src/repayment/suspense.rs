@@ -112,7 +112,9 @@ pub(super) fn release(order: &Order, receiver: AccountId, now: Time) -> Result<S
     let clears = vec![Clearing { debit: Some(AccountKind::Suspense), credit: None, amount }];
     let pays = vec![Payout { receiver, amount }];
     let reports = Happened::SuspenseReleased { amount }.to(receiver);
-    Ok(Step { clears, pays, reports, insists: true, ends: true, ..body.step(now) })
+    // Only the operator releases, to any tenant: this time precedes every isolation rule.
+    let agreed_at = Some(Time(0));
+    Ok(Step { clears, pays, agreed_at, reports, insists: true, ends: true, ..body.step(now) })
 }
 
 /// Somebody pays what a bank has paid out. It is due now, so the ledger books it in the same entry.

@@ -10,6 +10,7 @@ mod next_level;
 mod offers;
 mod payments;
 mod repayments;
+mod restrictions;
 mod senders;
 mod unclaimed;
 mod worked_examples;

@@ -212,6 +212,7 @@ impl State {
             | Command::Act { .. }
             | Command::Deny { .. }
             | Command::Allow(_)
+            | Command::OperatorFreeze { .. }
             | Command::Defer(_) => {
                 unreachable!(
                     "`channels.rs`, `denials.rs`, `directory.rs` and `products` have these"

@@ -368,6 +368,7 @@ fn change(command: &mut Command) {
         | Command::Act { .. }
         | Command::Deny { .. }
         | Command::Allow(_)
+        | Command::OperatorFreeze { .. }
         | Command::Defer(_) => {}
     }
 }

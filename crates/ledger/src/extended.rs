@@ -1,0 +1,58 @@
+//! Adds an optional field to a stored struct without changing the bytes or the digest of values
+//! that lack it.
+//!
+//! The struct's last released field must be an `Option`. Its tag byte was 0 or 1, and the second
+//! bit now says whether the added field follows.
+
+/// Implements `Encode`, `Decode` and `Hash` for `Name { released fields; last option + added option }`.
+macro_rules! extended {
+    ($name:ident { $($field:ident),+; $last:ident + $added:ident }) => {
+        impl bincode::Encode for $name {
+            fn encode<E: bincode::enc::Encoder>(
+                &self,
+                encoder: &mut E,
+            ) -> Result<(), bincode::error::EncodeError> {
+                $(bincode::Encode::encode(&self.$field, encoder)?;)+
+                let tag = u8::from(self.$last.is_some()) | u8::from(self.$added.is_some()) << 1;
+                bincode::Encode::encode(&tag, encoder)?;
+                if let Some(last) = &self.$last {
+                    bincode::Encode::encode(last, encoder)?;
+                }
+                if let Some(added) = &self.$added {
+                    bincode::Encode::encode(added, encoder)?;
+                }
+                Ok(())
+            }
+        }
+
+        impl<C> bincode::Decode<C> for $name {
+            fn decode<D: bincode::de::Decoder<Context = C>>(
+                decoder: &mut D,
+            ) -> Result<Self, bincode::error::DecodeError> {
+                $(let $field = bincode::Decode::decode(decoder)?;)+
+                let tag: u8 = bincode::Decode::decode(decoder)?;
+                if tag > 0b11 {
+                    return Err(bincode::error::DecodeError::Other("unknown optional field"));
+                }
+                let $last = (tag & 0b01 != 0).then(|| bincode::Decode::decode(decoder)).transpose()?;
+                let $added = (tag & 0b10 != 0).then(|| bincode::Decode::decode(decoder)).transpose()?;
+                Ok(Self { $($field,)+ $last, $added })
+            }
+        }
+
+        bincode::impl_borrow_decode!($name);
+
+        impl std::hash::Hash for $name {
+            #[inline]
+            fn hash<H: std::hash::Hasher>(&self, state: &mut H) {
+                $(std::hash::Hash::hash(&self.$field, state);)+
+                std::hash::Hash::hash(&self.$last, state);
+                if let Some(added) = &self.$added {
+                    std::hash::Hash::hash(added, state);
+                }
+            }
+        }
+    };
+}
+
+pub(crate) use extended;
