@@ -32,6 +32,14 @@ impl Client {
         put_tenant(v1::PutTenantRequest)
     }
     change! {
+        /// Isolates tenants from each other, or lets them all pay each other. Needs an admin key.
+        set_tenant_isolation(v1::SetTenantIsolationRequest)
+    }
+    change! {
+        /// Allows or disallows payments between two tenants. Needs an admin key.
+        set_tenant_pair(v1::SetTenantPairRequest)
+    }
+    change! {
         /// Takes an API key away. The operator's.
         revoke_api_key(v1::RevokeApiKeyRequest)
     }

@@ -1,17 +1,19 @@
-//! `paycore tenants`: whose accounts there are, and how often each may ask.
+//! `paycore tenants`: tenant names, rate limits and isolation.
 
 use clap::Subcommand;
 use client::Client;
+use serde::Serialize;
 use wire::proto::v1;
 
 use super::context::CliContext;
 use app::Invocation;
 use app::exit::Failure;
 use app::options::{Connection, KeyArg};
+use app::output::{Paint, Show};
 
-/// Say what tenants are called, and how often they may ask
+/// Manage tenant names, rate limits and isolation
 ///
-/// An operator's command. `paycore directory show` lists them.
+/// Needs an admin key. `paycore directory show` lists the tenants.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -20,49 +22,138 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Say what a tenant is called and how often it may ask; again, to change that
+    /// Set a tenant's name and rate limit, replacing the previous ones
     #[command(
         after_help = "Example:\n  paycore tenants put 7 --label shop --requests-per-second 1000 --burst 2000"
     )]
-    Put {
-        /// The tenant's number
-        #[arg(value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
-        number: u32,
-        /// What it is called
-        #[arg(long, value_name = "LABEL", default_value = "")]
-        label: String,
-        /// How many requests a second it may send; as many as it likes when absent
-        #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
-        requests_per_second: Option<u32>,
-        /// How many at once, after a pause [default: as many as a second]
-        #[arg(long, value_name = "N", requires = "requests_per_second", value_parser = clap::value_parser!(u32).range(1..))]
-        burst: Option<u32>,
-        #[command(flatten)]
-        key: KeyArg,
+    Put(Put),
+    /// Allow payments between two tenants, in both directions
+    #[command(after_help = "Example:\n  paycore tenants allow 7 8")]
+    Allow(Pair),
+    /// Withdraw the permission for two tenants to pay each other
+    ///
+    /// Refunds, reversals, and open holds, offers and envelopes still complete.
+    #[command(after_help = "Example:\n  paycore tenants disallow 7 8")]
+    Disallow(Pair),
+    /// Stop payments between tenants, except for the allowed pairs
+    ///
+    /// A new cluster starts isolated. An upgraded cluster stays open until you run this.
+    #[command(after_help = "Example:\n  paycore tenants isolate")]
+    Isolate(Change),
+    /// Let all tenants pay each other
+    #[command(after_help = "Example:\n  paycore tenants open")]
+    Open(Change),
+    /// Show whether tenants are isolated, and the allowed pairs
+    #[command(after_help = "Example:\n  paycore tenants show")]
+    Show {
         #[command(flatten)]
         reach: Connection,
     },
 }
 
+#[derive(Debug, clap::Args)]
+struct Put {
+    /// The tenant's number
+    #[arg(value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    number: u32,
+    /// The tenant's name
+    #[arg(long, value_name = "LABEL", default_value = "")]
+    label: String,
+    /// Rate limit in requests per second [default: unlimited]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    requests_per_second: Option<u32>,
+    /// Maximum burst of requests [default: the rate limit]
+    #[arg(long, value_name = "N", requires = "requests_per_second", value_parser = clap::value_parser!(u32).range(1..))]
+    burst: Option<u32>,
+    #[command(flatten)]
+    change: Change,
+}
+
+#[derive(Debug, clap::Args)]
+struct Pair {
+    /// One tenant's number; 0 is the operator
+    #[arg(value_name = "TENANT")]
+    one: u32,
+    /// The other tenant's number
+    #[arg(value_name = "OTHER_TENANT")]
+    other: u32,
+    #[command(flatten)]
+    change: Change,
+}
+
+#[derive(Debug, clap::Args)]
+struct Change {
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Connection,
+}
+
 impl Args {
     /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
-        let Command::Put { reach, .. } = &self.command;
-        reach
+        match &self.command {
+            Command::Put(put) => &put.change.reach,
+            Command::Allow(pair) | Command::Disallow(pair) => &pair.change.reach,
+            Command::Isolate(change) | Command::Open(change) => &change.reach,
+            Command::Show { reach } => reach,
+        }
     }
 }
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let Command::Put { number, label, requests_per_second, burst, key, .. } = &args.command;
-    let rate = requests_per_second.map(|requests_per_second| v1::RequestRate {
-        requests_per_second,
-        burst: burst.unwrap_or(requests_per_second),
-    });
-    let tenant = v1::Tenant { tenant: *number, label: label.clone(), rate };
-    let ask = |client: Client, idempotency_key| async move {
-        let tenant = Some(tenant);
-        client.put_tenant(v1::PutTenantRequest { idempotency_key, tenant }).await
-    };
-    CliContext::new(around)?.change(key, ask)
+    let context = CliContext::new(around)?;
+    match &args.command {
+        Command::Put(Put { number, label, requests_per_second, burst, change }) => {
+            let rate = requests_per_second.map(|requests_per_second| v1::RequestRate {
+                requests_per_second,
+                burst: burst.unwrap_or(requests_per_second),
+            });
+            let tenant = Some(v1::Tenant { tenant: *number, label: label.clone(), rate });
+            context.change(&change.key, |client: Client, idempotency_key| async move {
+                client.put_tenant(v1::PutTenantRequest { idempotency_key, tenant }).await
+            })
+        }
+        Command::Allow(named) | Command::Disallow(named) => {
+            let is_allowed = matches!(args.command, Command::Allow(_));
+            let pair = Some(v1::TenantPair { tenant: named.one, other_tenant: named.other });
+            context.change(&named.change.key, |client: Client, idempotency_key| async move {
+                let request = v1::SetTenantPairRequest { idempotency_key, pair, is_allowed };
+                client.set_tenant_pair(request).await
+            })
+        }
+        Command::Isolate(change) | Command::Open(change) => {
+            let is_open = matches!(args.command, Command::Open(_));
+            context.change(&change.key, |client: Client, idempotency_key| async move {
+                let request = v1::SetTenantIsolationRequest { idempotency_key, is_open };
+                client.set_tenant_isolation(request).await
+            })
+        }
+        Command::Show { .. } => app::block_on(async {
+            let known = context.connect().await?.directory().await?;
+            let pairs = known.tenant_pairs.iter().map(|pair| [pair.tenant, pair.other_tenant]);
+            let isolated = known.are_tenants_isolated;
+            context.screen().show(&Isolation { isolated, allowed_pairs: pairs.collect() })
+        }),
+    }
+}
+
+#[derive(Serialize)]
+struct Isolation {
+    isolated: bool,
+    allowed_pairs: Vec<[u32; 2]>,
+}
+
+impl Show for Isolation {
+    fn text(&self, paint: Paint) -> String {
+        let state = if self.isolated {
+            "isolated: only allowed pairs of tenants can pay each other"
+        } else {
+            "open: all tenants can pay each other until `paycore tenants isolate`"
+        };
+        let pairs =
+            self.allowed_pairs.iter().map(|[one, other]| format!("\nallowed: {one} and {other}"));
+        std::iter::once(paint.bold(state)).chain(pairs).collect()
+    }
 }

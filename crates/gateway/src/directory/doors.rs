@@ -1,7 +1,10 @@
 //! The directory's doors: the operator's, and a tenant's for its own aliases.
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use ledger::TenantId;
+use ledger::directory::Name;
 use tonic::{Request, Response, Status};
 use wire::convert::{Behalf, Refusal, ToIntent, account_name, named_account, read_alias};
 use wire::proto::v1;
@@ -13,6 +16,9 @@ use crate::auth::Grant;
 use crate::deadline;
 use crate::directory::Follower;
 use crate::grpc::Doors;
+
+/// How often a call that waits for the shards asks the meta group: about one round trip to them.
+const SHARDS_POLL: Duration = Duration::from_millis(20);
 
 /// The doors.
 #[derive(Clone, Debug)]
@@ -59,6 +65,28 @@ impl DirectoryDoors {
         Ok(Response::new(posted))
     }
 
+    /// Changes a record, and waits within the call's deadline until every shard has applied it.
+    async fn change_on_shards<T: ToIntent>(
+        &self,
+        call: &Request<T>,
+        name: &Name,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let deadline = deadline::of_call(call.metadata());
+        let posted = self.change(&self.operator(call)?, call).await?;
+        while runtime::Instant::now() < deadline && self.doors.follower.look(deadline).await.is_ok()
+        {
+            let known = self.doors.follower.known();
+            let heard = |shard| known.heard().get(&shard).map_or(0, |heard| heard.version);
+            if (0..self.doors.router.shards().count())
+                .all(|shard| heard(shard) >= known.version_of(name))
+            {
+                return Ok(posted);
+            }
+            tokio::time::sleep(SHARDS_POLL).await;
+        }
+        Err(status::failure(wire::Failure::OutcomeUnknown, None))
+    }
+
     /// What was decided is decided, even when it cannot be seen here yet.
     async fn see(&self, deadline: runtime::Instant) {
         if let Err(why) = self.doors.follower.look(deadline).await {
@@ -83,6 +111,22 @@ impl Directory for DirectoryDoors {
         call: Request<v1::PutTenantRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         self.change(&self.operator(&call)?, &call).await
+    }
+
+    async fn set_tenant_isolation(
+        &self,
+        call: Request<v1::SetTenantIsolationRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.change_on_shards(&call, &Name::AllTenants).await
+    }
+
+    async fn set_tenant_pair(
+        &self,
+        call: Request<v1::SetTenantPairRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let pair = call.get_ref().pair.unwrap_or_default();
+        let name = Name::tenant_pair(TenantId(pair.tenant), TenantId(pair.other_tenant));
+        self.change_on_shards(&call, &name).await
     }
 
     async fn create_api_key(

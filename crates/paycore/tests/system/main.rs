@@ -27,6 +27,7 @@ mod repayments;
 mod replays;
 mod risk;
 mod storage;
+mod tenant_isolation;
 mod tenants;
 mod tls;
 mod traces;

@@ -28,7 +28,7 @@ use wire::proto::v1::request::Command;
 use wire::status::Said;
 
 /// Makes a key and gives it.
-fn key(home: &Path, words: &str) -> String {
+pub(crate) fn key(home: &Path, words: &str) -> String {
     let mut made = Process::new(BINARY);
     made.env_clear().env("HOME", home).current_dir(home);
     made.args(["keys", "new", "--file", "keys.toml"]).args(words.split_whitespace());
@@ -387,6 +387,8 @@ fn a_tenant_neither_reads_nor_moves_what_is_anothers() {
         keys.push(key(home, "--tenant 1 --scope read --name clerk"));
         vec!["--keys".to_owned(), home.join("keys.toml").display().to_string()]
     });
+    // Permission to pay each other gives no other access.
+    cluster.json(&format!("tenants allow 1 2 --api-key {}", keys[0]));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
         let caller = |number: usize| Caller::new(&cluster, &keys[number]);

@@ -50,6 +50,29 @@ impl ToIntent for v1::PutTenantRequest {
     }
 }
 
+fn permission(key: Key, name: Name, is_allowed: bool) -> Intent {
+    direct(key, OPERATOR, name, if is_allowed { Record::Allowed } else { Record::Gone })
+}
+
+impl ToIntent for v1::SetTenantIsolationRequest {
+    fn to_intent<'a>(&self, _: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+        Ok(permission(key(&self.idempotency_key)?, Name::AllTenants, self.is_open))
+    }
+}
+
+impl ToIntent for v1::SetTenantPairRequest {
+    fn to_intent<'a>(&self, _: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+        let key = key(&self.idempotency_key)?;
+        let v1::TenantPair { tenant, other_tenant } = self.pair.unwrap_or_default();
+        if tenant == other_tenant {
+            let wrong = format!("both tenants are {tenant}; name two different tenants");
+            return Err(Refusal::field("pair", wrong));
+        }
+        let name = Name::tenant_pair(TenantId(tenant), TenantId(other_tenant));
+        Ok(permission(key, name, self.is_allowed))
+    }
+}
+
 impl ToIntent for v1::RevokeApiKeyRequest {
     fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
         let key = key(&self.idempotency_key)?;
@@ -240,6 +263,7 @@ pub fn directory(directory: &Directory) -> v1::GetDirectoryResponse {
     let mut all = v1::GetDirectoryResponse {
         version: directory.version(),
         level: directory.level(),
+        are_tenants_isolated: directory.isolates_tenants(),
         tell_time: Some(timestamp(directory.told())),
         ..Default::default()
     };
@@ -294,6 +318,9 @@ fn show(
             version,
             ..v1::Table::default()
         }),
+        (Name::TenantPair(one, other), Record::Allowed) => {
+            all.tenant_pairs.push(v1::TenantPair { tenant: one.0, other_tenant: other.0 });
+        }
         (Name::Alias(..), Record::Alias(_)) => all.aliases = all.aliases.saturating_add(1),
         // The level stands in front; and what is gone is not shown.
         _ => {}
