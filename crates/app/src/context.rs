@@ -6,8 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{ErrorKind, Write};
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use ledger::AccountId;
@@ -16,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::config::settings::Secret;
 use crate::config::{Problem, nearest};
 use crate::exit::Failure;
+use crate::replace_file;
 
 /// Aliases of one file at the most: it is read whole by every command.
 const ALIASES_MAX: usize = 10_000;
@@ -171,13 +171,10 @@ impl Aliases {
 
     /// Held while the file is replaced. The lock is a file of its own, because the other one changes its identity.
     fn lock(&self) -> Result<File, Failure> {
-        let path = self.path.with_extension("lock");
         if let Some(directory) = self.path.parent() {
             fs::create_dir_all(directory).map_err(|why| Failure::io(directory.display(), &why))?;
         }
-        let lock = File::create(&path).map_err(|why| Failure::io(path.display(), &why))?;
-        lock.lock().map_err(|why| Failure::io(path.display(), &why))?;
-        Ok(lock)
+        replace_file::lock(&self.path)
     }
 
     fn spoilt(&self, alias: &str, id: &str) -> Failure {
@@ -214,19 +211,10 @@ fn read(path: &Path) -> Result<Kept, Failure> {
     })
 }
 
-/// Writes a file whole: whoever reads it sees the old one or the new one. It may hold a key, so it is its owner's alone.
 fn write(path: &Path, kept: &Kept) -> Result<(), Failure> {
     let text = toml::to_string(kept)
         .map_err(|why| Failure::internal(format!("the context is no TOML: {why}")))?;
-    let new = path.with_extension("new");
-    let replace = || {
-        let mut file =
-            File::options().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&new, path)
-    };
-    replace().map_err(|why| Failure::io(path.display(), &why))
+    replace_file::write(path, &text)
 }
 
 #[cfg(test)]

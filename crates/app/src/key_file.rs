@@ -20,9 +20,8 @@
 //! one. One that cannot be read changes nothing: the gateway goes on with the keys that it has, and says so.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{ErrorKind, Read as _, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::fs::File;
+use std::io::{ErrorKind, Read as _};
 use std::path::Path;
 use std::time::SystemTime;
 
@@ -34,6 +33,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::Problem;
 use crate::exit::Failure;
+use crate::replace_file;
 
 /// Bytes of a key file at the most: ten thousand keys take half of it.
 const FILE_BYTES_MAX: u64 = 4 << 20;
@@ -98,7 +98,7 @@ pub fn load(path: &Path) -> Result<Keyring, Problem> {
 /// # Errors
 /// When the file cannot be read or replaced, or would then be no key file.
 pub fn add(path: &Path, new: NewKey) -> Result<ApiKey, Failure> {
-    let _lock = lock(path)?;
+    let _lock = replace_file::lock(path)?;
     let no_randomness = |why| Failure::internal(format!("the system has no randomness: {why}"));
     let text = read(path).map_err(|why| Failure::config(format!("{}: {why}", path.display())))?;
     let mut kept = match text {
@@ -181,33 +181,16 @@ fn read_mac_key(kept: &Kept) -> Result<MacKey, String> {
     MacKey::read(&kept.mac_key).ok_or_else(wrong)
 }
 
-/// Held while the file is replaced: two who add at once would lose one of the keys.
-fn lock(path: &Path) -> Result<File, Failure> {
-    let path = path.with_extension("lock");
-    let lock = File::create(&path).map_err(|why| Failure::io(path.display(), &why))?;
-    lock.lock().map_err(|why| Failure::io(path.display(), &why))?;
-    Ok(lock)
-}
-
 fn write(path: &Path, kept: &Kept) -> Result<(), Failure> {
     let text = toml::to_string(kept)
         .map_err(|why| Failure::internal(format!("the keys are no TOML: {why}")))?;
-    let new = path.with_extension("new");
-    let replace = || {
-        let mut file =
-            File::options().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-        file.write_all(
-            b"# Made by `paycore keys new`. A gateway notices a change within seconds.\n",
-        )?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&new, path)
-    };
-    replace().map_err(|why| Failure::io(path.display(), &why))
+    let header = "# Made by `paycore keys new`. A gateway notices a change within seconds.";
+    replace_file::write(path, &format!("{header}\n{text}"))
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
     use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;

@@ -11,6 +11,7 @@ pub mod key_file;
 pub mod logging;
 pub mod options;
 pub mod output;
+pub mod replace_file;
 pub mod signals;
 pub mod stamp;
 

@@ -122,6 +122,11 @@ fn download(args: &Download, context: &CliContext<'_>) -> Result<(), Failure> {
             }
             None => None,
         };
+        if let (Some(file), Some(out)) = (&file, &args.out)
+            && let Err(why) = app::replace_file::copy_permissions(out, file)
+        {
+            context.screen().warn(format_args!("{}: cannot keep its owner: {why}", out.display()));
+        }
         let mut end = None;
         while let Some(part) = parts.try_next().await? {
             let written = match &mut file {
