@@ -24,6 +24,9 @@ pub(super) fn open(page: &Path, screen: Screen) {
 /// What opens pages, by the environment's variables: the program that `BROWSER` names, or else the desktop's, if there is a desktop.
 fn program(variable: impl Fn(&str) -> Option<OsString>) -> Option<OsString> {
     let set = |name: &str| variable(name).filter(|value| !value.is_empty());
+    if cfg!(target_os = "macos") {
+        return set("BROWSER").or_else(|| Some(OsString::from("open")));
+    }
     let has_desktop = set("DISPLAY").is_some() || set("WAYLAND_DISPLAY").is_some();
     set("BROWSER").or_else(|| has_desktop.then(|| OsString::from("xdg-open")))
 }

@@ -20,6 +20,9 @@ use super::steering::Press;
 /// How often keys are looked for: sooner than a person notices. A thread that waited for one could not be ended.
 const LOOK_AFTER: Duration = Duration::from_millis(50);
 
+/// `_POSIX_VDISABLE`, which turns a special key off.
+const DISABLED: u8 = if cfg!(target_os = "linux") { 0 } else { 0xff };
+
 /// A terminal that gives keys.
 #[derive(Debug)]
 pub(super) struct Keyboard {
@@ -51,8 +54,8 @@ impl Keyboard {
         // A read waits for no byte and no time, and no key suspends or quits.
         keys.special_codes[SpecialCodeIndex::VMIN] = 0;
         keys.special_codes[SpecialCodeIndex::VTIME] = 0;
-        keys.special_codes[SpecialCodeIndex::VSUSP] = 0;
-        keys.special_codes[SpecialCodeIndex::VQUIT] = 0;
+        keys.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
+        keys.special_codes[SpecialCodeIndex::VQUIT] = DISABLED;
         // What was typed before was not meant for the run.
         tcsetattr(&terminal, OptionalActions::Flush, &keys).ok()?;
         Some(Self { terminal, found })

@@ -41,6 +41,7 @@ mod live;
 mod load;
 mod midnight;
 mod page;
+mod parent;
 mod pauses;
 mod plan;
 mod process;
@@ -70,7 +71,7 @@ pub use args::{Args, Workload};
 pub use command::run;
 pub(crate) use files::Files;
 pub(crate) use intents::Intents;
-pub use process::{PARENT, follow_parent};
+pub use parent::{PARENT, follow_parent};
 pub(crate) use record::RunRecord;
 pub(crate) use rush::Claim;
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! A child process: started, killed, started again, and what it used in all its lives.
 //!
 //! It ends with us: when its owner is dropped it is killed; and because a killed owner drops nothing, it is told whose
-//! child it is ([`follow_parent`]) and asks the kernel to be killed with its parent.
+//! child it is and ends with that parent ([`super::follow_parent`]).
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -9,10 +9,9 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use anyhow::Context;
-use rustix::process::{Pid, Signal, getppid, kill_process, set_parent_process_death_signal};
+use rustix::process::{Pid, Signal, kill_process};
 
-/// Names the parent to a child that is to end with it.
-pub const PARENT: &str = "PAYCORE_PARENT";
+use super::parent::PARENT;
 
 /// How often a process that was asked to stop is looked at.
 const STOP_LOOK: Duration = Duration::from_millis(20);
@@ -22,22 +21,6 @@ const STOP_MAX: Duration = Duration::from_secs(30);
 
 /// Parts of a second in which the kernel counts CPU time towards programs, on every Linux of today.
 const TICK_MS: u64 = 10;
-
-/// Ends this process with its parent, if the parent said so when it started us. To be called first of all.
-///
-/// # Errors
-/// When the parent is gone already.
-pub fn follow_parent() -> anyhow::Result<()> {
-    let Ok(parent) = std::env::var(PARENT) else { return Ok(()) };
-    set_parent_process_death_signal(Some(Signal::KILL)).context("asking to end with the parent")?;
-    // It may have died before we asked.
-    let now = getppid().map(|pid| pid.as_raw_pid().to_string());
-    anyhow::ensure!(
-        now.as_deref() == Some(parent.as_str()),
-        "the process that started this one is gone"
-    );
-    Ok(())
-}
 
 /// What a process used.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -49,7 +32,7 @@ pub(super) struct Usage {
 }
 
 impl Usage {
-    /// What a living process has used so far.
+    /// What a running process has used so far. Zero on a system without `/proc`.
     pub(super) fn of(pid: u32) -> Self {
         let read =
             |file: &str| std::fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();

@@ -3,7 +3,6 @@
 //! One datagram a message to the socket that systemd names; without one, nothing. That is the whole protocol.
 
 use std::io;
-use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
@@ -79,13 +78,24 @@ impl Supervisor {
 
 fn open(path: &[u8]) -> io::Result<(UnixDatagram, SocketAddr)> {
     let to = match path.strip_prefix(b"@") {
-        Some(name) => SocketAddr::from_abstract_name(name)?,
+        Some(name) => abstract_address(name)?,
         None => SocketAddr::from_pathname(std::path::Path::new(std::ffi::OsStr::from_bytes(path)))?,
     };
     let socket = UnixDatagram::unbound()?;
     // A supervisor that does not read must not hold up whoever serves.
     socket.set_nonblocking(true)?;
     Ok((socket, to))
+}
+
+#[cfg(target_os = "linux")]
+fn abstract_address(name: &[u8]) -> io::Result<SocketAddr> {
+    use std::os::linux::net::SocketAddrExt as _;
+    SocketAddr::from_abstract_name(name)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn abstract_address(_name: &[u8]) -> io::Result<SocketAddr> {
+    Err(io::Error::new(io::ErrorKind::Unsupported, "only Linux has abstract socket names"))
 }
 
 #[cfg(test)]
@@ -97,7 +107,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("notify");
         let name = format!("@paycore-notify-{}", std::process::id());
-        let abstracted = SocketAddr::from_abstract_name(name.trim_start_matches('@')).unwrap();
+        let abstracted = abstract_address(name.trim_start_matches('@').as_bytes()).unwrap();
         for (written, heard) in [
             (path.as_os_str().as_bytes(), UnixDatagram::bind(&path).unwrap()),
             (name.as_bytes(), UnixDatagram::bind_addr(&abstracted).unwrap()),
