@@ -123,6 +123,11 @@ pub struct Args {
 }
 
 impl Args {
+    /// Whether the cluster is asked for its shard count. A `--shards` other than the default is checked instead.
+    pub(super) const fn discovers_shards(&self) -> bool {
+        self.cluster.is_some() && self.shards == 1
+    }
+
     /// The flags that are settings too, of a run that speaks to a cluster for a person.
     pub fn flags(&self) -> Option<Vec<Flag>> {
         let endpoint = self.cluster.as_ref()?;

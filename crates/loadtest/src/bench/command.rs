@@ -7,8 +7,9 @@ use super::args::{Args, flag};
 use super::baseline::Baseline;
 use super::browser;
 use super::files::Files;
-use super::plan::Plan;
+use super::plan::{Plan, Target, check_cross};
 use super::run::Stage;
+use super::statements::Reader;
 use super::summary::Summary;
 use app::exit;
 use app::{Invocation, block_on};
@@ -22,14 +23,29 @@ const INTERRUPTED: u8 = 130;
 /// When the run could not be made, broke a claim, could not be judged, or missed an objective.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), exit::Failure> {
     app::logging::silence();
-    let plan = Plan::of(args, &around.settings.client)?;
+    let mut plan = Plan::of(args, &around.settings.client)?;
     // Read before this run becomes the `last` one.
     let baseline = args.baseline.as_deref().map(Baseline::read).transpose()?;
     let files = Files::create(args.out.as_deref(), &flag(&plan.workload))?;
     let program = std::env::current_exe().context("where this program is")?;
     let (screen, baseline) = (around.screen.with_transcript(files.console()?), baseline.as_ref());
+    let record = |failure: &exit::Failure| screen.record(format_args!("error: {failure}"));
+    plan.shards = shard_count(args, &plan.target).inspect_err(record)?;
     let stage = Stage { plan: &plan, files: &files, screen, program: &program, baseline };
-    perform(args, &stage).inspect_err(|failure| screen.record(format_args!("error: {failure}")))
+    perform(args, &stage).inspect_err(record)
+}
+
+/// The shard count of the target. The audit of a running cluster has one part for each shard.
+fn shard_count(args: &Args, target: &Target) -> Result<u16, exit::Failure> {
+    let (Target::Cluster { gate, .. }, true) = (target, args.discovers_shards()) else {
+        return Ok(args.shards);
+    };
+    let ask = Box::pin(async { Ok(Reader::to(gate)?.audit().await?) });
+    let parts = block_on(LocalSet::new().run_until(ask))?.parts.len();
+    let shards = u16::try_from(parts).ok().and_then(ledger::Shards::new);
+    let shards = shards.with_context(|| format!("the cluster reports {parts} shards"))?.count();
+    check_cross(args, shards)?;
+    Ok(shards)
 }
 
 fn perform(args: &Args, stage: &Stage<'_>) -> Result<(), exit::Failure> {

@@ -150,7 +150,9 @@ impl Plan {
             return Err(exit::Failure::usage("a fault after the end of the run would not happen"));
         }
         check_bank(args)?;
-        check_cross(args)?;
+        if !args.discovers_shards() {
+            check_cross(args, args.shards)?;
+        }
         let rush = rush(args, door)?;
         Ok(Self {
             workload: args.workload,
@@ -313,12 +315,14 @@ fn check_bank(args: &Args) -> Result<(), exit::Failure> {
 }
 
 /// There must be accounts to pay: in every shard two, or in two shards one each.
-fn check_cross(args: &Args) -> Result<(), exit::Failure> {
+pub(super) fn check_cross(args: &Args, shards: u16) -> Result<(), exit::Failure> {
     let Some(cross) = args.cross else { return Ok(()) };
-    if cross > 0 && args.shards < 2 {
-        return Err(exit::Failure::usage("with one shard, nobody pays another: say --shards"));
+    if cross > 0 && shards < 2 {
+        let what = format!("--cross {cross}% needs two shards or more, and the cluster has one");
+        let hint = "leave --cross out, or use --spawn with --shards";
+        return Err(exit::Failure::usage(what).with_hint(hint));
     }
-    if args.accounts < u32::from(args.shards).saturating_mul(2) {
+    if args.accounts < u32::from(shards).saturating_mul(2) {
         return Err(exit::Failure::usage("--cross needs two accounts for each shard"));
     }
     Ok(())

@@ -183,7 +183,7 @@ impl Stage<'_> {
                 let found = audit.parts.len();
                 if found != usize::from(shards) {
                     let what = format!("the cluster has {found} shards, and not {shards}");
-                    let hint = format!("say --shards {found}");
+                    let hint = "leave --shards out: the bench asks the cluster";
                     return Err(Failure::usage(what).with_hint(hint).into());
                 }
                 if *is_alone { Some(Before::read(&reader, shards).await?) } else { None }
