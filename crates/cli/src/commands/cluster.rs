@@ -53,6 +53,9 @@ struct Around {
     /// With TLS, the node or gateway whose certificate to present
     #[arg(long = "as", value_name = "PROCESS", default_value = "gateway-1")]
     process: String,
+    /// Connect without TLS, to nodes that were started with --plaintext
+    #[arg(long)]
+    plaintext: bool,
 }
 
 /// Flags of commands that change something.
@@ -339,9 +342,9 @@ impl Command {
 /// Does what was asked for.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let Some(around) = args.command.around() else { return offline(&args.command, invocation) };
-    let Around { topology, timeout, process } = around;
+    let Around { topology, timeout, process, plaintext } = around;
     let topology = load(topology.as_ref(), invocation)?;
-    let files = app::config::tls::files(&topology, process, false)?;
+    let files = app::config::tls::files(&topology, process, *plaintext)?;
     let identity = files.map(|files| files.read()).transpose()?;
     let admin = AdminClient::new(identity.map(|identity| identity.dialler()));
     let operator = Operator::new(topology.peers(), admin, invocation.screen, *timeout);
