@@ -78,6 +78,17 @@ fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
     }
 }
 
+#[test]
+fn the_shard_count_of_a_running_cluster_is_discovered() {
+    let cluster = Cluster::start_of("dev-1.toml", 4, "");
+    let bench =
+        format!("bench transfer-uniform --cluster {} --count 100 --cross 50%", cluster.endpoint);
+    let summary = cluster.json(&format!("{bench} --accounts 20 --batch 50 --alone --out found"));
+    assert_eq!((&summary["shards"], &summary["posted"]), (&4.into(), &100.into()));
+    let (code, _, error) = cluster.run(&format!("{bench} --accounts 7 --out too-few"));
+    assert!(code == 64 && error.contains("two accounts for each shard"), "{code}: {error}");
+}
+
 /// It ends with envelopes that expire, by the cluster's own clock.
 fn new_years_eve(cluster: &Cluster, boss: &str) {
     let summary = cluster.json(&format!(

@@ -17,6 +17,7 @@ mod directory;
 mod disks;
 mod envelopes;
 mod failpoints;
+mod file_permissions;
 mod http;
 mod manual;
 mod operations;
