@@ -35,8 +35,10 @@ fn every_shipped_topology_loads() {
         assert_eq!(topology.node(1).map(|node| node.id), Some(1));
         assert_eq!(topology.node(99), None);
     }
+    let sharded = Topology::load(&shipped("prod-5-sharded.toml")).unwrap();
+    assert_eq!((sharded.shards().count(), sharded.nodes.len(), sharded.spare_nodes()), (10, 5, 1));
     let shipped = std::fs::read_dir(shipped("")).unwrap().count();
-    assert_eq!(shipped, 3, "a topology that no test loads");
+    assert_eq!(shipped, 4, "a topology that no test loads");
 }
 
 #[test]
