@@ -1,6 +1,6 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
 .PHONY: fix lint ignored failpoints simulator seeds sim loom planted jepsen-short chaos \
-	full doc release matrix-short next-level released upgrade membership instructions deny jepsen bench
+	full doc release image-context matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
 TEST = cargo test --workspace
@@ -78,6 +78,7 @@ chaos: planted
 full:
 	$(MAKE) doc
 	$(MAKE) release
+	$(MAKE) image-context
 	$(MAKE) sim SEEDS=1000
 	$(MAKE) matrix-short
 	$(MAKE) upgrade
@@ -90,6 +91,15 @@ doc:
 
 release:
 	cargo build --release --workspace --bin paycore --bin jepsen
+
+# Builds the binary from exactly the files that the Docker image's build gets. Needs no Docker.
+# The image uses PROFILE=dist; PROFILE=dev reads the same files and is much quicker.
+PROFILE ?= dist
+image-context:
+	rm -rf target/image/source
+	mkdir -p target/image
+	deploy/build-context target/image/source
+	cd target/image/source && cargo run --profile $(PROFILE) --locked --package paycore --target-dir ../build -- --version
 
 # Every jepsen workload under every family of faults: ten seconds each, or a minute each.
 matrix-short: planted release

@@ -10,17 +10,17 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,targe
     cargo build --profile dist --locked --package paycore && cp target/dist/paycore /usr/local/bin/paycore
 
 FROM debian:bookworm-slim
-# Whom it trusts when it sends events to merchants.
+# Root certificates for webhook receivers and banks.
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 COPY --from=build /usr/local/bin/paycore /usr/local/bin/paycore
-# The only place that is written. A volume that is mounted here takes over its owner.
+# The only directories that are written. A new Docker volume inherits their owner.
 RUN groupadd --gid 10001 paycore && useradd --uid 10001 --gid 10001 --no-create-home --shell /usr/sbin/nologin paycore \
-    && install --directory --owner=10001 --group=10001 --mode=0700 /var/lib/paycore
+    && install --directory --owner=10001 --group=10001 --mode=0700 /var/lib/paycore /backup
 USER 10001:10001
 ENV HOME=/var/lib/paycore PAYCORE__LOG__FORMAT=json
 VOLUME ["/var/lib/paycore"]
-# The door, and the admin port. Which they are is the topology's to say; these are what the files here use.
-EXPOSE 7100 7400
+# gRPC, HTTP and the admin port, as in the topologies under deploy/.
+EXPOSE 7100 7200 7400
 # SIGTERM hands over and flushes; grant it 40 seconds.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/usr/local/bin/paycore"]

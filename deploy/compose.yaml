@@ -1,14 +1,10 @@
-# Three nodes and a gateway on one machine: for trying things out. It survives any process, not the machine.
-#   docker compose --file deploy/compose.yaml up --build --detach
-#   paycore --help; the door is http://127.0.0.1:7100, each admin port 127.0.0.1:7400 to 7403
-# Without TLS and without keys: its network lets nobody else in, and the ports it shows are this machine's loopback's.
+# Three nodes, a gateway and a simulated bank on one machine, for evaluation. See docs/deployment.md.
+# There is no TLS and there are no API keys, so ports are published on loopback only.
 name: paycore
 
 x-process: &process
   image: paycore
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  pull_policy: never
   init: true
   restart: unless-stopped
   stop_grace_period: 40s
@@ -20,6 +16,7 @@ x-process: &process
   configs:
     - source: cluster
       target: /etc/paycore/cluster.toml
+  secrets: [callbacks, bank-sim]
 
 x-health: &health
   interval: 5s
@@ -32,42 +29,84 @@ services:
     <<: *process
     command: [node, --plaintext, --topology, /etc/paycore/cluster.toml, --id, "1", --data, /var/lib/paycore/node]
     ports: ["127.0.0.1:7401:7400"]
-    volumes: ["node-1:/var/lib/paycore"]
+    volumes: ["node-1:/var/lib/paycore", "backup:/backup"]
     healthcheck:
       <<: *health
-      test: [CMD, bash, -c, "exec 3<>/dev/tcp/node-1/7400; printf 'GET /livez HTTP/1.0\\r\\n\\r\\n' >&3; grep -q alive <&3"]
+      test: [CMD, bash, -c, "exec 3<>/dev/tcp/node-1/7400; printf 'GET /livez HTTP/1.0\\r\\n\\r\\n' >&3; grep -q '^HTTP/1.. 200' <&3"]
 
   node-2:
     <<: *process
     command: [node, --plaintext, --topology, /etc/paycore/cluster.toml, --id, "2", --data, /var/lib/paycore/node]
     ports: ["127.0.0.1:7402:7400"]
-    volumes: ["node-2:/var/lib/paycore"]
+    volumes: ["node-2:/var/lib/paycore", "backup:/backup"]
     healthcheck:
       <<: *health
-      test: [CMD, bash, -c, "exec 3<>/dev/tcp/node-2/7400; printf 'GET /livez HTTP/1.0\\r\\n\\r\\n' >&3; grep -q alive <&3"]
+      test: [CMD, bash, -c, "exec 3<>/dev/tcp/node-2/7400; printf 'GET /livez HTTP/1.0\\r\\n\\r\\n' >&3; grep -q '^HTTP/1.. 200' <&3"]
 
   node-3:
     <<: *process
     command: [node, --plaintext, --topology, /etc/paycore/cluster.toml, --id, "3", --data, /var/lib/paycore/node]
     ports: ["127.0.0.1:7403:7400"]
-    volumes: ["node-3:/var/lib/paycore"]
+    volumes: ["node-3:/var/lib/paycore", "backup:/backup"]
     healthcheck:
       <<: *health
-      test: [CMD, bash, -c, "exec 3<>/dev/tcp/node-3/7400; printf 'GET /livez HTTP/1.0\\r\\n\\r\\n' >&3; grep -q alive <&3"]
+      test: [CMD, bash, -c, "exec 3<>/dev/tcp/node-3/7400; printf 'GET /livez HTTP/1.0\\r\\n\\r\\n' >&3; grep -q '^HTTP/1.. 200' <&3"]
+
+  # Replaces a lost node. It starts only when it is named.
+  node-4:
+    <<: *process
+    profiles: [spare]
+    command: [node, --plaintext, --topology, /etc/paycore/cluster.toml, --id, "4", --data, /var/lib/paycore/node, --join]
+    ports: ["127.0.0.1:7404:7400"]
+    volumes: ["node-4:/var/lib/paycore", "backup:/backup"]
+    healthcheck:
+      <<: *health
+      test: [CMD, bash, -c, "exec 3<>/dev/tcp/node-4/7400; printf 'GET /livez HTTP/1.0\\r\\n\\r\\n' >&3; grep -q '^HTTP/1.. 200' <&3"]
 
   gateway:
     <<: *process
     command: [gateway, --plaintext, --open, --topology, /etc/paycore/cluster.toml, --number, "1"]
-    ports: ["127.0.0.1:7100:7100", "127.0.0.1:7400:7400"]
+    ports: ["127.0.0.1:7100:7100", "127.0.0.1:7200:7200", "127.0.0.1:7400:7400"]
+    secrets: [callbacks, passwords, bank-sim]
     healthcheck:
       <<: *health
-      test: [CMD, bash, -c, "exec 3<>/dev/tcp/gateway/7400; printf 'GET /readyz HTTP/1.0\\r\\n\\r\\n' >&3; grep -q ready <&3"]
+      test: [CMD, bash, -c, "exec 3<>/dev/tcp/gateway/7400; printf 'GET /readyz HTTP/1.0\\r\\n\\r\\n' >&3; grep -q '^HTTP/1.. 200' <&3"]
+
+  bank:
+    <<: *process
+    command: [bank-sim, --listen, "bank:7300", --secret, /run/secrets/bank-sim, --data, /var/lib/paycore/bank, --files-at-once]
+    volumes: ["bank:/var/lib/paycore"]
+    secrets: [bank-sim]
+
+  # The command line: `docker compose run --rm cli cluster status --plaintext`.
+  cli:
+    <<: *process
+    profiles: [tools]
+    restart: "no"
+    environment:
+      PAYCORE__CLUSTER__TOPOLOGY: /etc/paycore/cluster.toml
+      PAYCORE__CLIENT__ENDPOINT: http://gateway:7100
+    volumes: ["cli:/var/lib/paycore", "backup:/backup"]
+    secrets: [bank-sim]
 
 volumes:
   node-1:
   node-2:
   node-3:
+  node-4:
+  bank:
+  cli:
+  backup:
 
 configs:
   cluster:
     file: compose/cluster.toml
+
+# `./make-secrets secrets` creates these.
+secrets:
+  callbacks:
+    file: secrets/callbacks.secret
+  passwords:
+    file: secrets/passwords.secret
+  bank-sim:
+    file: secrets/bank-sim.secret

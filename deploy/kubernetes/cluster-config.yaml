@@ -1,4 +1,4 @@
-# The cluster, the same file for every process. Names are those of node.yaml and gateway.yaml in the namespace `paycore`.
+# The topology, shared by all pods. Node N is the only pod of the StatefulSet paycore-node-N.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -8,32 +8,46 @@ metadata:
 data:
   cluster.toml: |
     name = "kubernetes"
-    # The number of shards is for ever.
-    shards = 1
+    # Fixed when the cluster is created.
+    shards = 4
 
     [[nodes]]
     id = 1
-    grpc = "paycore-node-1.paycore-node.paycore.svc.cluster.local:7100"
+    grpc = "paycore-node-1-0.paycore-node.paycore.svc.cluster.local:7100"
 
     [[nodes]]
     id = 2
-    grpc = "paycore-node-2.paycore-node.paycore.svc.cluster.local:7100"
+    grpc = "paycore-node-2-0.paycore-node.paycore.svc.cluster.local:7100"
 
     [[nodes]]
     id = 3
-    grpc = "paycore-node-3.paycore-node.paycore.svc.cluster.local:7100"
+    grpc = "paycore-node-3-0.paycore-node.paycore.svc.cluster.local:7100"
 
     [[gateways]]
     grpc = "paycore-gateway.paycore.svc.cluster.local:7100"
+    http = "paycore-gateway.paycore.svc.cluster.local:7200"
 
     [consensus]
     heartbeat_ms = 200
     election_min_ms = 1600
     election_max_ms = 2000
 
-    # The Secrets paycore-node-tls and paycore-gateway-tls; {id} is who the process is: node-1, gateway-1.
+    # {id} is the name of the process: node-1, gateway-1.
     [tls]
     ca = "/run/paycore/tls/ca.pem"
     cert = "/run/paycore/tls/{id}.pem"
     key = "/run/paycore/tls/{id}.key"
     clients = "optional"
+
+    [callbacks]
+    secret = "/run/paycore/callbacks/callbacks.secret"
+
+    [passwords]
+    secret = "/run/paycore/passwords/passwords.secret"
+
+    # One section for each bank, with its secret in the Secret paycore-banks. See docs/banks.md.
+    # [[banks]]
+    # name = "sim"
+    # number = 1
+    # address = "bank.example:7300"
+    # secret = "/run/paycore/banks/bank-sim.secret"

@@ -1,4 +1,4 @@
-# The doors. They keep nothing: scale them as the load asks.
+# Gateways are stateless: scale them with the load.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,6 +9,7 @@ spec:
   selector: {app.kubernetes.io/name: paycore, app.kubernetes.io/component: gateway}
   ports:
     - {name: grpc, port: 7100, targetPort: grpc, appProtocol: https}
+    - {name: http, port: 7200, targetPort: http, appProtocol: https}
     - {name: admin, port: 7400, targetPort: admin}
 ---
 apiVersion: policy/v1
@@ -71,6 +72,8 @@ spec:
             - /etc/paycore/cluster.toml
             - --listen
             - 0.0.0.0:7100
+            - --http
+            - 0.0.0.0:7200
             - --keys
             - /run/paycore/keys/keys.toml
             - --admin
@@ -79,6 +82,7 @@ spec:
             - {name: PAYCORE__LOG__FORMAT, value: json}
           ports:
             - {name: grpc, containerPort: 7100}
+            - {name: http, containerPort: 7200}
             - {name: admin, containerPort: 7400}
           startupProbe:
             httpGet: {path: /livez, port: admin}
@@ -97,7 +101,7 @@ spec:
             timeoutSeconds: 3
           lifecycle:
             preStop:
-              # Clients are led elsewhere before the door refuses what is new.
+              # The Service stops sending new connections before the gateway refuses them.
               sleep: {seconds: 5}
           resources:
             requests: {cpu: "1", memory: 256Mi}
@@ -110,12 +114,21 @@ spec:
             - {name: cluster, mountPath: /etc/paycore, readOnly: true}
             - {name: tls, mountPath: /run/paycore/tls, readOnly: true}
             - {name: keys, mountPath: /run/paycore/keys, readOnly: true}
+            - {name: callbacks, mountPath: /run/paycore/callbacks, readOnly: true}
+            - {name: passwords, mountPath: /run/paycore/passwords, readOnly: true}
+            - {name: banks, mountPath: /run/paycore/banks, readOnly: true}
       volumes:
         - name: cluster
           configMap: {name: paycore-cluster}
         # ca.pem, and the one certificate of all gateways: gateway-1.pem and gateway-1.key.
         - name: tls
           secret: {secretName: paycore-gateway-tls, defaultMode: 0440}
-        # keys.toml, as `paycore keys new` makes it. Every gateway follows what is changed in it.
+        # keys.toml, as `paycore keys new` makes it. Gateways reload it when it changes.
         - name: keys
           secret: {secretName: paycore-keys, defaultMode: 0440}
+        - name: callbacks
+          secret: {secretName: paycore-callbacks, defaultMode: 0440}
+        - name: passwords
+          secret: {secretName: paycore-passwords, defaultMode: 0440}
+        - name: banks
+          secret: {secretName: paycore-banks, defaultMode: 0440, optional: true}

@@ -8,6 +8,12 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod buildability;
+mod lifecycle;
+mod platform;
+mod runbook;
+mod site;
+
 use crate::series;
 
 use std::collections::BTreeSet;
@@ -37,7 +43,7 @@ fn yaml(file: &str) -> Vec<Value> {
 
 /// Every Kubernetes object.
 fn objects() -> Vec<Value> {
-    let files = ["namespace", "cluster-config", "node", "gateway", "monitoring"];
+    let files = ["namespace", "cluster-config", "node-service", "gateway", "cli", "monitoring"];
     files.iter().flat_map(|file| yaml(&format!("kubernetes/{file}.yaml"))).collect()
 }
 
@@ -45,6 +51,14 @@ fn object(kind: &str, name: &str) -> Value {
     let all = objects();
     let found = all.iter().find(|o| o["kind"] == kind && o["metadata"]["name"] == name);
     found.unwrap_or_else(|| panic!("no {kind} {name}")).clone()
+}
+
+/// The StatefulSet that `render-node` prints.
+fn node_set(id: u64, option: &str) -> Value {
+    let (ok, text) =
+        run(deploy("kubernetes/render-node").to_str().unwrap(), &[&id.to_string(), option]);
+    assert!(ok, "{text}");
+    serde_saphyr::from_str(&text).unwrap()
 }
 
 /// Runs the binary with nothing around it but these variables.
@@ -103,7 +117,8 @@ fn check_doors(file: &str, words: &[String], topology: &toml::Table) {
 /// Every port of a topology's addresses.
 fn ports(topology: &toml::Table) -> BTreeSet<String> {
     let members = ["nodes", "gateways"].into_iter().flat_map(|of| topology[of].as_array().unwrap());
-    let addresses = members.flat_map(|member| ["grpc", "admin"].map(|door| member.get(door)));
+    let addresses =
+        members.flat_map(|member| ["grpc", "http", "admin"].map(|door| member.get(door)));
     let port =
         |address: &toml::Value| address.as_str().unwrap().rsplit_once(':').unwrap().1.to_owned();
     addresses.flatten().map(port).collect()
@@ -143,6 +158,13 @@ fn every_file_has_its_line() {
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
+            // docs/deployment.md has the operator create these here.
+            if ["secrets", "certs", "cluster.toml", "keys.toml", "keys.lock"]
+                .map(deploy)
+                .contains(&path)
+            {
+                continue;
+            }
             if path.is_dir() {
                 folders.push(path);
                 continue;
@@ -176,15 +198,6 @@ fn the_image_holds_the_binary_and_is_not_root() {
     let compose = check_topology("compose/cluster.toml", &text("compose/cluster.toml"));
     assert_eq!(exposed, ports(&compose), "the ports of the files here");
 
-    // What the build copies is what it needs: the workspace, and nothing that is not there.
-    let ignored = text("Dockerfile.dockerignore");
-    let kept: Vec<&str> = ignored.lines().filter_map(|line| line.strip_prefix('!')).collect();
-    for path in &kept {
-        assert!(root().join(path).exists(), "{path}");
-    }
-    for needed in ["Cargo.toml", "Cargo.lock", "rust-toolchain.toml", "crates"] {
-        assert!(kept.contains(&needed), "{needed}");
-    }
     let workspace: toml::Table =
         std::fs::read_to_string(root().join("Cargo.toml")).unwrap().parse().unwrap();
     let version = workspace["workspace"]["package"]["rust-version"].as_str().unwrap();
@@ -192,43 +205,52 @@ fn the_image_holds_the_binary_and_is_not_root() {
 }
 
 #[test]
-fn compose_runs_what_there_is() {
+fn compose_restarts_its_services_and_publishes_only_on_loopback() {
     let compose = &yaml("compose.yaml")[0];
-    let topology = check_topology("compose/cluster.toml", &text("compose/cluster.toml"));
-    let config = compose["configs"]["cluster"]["file"].as_str().unwrap();
-    assert!(deploy(config).exists(), "{config}");
-    let services = compose["services"].as_object().unwrap();
-    let members = topology["nodes"].as_array().unwrap().len() + 1;
-    assert_eq!(services.len(), members);
-    for (name, service) in services {
-        let command = words(&service["command"]);
-        check_command_line(name, &command);
-        check_doors(name, &command, &topology);
-        let value = |flag: &str| {
-            let at = command.iter().position(|word| word == flag);
-            command[at.unwrap_or_else(|| panic!("{name}: no {flag}")) + 1].clone()
-        };
-        let target = service["configs"][0]["target"].as_str().unwrap();
-        assert_eq!(value("--topology"), target, "{name}");
+    assert_eq!(compose["configs"]["cluster"]["file"], "compose/cluster.toml");
+    for (name, service) in compose["services"].as_object().unwrap() {
+        let list = |key: &str| service.get(key).map(words).unwrap_or_default();
         assert_eq!(service["read_only"], true, "{name}");
-        assert_eq!(service["build"]["dockerfile"], "deploy/Dockerfile");
-        let admin = if command[0] == "node" {
-            let id: i64 = value("--id").parse().unwrap();
-            let node = topology["nodes"].as_array().unwrap().iter();
-            let node = node.clone().find(|node| node["id"].as_integer() == Some(id)).unwrap();
-            let volume = service["volumes"][0].as_str().unwrap().split_once(':').unwrap();
-            assert!(compose["volumes"].as_object().unwrap().contains_key(volume.0));
-            assert!(value("--data").starts_with(volume.1), "{name} writes into its volume");
-            node["admin"].as_str().unwrap().to_owned()
-        } else {
-            topology["gateways"][0]["admin"].as_str().unwrap().to_owned()
-        };
-        assert_eq!(admin.split(':').next(), Some(name.as_str()), "its name is its host");
-        let probe = service["healthcheck"]["test"][3].as_str().unwrap();
-        assert!(probe.contains(&format!("/dev/tcp/{}", admin.replace(':', "/"))), "{probe}");
-        assert!(service["stop_grace_period"] == "40s", "longer than the process needs");
-        assert_eq!(service["restart"], "unless-stopped", "who ends for a restart is started");
+        assert_eq!(service["stop_grace_period"], "40s", "{name}");
+        assert_eq!(service["restart"] == "unless-stopped", name != "cli", "{name}");
+        assert!(list("ports").iter().all(|port| port.starts_with("127.0.0.1:")), "{name}");
+        for volume in list("volumes") {
+            let (volume, _) = volume.split_once(':').unwrap();
+            assert!(compose["volumes"].get(volume).is_some(), "{name}: {volume}");
+            assert!(volume == name || volume == "backup", "{name} shares {volume}");
+        }
+        if let Some(probe) = service["healthcheck"]["test"][3].as_str() {
+            assert!(probe.contains(&format!("/dev/tcp/{name}/7400")), "{probe}");
+        }
     }
+}
+
+#[test]
+fn make_secrets_keeps_existing_secrets_and_refuses_a_public_directory() {
+    let home = tempfile::tempdir().unwrap();
+    let secrets = home.path().join("secrets");
+    let make = || run(deploy("make-secrets").to_str().unwrap(), &[secrets.to_str().unwrap()]).0;
+    let read = |name: &str| std::fs::read(secrets.join(name)).unwrap();
+    assert!(make());
+    let first = read("passwords.secret");
+    assert!(make());
+    assert_eq!(read("passwords.secret"), first);
+    assert_ne!(read("callbacks.secret"), first);
+    assert!(run("chmod", &["755", secrets.to_str().unwrap()]).0);
+    assert!(!make());
+}
+
+#[test]
+fn an_idle_node_pod_has_the_volumes_but_runs_no_node() {
+    let (idle, mut expected) = (node_set(2, "--idle"), node_set(2, ""));
+    let path = "/spec/template/spec/containers/0";
+    let container = expected.pointer_mut(path).unwrap().as_object_mut().unwrap();
+    for key in ["args", "startupProbe", "livenessProbe"] {
+        container.remove(key).unwrap();
+    }
+    let command = idle.pointer(path).unwrap()["command"].clone();
+    assert_eq!(container.insert("command".to_owned(), command), None);
+    assert_eq!(idle, expected);
 }
 
 const UNITS: [&str; 2] = ["paycore-node@.service", "paycore-gateway.service"];
@@ -281,32 +303,27 @@ fn kubernetes_runs_what_there_is() {
     let config = object("ConfigMap", "paycore-cluster");
     let file = config["data"]["cluster.toml"].as_str().unwrap();
     let topology = check_topology("kubernetes/cluster-config.yaml", file);
-    let set = object("StatefulSet", "paycore-node");
-    let service = object("Service", "paycore-node");
-    let nodes = topology["nodes"].as_array().unwrap();
-    assert_eq!(set["spec"]["replicas"], nodes.len());
-    assert_eq!(set["spec"]["podManagementPolicy"], "Parallel");
+    let (set, service) = (node_set(1, ""), object("Service", "paycore-node"));
+    assert_eq!(set["spec"]["replicas"], 1);
+    assert_eq!(set["spec"]["updateStrategy"]["type"], "OnDelete", "nodes never restart together");
+    assert_ne!(set["spec"]["selector"], node_set(2, "")["spec"]["selector"]);
     assert_eq!(set["spec"]["serviceName"], service["metadata"]["name"]);
     assert_eq!(service["spec"]["clusterIP"], "None");
     assert_eq!(service["spec"]["publishNotReadyAddresses"], true);
-    let first = set["spec"]["ordinals"]["start"].as_u64().unwrap();
-    for (node, ordinal) in nodes.iter().zip(first..) {
-        let expected =
-            format!("paycore-node-{ordinal}.paycore-node.paycore.svc.cluster.local:7100");
-        assert_eq!(node["grpc"].as_str(), Some(expected.as_str()));
-        assert_eq!(node["id"].as_integer(), i64::try_from(ordinal).ok(), "its ordinal is its id");
-    }
-    let variables = set["spec"]["template"]["spec"]["containers"][0]["env"].as_array().unwrap();
-    let id = variables.iter().find(|variable| variable["name"] == "PAYCORE__NODE__ID").unwrap();
-    let label = "metadata.labels['apps.kubernetes.io/pod-index']";
-    assert_eq!(id["valueFrom"]["fieldRef"]["fieldPath"], label);
-    check_variable("kubernetes/node.yaml", "PAYCORE__NODE__ID", "1");
-    for (kind, name) in [("StatefulSet", "paycore-node"), ("Deployment", "paycore-gateway")] {
-        check_workload(&object(kind, name), (&object("Service", name), &topology));
-        let budget = object("PodDisruptionBudget", name);
+    let gateways = object("Deployment", "paycore-gateway");
+    for (workload, name) in [(set, "paycore-node"), (gateways, "paycore-gateway")] {
+        let (service, budget) = (object("Service", name), object("PodDisruptionBudget", name));
+        check_workload(&workload, (&service, &topology));
         assert_eq!(budget["spec"]["maxUnavailable"], 1, "{name}");
-        assert_eq!(budget["spec"]["selector"], object(kind, name)["spec"]["selector"], "{name}");
+        assert_eq!(
+            budget["spec"]["selector"]["matchLabels"], service["spec"]["selector"],
+            "{name}"
+        );
     }
+    let cli = platform::Platform::Kubernetes.host(platform::Role::Cli).environment;
+    let cli: Vec<_> = cli.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+    let (ok, said) = paycore(&["config", "show"], &cli);
+    assert!(ok && said.contains(topology["gateways"][0]["grpc"].as_str().unwrap()), "{said}");
     let monitor = object("ServiceMonitor", "paycore");
     let endpoint = &monitor["spec"]["endpoints"][0];
     assert_eq!((&endpoint["port"], &endpoint["path"]), (&"admin".into(), &"/metrics".into()));
@@ -383,7 +400,7 @@ fn what_is_probed_and_scraped_is_served() {
     until("n1 is ready", || cluster.ask("n1", "/readyz").filter(|(status, _)| *status == 200));
     let (_, paths) = cluster.ask("n1", "/").unwrap();
     let served: BTreeSet<&str> = paths.lines().skip(1).collect();
-    let files = ["compose.yaml", "kubernetes/node.yaml", "kubernetes/gateway.yaml"];
+    let files = ["compose.yaml", "kubernetes/node.yaml.in", "kubernetes/gateway.yaml"];
     let all: String = files.iter().map(|file| text(file)).collect();
     let monitor = text("kubernetes/monitoring.yaml");
     for (path, used) in [("/livez", &all), ("/readyz", &all), ("/metrics", &monitor)] {
