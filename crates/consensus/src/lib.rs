@@ -48,6 +48,7 @@ mod node;
 mod offload;
 mod placement;
 mod raft;
+mod read_rounds;
 mod reads;
 mod rebuild;
 mod register;

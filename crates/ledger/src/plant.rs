@@ -64,11 +64,13 @@ pub enum Plant {
     SilenceIsNo,
     /// A charge does not count what was refunded before.
     EndlessRefunds,
+    /// The leader confirms a read with the acknowledgement of a request that it sent before the read.
+    LateAcknowledgement,
 }
 
 impl Plant {
     /// Every bug.
-    pub const ALL: [Self; 26] = [
+    pub const ALL: [Self; 27] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -95,6 +97,7 @@ impl Plant {
         Self::SecondShare,
         Self::SilenceIsNo,
         Self::EndlessRefunds,
+        Self::LateAcknowledgement,
     ];
 
     /// Its name, as `PAYCORE_PLANT` says it.
@@ -127,6 +130,7 @@ impl Plant {
             Self::SecondShare => "second-share",
             Self::SilenceIsNo => "silence-is-no",
             Self::EndlessRefunds => "endless-refunds",
+            Self::LateAcknowledgement => "late-acknowledgement",
         }
     }
 

@@ -78,6 +78,7 @@ impl Draw {
         }
         faults.extend(some_of(Part::Gateways, &mut apart));
         faults.extend(some_of(Part::Sessions, &mut later));
+        faults.extend(some_of(Part::Links, &mut Chance::of(seed, "links")));
         let mut work: BTreeMap<Work, u64> = BTreeMap::new();
         let mut products = Chance::of(seed, "products");
         for kind in Work::ALL.into_iter().filter(|kind| seed > FIRST_SEEDS || !kind.is_later()) {

@@ -67,11 +67,13 @@ pub enum Fault {
     SessionBreak,
     /// A gateway says that it is going away, and its clients move on.
     GatewayDrain,
+    /// The links to a leader take seconds but keep their order, and then its own messages stop arriving.
+    SlowLink,
 }
 
 impl Fault {
     /// All of them, those of the network first.
-    pub const ALL: [Self; 30] = [
+    pub const ALL: [Self; 31] = [
         Self::CutOff,
         Self::Split,
         Self::OneWay,
@@ -80,6 +82,7 @@ impl Fault {
         Self::SlowDisk,
         Self::GatewayCut,
         Self::SessionBreak,
+        Self::SlowLink,
         Self::Kill,
         Self::Power,
         Self::Blackout,
@@ -116,6 +119,7 @@ impl Fault {
                 | Self::SlowDisk
                 | Self::GatewayCut
                 | Self::SessionBreak
+                | Self::SlowLink
         )
     }
 
@@ -127,6 +131,7 @@ impl Fault {
                 Part::Gateways
             }
             Self::SessionBreak | Self::GatewayDrain => Part::Sessions,
+            Self::SlowLink => Part::Links,
             Self::Kill
             | Self::Power
             | Self::Blackout
@@ -188,6 +193,7 @@ impl Fault {
             Self::GatewayPause => "gateway-pause",
             Self::SessionBreak => "session-break",
             Self::GatewayDrain => "gateway-drain",
+            Self::SlowLink => "slow-link",
         }
     }
 }
@@ -201,6 +207,8 @@ pub(crate) enum Part {
     Gateways,
     /// Clients' sessions.
     Sessions,
+    /// Slow links.
+    Links,
 }
 
 impl fmt::Display for Fault {

@@ -1,6 +1,6 @@
 //! What the network does to messages: how long they take, which are lost, doubled or overtaken, and who is cut off.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -38,6 +38,8 @@ struct State {
     season: Season,
     /// Ways that carry nothing: from whom to whom.
     cut: BTreeSet<(u64, u64)>,
+    /// Extra delays, by sender and receiver.
+    slow: BTreeMap<(u64, u64), Duration>,
     bites: Bites,
 }
 
@@ -45,7 +47,10 @@ impl Sky {
     /// Good weather.
     pub(crate) fn new(chance: Chance, trace: Trace) -> Self {
         let (season, cut, bites) = (Season::default(), BTreeSet::new(), Bites::default());
-        Self(Arc::new(Mutex::new(State { chance, season, cut, bites })), trace)
+        Self(
+            Arc::new(Mutex::new(State { chance, season, cut, slow: BTreeMap::new(), bites })),
+            trace,
+        )
     }
 
     /// From now on.
@@ -58,10 +63,16 @@ impl Sky {
         self.lock().cut.insert((from, to));
     }
 
+    /// Delays every message from one node to another, without changing their order.
+    pub(crate) fn slow_down(&self, from: u64, to: u64, by: Duration) {
+        self.lock().slow.insert((from, to), by);
+    }
+
     /// Everything goes again, and the weather is good.
     pub(crate) fn clear_up(&self) {
         let mut state = self.lock();
         (state.season, state.cut) = (Season::default(), BTreeSet::new());
+        state.slow.clear();
     }
 
     /// What it has done.
@@ -80,6 +91,9 @@ impl State {
         if self.cut.contains(&(from, to)) {
             self.bites.cut = self.bites.cut.saturating_add(1);
             return Passage::default();
+        }
+        if let Some(delay) = self.slow.get(&(from, to)) {
+            return Passage { copies: vec![*delay], overtakes: false };
         }
         let Season { lost, doubled, overtaking, late_ms } = self.season;
         if self.chance.happens(lost) {

@@ -11,7 +11,7 @@ use ledger::Plant;
 
 /// Bugs, and a seed that catches each. When what seeds draw has changed it may be another's turn; then the first
 /// that catches it stands in the output.
-const CAUGHT: [(Plant, u64); 26] = [
+const CAUGHT: [(Plant, u64); 27] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -38,12 +38,17 @@ const CAUGHT: [(Plant, u64); 26] = [
     (Plant::SecondShare, 1),
     (Plant::SilenceIsNo, 1),
     (Plant::EndlessRefunds, 6),
+    (Plant::LateAcknowledgement, 1),
 ];
 
 /// What clusters are drawn to be for [`Plant::PlainRead`]: it takes many reads, and leaders that do not hear of the next one.
 /// Among everything else that seeds draw, only one in a hundred notices.
 const READS: &str = "nodes=3 shards=2 replicas=3 clients=24 harm=15000 work=transfer:3,read:10 \
                      faults=pause,cut-off,split,one-way,lead";
+
+/// The same for [`Plant::LateAcknowledgement`].
+const SLOW_LINKS: &str =
+    "nodes=3 shards=2 replicas=3 clients=24 harm=15000 work=transfer:3,read:10 faults=slow-link";
 
 /// A bug that so many seeds do not notice is missed.
 const SEEDS_MAX: u64 = 100;
@@ -86,6 +91,9 @@ fn what_is_broken(sim: &Path, plant: Option<Plant>, seed: u64) -> Option<String>
     }
     if plant == Some(Plant::PlainRead) {
         command.args(["--draw", READS]);
+    }
+    if plant == Some(Plant::LateAcknowledgement) {
+        command.args(["--draw", SLOW_LINKS]);
     }
     let ran = command.output().unwrap();
     let said = String::from_utf8_lossy(&ran.stdout);

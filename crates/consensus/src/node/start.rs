@@ -255,7 +255,7 @@ impl Site {
             leadership,
             has_room: self.has_room.subscribe(),
             clock: Arc::clone(&self.clock),
-            reads: Reads::new(raft),
+            reads: Reads::new(raft, self.peers.read_rounds(group)),
         };
         self.change_replicas(|replicas| {
             replicas.insert(group, Arc::new(replica));

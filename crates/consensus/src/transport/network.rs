@@ -15,7 +15,7 @@ use futures::stream::BoxStream;
 use futures::{Stream, StreamExt, stream};
 use openraft::error::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::RPCOption;
-use openraft::raft::SnapshotResponse;
+use openraft::raft::{SnapshotResponse, StreamAppendError};
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -31,6 +31,7 @@ use crate::raft::{
     AppendEntriesRequest, AppendEntriesResponse, Group, LogId, Member, Snapshot,
     StreamAppendResult, TransferRequest, TransferResponse, Vote, VoteRequest, VoteResponse,
 };
+use crate::read_rounds::{ReadRounds, Sent};
 use crate::roster::Roster;
 use crate::runtime;
 use crate::snapshot;
@@ -57,11 +58,25 @@ pub(crate) struct Peers {
     offload: Offload,
     links: RwLock<BTreeMap<u64, Arc<Link>>>,
     next_session: AtomicU64,
+    read_rounds: RwLock<BTreeMap<u16, Arc<ReadRounds>>>,
 }
 
 impl Peers {
     pub(crate) fn new(roster: Arc<Roster>, witness: Arc<Witness>, offload: Offload) -> Self {
-        Self { roster, witness, offload, links: RwLock::default(), next_session: AtomicU64::new(1) }
+        Self {
+            roster,
+            witness,
+            offload,
+            links: RwLock::default(),
+            next_session: AtomicU64::new(1),
+            read_rounds: RwLock::default(),
+        }
+    }
+
+    /// A group's rounds of reads, which its networks confirm.
+    pub(crate) fn read_rounds(&self, group: u16) -> Arc<ReadRounds> {
+        let mut rounds = self.read_rounds.write().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(rounds.entry(group).or_default())
     }
 
     /// The link to a node; made when first asked for, down until somebody dials.
@@ -88,6 +103,7 @@ impl GroupPeers {
             link: self.peers.link(target),
             peers: Arc::clone(&self.peers),
             flushed: self.flushed.clone(),
+            read_rounds: self.peers.read_rounds(self.group),
         }
     }
 }
@@ -113,6 +129,7 @@ pub(crate) struct Network {
     link: Arc<Link>,
     peers: Arc<Peers>,
     flushed: Flushed,
+    read_rounds: Arc<ReadRounds>,
 }
 
 impl Network {
@@ -138,8 +155,16 @@ impl Network {
         let mut question = Message::question(self.group, Kind::Heartbeat, head);
         question.bodies = bodies;
         question.acked = self.acked(request.vote.leader_id.term);
+        let sent = self.read_rounds.stamp(request.vote.leader_id.term);
         let answer = self.link.call(self.lane, question, within).await.map_err(rpc_error)?;
-        read_answer(&answer)
+        read_answer(&answer).inspect(|answer| self.note_answer(sent, answer))
+    }
+
+    /// Any answer but a higher vote confirms this node as the leader.
+    fn note_answer(&self, sent: Sent, answer: &StreamAppendResult) {
+        if !matches!(answer, Err(StreamAppendError::HigherVote(_))) {
+            self.read_rounds.acknowledge(self.link.peer, sent);
+        }
     }
 
     /// What the leader of a term says of the group's disks, its own among them: its own sync counts towards a majority as
@@ -207,8 +232,7 @@ struct Session<S> {
 struct UnderWay {
     bytes: usize,
     asked: Asked,
-    /// The leader's term.
-    term: u64,
+    sent: Sent,
 }
 
 impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
@@ -226,11 +250,12 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
         question.bodies = bodies;
         question.acked = self.network.acked(term);
         let until = runtime::instant_in(APPEND_TIMEOUT);
+        let sent = self.network.read_rounds.stamp(term);
         let asked = self.network.link.ask(self.network.lane, question).await?;
         if self.under_way.is_empty() {
             self.oldest_until = until;
         }
-        self.under_way.push_back(UnderWay { bytes, asked, term });
+        self.under_way.push_back(UnderWay { bytes, asked, sent });
         self.bytes_under_way = self.bytes_under_way.saturating_add(bytes);
         Ok(())
     }
@@ -286,9 +311,11 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
         let bytes = oldest.as_ref().map_or(0, |oldest| oldest.bytes);
         self.bytes_under_way = self.bytes_under_way.saturating_sub(bytes);
         let answer = answer.map_err(rpc_error).and_then(|answer| read_answer(&answer))?;
+        let Some(UnderWay { sent, .. }) = oldest else { return Ok(answer) };
+        self.network.note_answer(sent, &answer);
         // A question without entries counts too: it may be the one that tells of entries whose own answer was lost.
-        if let (Some(UnderWay { term, .. }), Ok(Some(matched))) = (oldest, &answer) {
-            self.network.note_acked(term, *matched);
+        if let Ok(Some(matched)) = &answer {
+            self.network.note_acked(sent.term, *matched);
         }
         Ok(answer)
     }

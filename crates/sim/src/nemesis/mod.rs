@@ -118,6 +118,7 @@ impl Nemesis {
             | Fault::Break
             | Fault::SlowDisk
             | Fault::GatewayCut
+            | Fault::SlowLink
             | Fault::SessionBreak => {}
         }
     }

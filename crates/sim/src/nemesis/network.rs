@@ -1,5 +1,7 @@
 //! Harm that comes over the network, and disks that are slow.
 
+use std::time::Duration;
+
 use runtime::simulated;
 
 use super::Nemesis;
@@ -13,6 +15,7 @@ impl Nemesis {
             Fault::Split => self.split().await,
             Fault::OneWay => self.cut_one_way().await,
             Fault::Storm => self.storm().await,
+            Fault::SlowLink => self.slow_links().await,
             Fault::Break => self.break_lanes(),
             Fault::SlowDisk => self.slow_down().await,
             Fault::GatewayCut => self.cut_gateway().await,
@@ -73,6 +76,28 @@ impl Nemesis {
         self.note(format_args!("nothing goes from node {from} to node {to}"));
         self.cluster.sky.cut(from, to);
         self.until_over(Fault::OneWay, false).await;
+    }
+
+    /// A leader's last acknowledgements reach it one by one, after its followers have elected another leader.
+    async fn slow_links(&mut self) {
+        let Some((_, replica)) = self.cluster.leader(0) else { return };
+        let leader = replica.node();
+        drop(replica);
+        let mut others = self.cluster.ids();
+        others.retain(|id| *id != leader);
+        self.note(format_args!("the links to node {leader} are slow"));
+        let delay_ms = self.chance.between(1_000, 3_500);
+        for other in &others {
+            let its_ms = delay_ms.saturating_add(self.chance.below(100));
+            self.cluster.sky.slow_down(*other, leader, Duration::from_millis(its_ms));
+        }
+        simulated::sleep(self.chance.time(20, 200)).await;
+        for other in &others {
+            self.cluster.sky.cut(leader, *other);
+        }
+        simulated::sleep(Duration::from_millis(delay_ms)).await;
+        self.cluster.sky.clear_up();
+        self.bites.bit(Fault::SlowLink);
     }
 
     /// Cuts all ways for which this holds, both directions, for a while.
