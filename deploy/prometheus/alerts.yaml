@@ -15,7 +15,7 @@ groups:
           summary: "shard {{ $labels.shard }}: no majority of replicas agrees on the ledger"
           action: "The shard writes no more. Find out which replica is right by digests and checkpoints before anything is restarted."
       - alert: PaycoreScrubFound
-        expr: paycore_scrub_findings_total > 0
+        expr: paycore_scrub_findings_total > 0 or max_over_time(paycore_disk_damage_timestamp_seconds[1d]) > 0 > time() - 86400
         labels: {severity: critical}
         annotations:
           summary: "node {{ $labels.instance }}: bytes on its disk are not those that were written"
@@ -137,7 +137,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "node {{ $labels.instance }}: clock alarm `{{ $labels.alarm }}`"
-          action: "off: repair this machine's time service, it does not lead until then. disagree: one of the two machines left is wrong. jump: most clocks moved, or the cluster was down for over seven days; if the clocks are right, run `paycore cluster accept-clock`."
+          action: "off: repair this machine's time service, it does not lead until then. disagree: one of the two machines left is wrong. jump: most clocks moved, or the cluster was down for over seven days; if the clocks are right, run `paycore cluster accept-clock`. log_ahead: a wrong time reached the log; nothing expires until the clocks catch up (docs/time.md)."
       - alert: PaycoreScrubLate
         expr: time() - paycore_scrub_pass_timestamp_seconds > 7 * 86400
         for: 10m

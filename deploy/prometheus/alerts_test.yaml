@@ -134,3 +134,14 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 14m
         exp_samples: []
+
+  - name: damage that one scrape saw keeps firing after the node has exited
+    interval: 1m
+    input_series:
+      - {series: 'paycore_disk_damage_timestamp_seconds{job="paycore",instance="n1"}', values: '0 0 100 stale'}
+      - {series: 'paycore_disk_damage_timestamp_seconds{job="paycore",instance="n2"}', values: '0x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="PaycoreScrubFound",alertstate="firing",instance="n1",job="paycore",severity="critical"}', value: 1}

@@ -12,6 +12,7 @@ pub mod logging;
 pub mod options;
 pub mod output;
 pub mod replace_file;
+pub mod settings_file;
 pub mod signals;
 pub mod stamp;
 

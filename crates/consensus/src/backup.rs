@@ -19,6 +19,7 @@
 mod folder;
 mod image;
 mod restore;
+mod restore_id;
 
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +28,8 @@ use storage::store::{PagesFacts, VolumeFacts};
 pub use folder::{Folder, FolderFile, FolderWriter};
 pub use image::StateImage;
 pub(crate) use restore::is_unfinished;
-pub use restore::{Birth, RestoreError, Restored, restore_node};
+pub use restore::{RestoreError, Restored, restore_node};
+pub use restore_id::RestoreId;
 
 /// Part of a group's state on its way into a folder. They come in this order.
 #[derive(Clone, Debug, PartialEq, Eq)]

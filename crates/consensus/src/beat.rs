@@ -75,10 +75,13 @@ pub(crate) async fn tend(desk: Arc<Desk>, peers: Arc<Peers>, mut stop: watch::Re
         let is_drained = *desk.is_drained.borrow();
         let may_lead = desk.clock.may_lead() && !is_drained;
         let alarm = desk.clock.alarm();
-        if alarm.is_some() && alarm_before.is_none() {
-            tracing::error!(?alarm, "clocks");
+        let kind = alarm.as_ref().map(std::mem::discriminant);
+        if std::mem::replace(&mut alarm_before, kind) != kind {
+            match alarm {
+                Some(alarm) => tracing::error!(%alarm, "clock alarm"),
+                None => tracing::info!("the clock alarm is over"),
+            }
         }
-        alarm_before = alarm;
         let is_off = matches!(alarm, Some(ClockAlarm::Off { .. }));
         for host in desk.hosts() {
             note_acknowledgements(&desk, &host);

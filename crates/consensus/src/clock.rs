@@ -99,6 +99,14 @@ pub enum ClockAlarm {
         /// How far, in either direction.
         by_ms: u64,
     },
+    /// A wrong time has reached the log, and log time never runs backwards.
+    #[error(
+        "log time is {by_ms} ms ahead of the clocks and stands still until they catch up; nothing expires or comes due meanwhile"
+    )]
+    LogAhead {
+        /// How far.
+        by_ms: u64,
+    },
 }
 
 /// A jump of the median that the cluster clock has not followed.
@@ -257,9 +265,12 @@ impl Clock {
             Verdict::Median { own_off_ms, .. } if own_off_ms > APART_MS_MAX => {
                 Some(ClockAlarm::Off { by_ms: own_off_ms })
             }
-            Verdict::Median { .. } => {
-                let Jump { from, to } = self.jump(reading)?;
-                Some(ClockAlarm::Jump { by_ms: from.0.abs_diff(to.0) })
+            Verdict::Median { offset_ms, .. } => {
+                if let Some(Jump { from, to }) = self.jump(reading) {
+                    return Some(ClockAlarm::Jump { by_ms: from.0.abs_diff(to.0) });
+                }
+                let by_ms = self.log_time.0.saturating_sub(at(offset_ms, reading));
+                (by_ms > JUMP_MS_MAX).then_some(ClockAlarm::LogAhead { by_ms })
             }
         }
     }

@@ -289,7 +289,9 @@ impl Desk {
             AppendRequest::decode(head, bodies).map_err(|error| unreadable(&error))?;
         let last = request.entries.last().map_or(request.prev_log_id, |entry| Some(entry.log_id));
         let prev = request.prev_log_id;
-        let answer = self.running_or_called(group)?.raft.append_entries(request).await;
+        let host = self.running_or_called(group)?;
+        host.check_append(&request)?;
+        let answer = host.raft.append_entries(request).await;
         let answer = answer.map_err(|_stopped| Refusal::NotRunning)?;
         Ok(codec::encode(&AppendAnswer::from(answer.into_stream_result(prev, last))))
     }
@@ -408,6 +410,7 @@ impl Desk {
             let answered = receiver.answered(request).ok_or(Refusal::OutOfStep)?;
             return Ok(codec::encode(&answered));
         };
+        host.check_leader_log(&vote, meta.last_log_id)?;
         let snapshot = Snapshot { meta: meta.into(), snapshot };
         Operation::SnapshotReceived.reached();
         let answer = host.raft.install_full_snapshot(vote, snapshot).await;

@@ -29,6 +29,7 @@ mod beat;
 mod checkpoint;
 mod clock;
 mod codec;
+mod committed;
 mod config;
 mod desk;
 mod digest;
@@ -76,7 +77,7 @@ pub use mail::{Mail, MailError, Mailbox};
 pub use meter::Meter;
 pub use node::{
     AddressBook, Change, ChangeError, Changed, DrainError, Ground, Node, OpenError, Overview,
-    PeerOverview, Replicas, Vitals, has_test_clock,
+    PeerOverview, Replicas, Vitals, has_test_clock, recorded_shard_count,
 };
 pub use offload::Offload;
 pub use raft::DiskId;

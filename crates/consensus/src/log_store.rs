@@ -104,6 +104,11 @@ impl LogStore {
         self.log.vote().map(|vote| Ok(codec::decode(&vote)?)).transpose()
     }
 
+    /// The last entry known to be committed.
+    pub(crate) fn committed(&self) -> io::Result<Option<LogId>> {
+        self.log.committed().map(|committed| Ok(codec::decode(&committed)?)).transpose()
+    }
+
     /// Nothing was ever promised here.
     pub(crate) fn is_pristine(&self) -> bool {
         let log = &self.log;
@@ -195,7 +200,7 @@ impl RaftLogStorage<Group> for LogStore {
     }
 
     async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
-        self.log.committed().map(|committed| Ok(codec::decode(&committed)?)).transpose()
+        self.committed()
     }
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<Group>) -> io::Result<()>

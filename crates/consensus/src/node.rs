@@ -6,12 +6,15 @@
 
 mod change;
 mod clock_kind;
+mod data_dir;
 mod drain;
 mod links;
 mod open;
+mod open_error;
 mod overview;
 mod rebuild;
 mod scrub;
+pub(crate) mod shard_count;
 mod start;
 mod tenancy;
 
@@ -39,10 +42,13 @@ use storage::store::Parts;
 
 pub use change::{Change, ChangeError, Changed};
 pub use clock_kind::has_test_clock;
+pub(crate) use data_dir::enclosing_data_dir;
 pub use drain::DrainError;
+pub use open::Ground;
 pub(crate) use open::group_dir;
-pub use open::{Ground, OpenError};
+pub use open_error::OpenError;
 pub use overview::{Overview, PeerOverview};
+pub use shard_count::recorded_shard_count;
 
 /// The replicas of a node, by shard.
 pub type Replicas = Arc<BTreeMap<u16, Arc<Replica>>>;
@@ -106,6 +112,11 @@ impl AddressBook {
     #[must_use]
     pub fn get(&self, node: u64) -> Option<String> {
         self.0.address(node)
+    }
+
+    /// Takes the addresses of an edited topology. They are used for the next connection to each node.
+    pub fn update(&self, addresses: BTreeMap<u64, String>) {
+        self.0.update_addresses(addresses);
     }
 }
 

@@ -67,6 +67,11 @@ pub(crate) struct Known {
 }
 
 impl Known {
+    /// The node that a data directory belongs to.
+    pub(crate) fn owner_of(&self, disk: DiskId) -> Option<u64> {
+        self.nodes.iter().find(|(_, member)| member.disk == disk).map(|(node, _)| *node)
+    }
+
     fn members(&self) -> BTreeSet<u64> {
         self.groups.values().flat_map(|(_, members)| members.iter().copied()).collect()
     }
@@ -82,6 +87,8 @@ pub(crate) struct Roster {
     configured: BTreeMap<u64, String>,
     /// Addresses that an operator named, of nodes that no membership names yet.
     introduced: RwLock<BTreeMap<u64, String>>,
+    /// The addresses in the topology file, if it was edited since the start.
+    edited: RwLock<BTreeMap<u64, String>>,
     known: RwLock<Known>,
     /// The greatest feature level that each configured node knows, by its last greeting.
     levels: RwLock<BTreeMap<u64, u32>>,
@@ -105,6 +112,7 @@ impl Roster {
             has_test_clock: false,
             configured,
             introduced,
+            edited: RwLock::default(),
             known,
             levels,
             changes,
@@ -255,8 +263,18 @@ impl Roster {
         known.fold(LEVEL_MAX, u32::min).max(LEVEL_FIRST)
     }
 
+    pub(crate) fn update_addresses(&self, mut addresses: BTreeMap<u64, String>) {
+        // This node listens where it did until it is restarted, and an edit admits no new node.
+        addresses.retain(|node, _| *node != self.node && self.address(*node).is_some());
+        *self.edited.write().unwrap_or_else(PoisonError::into_inner) = addresses;
+    }
+
     /// Where a node listens. What the operator configured here wins over what was recorded when it joined.
     pub(crate) fn address(&self, node: u64) -> Option<String> {
+        if let Some(edited) = self.edited.read().unwrap_or_else(PoisonError::into_inner).get(&node)
+        {
+            return Some(edited.clone());
+        }
         if let Some(configured) = self.configured.get(&node) {
             return Some(configured.clone());
         }

@@ -83,6 +83,18 @@ pub enum StopReason {
         /// What is missing.
         forgotten: Forgotten,
     },
+    /// The leader's log lacks entries that this node knows to be committed, so a majority of disks went backwards.
+    #[error(
+        "shard {shard}: entries up to {committed} were committed, but the leader of term {term} has another history"
+    )]
+    CommittedLost {
+        /// The shard.
+        shard: u16,
+        /// The last entry that this node knows to be committed.
+        committed: u64,
+        /// The leader's term.
+        term: u64,
+    },
     /// A shard's checkpoints are bad, its log does not reach back to its beginning, and nobody else keeps it. Restore the
     /// cluster from a backup; keep the data directory until that is done.
     #[error(
@@ -108,13 +120,36 @@ pub enum StopReason {
 }
 
 impl StopReason {
+    /// Whether the disk returned other bytes than were written, or a checkpoint's database failed.
+    #[must_use]
+    pub fn is_damage(&self) -> bool {
+        matches!(self, Self::Store { error, .. } if matches!(**error, StoreError::Corrupt { .. } | StoreError::Backend { .. }))
+            || matches!(
+                self,
+                Self::Record { .. }
+                    | Self::Log(
+                        LogError::Corrupt { .. }
+                            | LogError::MissingSegment { .. }
+                            | LogError::MissingEntries { .. }
+                    )
+            )
+    }
+
     /// What an operator does about it.
     #[must_use]
     pub fn advice(&self) -> &'static str {
         match self {
             Self::Log(error) => error.advice(),
             Self::Store { error, .. } | Self::Roster { error } => error.advice(),
-            Self::Forgot { .. } | Self::DiskReplaced | Self::Diverged { .. } => ADVICE_NEW_ID,
+            Self::Forgot { .. } | Self::Diverged { .. } => ADVICE_NEW_ID,
+            Self::DiskReplaced => {
+                "check --data, and that the volume is mounted: with its own directory the node starts as usual. Only if that \
+                 directory is lost, let an empty node join under a new id (`paycore cluster replace-node --help`)"
+            }
+            Self::CommittedLost { .. } => {
+                "stop the gateways and copy this data directory: it may hold the only record of acknowledged payments. \
+                 The other nodes were probably started from old copies of their disks; put their current ones back"
+            }
             Self::Newer { .. } => ADVICE_NEWER,
             Self::StateLost { .. } => {
                 "keep the data directory, and restore the cluster from a backup"

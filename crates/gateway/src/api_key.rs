@@ -76,6 +76,12 @@ impl MacKey {
         hex(&self.0)
     }
 
+    /// Sixteen hexadecimal digits that tell this secret from another and reveal nothing about it.
+    #[must_use]
+    pub fn fingerprint(&self) -> String {
+        hex(&self.derive(b"secret fingerprint", b"")).chars().take(16).collect()
+    }
+
     /// A key for another purpose that follows from it, and says nothing about it.
     pub(crate) fn derive(&self, purpose: &[u8], name: &[u8]) -> [u8; 32] {
         let mac = <Hmac<Sha256> as KeyInit>::new_from_slice(&self.0);

@@ -1,9 +1,11 @@
 //! The gateway: everything put together, served until it is told to stop.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
+use futures::future::OptionFuture;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -29,6 +31,7 @@ use wire::proto::v1::repayments_server::RepaymentsServer;
 use crate::auth::Access;
 use crate::budget::Budget;
 use crate::callbacks::Callbacks;
+use crate::cluster_check::ClusterCheck;
 use crate::config::{ConfigError, GatewayConfig};
 use crate::dial::Dial;
 use crate::directory::{DirectoryDoors, Follower};
@@ -83,11 +86,16 @@ pub struct Gateway {
     risk: Option<Arc<dyn RiskEngine>>,
     passwords: Option<Passwords>,
     has_test_clock: bool,
+    check: Option<ClusterCheck>,
+    addresses: Option<watch::Receiver<BTreeMap<u64, String>>>,
 }
 
 /// Why a gateway stopped that was not told to.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
+    /// The gateway's topology does not describe its cluster.
+    #[error(transparent)]
+    Topology(#[from] wire::ChangedSetting),
     /// A bug: the descriptors are made by the build.
     #[error("the service cannot describe itself: {0}")]
     Reflection(#[from] tonic_reflection::server::Error),
@@ -98,6 +106,7 @@ pub enum ServeError {
 
 /// What the gateway's parts share.
 struct Parts {
+    nodes: Arc<Nodes>,
     router: Arc<Router>,
     reads: Arc<Reads>,
     /// The shards' links.
@@ -138,6 +147,8 @@ impl Gateway {
             risk: None,
             passwords: None,
             has_test_clock: false,
+            check: None,
+            addresses: None,
         })
     }
 
@@ -181,6 +192,18 @@ impl Gateway {
     #[must_use]
     pub fn with_test_clock(self, has_test_clock: bool) -> Self {
         Self { has_test_clock, ..self }
+    }
+
+    /// The same, which sends nothing to the nodes until this check has passed, and stops if it fails.
+    #[must_use]
+    pub fn with_check(self, check: ClusterCheck) -> Self {
+        Self { check: Some(check), ..self }
+    }
+
+    /// The same, which follows changes of the nodes' addresses.
+    #[must_use]
+    pub fn with_addresses(self, addresses: watch::Receiver<BTreeMap<u64, String>>) -> Self {
+        Self { addresses: Some(addresses), ..self }
     }
 
     /// Serves HTTP/JSON too, on this listener.
@@ -281,8 +304,10 @@ impl Gateway {
         let grpc = grpc.serve_with_incoming_shutdown(services, incoming, told(draining));
         let server = async { tokio::try_join!(grpc, web.map(Ok)).map(|((), ())| ()) };
         tokio::pin!(server);
+        let check = OptionFuture::from(self.check.take().map(|check| check.run(&parts.nodes)));
         tokio::select! {
             stopped = &mut server => return Ok(stopped?),
+            Some(changed) = check => return Err(changed.into()),
             () = shutdown => {}
         }
 
@@ -302,6 +327,10 @@ impl Gateway {
         let nodes = Arc::new(Nodes::new(topology, self.identity.clone()));
         let dial: Arc<dyn Dial> = Arc::<Nodes>::clone(&nodes);
         let mut tasks = JoinSet::new();
+        nodes.set_open(self.check.is_none());
+        if let Some(addresses) = self.addresses.clone() {
+            tasks.spawn(Arc::clone(&nodes).follow(addresses));
+        }
         let mut begin = |group: u16| {
             let (link, driving) = link::begin(group, &dial, limits.frames_in_flight, &self.meter);
             tasks.spawn(driving);
@@ -319,11 +348,11 @@ impl Gateway {
         let reads =
             Reads::new(Arc::clone(&router), Arc::clone(&nodes), replicas, known.subscribe());
         let reads = Arc::new(reads);
-        let follower = Arc::new(Follower::new(Arc::clone(&reads), nodes, known));
+        let follower = Arc::new(Follower::new(Arc::clone(&reads), Arc::clone(&nodes), known));
         tasks.spawn(Arc::clone(&follower).run());
         let keys = self.keys.clone().map(|file| Keys::new(file, directory.clone()));
         let access = Access { keys, directory };
-        Parts { router, reads, links, follower, access, tasks }
+        Parts { nodes, router, reads, links, follower, access, tasks }
     }
 
     fn doors(&self, parts: &Parts, draining: watch::Receiver<bool>) -> Arc<Doors> {

@@ -28,6 +28,7 @@ mod auth;
 mod budget;
 mod call;
 mod callbacks;
+mod cluster_check;
 mod config;
 mod deadline;
 mod dial;
@@ -54,6 +55,7 @@ mod trace;
 
 pub use api_key::{ApiKey, KeyMac, MacKey};
 pub use callbacks::{Callbacks, EndpointKeys, is_private};
+pub use cluster_check::ClusterCheck;
 pub use config::{ConfigError, GatewayConfig, Limits, Topology};
 pub use dial::{Dial, Wire};
 pub use gateway::{Gateway, ServeError};

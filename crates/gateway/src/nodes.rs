@@ -2,6 +2,7 @@
 //! certificates, what comes next goes over a new connection, and what is under way ends on the old one.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -36,6 +37,8 @@ const NODES_MAX: usize = 256;
 #[derive(Debug)]
 pub(crate) struct Nodes {
     known: Mutex<BTreeMap<u64, Node>>,
+    /// False until [`crate::ClusterCheck`] has passed.
+    is_open: AtomicBool,
     identity: Option<watch::Receiver<Arc<Identity>>>,
 }
 
@@ -53,15 +56,46 @@ impl Nodes {
         topology: &Topology,
         identity: Option<watch::Receiver<Arc<Identity>>>,
     ) -> Self {
-        let nodes = Self { known: Mutex::new(BTreeMap::new()), identity };
+        let nodes =
+            Self { known: Mutex::new(BTreeMap::new()), is_open: AtomicBool::new(true), identity };
         for (node, address) in topology.replicas().iter().flatten() {
             nodes.learn(&Leader { node_id: *node, address: address.clone() });
         }
         nodes
     }
 
-    /// The connection to a node, if it is known.
+    pub(crate) fn set_open(&self, is_open: bool) {
+        self.is_open.store(is_open, Ordering::Relaxed);
+    }
+
+    /// Follows the addresses of a topology that is edited.
+    pub(crate) async fn follow(
+        self: Arc<Self>,
+        mut addresses: watch::Receiver<BTreeMap<u64, String>>,
+    ) {
+        while addresses.changed().await.is_ok() {
+            self.update(&addresses.borrow());
+        }
+    }
+
+    fn update(&self, addresses: &BTreeMap<u64, String>) {
+        let shown = self.shown();
+        for (id, node) in self.lock().iter_mut() {
+            if let Some(address) = addresses.get(id).filter(|address| **address != node.address)
+                && let Some(channel) = connection(address, shown.as_deref())
+            {
+                *node = Node { address: address.clone(), channel, shown: shown.clone() };
+            }
+        }
+    }
+
+    /// The connection to a node, if the node is known and requests may be sent.
     pub(crate) fn channel(&self, node: u64) -> Option<Channel> {
+        self.unchecked_channel(node).filter(|_| self.is_open.load(Ordering::Relaxed))
+    }
+
+    /// The connection to a node, if it is known.
+    pub(crate) fn unchecked_channel(&self, node: u64) -> Option<Channel> {
         let now = self.shown();
         let mut known = self.lock();
         let Node { address, channel, shown } = known.get_mut(&node)?;

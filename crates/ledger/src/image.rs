@@ -318,6 +318,12 @@ enum Content {
 }
 
 impl ImagePage {
+    /// The cluster's shard count, if this is the page that records it.
+    #[must_use]
+    pub fn shard_count(name: &[u8], value: &[u8]) -> Option<u16> {
+        (name == FACTS).then(|| read_page::<Facts>(value).ok())?.map(|facts| facts.shards)
+    }
+
     /// Reads a page as [`Image::pages`] wrote it.
     ///
     /// # Errors

@@ -34,6 +34,9 @@ use server::{Ports, Sockets, Supervisor, gateway as gateway_process, node};
 
 const NODES: u16 = 3;
 
+/// The shards of a new demo: enough for most payments to cross shards.
+const SHARDS: u16 = 4;
+
 /// How far the gateway's HTTP port lies above its gRPC port.
 const HTTP_ABOVE: u16 = 100;
 
@@ -114,7 +117,10 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let (stop, stopping) = watch::channel(false);
     let threads = start(&topology, &data, &sockets, &stopping)?;
     let shown = app::block_on(async {
-        let statuses = ready(&topology, &threads).await?;
+        let statuses = ready(&topology, &threads, 0).await?;
+        for group in topology.shards().groups().skip(1) {
+            ready(&topology, &threads, group).await?;
+        }
         open_accounts(&topology).await?;
         show(args, around, &topology, &statuses)?;
         if let Some(workload) = args.bench {
@@ -155,7 +161,7 @@ fn open_ports(args: &Args) -> Result<(Vec<u16>, Sockets), Failure> {
 /// Writes the demo's topology where its data is, and reads it like any other.
 fn topology(data: &Path, ports: &[u16], test_clock: Option<Time>) -> Result<Topology, Failure> {
     use std::fmt::Write as _;
-    let mut text = String::from("# The demo's own.\nname = \"demo\"\nshards = 1\n");
+    let mut text = format!("# The demo's own.\nname = \"demo\"\nshards = {}\n", shard_count(data));
     let [listeners @ .., http, bank] = ports else {
         return Err(Failure::internal("the demo has too few ports"));
     };
@@ -191,6 +197,13 @@ fn topology(data: &Path, ports: &[u16], test_clock: Option<Time>) -> Result<Topo
     let path = data.join("cluster.toml");
     std::fs::write(&path, text).map_err(|why| Failure::io(path.display(), &why))?;
     Topology::load(&path).map_err(|wrong| Failure::of_problems(&wrong))
+}
+
+/// Kept data keeps its count. The first release recorded none, and its demos had one shard.
+fn shard_count(data: &Path) -> u16 {
+    let nodes = || (1..=NODES).map(|id| data.join(format!("n{id}")));
+    let recorded = nodes().find_map(|node| consensus::recorded_shard_count(&node));
+    recorded.unwrap_or_else(|| if nodes().any(|node| node.exists()) { 1 } else { SHARDS })
 }
 
 type Part = JoinHandle<Result<(), Failure>>;
@@ -262,13 +275,17 @@ fn gateway_address(topology: &Topology) -> &str {
     topology.gateways.first().map_or("", |gateway| &gateway.grpc)
 }
 
-/// Waits until one node leads and the others know it.
-async fn ready(topology: &Topology, threads: &[Part]) -> Result<Vec<ReplicaStatus>, Failure> {
+/// Waits until one node leads a group and the others know it.
+async fn ready(
+    topology: &Topology,
+    threads: &[Part],
+    group: u16,
+) -> Result<Vec<ReplicaStatus>, Failure> {
     let begun = Instant::now();
     loop {
         let mut statuses = Vec::new();
         for spec in &topology.nodes {
-            statuses.extend(status(&spec.grpc).await);
+            statuses.extend(status(&spec.grpc, group).await);
         }
         let leader = statuses.iter().find(|status| status.leads).map(|status| status.node_id);
         let agreed = statuses.iter().all(|status| {
@@ -292,10 +309,10 @@ async fn connect(address: &str) -> Result<Channel, tonic::transport::Error> {
 }
 
 /// How a node's replica does, if the node answers.
-async fn status(address: &str) -> Option<ReplicaStatus> {
+async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
     let mut node = ShardClient::new(connect(address).await.ok()?);
     let question = Some(Question::Status(StatusQuestion {}));
-    let ask = ReadRequest { shard: 0, stale_ok: true, timeout_ms: 1_000, question };
+    let ask = ReadRequest { shard: group.into(), stale_ok: true, timeout_ms: 1_000, question };
     match node.read(ask).await.ok()?.into_inner().answer? {
         Answer::Status(status) => Some(status),
         Answer::Account(_)
@@ -378,6 +395,10 @@ fn show(
         "gateway",
         "",
         gateway_address(topology)
+    ))?;
+    screen.line(&format!(
+        "\nShards: {} (the roles above are those of shard 0)",
+        topology.shards().count()
     ))?;
     let http = topology.gateways.first().and_then(|gateway| gateway.http.as_deref());
     if let Some(http) = http {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use gateway::{Gateway, GatewayConfig, Meter, Standing, Vitals};
+use gateway::{ClusterCheck, Gateway, GatewayConfig, Meter, ServeError, Standing, Vitals};
 use tokio::net::TcpListener;
 
 use super::admin::{self, Admin, LivenessProbe, Metrics, Reading, Sample, flag, float, series};
@@ -168,7 +168,7 @@ pub async fn serve(
         None => gateway,
         Some(listener) => gateway.with_http(listener),
     };
-    let gateway = with_outside(gateway, &topology)?;
+    let gateway = with_outside(with_cluster(gateway, &topology), &topology)?;
     let gateway = gateway.with_meter(Meter::new(&*metrics.recorder()));
     let gateway = match trace.otlp {
         Some(_) => gateway.with_traces(trace.sample_ratio),
@@ -188,7 +188,27 @@ pub async fn serve(
         supervisor.stopping();
         tracing::info!("asked to stop");
     };
-    gateway.serve(listener, shutdown).await.map_err(|why| Failure::internal(why.to_string()))
+    gateway.serve(listener, shutdown).await.map_err(|why| {
+        if let ServeError::Topology(changed) = why {
+            changed.into()
+        } else {
+            Failure::internal(why.to_string())
+        }
+    })
+}
+
+/// The same gateway, which checks its topology against the cluster and follows the nodes' addresses in it.
+fn with_cluster(gateway: Gateway, topology: &Topology) -> Gateway {
+    let (edits, addresses) = tokio::sync::watch::channel(topology.peers());
+    tokio::spawn(crate::addresses::follow(topology.clone(), move |edited| {
+        drop(edits.send(edited));
+    }));
+    gateway.with_addresses(addresses).with_check(ClusterCheck {
+        shards: topology.shards(),
+        has_test_clock: topology.has_test_clock(),
+        settings: topology.fixed_settings(),
+        accepted: topology.accepted_changes(),
+    })
 }
 
 /// Whether only this machine reaches a listener.

@@ -3,8 +3,11 @@
 //! This crate wires `consensus`, `shard` and `gateway` to a topology file and to the outside: banks, webhook receivers,
 //! the risk engine and the key file.
 
+mod addresses;
 mod admin;
+mod damage;
 mod external_calls;
+mod fixed_settings;
 pub mod gateway;
 mod keys;
 mod lifecycle;

@@ -1,6 +1,6 @@
 //! A node as it is seen from outside: how far it has come, and what can be read off it.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use consensus::{ClockAlarm, Replica, ReplicaStatus, Vitals};
@@ -25,6 +25,8 @@ pub(crate) struct Lifecycle {
     /// There once it takes part: the shards that it keeps, as they come and go.
     handles: OnceLock<Shards>,
     draining: AtomicBool,
+    /// When damage was last found on its disk, in seconds since 1970; 0 if never.
+    damage_found_s: AtomicU64,
 }
 
 impl Lifecycle {
@@ -61,9 +63,16 @@ impl Lifecycle {
         self.draining.store(true, Ordering::Relaxed);
     }
 
+    /// Reports when damage was last found on its disk.
+    pub(crate) fn set_damage_found(&self, at_s: u64) {
+        self.damage_found_s.store(at_s, Ordering::Relaxed);
+    }
+
     fn sample(&self) -> Sample {
         let draining = self.draining.load(Ordering::Relaxed);
         let mut readings = vec![Reading::new(series::DRAINING, flag(draining))];
+        readings
+            .push(Reading::new(series::DAMAGE, float(self.damage_found_s.load(Ordering::Relaxed))));
         let mut waits =
             self.vitals.get().and_then(Vitals::rebuilding).map(|(shard, is_lost)| match is_lost {
                 true => format!("every replica of shard {shard} has lost its state"),
@@ -130,6 +139,7 @@ fn read_node(vitals: &Vitals, readings: &mut Vec<Reading>) {
         Some(ClockAlarm::Off { by_ms }) => ("off", by_ms),
         Some(ClockAlarm::Disagree { by_ms }) => ("disagree", by_ms),
         Some(ClockAlarm::Jump { by_ms }) => ("jump", by_ms),
+        Some(ClockAlarm::LogAhead { by_ms }) => ("log_ahead", by_ms),
     };
     readings.extend([
         Reading::new(series::LOG_FRAMES, float(frames)),
@@ -137,7 +147,7 @@ fn read_node(vitals: &Vitals, readings: &mut Vec<Reading>) {
         Reading::new(series::ROOM, flag(vitals.has_room())),
         Reading::new(series::CLOCK_OFF, std::time::Duration::from_millis(by_ms).as_secs_f64()),
     ]);
-    for possible in ["off", "disagree", "jump"] {
+    for possible in ["off", "disagree", "jump", "log_ahead"] {
         let raised = flag(state == possible);
         readings.push(Reading::new(series::CLOCK, raised).with("alarm", &possible));
     }

@@ -237,11 +237,12 @@ pub async fn serve(
     let alone = NodesOnly { with_tls: door.is_tls() };
     let metrics = Metrics::new(&plan.about())?;
     let life = Arc::new(Lifecycle::default());
+    crate::damage::recall(&plan.data, &life);
     // The admin port is there before the disk is read, which takes what it takes.
     let _admin = life.open_admin(&plan.ports, &metrics, &supervisor)?;
     let node = Node::open(plan.config(&metrics, tls)).await;
-    let node = node.map_err(|why| not_opened(&why));
-    let node = Arc::new(node?);
+    let node = Arc::new(node.map_err(|why| not_opened(&why))?);
+    let settings = crate::fixed_settings::open(&plan.data, &plan.topology)?;
     tracing::info!(node = plan.id, address = %spec.grpc, data = %plan.data.display(), "opened");
     life.opened(node.vitals());
 
@@ -252,15 +253,11 @@ pub async fn serve(
     let replication = u32::try_from(plan.topology.replicas).unwrap_or(u32::MAX);
     let (ends, to_end) = watch::channel(false);
     let process = Process::begun(plan.hands_over.then_some(ends));
+    let own = (Arc::clone(&node), process);
     let server = consensus::tune(Server::builder())
         .add_service(InterceptedService::new(node.peer_service(), alone))
         .add_service(shard_server(plan.id, handles.clone(), node.addresses()))
-        .add_service(cluster_server(
-            (Arc::clone(&node), process),
-            shards,
-            replication,
-            registrar.clone(),
-        ));
+        .add_service(cluster_server(own, shards, replication, registrar.clone(), settings));
     let connections = gateway::connections(listener, CONNECTIONS_MAX, door);
     let serving = tokio::spawn(server.serve_with_incoming_shutdown(connections, async {
         let _ = stopped.await;
@@ -288,6 +285,7 @@ pub async fn serve(
     let _ = stop.send(());
     node.shutdown().await;
     serving.abort();
+    crate::damage::report(&node, &plan.data, &life, &metrics).await;
     if is_to_restart { ended.and(Err(to_be_restarted())) } else { ended }
 }
 
@@ -323,6 +321,9 @@ async fn live(
     (keeper, metrics, around): (ShardRegistry, &Metrics, NodeContext),
     asked: impl Future<Output = Result<(), Failure>>,
 ) -> Result<(), Failure> {
+    let addresses = node.addresses();
+    let update = move |edited| addresses.update(edited);
+    actix::spawn(crate::addresses::follow(plan.topology.clone(), update));
     let mut must_stop = node.stopped();
     let work = async {
         node.start().await.map_err(|reason| stopped(&reason))?;
@@ -390,10 +391,9 @@ impl ReplicaWatcher {
 }
 
 fn not_opened(why: &OpenError) -> Failure {
-    let is_config =
-        matches!(why, OpenError::CreatedWithRealClock | OpenError::CreatedWithTestClock);
     let message = why.to_string();
-    let failure = if is_config { Failure::config(message) } else { Failure::internal(message) };
+    let failure =
+        if why.is_configuration() { Failure::config(message) } else { Failure::internal(message) };
     failure.with_hint(why.advice())
 }
 

@@ -49,7 +49,7 @@ pub use flow::ANSWERS_MAX;
 pub use frames::Answered;
 pub use leader_state::{Effect, FrameIn, LeaderState, SessionId};
 pub use meter::{Depth, Meter};
-pub use operations::{Process, cluster_server};
+pub use operations::{Process, SettingsRecord, cluster_server};
 pub use outgoing::Books;
 pub use places::QueuedRequest;
 pub use proposer::Entry;

@@ -17,11 +17,11 @@ use wire::convert::Refusal;
 use wire::proto::cluster::cluster_server::{Cluster as ClusterDoor, ClusterServer};
 use wire::proto::cluster::{
     AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, GetNodeRequest,
-    Leader, MemberState, NodeStatus, PeerState, ReadStateRequest, RemoveLearnerRequest,
-    ReplicaState, RestartNodeRequest, RetireNodeRequest, Role, SetDrainedRequest, StatePiece,
-    TransferLeaderRequest, state_piece,
+    Leader, MemberState, NodeStatus, PeerState, ReadStateRequest, RecordSettingsRequest,
+    RemoveLearnerRequest, ReplicaState, RestartNodeRequest, RetireNodeRequest, Role,
+    SetDrainedRequest, StatePiece, TransferLeaderRequest, state_piece,
 };
-use wire::{Failure, Obstacle};
+use wire::{Failure, FixedSettings, Obstacle};
 
 use crate::actor::Addresses;
 use crate::registrar::Registrar;
@@ -64,6 +64,18 @@ impl Process {
     }
 }
 
+/// A node's record of the topology settings that its data depends on.
+pub trait SettingsRecord: Send + Sync {
+    /// What is recorded.
+    fn stored(&self) -> FixedSettings;
+
+    /// Stores [`FixedSettings::merged`], and returns whether the record changed. Blocks.
+    ///
+    /// # Errors
+    /// Why nothing was stored.
+    fn record(&self, configured: &FixedSettings, accepted: &FixedSettings) -> Result<bool, String>;
+}
+
 /// The operators' API of a node.
 struct Operations {
     node: Arc<Node>,
@@ -73,6 +85,7 @@ struct Operations {
     replication: u32,
     registrar: Registrar,
     readers: Arc<Semaphore>,
+    settings: Arc<dyn SettingsRecord>,
 }
 
 /// Makes the gRPC service through which a node and its process are operated. `replication` is how many replicas each shard
@@ -83,11 +96,12 @@ pub fn cluster_server(
     shards: Shards,
     replication: u32,
     registrar: Registrar,
+    settings: Arc<dyn SettingsRecord>,
 ) -> ClusterServer<impl ClusterDoor> {
     let addresses = node.addresses();
     let readers = Arc::new(Semaphore::new(STATE_READERS_MAX));
     let operations =
-        Operations { node, process, addresses, shards, replication, registrar, readers };
+        Operations { node, process, addresses, shards, replication, registrar, readers, settings };
     ClusterServer::new(operations)
 }
 
@@ -103,6 +117,8 @@ impl ClusterDoor for Operations {
         status.peers.retain(|peer| !self.registrar.is_retired(peer.node_id));
         status.is_started = self.node.has_started();
         status.shards = self.shards.count().into();
+        status.fixed_settings = self.settings.stored().into_iter().collect();
+        status.has_test_clock = self.node.clock().is_test_clock();
         status.level = self.registrar.level();
         status.level_max = LEVEL_MAX;
         status.replication = self.replication;
@@ -230,6 +246,20 @@ impl ClusterDoor for Operations {
             );
         }
         Ok(Response::new(ChangeReply { is_new }))
+    }
+
+    async fn record_settings(
+        &self,
+        request: Request<RecordSettingsRequest>,
+    ) -> Result<Response<ChangeReply>, Status> {
+        let RecordSettingsRequest { settings, accepted } = request.into_inner();
+        let (settings, accepted) = (settings.into_iter().collect(), accepted.into_iter().collect());
+        let record = Arc::clone(&self.settings);
+        let recorded =
+            tokio::task::spawn_blocking(move || record.record(&settings, &accepted)).await;
+        let recorded =
+            recorded.map_err(|_| wire::status::failure(Failure::OutcomeUnknown, None))?;
+        Ok(Response::new(ChangeReply { is_new: recorded.map_err(Status::failed_precondition)? }))
     }
 
     async fn read_state(

@@ -14,6 +14,7 @@ pub mod catalogue;
 mod codec;
 pub mod convert;
 mod failure;
+mod fixed_settings;
 pub mod limits;
 mod obstacle;
 pub mod proto;
@@ -22,5 +23,6 @@ pub mod session;
 pub mod status;
 
 pub use failure::Failure;
+pub use fixed_settings::{ChangedSetting, FixedSettings};
 pub use obstacle::Obstacle;
 pub use reply::Reply;

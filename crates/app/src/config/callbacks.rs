@@ -18,7 +18,7 @@ use crate::exit::Failure;
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CallbackSpec {
-    secret: PathBuf,
+    pub(super) secret: PathBuf,
     #[serde(default)]
     private: bool,
 }

@@ -17,7 +17,7 @@ use crate::exit::Failure;
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PasswordSpec {
-    secret: PathBuf,
+    pub(super) secret: PathBuf,
 }
 
 impl PasswordSpec {

@@ -2,9 +2,11 @@
 //!
 //! The same file lies on every machine. A process is told which of the nodes it is, and finds everybody else here.
 
+mod fixed;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use figment::Figment;
 use figment::providers::{Format as _, Toml};
@@ -79,6 +81,11 @@ pub struct Topology {
     /// Its test clock; the real clock when absent. A cluster keeps the kind of clock it was created with.
     #[serde(default)]
     test_clock: Option<TestClockSpec>,
+    /// Deliberate changes of settings that stored data depends on, each as the `KEY=VALUE` that the refused start printed.
+    #[serde(default)]
+    accept_changes: Vec<String>,
+    #[serde(skip)]
+    file: PathBuf,
 }
 
 /// One node.
@@ -203,6 +210,7 @@ impl Topology {
             error.into_iter().map(|error| Problem::in_file(path, text, &error)).collect::<Vec<_>>()
         })?;
         read.tls.directory = path.parent().map(Path::to_path_buf).unwrap_or_default();
+        path.clone_into(&mut read.file);
         let wrong = read.wrong();
         if wrong.is_empty() {
             return Ok(read);
@@ -255,6 +263,11 @@ impl Topology {
     /// Where its file is: what it names lies beside it.
     pub fn directory(&self) -> &Path {
         &self.tls.directory
+    }
+
+    /// The file that it was read from.
+    pub fn file(&self) -> &Path {
+        &self.file
     }
 
     /// One node by its id.
@@ -312,6 +325,7 @@ impl Topology {
         wrong.extend(self.risk.as_ref().and_then(RiskSpec::wrong));
         wrong.extend(self.test_clock.as_ref().and_then(|spec| spec.start().err()));
         wrong.extend(self.wrong_members());
+        wrong.extend(self.wrong_accepted_changes());
         wrong.extend(self.consensus.wrong());
         wrong.extend(self.tls.wrong());
         wrong.extend(banks::wrong(&self.banks));

@@ -1,5 +1,6 @@
 //! The manifest: one JSON document whose last line is the checksum of all before it.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File as Disk, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::Path;
@@ -42,6 +43,9 @@ pub(crate) struct Manifest {
     pub(crate) sums: Vec<Sum>,
     /// Every group, in the order of their numbers.
     pub(crate) groups: Vec<Group>,
+    /// The topology settings that the data depends on. Backups of the first release have none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) settings: BTreeMap<String, String>,
 }
 
 /// What the books of all shards come to in one currency, in minor units.
@@ -108,7 +112,17 @@ impl Manifest {
         (groups, sums): (Vec<Group>, Vec<Sum>),
     ) -> Self {
         let release = env!("CARGO_PKG_VERSION").to_owned();
-        Self { format: FORMAT, release, cluster, taken_at, cut, shards, sums, groups }
+        Self {
+            format: FORMAT,
+            release,
+            cluster,
+            taken_at,
+            cut,
+            shards,
+            sums,
+            groups,
+            settings: BTreeMap::new(),
+        }
     }
 
     /// Bytes of all files together.

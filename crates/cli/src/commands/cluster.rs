@@ -29,7 +29,7 @@ use app::config::Topology;
 use app::exit::Failure;
 use app::output::duration;
 use app::{Invocation, block_on};
-use consensus::backup::Birth;
+use consensus::backup::RestoreId;
 use drive::Operator;
 use hook::Hook;
 use roll::{Due, Roll};
@@ -311,7 +311,7 @@ enum Command {
         data: PathBuf,
         /// Restore id printed when the first node was restored
         #[arg(long, visible_alias = "restore-id", value_name = "HEX", value_parser = offline::birth)]
-        birth: Option<Birth>,
+        birth: Option<RestoreId>,
     },
 }
 

@@ -323,8 +323,10 @@ impl Folder {
     }
 
     /// What would be offered to a replica, with this kept beside it.
-    pub(super) fn offer(&self, meta: Vec<u8>) -> Offer {
-        Offer { checkpoint: Checkpoint { meta, ..self.checkpoint.clone() } }
+    pub(super) fn offer(&self, index: u64, meta: Vec<u8>) -> Offer {
+        Offer {
+            checkpoint: Checkpoint { log_index: LogIndex(index), meta, ..self.checkpoint.clone() },
+        }
     }
 
     /// A piece of a file of the offer.

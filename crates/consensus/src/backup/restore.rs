@@ -1,9 +1,8 @@
 //! One node's data directory, made from a backup before the node's first start.
 //!
-//! All first voters of a group begin at the same entry: the cut's index, in term 0, with a membership that names them and
-//! their data directories. A directory's id is drawn from the *birth*, sixteen random bytes that all nodes of one restored
-//! cluster are given: so every node knows the others' directories before any of them has started, and whoever comes with
-//! another, a node of the old cluster or of another restoration, is turned away.
+//! All first voters of a group begin at the same entry, in term 0, with a membership that names them and their data
+//! directories. The entry's index and the directories' ids follow from the [`RestoreId`]. So every node knows the others
+//! before any has started, and refuses a node of the old cluster or of another restore.
 //!
 //! While a directory is being made, a file in it says so, and no node starts from it: half of a node would take itself for
 //! a new one.
@@ -18,13 +17,12 @@ use std::sync::Arc;
 
 use ledger::directory::{NodeRecord, Placement};
 use ledger::{Books, Ledger};
-use xxhash_rust::xxh3::xxh3_128;
 
-use super::Folder;
+use super::{Folder, RestoreId};
 use crate::checkpoint::{self, Meta};
 use crate::codec;
 use crate::config::{NodeConfig, StoreKind};
-use crate::node::{Ground, group_dir};
+use crate::node::{Ground, enclosing_data_dir, group_dir, shard_count};
 use crate::placement::voters;
 use crate::raft::{LogId, Member, Membership, StoredMembership, log_id};
 use crate::register::Register;
@@ -35,26 +33,15 @@ use storage::store::{Checkpoints, Files, RealFiles, StoreError};
 /// Says that a directory is only half made.
 const UNFINISHED_NAME: &str = "RESTORING";
 
-/// What one restored cluster has in common, and no other cluster has.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Birth(pub [u8; 16]);
-
-impl Birth {
-    /// What a node's data directory is born with.
-    #[must_use]
-    pub fn disk(&self, node: u64) -> DiskId {
-        let mut seed = self.0.to_vec();
-        seed.extend_from_slice(&node.to_be_bytes());
-        xxh3_128(&seed).to_be_bytes()
-    }
-}
-
 /// Why a data directory was not made. What was begun of it is of no use: remove it before you try again.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
     /// The directory has something in it. Give one that is empty, or not there.
     #[error("{} is not empty", .0.display())]
     NotEmpty(PathBuf),
+    /// The directory lies inside a node's data directory.
+    #[error("--data lies inside the data directory {}; choose a directory outside it", .0.display())]
+    Nested(PathBuf),
     /// The configuration does not name the node, or keeps its checkpoints in memory.
     #[error("node {0} of this configuration cannot be restored")]
     NotANode(u64),
@@ -91,7 +78,7 @@ pub struct Restored {
 /// See [`RestoreError`].
 pub fn restore_node(
     config: &NodeConfig,
-    birth: Birth,
+    id: RestoreId,
     folders: &[Folder],
 ) -> Result<Vec<Restored>, RestoreError> {
     let node = config.node_id;
@@ -105,17 +92,21 @@ pub fn restore_node(
     if !RealFiles.list(dir)?.is_empty() {
         return Err(RestoreError::NotEmpty(dir.clone()));
     }
+    if let Some(other) = enclosing_data_dir(dir) {
+        return Err(RestoreError::Nested(other));
+    }
     RealFiles.create_dir(dir)?;
     let unfinished = dir.join(UNFINISHED_NAME);
     RealFiles.create(&unfinished)?.sync()?;
     RealFiles.sync_dir(dir)?;
-    let beginning = Beginning { config, birth, folders };
+    let beginning = Beginning { config, id, folders };
     let mut restored = Vec::new();
     for (group, folder) in (0..).zip(folders) {
         if voters(group, config).contains(&node) {
             restored.push(beginning.restore_group(group, folder)?);
         }
     }
+    shard_count::mark(dir, config.shards.count())?;
     beginning.keep_roster()?;
     beginning.begin_log(&restored)?;
     RealFiles.sync_dir(dir)?;
@@ -135,7 +126,7 @@ pub(crate) fn is_unfinished(data_dir: &Path) -> bool {
 /// What all groups of the new cluster begin with.
 struct Beginning<'a> {
     config: &'a NodeConfig,
-    birth: Birth,
+    id: RestoreId,
     folders: &'a [Folder],
 }
 
@@ -148,7 +139,8 @@ impl Beginning<'_> {
         let parts = Ground::parts(files, store);
         let (checkpoints, _nothing) = checkpoint::open(&dir, parts, books)?;
         let meta = self.meta(group, folder.index());
-        let mut install = checkpoints.install(folder.offer(codec::encode(&meta).into()))?;
+        let mut install = checkpoints
+            .install(folder.offer(self.start(folder.index()).index, codec::encode(&meta).into()))?;
         while let Some(wanted) = install.wanted() {
             install.write(&folder.chunk(wanted)?)?;
         }
@@ -179,7 +171,7 @@ impl Beginning<'_> {
         let placement = |(group, folder): (u16, &Folder)| {
             let mut voters = voters(group, self.config);
             voters.sort_unstable();
-            let (index, learners) = (folder.index(), Vec::new());
+            let (index, learners) = (self.start(folder.index()).index, Vec::new());
             (group, Placement { index, voters, learners })
         };
         let placements = (0..).zip(self.folders).map(placement);
@@ -191,7 +183,7 @@ impl Beginning<'_> {
     }
 
     fn meta(&self, group: u16, index: u64) -> Meta {
-        let at = beginning_of(index);
+        let at = self.start(index);
         let voters: BTreeMap<u64, Member> =
             voters(group, self.config).into_iter().map(|node| (node, self.member(node))).collect();
         let ids: BTreeSet<u64> = voters.keys().copied().collect();
@@ -200,9 +192,18 @@ impl Beginning<'_> {
         Meta { last_log_id: Some(at), last_membership: StoredMembership::new(Some(at), membership) }
     }
 
+    /// The entry after which a restored group continues. No leader has term 0, so no entry of the old cluster matches it.
+    fn start(&self, backup_index: u64) -> LogId {
+        log_id(0, self.id.start_index(backup_index))
+    }
+
+    fn disk(&self, node: u64) -> DiskId {
+        self.id.disk(node, self.folders.iter().map(Folder::digest))
+    }
+
     fn member(&self, node: u64) -> Member {
         let address = self.config.peers.get(&node).cloned().unwrap_or_default();
-        Member::new(address, self.birth.disk(node))
+        Member::new(address, self.disk(node))
     }
 
     /// Writes down whom the node knows: everybody, and that the cluster exists.
@@ -210,7 +211,7 @@ impl Beginning<'_> {
         let (config, files) = (self.config, Arc::new(RealFiles));
         let (register, _nothing) = Register::open(&config.data_dir, files, true)?;
         let configured = (config.shards, config.peers.clone());
-        let disk = self.birth.disk(config.node_id);
+        let disk = self.disk(config.node_id);
         let roster = Roster::new(config.node_id, disk, configured, Known::default());
         roster.hear(config.peers.keys().map(|node| (*node, self.member(*node))).collect());
         for (group, folder) in (0..).zip(self.folders) {
@@ -222,13 +223,14 @@ impl Beginning<'_> {
         register.keep(&roster)
     }
 
-    /// Begins a log in which everything up to the cut is purged.
+    /// Begins a log in which everything up to the start is purged.
     fn begin_log(&self, restored: &[Restored]) -> Result<(), RestoreError> {
         let disk = RealDisk::new(self.config.data_dir.join("log"))?;
-        let birth_id = self.birth.disk(self.config.node_id);
-        let (mut wal, _recovered) = Wal::open(disk, self.config.log, birth_id)?;
+        let disk_id = self.disk(self.config.node_id);
+        let (mut wal, _recovered) = Wal::open(disk, self.config.log, disk_id)?;
         for Restored { group, index, .. } in restored {
-            wal.purge(u32::from(*group), *index, codec::encode(&beginning_of(*index)));
+            let start = self.start(*index);
+            wal.purge(u32::from(*group), start.index, codec::encode(&start));
         }
         wal.commit()?;
         Ok(())
@@ -237,10 +239,4 @@ impl Beginning<'_> {
     fn group_dir(&self, group: u16) -> PathBuf {
         group_dir(Path::new(&self.config.data_dir), self.config.shards, group)
     }
-}
-
-/// The entry that a restored group begins behind. No leader has term 0, so no entry of the old cluster is taken for one
-/// of the new.
-fn beginning_of(index: u64) -> LogId {
-    log_id(0, index)
 }

@@ -173,13 +173,14 @@ async fn a_node_starts_from_what_was_restored_and_knows_whom_it_belongs_with() {
     let data = home.path().join("n1");
     let config =
         NodeConfig::new(1, data.clone(), peers, Shards::new(1).unwrap(), &ledger::NoProducts);
-    let birth = Birth([7; 16]);
-    let restored = restore_node(&config, birth, &folders()).unwrap();
+    let id = RestoreId([7; 16]);
+    let digests = [shard.digest, meta.digest];
+    let restored = restore_node(&config, id, &folders()).unwrap();
     let [first, second] = restored[..] else { panic!("both groups: {restored:?}") };
     assert_eq!(first, Restored { group: 0, index: 30, digest: shard.digest });
     assert_ne!(second.digest, meta.digest, "its directory names the new nodes");
     assert!(matches!(
-        restore_node(&config, birth, &folders()),
+        restore_node(&config, id, &folders()),
         Err(RestoreError::NotEmpty(dir)) if dir == data
     ));
 
@@ -189,11 +190,22 @@ async fn a_node_starts_from_what_was_restored_and_knows_whom_it_belongs_with() {
     assert!(matches!(refused, Some(OpenError::HalfRestored)), "{refused:?}");
     std::fs::remove_file(data.join("RESTORING")).unwrap();
 
+    // Without the recorded count and without entries, the checkpoints tell it.
+    std::fs::remove_file(data.join("SHARDS-1")).unwrap();
+    let refused =
+        Node::open(NodeConfig { shards: Shards::new(2).unwrap(), ..config.clone() }).await.err();
+    assert!(matches!(refused, Some(OpenError::ShardCount { stored: 1, .. })), "{refused:?}");
+
     let node = Node::open(config).await.unwrap();
-    assert_eq!(node.disk(), birth.disk(1));
+    assert_eq!(node.disk(), id.disk(1, digests));
     for other in 1..=3 {
-        assert_eq!(node.disk_of(other), Some(birth.disk(other)), "before anybody has started");
+        assert_eq!(
+            node.disk_of(other),
+            Some(id.disk(other, digests)),
+            "before anybody has started"
+        );
     }
-    assert_ne!(Birth([8; 16]).disk(1), birth.disk(1));
+    assert_ne!(RestoreId([8; 16]).disk(1, digests), node.disk());
+    assert_ne!(id.disk(1, [0, meta.digest]), node.disk(), "another backup");
     node.shutdown().await;
 }

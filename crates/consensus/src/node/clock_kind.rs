@@ -3,10 +3,10 @@
 //! An empty file marks such a directory. It is written before the roster, so a directory that has a roster and no mark was
 //! created with the real clock.
 
-use std::io;
 use std::path::Path;
 
 use super::OpenError;
+use super::data_dir::create_mark;
 use crate::register;
 
 const MARK: &str = "TEST_CLOCK";
@@ -25,11 +25,6 @@ pub(super) fn check_or_mark(data_dir: &Path, wants_test_clock: bool) -> Result<(
         (true, false) if data_dir.join(register::NAME).try_exists()? => {
             Err(OpenError::CreatedWithRealClock)
         }
-        (true, false) => Ok(mark(data_dir)?),
+        (true, false) => Ok(create_mark(data_dir, MARK)?),
     }
-}
-
-fn mark(data_dir: &Path) -> io::Result<()> {
-    std::fs::File::create(data_dir.join(MARK))?.sync_all()?;
-    std::fs::File::open(data_dir)?.sync_all()
 }

@@ -1,7 +1,6 @@
 //! Reading what is on the disk: log, checkpoints, identity.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
@@ -9,8 +8,7 @@ use ledger::{Books, Shards};
 use rand::RngExt;
 use tokio::sync::watch;
 
-use super::{Node, Site, Turns};
-use crate::backup::is_unfinished;
+use super::{Node, OpenError, Site, Turns};
 use crate::checkpoint::{self, Mark};
 use crate::clock::{Clock, ClusterClock, SystemClocks, TimeSource};
 use crate::config::NodeConfig;
@@ -25,82 +23,8 @@ use crate::state::State;
 use crate::stop::{StopReason, StopSwitch};
 use crate::transport::{Peers, Roads};
 use crate::witness::Witness;
-use storage::log::{self, Log, LogError, LogWriter, RealDisk, Recovered, Wal, WriterOptions};
+use storage::log::{DiskId, Log, LogWriter, RealDisk, Recovered, Wal, WriterOptions};
 use storage::store::{Checkpoint, Checkpoints, Files, Parts, RealFiles, StateStore, StoreError};
-
-/// Why a node cannot be opened.
-#[derive(Debug, thiserror::Error)]
-pub enum OpenError {
-    /// The configuration does not name this node among the peers. Compare it with the topology.
-    #[error("node {0} is not among its peers")]
-    NotAPeer(u64),
-    /// The data directory was to be made from a backup, and that was never finished. Empty it, and restore it again.
-    #[error("the restoration of the data directory was not finished")]
-    HalfRestored,
-    /// The configuration asks for a test clock, but the data directory was created without one.
-    #[error(
-        "the data directory was created with the real clock, and a test clock cannot be switched on for existing data"
-    )]
-    CreatedWithRealClock,
-    /// The configuration asks for the real clock, but the data directory was created with a test clock.
-    #[error("the data directory was created with a test clock, which cannot be switched off")]
-    CreatedWithTestClock,
-    /// The data directory cannot be used: another process has it, or the system refuses. Look at the message.
-    #[error("the data directory: {0}")]
-    Disk(#[from] io::Error),
-    /// The log cannot be opened; see there.
-    #[error("the log: {0}")]
-    Log(#[from] LogError),
-    /// There are checkpoints, but the log is gone. Bring it back; or let the node come back empty, under a new node id.
-    #[error("shard {shard} has a checkpoint, but there is no log")]
-    LogMissing {
-        /// The first shard that has one.
-        shard: u16,
-    },
-    /// The directory has been part of a cluster, and its log is gone. As [`OpenError::LogMissing`].
-    #[error("the data directory has been part of a cluster, but there is no log")]
-    LogGone,
-    /// A shard's checkpoints cannot be opened; see there.
-    #[error("shard {shard}: {error}")]
-    Store {
-        /// The shard.
-        shard: u16,
-        /// What the store says.
-        error: StoreError,
-    },
-    /// The file that says which nodes there were cannot be read. Bring it back; or let the node come back empty, under a
-    /// new node id.
-    #[error("the roster: {error}")]
-    Roster {
-        /// What the store says.
-        error: StoreError,
-    },
-}
-
-impl OpenError {
-    /// What an operator does about it.
-    #[must_use]
-    pub fn advice(&self) -> &'static str {
-        match self {
-            Self::NotAPeer(_) => "compare --id with the topology",
-            Self::HalfRestored => "empty the directory, and restore it again",
-            Self::CreatedWithRealClock => {
-                "start it without a test clock, or use an empty data directory"
-            }
-            Self::CreatedWithTestClock => {
-                "add [test_clock] to the topology, or use an empty data directory"
-            }
-            Self::Disk(_) => "is another process using it, and may this one?",
-            Self::Log(error) => error.advice(),
-            Self::LogMissing { .. } | Self::LogGone => log::ADVICE_NEW_ID,
-            Self::Store { error, .. } => error.advice(),
-            Self::Roster { error } => match error.advice() {
-                _ if matches!(error, StoreError::Corrupt { .. }) => log::ADVICE_NEW_ID,
-                other => other,
-            },
-        }
-    }
-}
 
 /// What a node stands on. Simulations bring their own.
 pub struct Ground {
@@ -109,7 +33,7 @@ pub struct Ground {
     /// Its directory was born just now.
     pub is_new_log: bool,
     /// What its directory was born with.
-    pub disk_id: storage::log::DiskId,
+    pub disk_id: DiskId,
     /// Where checkpoints lie.
     pub parts: Parts,
     /// This machine's clocks.
@@ -159,9 +83,7 @@ impl Node {
         let is_log_empty = log.groups().is_empty();
         let opened = offload.run(move || Register::open(&dir, files, is_log_empty)).await;
         let (register, known) = opened.map_err(|error| OpenError::Roster { error })?;
-        if is_new_log && known != Known::default() {
-            return Err(OpenError::LogGone);
-        }
+        check_identity(&known, config.node_id, disk_id, is_new_log)?;
         let configured = (config.shards, config.peers.clone());
         let roster = Roster::new(config.node_id, disk_id, configured, known);
         let roster = Arc::new(roster.with_test_clock(config.test_clock.is_some()));
@@ -220,11 +142,25 @@ impl Node {
     }
 }
 
+/// The roster and the log must both be this node's.
+fn check_identity(
+    known: &Known,
+    node: u64,
+    disk: DiskId,
+    is_new_log: bool,
+) -> Result<(), OpenError> {
+    if is_new_log && *known != Known::default() {
+        return Err(OpenError::LogGone);
+    }
+    match known.owner_of(disk) {
+        Some(owner) if owner != node => Err(OpenError::OtherNode { given: node, owner }),
+        _ => Ok(()),
+    }
+}
+
 /// The real disk of a real machine.
 pub(super) fn ground(config: &NodeConfig, offload: Offload) -> Result<Ground, OpenError> {
-    if is_unfinished(&config.data_dir) {
-        return Err(OpenError::HalfRestored);
-    }
+    super::data_dir::check(config)?;
     let disk = RealDisk::new(config.data_dir.join("log"))?;
     super::clock_kind::check_or_mark(&config.data_dir, config.test_clock.is_some())?;
     let (wal, recovered) = Wal::open(disk, config.log, rand::rng().random())?;
@@ -233,11 +169,14 @@ pub(super) fn ground(config: &NodeConfig, offload: Offload) -> Result<Ground, Op
     let files: Arc<dyn Files> = Arc::new(RealFiles);
     let options =
         WriterOptions { on_commit: Some(config.meter.on_commit()), ..WriterOptions::default() };
+    let log = LogWriter::start(wal, options);
+    let parts = Ground::parts(Arc::clone(&files), config.store.on(&files));
+    super::shard_count::check_or_mark(config, &log, &parts).inspect_err(|_| log.close())?;
     Ok(Ground {
-        log: LogWriter::start(wal, options),
+        log,
         is_new_log: is_new,
         disk_id,
-        parts: Ground::parts(Arc::clone(&files), config.store.on(&files)),
+        parts,
         clocks: Arc::new(SystemClocks::default()),
         roads: Roads::grpc(config.tls.clone()),
         offload,

@@ -16,8 +16,9 @@ use std::time::Duration;
 use openraft::storage::RaftLogStorage;
 use tokio::sync::mpsc;
 
+use super::OpenError;
 use super::Site;
-use super::open::{OpenError, open_shard};
+use super::open::open_shard;
 use crate::desk::Call;
 use crate::failpoint::Operation;
 use crate::log_store::LogStore;
@@ -194,6 +195,11 @@ fn opened_badly(shard: u16, error: OpenError) -> StopReason {
         OpenError::Log(error) => StopReason::Log(error),
         other @ (OpenError::NotAPeer(_)
         | OpenError::HalfRestored
+        | OpenError::ShardCount { .. }
+        | OpenError::Nested { .. }
+        | OpenError::IsBackup(_)
+        | OpenError::OtherNode { .. }
+        | OpenError::CheckpointsOnDisk
         | OpenError::CreatedWithRealClock
         | OpenError::CreatedWithTestClock
         | OpenError::Disk(_)

@@ -54,6 +54,10 @@ impl Sessions {
                 return;
             }
         };
+        if let Err(refusal) = host.check_append(&decoded.request) {
+            let _gone = answers.send(refuse(refusal)).await;
+            return;
+        }
         let is_new = self.0.get(&group).is_none_or(|session| session.number != decoded.session);
         if is_new {
             let requests = begin(&host, group, answers.clone());

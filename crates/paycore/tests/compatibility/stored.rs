@@ -21,7 +21,7 @@ use self::deployment::{Deployment, SHARDS, offline_bank};
 use self::fixture::{BACKUP, DATA, Fixture, GroupLog, Source, archive};
 use self::recording::{assert_replayed, compare};
 use self::round::time;
-use crate::support::until;
+use crate::support::{Cluster, until};
 
 const DAY: SignedDuration = SignedDuration::from_hours(24);
 
@@ -80,6 +80,27 @@ fn the_backup_restores_today() {
 #[test]
 fn the_data_directory_opens_in_five_years() {
     resume_at(Source::DataDirectory, Timestamp::now() + DAY * 5 * 365);
+}
+
+#[test]
+fn the_data_directory_refuses_another_shard_count_and_the_memory_store() {
+    let mut fixture = Fixture::unpack();
+    let data = fixture.directory.path().join(DATA);
+    Cluster::prepared("dev-1.toml", (1, SHARDS), |cluster| {
+        for (edit, says) in [
+            (("shards = 3", "shards = 2"), "created with 3"),
+            (("shards = 3", "shards = 4"), "created with 3"),
+            (("[tls]", "[store]\nkind = \"memory\"\n[tls]"), "checkpoints on disk"),
+        ] {
+            cluster.edit_topology("edited.toml", &[edit]);
+            let (code, err) = cluster
+                .refused(&format!("node --topology edited.toml --id 1 --data {}", data.display()));
+            assert!(code == 78 && err.contains(says), "{edit:?}: {code}: {err}");
+        }
+        Vec::new()
+    });
+    fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
+    assert_checkpoints_loaded(&fixture.start(Source::DataDirectory), &fixture);
 }
 
 fn continue_on_the_same_day(source: Source) {

@@ -10,6 +10,7 @@
 
 pub(crate) mod bank;
 pub(crate) mod collector;
+pub(crate) mod proxy;
 pub(crate) mod receiver;
 pub(crate) mod sim;
 
@@ -322,7 +323,12 @@ impl Cluster {
 
     /// Starts a node, for the first time or again.
     pub(crate) fn start_node(&mut self, id: u64) {
-        let (topology, data) = (self.topology.to_str().unwrap().to_owned(), self.data(id));
+        self.start_node_with(id, &self.topology.clone());
+    }
+
+    /// The same, with a topology file of its own.
+    pub(crate) fn start_node_with(&mut self, id: u64, topology: &Path) {
+        let (topology, data) = (topology.to_str().unwrap().to_owned(), self.data(id));
         let (number, data) = (id.to_string(), data.to_str().unwrap().to_owned());
         let mut args = vec!["node", "--topology", &topology, "--id", &number, "--data", &data];
         args.extend(self.joining.contains(&id).then_some("--join"));
@@ -367,6 +373,31 @@ impl Cluster {
         let others: Vec<&str> = others.collect();
         assert_eq!(others.len() + 1, text.split("[[").count(), "one node is named no more");
         std::fs::write(&self.topology, others.join("[[")).unwrap();
+    }
+
+    /// Writes a copy of the topology, with each text replaced, into the cluster's directory.
+    pub(crate) fn edit_topology(&self, name: &str, edits: &[(&str, &str)]) -> PathBuf {
+        let mut text = std::fs::read_to_string(&self.topology).unwrap();
+        for (old, new) in edits {
+            assert!(text.contains(old), "the topology has no {old:?}");
+            text = text.replace(old, new);
+        }
+        let path = self.home.path().join(name);
+        std::fs::write(&path, text).unwrap();
+        path
+    }
+
+    /// Runs a server that must refuse to start, and returns its exit code and stderr.
+    pub(crate) fn refused(&self, words: &str) -> (i32, String) {
+        let log = std::fs::File::create(self.home.path().join("refused.log")).unwrap();
+        let mut child = self.command(words).stdout(Stdio::null()).stderr(log).spawn().unwrap();
+        let began = Instant::now();
+        until("it exits", || {
+            (child.try_wait().unwrap().is_some() || began.elapsed() > PATIENCE / 4).then_some(())
+        });
+        drop(child.kill());
+        let code = child.wait().unwrap().code();
+        (code.unwrap_or_else(|| panic!("{words}: it kept running")), self.log_of("refused"))
     }
 
     /// The topology's file.

@@ -285,7 +285,16 @@ fn what_rots_while_a_node_runs_is_found_by_the_scrubber() {
         grow(&cluster, (victim, which), &old, &format!("{which:?}"));
         let passes = cluster.settled();
         let data = cluster.data(victim);
+        let reports_damage = |cluster: &Cluster| {
+            let page = cluster.ask(&format!("n{victim}"), "/metrics").unwrap().1;
+            !page.contains("paycore_disk_damage_timestamp_seconds 0\n")
+        };
+        assert!(!reports_damage(&cluster));
         let struck = strike(&data, (which, Damage::Flip), &data, &mut dice).unwrap();
+        if which == Which::OldSegment {
+            until("the node has stopped", || data.join("DAMAGE_FOUND").exists().then_some(()));
+            assert!(reports_damage(&cluster), "it waits for a scrape, since it cannot start again");
+        }
         let code = cluster.end_of(victim).code();
         let said = cluster.log_of(&format!("n{victim}"));
         assert!(code == Some(70) && said.contains(&struck.name), "{struck}: {code:?}: {said}");
@@ -298,6 +307,7 @@ fn what_rots_while_a_node_runs_is_found_by_the_scrubber() {
         }
         cluster.start_node(victim);
         assert_eq!(cluster.settled(), passes, "{struck}");
+        assert!(reports_damage(&cluster), "{struck}: the finding survives the restart");
         eprintln!("{which:?} at {struck}, node {victim}: found while it ran");
     }
     cluster.load(1_000, "after");

@@ -7,6 +7,7 @@ use metrics::{Key, Label, Level, Metadata, Recorder};
 use metrics_exporter_prometheus::{
     Matcher, PrometheusBuilder, PrometheusHandle, PrometheusRecorder,
 };
+use tokio::sync::watch;
 
 use super::process;
 use super::pulse::{ANSWER_MAX, Reading, Sample};
@@ -28,6 +29,7 @@ pub(crate) struct Metrics {
     /// What the serving thread said last.
     said: Arc<Mutex<Vec<Reading>>>,
     started: f64,
+    is_scraped: watch::Sender<bool>,
     about: Arc<[(&'static str, String)]>,
 }
 
@@ -55,6 +57,7 @@ impl Metrics {
             page,
             said: Arc::default(),
             started: process::unix_now(),
+            is_scraped: watch::Sender::new(false),
             about: about.into(),
         })
     }
@@ -71,6 +74,7 @@ impl Metrics {
 
     /// The exposition page, with what the serving thread just said; without that, with what it said before.
     pub(super) fn page(&self, said: Option<(Sample, Duration)>) -> String {
+        self.is_scraped.send_replace(true);
         let took = said.as_ref().map_or(ANSWER_MAX, |(_, took)| *took);
         let mut last = self.said.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((Sample { ready, readings }, _)) = said {
@@ -87,6 +91,17 @@ impl Metrics {
         set(&read, &Reading::new(series::PULSE, took.as_secs_f64()));
         last.iter().chain(&process::readings(self.started)).for_each(|reading| set(&read, reading));
         self.page.render() + &read.handle().render()
+    }
+
+    /// Waits for the first scrape after this call. Returns at once if there has never been one.
+    pub(crate) fn next_scrape(&self) -> impl Future<Output = ()> {
+        let mut is_scraped = self.is_scraped.subscribe();
+        async move {
+            if *is_scraped.borrow() {
+                // It cannot fail: `self` holds the sender.
+                let _ = is_scraped.changed().await;
+            }
+        }
     }
 
     /// Sorts what was recorded into buckets, again and again.

@@ -29,7 +29,8 @@ series! {
     LOG_FRAMES = "paycore_log_frames_total", "Frames of the log written and synced since the process began.";
     LOG_BYTES = "paycore_log_written_bytes_total", "Bytes of the log written and synced since the process began.";
     ROOM = "paycore_disk_has_room", "0 when the disk is so full that the node proposes nothing.";
-    CLOCK = "paycore_clock_alarm", "1 while the clocks are in this state: off (this one), disagree (the only two), jump (most of them).";
+    DAMAGE = "paycore_disk_damage_timestamp_seconds", "When the node last stopped for damaged data on its disk; 0 if never. It survives restarts.";
+    CLOCK = "paycore_clock_alarm", "1 while the clocks are in this state: off (this one), disagree (the only two), jump (most of them), log_ahead (log time waits for them).";
     CLOCK_OFF = "paycore_clock_alarm_seconds", "How far off the clocks are that an alarm is about; 0 without one.";
 
     IMBALANCE = "paycore_ledger_imbalance_minor", "Debit balances less credit balances, in minor units. Anything but 0 is a bug, or a corruption.";

@@ -100,7 +100,8 @@ impl Operator {
         let proven = proving.await.map_err(|why| Failure::internal(why.to_string()))??;
         let named = (cluster.to_owned(), jiff::Timestamp::now().to_string());
         let all = (proven.groups, proven.sums);
-        let manifest = Manifest::new(named, (cut, shards.count()), all);
+        let mut manifest = Manifest::new(named, (cut, shards.count()), all);
+        manifest.settings = view.fixed_settings().into_iter().collect();
         backup::write(dir, &manifest)?;
         Ok(manifest)
     }

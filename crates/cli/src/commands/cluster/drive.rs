@@ -343,6 +343,14 @@ impl Operator {
         ask: &Ask,
         perhaps_until: &mut Option<Instant>,
     ) -> Result<(), Failure> {
+        if let Ask::AddLearner(node, _) = ask
+            && let Some(changed) = view.changed_setting(*node)
+        {
+            return Err(Failure::coded("NODE_MISMATCH", format!("node {node}: {changed}"))
+                .with_hint(
+                    "start it with the cluster's topology and secrets, and an empty data directory",
+                ));
+        }
         let leader = view.shards.get(&step.shard()).and_then(|shard| shard.leader);
         let seen = leader.and_then(|leader| view.nodes.get(&leader));
         let Some(seen) = seen else { return self.pause("a shard has no leader").await };

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use consensus::NodeConfig;
-use consensus::backup::{Birth, Folder, RestoreError, restore_node};
+use consensus::backup::{Folder, RestoreError, RestoreId, restore_node};
 use serde::Serialize;
 
 use crate::backup::{self, Manifest};
@@ -11,6 +11,11 @@ use app::Invocation;
 use app::config::{StoreKind, Topology};
 use app::exit::Failure;
 use app::output::{Paint, Show};
+use app::settings_file::SettingsFile;
+use wire::FixedSettings;
+
+/// A restore id older than a day probably belongs to an earlier restore.
+const RESTORE_ID_FRESH_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// A backup that was checked.
 #[derive(Debug, Serialize)]
@@ -66,7 +71,7 @@ pub(super) struct RestoreRequest<'a> {
     /// Its data directory.
     pub(super) data: &'a Path,
     /// What the first node's restoration said, on all others.
-    pub(super) birth: Option<Birth>,
+    pub(super) birth: Option<RestoreId>,
 }
 
 /// A node's directory that was made.
@@ -112,8 +117,10 @@ pub(super) fn restore(
         return Err(Failure::coded("BACKUP_MISMATCH", what));
     }
     let folders = folders(order.dir, &manifest)?;
-    let birth = order.birth.unwrap_or_else(|| Birth(rand::random()));
+    let birth = restore_id(order.birth, around);
+    let settings = settings(&manifest, topology)?;
     let restored = restore_node(&config, birth, &folders).map_err(|why| not_restored(&why))?;
+    SettingsFile::open(order.data)?.record(&settings, &FixedSettings::default())?;
     let groups = restored.into_iter().map(|restored| Group {
         group: restored.group,
         index: restored.index,
@@ -125,6 +132,27 @@ pub(super) fn restore(
         birth: backup::hex(&birth.0),
         cut: manifest.cut,
         groups: groups.collect(),
+    })
+}
+
+/// The id that the operator passed, or a new one.
+fn restore_id(given: Option<RestoreId>, around: &Invocation) -> RestoreId {
+    let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0);
+    let id = given.unwrap_or_else(|| RestoreId::new(now_ms, rand::random()));
+    if id.made_ms().is_none_or(|made_ms| made_ms.abs_diff(now_ms) > RESTORE_ID_FRESH_MS) {
+        around.screen.say(format_args!(
+            "warning: this restore id was not printed by a restore in the last day. An id serves one cluster only: \
+             a second cluster restored with it gives out the same transfer names"
+        ));
+    }
+    id
+}
+
+/// The backup's fixed settings, provided that the topology agrees with them.
+fn settings(manifest: &Manifest, topology: &Topology) -> Result<FixedSettings, Failure> {
+    let stored: FixedSettings = manifest.settings.clone().into_iter().collect();
+    stored.merged(&topology.fixed_settings(), &topology.accepted_changes()).map_err(|changed| {
+        Failure::coded("BACKUP_MISMATCH", changed.to_string()).with_hint(changed.advice())
     })
 }
 
@@ -167,7 +195,9 @@ fn folders(dir: &Path, manifest: &Manifest) -> Result<Vec<Folder>, Failure> {
 fn not_restored(why: &RestoreError) -> Failure {
     match why {
         RestoreError::NotEmpty(_) => Failure::coded("DIRECTORY_NOT_EMPTY", why.to_string()),
-        RestoreError::NotANode(_) | RestoreError::TestClock => Failure::config(why.to_string()),
+        RestoreError::NotANode(_) | RestoreError::Nested(_) | RestoreError::TestClock => {
+            Failure::config(why.to_string())
+        }
         RestoreError::Store(_) => Failure::coded("BACKUP_DAMAGED", why.to_string()),
         RestoreError::Log(_) | RestoreError::Disk(_) => {
             Failure::new(app::exit::IO, why.to_string())
@@ -176,9 +206,9 @@ fn not_restored(why: &RestoreError) -> Failure {
 }
 
 /// Reads what another node's restoration said: 32 hexadecimal digits.
-pub(super) fn birth(text: &str) -> Result<Birth, String> {
+pub(super) fn birth(text: &str) -> Result<RestoreId, String> {
     let number = u128::from_str_radix(text, 16).ok().filter(|_| text.len() == 32);
     number
-        .map(|number| Birth(number.to_be_bytes()))
+        .map(|number| RestoreId(number.to_be_bytes()))
         .ok_or_else(|| "32 hexadecimal digits".to_owned())
 }

@@ -23,6 +23,9 @@ struct NodeLine {
     node: u64,
     address: String,
     up: bool,
+    /// It answers this command, but no other node can connect to it.
+    unreachable: bool,
+    warnings: Vec<String>,
     drained: bool,
     restarting: bool,
     release: Option<String>,
@@ -90,6 +93,10 @@ impl NodeLine {
             node,
             address: seen.address.clone(),
             up: view.is_up(node),
+            unreachable: view.is_up(node)
+                && view.who_hears(node).is_none()
+                && !view.unreachable_from(node).is_empty(),
+            warnings: status.map(|status| warnings(view, status)).unwrap_or_default(),
             drained: status.is_some_and(|status| status.is_drained),
             restarting: status.is_some_and(|status| status.is_restarting),
             release: status.map(|status| status.release.clone()),
@@ -105,6 +112,18 @@ impl NodeLine {
             total_bytes: bytes(|status| status.total_bytes),
         }
     }
+}
+
+fn warnings(view: &View, status: &NodeStatus) -> Vec<String> {
+    let NodeStatus { node_id, address, .. } = status;
+    let links = view.unreachable_from(*node_id).into_iter().map(|(other, dialled)| {
+        if dialled == address {
+            format!("node {other} cannot connect to it at {address}")
+        } else {
+            format!("it is at {address}, but node {other} dials {dialled}; correct the topology file of node {other}")
+        }
+    });
+    links.chain(view.changed_setting(*node_id).map(|changed| changed.to_string())).collect()
 }
 
 impl ShardLine {
@@ -183,6 +202,9 @@ impl Show for Status {
             let _ = write!(text, "\nshard {}: a change of voters is not complete", shard.shard);
         }
         for node in &self.nodes {
+            for warning in &node.warnings {
+                let _ = write!(text, "\n{} node {}: {warning}", paint.warn("warning:"), node.node);
+            }
             if let Some(alarm) = &node.clock_alarm {
                 let _ = write!(text, "\n{} node {}: {alarm}", paint.warn("clock:"), node.node);
             }
@@ -197,6 +219,7 @@ impl Show for Status {
 const fn state(node: &NodeLine) -> &'static str {
     match (node.up, node.drained, node.restarting) {
         (false, _, _) => "down",
+        (true, _, _) if node.unreachable => "unreachable",
         (true, _, true) => "restarting",
         (true, true, false) => "drained",
         (true, false, false) => "up",

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use wire::proto::cluster::{NodeStatus, ReplicaState, Role};
+use wire::{ChangedSetting, FixedSettings};
 
 use super::admin_client::AdminClient;
 
@@ -118,6 +119,32 @@ impl View {
         };
         let statuses = self.nodes.values().filter_map(|seen| seen.status.as_ref());
         statuses.filter(is_heard).map(|status| status.node_id).next()
+    }
+
+    /// The other running nodes that cannot connect to a node, and the address that each of them dials.
+    pub(super) fn unreachable_from(&self, node: u64) -> Vec<(u64, &str)> {
+        let members = self.members().into_iter().filter(|member| self.is_up(*member));
+        let failing = members.filter_map(|member| {
+            let peer = self.status(member)?.peers.iter().find(|peer| peer.node_id == node)?;
+            (!peer.is_up).then_some((member, peer.address.as_str()))
+        });
+        failing.collect()
+    }
+
+    /// The fixed settings that the voters have recorded. Where they differ, the most common value counts.
+    pub(super) fn fixed_settings(&self) -> FixedSettings {
+        let statuses = self.members().into_iter().filter_map(|member| self.status(member));
+        let mut all: Vec<_> = statuses.flat_map(|status| status.fixed_settings.clone()).collect();
+        all.sort();
+        let mut rarest_first: Vec<_> = all.chunk_by(PartialEq::eq).collect();
+        rarest_first.sort_by_key(|equal| equal.len());
+        rarest_first.into_iter().flatten().cloned().collect()
+    }
+
+    /// A fixed setting in which a node differs from the voters.
+    pub(super) fn changed_setting(&self, node: u64) -> Option<ChangedSetting> {
+        let its = self.status(node)?.fixed_settings.clone().into_iter().collect();
+        self.fixed_settings().merged(&its, &FixedSettings::default()).err()
     }
 
     /// What a node says of its replica of a shard.

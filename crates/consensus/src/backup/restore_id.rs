@@ -1,0 +1,87 @@
+//! The restore id: what the nodes of one restored cluster share, and what each of them derives from it alone.
+//!
+//! Transfers and events are named by their log index. The old cluster went on after the backup, and customers hold
+//! receipts from that time, so a restored log must not continue at the backup's index. It continues at the time of the
+//! restore in microseconds. No log grows by a million entries a second, so that lies beyond every index of the old cluster
+//! and of every earlier restore. It also stays below 2^53, which JSON readers and metrics hold exactly.
+
+use storage::log::DiskId;
+use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128};
+
+/// Marks an id that begins with its time. Operators may pass any sixteen bytes.
+const TIMED: u32 = 0x7061_7963;
+
+/// Without a usable time a log skips at least this many entries: 35 years at a thousand a second.
+const SKIP_MIN: u64 = 1 << 40;
+
+/// It then skips a further 48-bit hash of the id, so that two restores of one backup land far apart.
+const SKIP_MASK: u64 = (1 << 48) - 1;
+
+/// Identifies one restore of a cluster: 48 bits of milliseconds, a mark, and 48 random bits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RestoreId(pub [u8; 16]);
+
+impl RestoreId {
+    /// The id of a restore that begins at `now_ms`.
+    #[must_use]
+    pub fn new(now_ms: u64, random: u64) -> Self {
+        Self(
+            (u128::from(now_ms) << 80 | u128::from(TIMED) << 48 | u128::from(random >> 16))
+                .to_be_bytes(),
+        )
+    }
+
+    /// When it was made, unless an operator chose it.
+    #[must_use]
+    pub fn made_ms(self) -> Option<u64> {
+        let bits = u128::from_be_bytes(self.0);
+        u64::try_from(bits >> 80)
+            .ok()
+            .filter(|_| bits >> 48 & u128::from(u32::MAX) == u128::from(TIMED))
+    }
+
+    /// The index after which a group continues, given its last index in the backup.
+    pub(super) fn start_index(self, backup_index: u64) -> u64 {
+        let by_time = self.made_ms().map(|ms| ms.saturating_mul(1_000));
+        by_time.filter(|index| *index > backup_index.max(SKIP_MIN)).unwrap_or_else(|| {
+            let skip = xxh3_64_with_seed(&self.0, backup_index) & SKIP_MASK;
+            backup_index.saturating_add(SKIP_MIN).saturating_add(skip)
+        })
+    }
+
+    /// The id of a node's data directory. It covers the groups' digests, so nodes restored from different backups refuse
+    /// each other.
+    pub(super) fn disk(self, node: u64, digests: impl IntoIterator<Item = u128>) -> DiskId {
+        let mut seed = self.0.to_vec();
+        seed.extend(node.to_be_bytes());
+        seed.extend(digests.into_iter().flat_map(u128::to_be_bytes));
+        xxh3_128(&seed).to_be_bytes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW_MS: u64 = 1_800_000_000_000;
+
+    #[test]
+    fn a_later_restore_starts_beyond_an_earlier_one() {
+        let first = RestoreId::new(NOW_MS, u64::MAX).start_index(30);
+        let a_second_later = RestoreId::new(NOW_MS + 1_000, 0);
+        assert_eq!(first, NOW_MS * 1_000);
+        assert_eq!(a_second_later.start_index(30), first + 1_000_000);
+        assert_eq!(a_second_later.start_index(first + 500), first + 1_000_000);
+    }
+
+    #[test]
+    fn a_chosen_id_or_a_wrong_clock_still_skips_far_ahead() {
+        let backup = NOW_MS * 1_000;
+        let ids = [RestoreId([0; 16]), RestoreId([0xff; 16]), RestoreId::new(NOW_MS - 1, 0)];
+        let mut starts = ids.map(|id| id.start_index(backup));
+        starts.sort_unstable();
+        assert!(starts[0] >= backup + SKIP_MIN && starts[2] < 1 << 53, "{starts:?}");
+        assert!(starts.windows(2).all(|pair| pair[1] - pair[0] > 1 << 32), "{starts:?}");
+        assert!(RestoreId::new(1, 0).start_index(30) > SKIP_MIN, "a clock at 1970");
+    }
+}

@@ -1,0 +1,46 @@
+//! Refuses a leader whose log contradicts what this replica knows to be committed.
+//!
+//! Raft rules that out, so openraft assumes that committed entries match. It does happen when a majority of disks is set
+//! back while the whole cluster is down ([`crate::witness`] covers the other cases). The replica then holds the only copy
+//! of acknowledged payments, and stops before it is overwritten.
+
+use std::cmp::Ordering;
+
+use crate::codec::term;
+use crate::desk::Host;
+use crate::raft::{AppendEntriesRequest, LogId, Vote};
+use crate::stop::StopReason;
+use crate::transport::Refusal;
+
+impl Host {
+    pub(crate) fn check_append(&self, request: &AppendEntriesRequest) -> Result<(), Refusal> {
+        let entries = request.entries.iter().map(|entry| entry.log_id);
+        self.check_leader_log(&request.vote, request.prev_log_id.into_iter().chain(entries))
+    }
+
+    /// Stops the node if one of a leader's log ids cannot share a log with the committed entries.
+    pub(crate) fn check_leader_log(
+        &self,
+        leader: &Vote,
+        ids: impl IntoIterator<Item = LogId>,
+    ) -> Result<(), Refusal> {
+        let Ok(Some(committed)) = self.log.committed() else { return Ok(()) };
+        if ids.into_iter().all(|id| can_share_a_log(id, committed)) {
+            return Ok(());
+        }
+        let term = leader.leader_id.term;
+        // A deposed leader may have other entries. Raft refuses its request.
+        if self.log.vote().ok().flatten().is_some_and(|own| own.leader_id.term > term) {
+            return Ok(());
+        }
+        let (shard, committed) = (self.shard.number, committed.index);
+        self.shard.stop.stop(StopReason::CommittedLost { shard, committed, term });
+        Err(Refusal::NotRunning)
+    }
+}
+
+/// Terms never fall along a log.
+fn can_share_a_log(one: LogId, other: LogId) -> bool {
+    let by_term = term(one).cmp(&term(other));
+    by_term == Ordering::Equal || by_term == one.index.cmp(&other.index)
+}

@@ -1,0 +1,135 @@
+//! Why a node cannot be opened, and what the operator does about it.
+
+use std::io;
+use std::path::PathBuf;
+
+use storage::log::{self, LogError};
+use storage::store::StoreError;
+
+/// Why a node cannot be opened.
+#[derive(Debug, thiserror::Error)]
+pub enum OpenError {
+    /// The configuration does not name this node among the peers. Compare it with the topology.
+    #[error("node {0} is not among its peers")]
+    NotAPeer(u64),
+    /// The data directory was to be made from a backup, and that was never finished. Empty it, and restore it again.
+    #[error("the restoration of the data directory was not finished")]
+    HalfRestored,
+    /// The configuration asks for a test clock, but the data directory was created without one.
+    #[error(
+        "the data directory was created with the real clock, and a test clock cannot be switched on for existing data"
+    )]
+    CreatedWithRealClock,
+    /// The configuration asks for the real clock, but the data directory was created with a test clock.
+    #[error("the data directory was created with a test clock, which cannot be switched off")]
+    CreatedWithTestClock,
+    /// The topology has another shard count than the data.
+    #[error("`shards` is {configured} in the topology, but the data was created with {stored}")]
+    ShardCount {
+        /// The data's count.
+        stored: u16,
+        /// The topology's count.
+        configured: u16,
+    },
+    /// A new data directory would lie inside an existing one, or directly above it.
+    #[error("--data {} holds no node's data, but {} does", given.display(), existing.display())]
+    Nested {
+        /// The directory that was given.
+        given: PathBuf,
+        /// The data directory above or below it.
+        existing: PathBuf,
+    },
+    /// The directory is a backup.
+    #[error("--data {} is a backup, not a data directory", .0.display())]
+    IsBackup(PathBuf),
+    /// The directory is another node's.
+    #[error("--id is {given}, but the data directory belongs to node {owner}")]
+    OtherNode {
+        /// The id that was given.
+        given: u64,
+        /// The node that the directory belongs to.
+        owner: u64,
+    },
+    /// The in-memory store would discard the checkpoints on the disk.
+    #[error("`store.kind` is \"memory\", but the data directory has checkpoints on disk")]
+    CheckpointsOnDisk,
+    /// The data directory cannot be used: another process has it, or the system refuses. Look at the message.
+    #[error("the data directory: {0}")]
+    Disk(#[from] io::Error),
+    /// The log cannot be opened; see there.
+    #[error("the log: {0}")]
+    Log(#[from] LogError),
+    /// There are checkpoints, but the log is gone. Bring it back; or let the node come back empty, under a new node id.
+    #[error("shard {shard} has a checkpoint, but there is no log")]
+    LogMissing {
+        /// The first shard that has one.
+        shard: u16,
+    },
+    /// The directory has been part of a cluster, and its log is gone. As [`OpenError::LogMissing`].
+    #[error("the data directory has been part of a cluster, but there is no log")]
+    LogGone,
+    /// A shard's checkpoints cannot be opened; see there.
+    #[error("shard {shard}: {error}")]
+    Store {
+        /// The shard.
+        shard: u16,
+        /// What the store says.
+        error: StoreError,
+    },
+    /// The file that says which nodes there were cannot be read. Bring it back; or let the node come back empty, under a
+    /// new node id.
+    #[error("the roster: {error}")]
+    Roster {
+        /// What the store says.
+        error: StoreError,
+    },
+}
+
+impl OpenError {
+    /// Whether the data is sound, and the flags or the topology are wrong.
+    #[must_use]
+    pub const fn is_configuration(&self) -> bool {
+        matches!(
+            self,
+            Self::CreatedWithRealClock
+                | Self::CreatedWithTestClock
+                | Self::ShardCount { .. }
+                | Self::Nested { .. }
+                | Self::IsBackup(_)
+                | Self::OtherNode { .. }
+                | Self::CheckpointsOnDisk
+        )
+    }
+
+    /// What an operator does about it.
+    #[must_use]
+    pub fn advice(&self) -> &'static str {
+        match self {
+            Self::NotAPeer(_) => "compare --id with the topology",
+            Self::HalfRestored => "empty the directory, and restore it again",
+            Self::CreatedWithRealClock => {
+                "start it without a test clock, or use an empty data directory"
+            }
+            Self::CreatedWithTestClock => {
+                "add [test_clock] to the topology, or use an empty data directory"
+            }
+            Self::ShardCount { .. } => {
+                "set `shards` back; a cluster keeps the count that it was created with"
+            }
+            Self::Nested { .. } => {
+                "pass the existing directory as --data; for a new node, choose a directory that is neither inside nor above it"
+            }
+            Self::IsBackup(_) => "make a data directory from it with `paycore cluster restore`",
+            Self::OtherNode { .. } => "correct --id or --data; nothing is lost",
+            Self::CheckpointsOnDisk => "set `store.kind` to \"sled\" or \"redb\"",
+            Self::Disk(_) => "is another process using it, and may this one?",
+            Self::Log(error) => error.advice(),
+            Self::LogMissing { .. } | Self::LogGone => log::ADVICE_NEW_ID,
+            Self::Store { error, .. } => error.advice(),
+            Self::Roster { error } => match error.advice() {
+                _ if matches!(error, StoreError::Corrupt { .. }) => log::ADVICE_NEW_ID,
+                other => other,
+            },
+        }
+    }
+}
