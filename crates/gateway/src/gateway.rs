@@ -14,7 +14,7 @@ use tonic::transport::Server;
 use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
 use wire::convert::{Banks, ChargeTariff};
-use wire::limits::MESSAGE_BYTES_MAX;
+use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX, MESSAGE_BYTES_MAX};
 use wire::proto::DESCRIPTORS;
 use wire::proto::gateway::payments_server::{PaymentsServer, SERVICE_NAME};
 use wire::proto::v1::admin_server::AdminServer;
@@ -37,7 +37,7 @@ use crate::dial::Dial;
 use crate::directory::{DirectoryDoors, Follower};
 use crate::grpc::Doors;
 use crate::http;
-use crate::incoming::connections;
+use crate::incoming::{Port, connections};
 use crate::keyring::Keyring;
 use crate::keys::Keys;
 use crate::link::{self, Link};
@@ -62,6 +62,10 @@ const DRAIN_MAX: Duration = Duration::from_secs(15);
 /// connection back within a minute.
 const PING_EVERY: Duration = Duration::from_secs(30);
 const PING_MAX: Duration = Duration::from_secs(20);
+
+/// How long a gRPC call may take until its response begins. A call's own deadline starts once its request has arrived; this
+/// limit also ends an upload that stalls.
+const CALL_MAX: Duration = DEADLINE_MAX.saturating_add(DEADLINE_DEFAULT);
 
 /// Bytes that a client may send unread on one stream, and on one connection: a full batch, and a few.
 const STREAM_WINDOW_BYTES: u32 = 2 << 20;
@@ -280,6 +284,7 @@ impl Gateway {
             limits.connections,
         );
         let grpc = Server::builder()
+            .timeout(CALL_MAX)
             .max_concurrent_streams(limits.streams_per_connection)
             .http2_keepalive_interval(Some(PING_EVERY))
             .http2_keepalive_timeout(Some(PING_MAX))
@@ -299,8 +304,9 @@ impl Gateway {
             .add_service(health)
             .add_service(reflection().build_v1()?)
             .add_service(reflection().build_v1alpha()?);
-        let services = Services { payments, others: others.prepare() };
-        let incoming = connections(listener, limits.connections, self.door.clone());
+        let services =
+            Services { payments, others: others.prepare(), access: parts.access.clone() };
+        let incoming = connections(listener, limits.connections, self.door.clone(), Port::Grpc);
         let grpc = grpc.serve_with_incoming_shutdown(services, incoming, told(draining));
         let server = async { tokio::try_join!(grpc, web.map(Ok)).map(|((), ())| ()) };
         tokio::pin!(server);

@@ -60,7 +60,7 @@ pub use config::{ConfigError, GatewayConfig, Limits, Topology};
 pub use dial::{Dial, Wire};
 pub use gateway::{Gateway, ServeError};
 pub use http::CloudEvent;
-pub use incoming::{Connection, Shown, connections};
+pub use incoming::{Connection, Port, Remote, Shown, connections};
 pub use keyring::Keyring;
 pub use meter::{Meter, Standing, Vitals};
 pub use risk::{Payment, RiskEngine, Verdict};

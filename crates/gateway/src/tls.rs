@@ -31,7 +31,7 @@ use tokio_rustls::rustls::{RootCertStore, ServerConfig};
 use tonic::transport::{Certificate, ClientTlsConfig, Identity as TonicIdentity};
 use webpki::EndEntityCert;
 
-use crate::incoming::{Carrier, Shown};
+use crate::incoming::{Carrier, Port, Shown};
 
 /// How long a handshake may take: two round trips and a signature, with much to spare.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(5);
@@ -136,13 +136,17 @@ impl Identity {
         let chain = certificates(&self.certificate, "cert")?;
         let key = PrivateKeyDer::from_pem_slice(&self.key)
             .map_err(|why| TlsError::Pem { what: "key", why })?;
-        let mut config = ServerConfig::builder_with_provider(Arc::clone(&provider))
+        let config = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()?
             .with_client_cert_verifier(self.verifier(guests, provider)?)
             .with_single_cert(chain, key)?;
-        config.alpn_protocols.push(b"h2".to_vec());
-        let acceptor = TlsAcceptor::from(Arc::new(config));
-        Ok(Rule { acceptor, guests, cluster: self.cluster.clone() })
+        let acceptor = |protocols: &[&str]| {
+            let mut config = config.clone();
+            config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
+            TlsAcceptor::from(Arc::new(config))
+        };
+        let (http1, http2) = (acceptor(&["http/1.1", "http/1.0"]), acceptor(&["h2"]));
+        Ok(Rule { http1, http2, guests, cluster: self.cluster.clone() })
     }
 
     fn verifier(
@@ -221,7 +225,8 @@ impl Keeper {
 }
 
 struct Rule {
-    acceptor: TlsAcceptor,
+    http1: TlsAcceptor,
+    http2: TlsAcceptor,
     guests: Guests,
     cluster: String,
 }
@@ -258,13 +263,17 @@ impl Door {
     }
 
     /// A connection, once it has shown that it may pass.
-    pub(crate) async fn let_in(&self, stream: TcpStream) -> Option<(Carrier, Shown)> {
+    pub(crate) async fn let_in(&self, stream: TcpStream, port: Port) -> Option<(Carrier, Shown)> {
         let Some(keeper) = &self.keeper else {
             return Some((Carrier::Plain(stream), Shown::default()));
         };
         let rule = keeper.rule();
+        let acceptor = match port {
+            Port::Http => &rule.http1,
+            Port::Grpc | Port::Node => &rule.http2,
+        };
         let from = stream.peer_addr().map_or_else(|_| "?".to_owned(), |from| from.to_string());
-        let stream = match tokio::time::timeout(HANDSHAKE_MAX, rule.acceptor.accept(stream)).await {
+        let stream = match tokio::time::timeout(HANDSHAKE_MAX, acceptor.accept(stream)).await {
             Ok(Ok(stream)) => stream,
             Ok(Err(why)) => {
                 tracing::warn!(from, %why, "turned a connection away: no TLS that will do");

@@ -199,7 +199,8 @@ struct NodesOnly {
 
 impl Interceptor for NodesOnly {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
-        let shown = request.extensions().get::<Shown>().copied().unwrap_or_default();
+        let shown =
+            request.extensions().get::<gateway::Remote>().map(|it| it.shown).unwrap_or_default();
         let Shown { role, node } = shown;
         if !self.with_tls || role == Some(Role::Node) {
             request.extensions_mut().insert(Certified { node });
@@ -258,7 +259,7 @@ pub async fn serve(
         .add_service(InterceptedService::new(node.peer_service(), alone))
         .add_service(shard_server(plan.id, handles.clone(), node.addresses()))
         .add_service(cluster_server(own, shards, replication, registrar.clone(), settings));
-    let connections = gateway::connections(listener, CONNECTIONS_MAX, door);
+    let connections = gateway::connections(listener, CONNECTIONS_MAX, door, gateway::Port::Node);
     let serving = tokio::spawn(server.serve_with_incoming_shutdown(connections, async {
         let _ = stopped.await;
     }));

@@ -5,9 +5,15 @@ use std::io;
 use std::net::TcpListener;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
 /// Connections that may wait to be accepted: as many as a gateway takes. The standard library's 128 overflow when all
 /// clients come back at once after a restart, and whoever is turned away tries again a second later.
 const BACKLOG: i32 = 4_096;
+
+/// Descriptors that a process needs when all its ports are full. With the usual soft limit of 1,024, silent peers could take
+/// the descriptors that a node needs for its log.
+const FILES_MIN: u64 = 10_240;
 
 /// Sockets that are open already, by address; all others are opened when they are asked for.
 ///
@@ -26,6 +32,7 @@ impl Sockets {
     /// # Errors
     /// When the address cannot be had.
     pub async fn listen(&self, address: &str) -> io::Result<tokio::net::TcpListener> {
+        raise_file_limit();
         let listener = match self.take(address) {
             Some(open) => {
                 open.set_nonblocking(true)?;
@@ -44,10 +51,24 @@ impl Sockets {
     pub(crate) fn listen_for_another(&self, address: &str) -> io::Result<TcpListener> {
         let listener = self.take(address).map_or_else(|| TcpListener::bind(address), Ok)?;
         listener.set_nonblocking(true)?;
+        rustix::net::listen(&listener, BACKLOG)?;
         Ok(listener)
     }
 
     fn take(&self, address: &str) -> Option<TcpListener> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(address)
+    }
+}
+
+/// Raises the soft limit on open files to [`FILES_MIN`], as far as the hard limit allows.
+fn raise_file_limit() {
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    if current.is_none_or(|current| current >= FILES_MIN) {
+        return;
+    }
+    let wanted = maximum.unwrap_or(FILES_MIN).min(FILES_MIN);
+    let raised = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum });
+    if raised.is_err() || wanted < FILES_MIN {
+        tracing::warn!("connections can use up the limit on open files; raise it to {FILES_MIN}");
     }
 }

@@ -16,7 +16,7 @@ use rcgen::{
 use serde::Serialize;
 
 use app::Invocation;
-use app::config::Topology;
+use app::config::{GatewaySpec, Topology};
 use app::exit::Failure;
 use app::output::{Paint, Show};
 
@@ -97,11 +97,19 @@ fn holders(topology: &Topology) -> Vec<Holder> {
         file: format!("gateway-{number}"),
         role: Role::Gateway,
         node: None,
-        hosts: vec![host(&gateway.grpc)],
+        hosts: gateway_hosts(gateway),
     });
     let (role, node) = (Role::Client, None);
     let admin = Holder { file: "admin".to_owned(), role, node, hosts: Vec::new() };
     nodes.chain(gateways).chain([admin]).collect()
+}
+
+/// The hosts of a gateway's gRPC and HTTP listeners.
+fn gateway_hosts(gateway: &GatewaySpec) -> Vec<String> {
+    let mut hosts = vec![host(&gateway.grpc)];
+    hosts.extend(gateway.http.as_deref().map(host));
+    hosts.dedup();
+    hosts
 }
 
 /// The host of an address; an IPv6 one without its brackets.

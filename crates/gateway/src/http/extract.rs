@@ -21,6 +21,7 @@ use crate::auth::{AUTHORIZATION, Grant, TENANT};
 use crate::call::Caller;
 use crate::deadline;
 use crate::grpc::Doors;
+use crate::incoming::Remote;
 use crate::risk::PROOF;
 use crate::trace::Traced;
 
@@ -31,9 +32,13 @@ pub(super) const BODY_BYTES_MAX: usize = 64 << 10;
 const PARAMETERS_MAX: usize = 16;
 
 /// What the caller may do, and on whose behalf. Every call over HTTP is decided here, and nowhere else.
-fn grant_of(request: &HttpRequest, doors: &Doors) -> Result<Grant, Problem> {
+pub(super) fn grant_of(request: &HttpRequest, doors: &Doors) -> Result<Grant, Problem> {
     let said = |name| request.headers().get(name).map(|said| said.as_bytes());
-    Ok(doors.access.grant(said(AUTHORIZATION), said(TENANT))?)
+    let grant = doors.access.grant(said(AUTHORIZATION), said(TENANT))?;
+    if let Some(remote) = request.conn_data::<Remote>() {
+        remote.assign(grant.tenant);
+    }
+    Ok(grant)
 }
 
 /// One call: whose it is, how long its caller waits, its trace if it has one, and where it goes.

@@ -16,7 +16,7 @@ use tokio::task::{JoinSet, LocalSet};
 use super::app::app;
 use super::trace::Scheme;
 use crate::grpc::Doors;
-use crate::incoming::{Connection, connections};
+use crate::incoming::{Connection, Port, connections};
 use crate::tls::Door;
 
 /// How long a connection may be silent between two requests: past what load balancers keep theirs, so that they close
@@ -38,7 +38,7 @@ pub(crate) async fn serve(
 ) {
     if let Some((listener, door)) = listener {
         let scheme = Scheme(if door.is_tls() { "https" } else { "http" });
-        let incoming = connections(listener, connections_max, door);
+        let incoming = connections(listener, connections_max, door, Port::Http);
         LocalSet::new().run_until(accept_all(incoming, doors, scheme)).await;
     }
 }
@@ -58,6 +58,9 @@ async fn accept_all(
         .keep_alive(KEEP_ALIVE)
         .client_request_timeout(HEAD_MAX)
         .client_disconnect_timeout(CLOSE_MAX)
+        .on_connect_ext(|connection: &Connection, data| {
+            data.insert(connection.remote());
+        })
         .graceful_shutdown_signal(move || told(signal.clone()))
         .finish(map_config(app, |()| AppConfig::default()))
         .new_service(());

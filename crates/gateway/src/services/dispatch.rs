@@ -2,17 +2,19 @@
 //! what it matched with each call.
 
 use std::convert::Infallible;
-use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use futures::future::Either;
+use futures::future::{BoxFuture, Either, ready};
 use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::codegen::http::{Request, Response};
 use tonic::service::Routes;
+use wire::convert::Refusal;
 use wire::proto::gateway::payments_server::{PaymentsServer, SERVICE_NAME};
 
-use crate::grpc::Doors;
+use crate::auth::{AUTHORIZATION, Access, TENANT};
+use crate::grpc::{Doors, refused};
+use crate::incoming::Remote;
 
 type FutureOf<S> = <S as Service<Request<Body>>>::Future;
 
@@ -21,12 +23,31 @@ type FutureOf<S> = <S as Service<Request<Body>>>::Future;
 pub(crate) struct Services {
     pub(crate) payments: PaymentsServer<Doors>,
     pub(crate) others: Routes,
+    pub(crate) access: Access,
+}
+
+impl Services {
+    /// Assigns an anonymous connection to its caller's tenant. Until then calls are refused by their headers, so a peer without a
+    /// key cannot make the API buffer its messages. Health and reflection need no key.
+    fn identify(&self, call: &Request<Body>) -> Result<(), Refusal> {
+        if let Some(remote) = call.extensions().get::<Remote>()
+            && remote.is_anonymous()
+            && call.uri().path().starts_with("/paycore.")
+        {
+            let header = |name: &str| call.headers().get(name).map(|value| value.as_bytes());
+            remote.assign(self.access.grant(header(AUTHORIZATION), header(TENANT))?.tenant);
+        }
+        Ok(())
+    }
 }
 
 impl Service<Request<Body>> for Services {
     type Response = Response<Body>;
     type Error = Infallible;
-    type Future = Either<FutureOf<PaymentsServer<Doors>>, Pin<Box<FutureOf<Routes>>>>;
+    type Future = Either<
+        FutureOf<PaymentsServer<Doors>>,
+        BoxFuture<'static, Result<Response<Body>, Infallible>>,
+    >;
 
     /// As both of its parts, it is always ready.
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
@@ -34,7 +55,9 @@ impl Service<Request<Body>> for Services {
     }
 
     fn call(&mut self, call: Request<Body>) -> Self::Future {
-        if call.uri().path().split('/').nth(1) == Some(SERVICE_NAME) {
+        if let Err(refusal) = self.identify(&call) {
+            Either::Right(Box::pin(ready(Ok(refused(refusal).into_http()))))
+        } else if call.uri().path().split('/').nth(1) == Some(SERVICE_NAME) {
             Either::Left(self.payments.call(call))
         } else {
             Either::Right(Box::pin(self.others.call(call)))

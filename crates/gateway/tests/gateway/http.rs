@@ -330,17 +330,3 @@ async fn a_draining_gateway_answers_what_is_under_way_and_closes_what_is_idle() 
     assert_eq!(cluster.balance(&wang), 7);
     assert!(tokio::net::TcpStream::connect(address).await.is_err());
 }
-
-#[tokio::test]
-async fn connections_are_counted_and_the_next_one_waits() {
-    let cluster = Cluster::start_with(|config| config.limits.connections = 2).await;
-    let mut first = Http::connect(&cluster.http).await;
-    let mut second = Http::connect(&cluster.http).await;
-    assert_eq!(first.get("/docs/errors", &[]).await.status, 200);
-    assert_eq!(second.get("/docs/errors", &[]).await.status, 200);
-    let mut third = Http::connect(&cluster.http).await;
-    let soon = Duration::from_millis(300);
-    assert!(tokio::time::timeout(soon, third.get("/docs/errors", &[])).await.is_err());
-    drop(first);
-    assert_eq!(third.read("GET").await.status, 200);
-}

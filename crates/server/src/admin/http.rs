@@ -2,9 +2,11 @@
 
 use std::convert::Infallible;
 use std::net::TcpListener;
-use std::sync::Arc;
 use std::time::Duration;
 
+use futures::StreamExt;
+use gateway::tls::Door;
+use gateway::{Connection, Port};
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};
 use hyper::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE, HeaderValue};
@@ -12,14 +14,12 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use tokio::net::TcpStream;
-use tokio::sync::Semaphore;
 
 use super::metrics::Metrics;
 use super::pulse::LivenessProbe;
 
-/// Connections at once: a probe, a scraper and a person or two. More wait to be accepted.
-const CONNECTIONS_MAX: usize = 16;
+/// Open connections: far more than probes and scrapers need, so that a backlog of silent ones is worked off quickly.
+const CONNECTIONS_MAX: usize = 1_024;
 
 /// How long a connection may last: a scrape takes milliseconds.
 const CONNECTION_MAX: Duration = Duration::from_secs(10);
@@ -29,9 +29,6 @@ const HEAD_MAX: Duration = Duration::from_secs(2);
 
 /// Bytes of a request's head.
 const HEAD_BYTES_MAX: usize = 8 << 10;
-
-/// After a failed accept, so that a process without free files does not spin.
-const PAUSE: Duration = Duration::from_millis(100);
 
 /// Every path there is.
 const PATHS: [&str; 3] = ["/livez", "/readyz", "/metrics"];
@@ -49,32 +46,22 @@ pub(super) async fn serve(listener: Option<TcpListener>, metrics: Metrics, pulse
             return std::future::pending().await;
         }
     };
-    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    loop {
-        let place = Arc::clone(&places).acquire_owned().await;
-        match listener.accept().await {
-            Ok((socket, _)) => {
-                let (metrics, pulse) = (metrics.clone(), pulse.clone());
-                tokio::spawn(async move {
-                    // Whoever is slow, or speaks nonsense, is hung up on; there is nothing else to do about it.
-                    let _ = tokio::time::timeout(CONNECTION_MAX, one(socket, metrics, pulse)).await;
-                    drop(place);
-                });
-            }
-            Err(why) => {
-                tracing::warn!(%why, "the admin port cannot accept");
-                tokio::time::sleep(PAUSE).await;
-            }
-        }
+    let incoming = gateway::connections(listener, CONNECTIONS_MAX, Door::plaintext(), Port::Http);
+    let mut incoming = Box::pin(incoming);
+    while let Some(Ok(socket)) = incoming.next().await {
+        let served = one(socket, metrics.clone(), pulse.clone());
+        tokio::spawn(tokio::time::timeout(CONNECTION_MAX, served));
     }
 }
 
 async fn one(
-    socket: TcpStream,
+    socket: Connection,
     metrics: Metrics,
     pulse: LivenessProbe,
 ) -> Result<(), hyper::Error> {
+    let remote = socket.remote();
     let service = service_fn(move |request: Request<Incoming>| {
+        remote.assign_to_operator();
         let (metrics, pulse) = (metrics.clone(), pulse.clone());
         async move {
             let (method, path) = (request.method().clone(), request.uri().path().to_owned());
