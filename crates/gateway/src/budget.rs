@@ -1,13 +1,29 @@
 //! What waits, counted: a full gateway says so instead of growing.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use ledger::TenantId;
+
+use crate::pool::PerTenant;
+
+/// A tenant may hold up to this many times what is still free, which is three quarters of what the other tenants leave.
+const HELD_PER_FREE: usize = 3;
 
 /// How much may wait in one gateway.
 #[derive(Debug)]
 pub(crate) struct Budget {
     requests: Counter,
     bytes: Counter,
+    /// What each tenant holds; unset on a gateway without API keys, where every caller is the operator.
+    tenants: OnceLock<PerTenant<Usage>>,
+}
+
+/// What one tenant holds.
+#[derive(Debug, Default)]
+struct Usage {
+    requests: AtomicUsize,
+    bytes: AtomicUsize,
 }
 
 #[derive(Debug)]
@@ -31,6 +47,13 @@ impl Counter {
         fits
     }
 
+    /// Whether a tenant that holds `held` stays within its share with `more`. A tenant that holds nothing always does.
+    fn is_fair(&self, held: &AtomicUsize, more: usize) -> bool {
+        let held = held.load(Ordering::Relaxed);
+        let free = self.max.saturating_sub(self.taken.load(Ordering::Relaxed)).saturating_sub(more);
+        held == 0 || held.saturating_add(more) <= free.saturating_mul(HELD_PER_FREE)
+    }
+
     fn give(&self, less: usize) {
         self.taken.fetch_sub(less, Ordering::Relaxed);
     }
@@ -38,7 +61,20 @@ impl Counter {
 
 impl Budget {
     pub(crate) fn new(requests: usize, bytes: usize) -> Arc<Self> {
-        Arc::new(Self { requests: Counter::new(requests), bytes: Counter::new(bytes) })
+        Arc::new(Self {
+            requests: Counter::new(requests),
+            bytes: Counter::new(bytes),
+            tenants: OnceLock::new(),
+        })
+    }
+
+    /// From now on, limits each tenant to its share.
+    pub(crate) fn share_by_tenant(&self) {
+        self.tenants.get_or_init(PerTenant::new);
+    }
+
+    fn usage(&self, tenant: TenantId) -> Option<Arc<Usage>> {
+        self.tenants.get().map(|tenants| tenants.get(tenant, Usage::default))
     }
 
     /// Requests that wait.
@@ -47,9 +83,10 @@ impl Budget {
     }
 
     /// Whether so many more may wait now, or as many as ever can. Others may be faster.
-    pub(crate) fn has_room(&self, requests: usize) -> bool {
+    pub(crate) fn has_room(&self, tenant: TenantId, requests: usize) -> bool {
         let max = self.requests.max;
         self.requests_taken().saturating_add(requests.min(max)) <= max
+            && self.usage(tenant).is_none_or(|own| self.requests.is_fair(&own.requests, requests))
     }
 
     /// Bytes that they count for.
@@ -62,6 +99,8 @@ impl Budget {
 #[derive(Debug)]
 pub(crate) struct Permit {
     budget: Arc<Budget>,
+    /// Of the tenant of the first request; a call is for one tenant.
+    usage: Option<Arc<Usage>>,
     requests: usize,
     bytes: usize,
 }
@@ -69,18 +108,31 @@ pub(crate) struct Permit {
 impl Permit {
     /// A share of nothing.
     pub(crate) const fn empty(budget: Arc<Budget>) -> Self {
-        Self { budget, requests: 0, bytes: 0 }
+        Self { budget, usage: None, requests: 0, bytes: 0 }
     }
 
-    /// Takes one more request of so many bytes; `false` when the gateway is full, and then nothing was taken.
+    /// Takes one more request of so many bytes; `false` and nothing taken if the gateway or the tenant's share is full.
     #[must_use]
-    pub(crate) fn grow(&mut self, bytes: usize) -> bool {
+    pub(crate) fn grow(&mut self, tenant: TenantId, bytes: usize) -> bool {
+        if self.requests == 0 {
+            self.usage = self.budget.usage(tenant);
+        }
+        if let Some(own) = &self.usage
+            && !(self.budget.requests.is_fair(&own.requests, 1)
+                && self.budget.bytes.is_fair(&own.bytes, bytes))
+        {
+            return false;
+        }
         if !self.budget.requests.take(1) {
             return false;
         }
         if !self.budget.bytes.take(bytes) {
             self.budget.requests.give(1);
             return false;
+        }
+        if let Some(own) = &self.usage {
+            own.requests.fetch_add(1, Ordering::Relaxed);
+            own.bytes.fetch_add(bytes, Ordering::Relaxed);
         }
         self.requests = self.requests.saturating_add(1);
         self.bytes = self.bytes.saturating_add(bytes);
@@ -92,6 +144,10 @@ impl Drop for Permit {
     fn drop(&mut self) {
         self.budget.requests.give(self.requests);
         self.budget.bytes.give(self.bytes);
+        if let Some(own) = &self.usage {
+            own.requests.fetch_sub(self.requests, Ordering::Relaxed);
+            own.bytes.fetch_sub(self.bytes, Ordering::Relaxed);
+        }
     }
 }
 
@@ -101,15 +157,15 @@ mod tests {
 
     #[test]
     fn what_is_given_back_can_be_taken_again() {
-        let budget = Budget::new(3, 100);
+        let (budget, shop) = (Budget::new(3, 100), TenantId(1));
         let mut first = Permit::empty(Arc::clone(&budget));
         let mut second = Permit::empty(Arc::clone(&budget));
-        assert!(first.grow(60) && !first.grow(60) && first.grow(40));
-        assert!(!second.grow(1), "no bytes left");
-        assert!(budget.has_room(1) && !budget.has_room(2));
-        assert!(first.grow(0) && !second.grow(0), "no requests left");
+        assert!(first.grow(shop, 60) && !first.grow(shop, 60) && first.grow(shop, 40));
+        assert!(!second.grow(shop, 1), "no bytes left");
+        assert!(budget.has_room(shop, 1) && !budget.has_room(shop, 2));
+        assert!(first.grow(shop, 0) && !second.grow(shop, 0), "no requests left");
         drop(first);
-        assert!(second.grow(100));
+        assert!(second.grow(shop, 100));
         drop(second);
         assert_eq!(budget.requests.taken.load(Ordering::Relaxed), 0);
         assert_eq!(budget.bytes.taken.load(Ordering::Relaxed), 0);

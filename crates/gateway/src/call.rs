@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use ledger::Answer;
+use ledger::{Answer, TenantId};
 use runtime::Instant;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tonic::Status;
@@ -145,8 +145,8 @@ impl Opening {
 
     /// Takes a share of the budget for one more request.
     #[must_use]
-    pub(crate) fn grow(&mut self, bytes: usize) -> bool {
-        self.end.permit.grow(bytes)
+    pub(crate) fn grow(&mut self, tenant: TenantId, bytes: usize) -> bool {
+        self.end.permit.grow(tenant, bytes)
     }
 
     /// Remembers what the request at this place makes. Places come in order.

@@ -221,6 +221,7 @@ impl Gateway {
     #[must_use]
     pub fn with_keys(mut self, keyring: watch::Receiver<Arc<Keyring>>) -> Self {
         self.keys = Some(keyring);
+        self.budget.share_by_tenant();
         self
     }
 

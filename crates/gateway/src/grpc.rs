@@ -34,6 +34,7 @@ use crate::services::events::Watchers;
 use crate::services::passwords::Passwords;
 use crate::session::{self, Answers, read_all};
 use crate::trace::About;
+use crate::unread;
 
 /// The doors.
 #[derive(Debug)]
@@ -300,7 +301,7 @@ impl Payments for Doors {
         let risk = self.risk.clone().map(|desk| (desk, proof));
         let (router, frames) = (Arc::clone(&self.router), call.into_inner());
         let answers = session::open((router, risk), caller, frames, self.draining.clone());
-        Ok(Response::new(answers))
+        Ok(Response::new(unread::limit(answers, Failure::OutcomeUnknown)))
     }
 
     async fn get_account(

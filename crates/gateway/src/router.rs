@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use ledger::{Command, Shards, Slot};
+use ledger::{Command, Request, Shards, Slot, TenantId};
 use tokio::sync::oneshot;
 use wire::convert::{Intent, Refusal};
 use wire::{Failure, Reply};
@@ -78,9 +78,9 @@ impl Router {
         self.draining.store(true, Ordering::Relaxed);
     }
 
-    /// Whether so many requests would be refused at once: the gateway is full.
-    pub(crate) fn is_too_full_for(&self, requests: usize) -> bool {
-        !self.budget.has_room(requests)
+    /// Whether so many requests would be refused at once: the gateway or the tenant's share is full.
+    pub(crate) fn is_too_full_for(&self, tenant: TenantId, requests: usize) -> bool {
+        !self.budget.has_room(tenant, requests)
     }
 
     /// Opens a call of so many requests.
@@ -118,7 +118,7 @@ impl Router {
                 return call.call().reply([(place, Reply::Failure(failure))]);
             }
         };
-        if let Err(failure) = self.admit(call, &request.command) {
+        if let Err(failure) = self.admit(call, &request) {
             return call.call().reply([(place, Reply::Failure(failure))]);
         }
         call.makes(place, made);
@@ -148,14 +148,14 @@ impl Router {
         &self.meta
     }
 
-    fn admit(&self, call: &mut Opening, command: &Command) -> Result<(), Failure> {
+    fn admit(&self, call: &mut Opening, request: &Request) -> Result<(), Failure> {
         if self.draining.load(Ordering::Relaxed) {
             return Err(Failure::Draining);
         }
         if call.is_late() {
             return Err(Failure::DeadlinePassed);
         }
-        if !call.grow(weight(command)) {
+        if !call.grow(request.tenant, weight(&request.command)) {
             return Err(Failure::Overloaded);
         }
         Ok(())
@@ -172,7 +172,7 @@ fn weight(command: &Command) -> usize {
 mod tests {
     use std::time::Duration;
 
-    use ledger::{AccountId, Key, Request, TenantId};
+    use ledger::{AccountId, Key};
     use runtime::Instant;
 
     use super::*;

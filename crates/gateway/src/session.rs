@@ -130,7 +130,7 @@ impl Reader {
         let caller = Caller { deadline, trace, proof: None };
         let mut call = self.router.open(caller, wanted.len(), way);
         // Refusing must cost little when there is most to refuse: nobody reads what the frame asks for.
-        if self.router.is_too_full_for(wanted.len()) {
+        if self.router.is_too_full_for(grant.tenant, wanted.len()) {
             call.fail(Failure::Overloaded);
             return Some(());
         }

@@ -10,7 +10,6 @@ use actix_web::dev::Payload;
 use actix_web::web::Data;
 use actix_web::{FromRequest, HttpRequest, HttpResponse};
 use serde::{Deserialize, Serialize};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use utoipa::ToSchema;
 use wire::Failure;
 use wire::convert::Refusal;
@@ -18,7 +17,7 @@ use wire::limits::{BATCH_REQUESTS_MAX, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
 
-use super::extract::{Body, Call, Document};
+use super::extract::{Body, Call, Document, grant_of};
 use super::json::{Bounded, object};
 use super::outcome::{Answer, Outcome};
 use super::place::{Place, pointer};
@@ -27,11 +26,12 @@ use super::requests::{
     AcceptOffer, ClaimEnvelope, CloseAccount, FreezeAccount, Member, MultiTransfer, OpenAccount,
     PlaceHold, PostHold, ReturnOffer, ReverseTransfer, Transfer, UnfreezeAccount, VoidHold,
 };
-use crate::grpc::check_batch;
+use crate::grpc::{Doors, check_batch};
+use crate::pool::{TenantPermit, TenantPool};
 use crate::router::Halt;
 
-/// Batches that may be read, carried out and answered at once: as many as the requests that may be in flight.
-const BATCHES_MAX: usize = 16;
+/// Batches and payrolls in progress at once. One tenant gets half: as many full ones as the budget of requests holds.
+const BATCHES_MAX: usize = 32;
 
 /// A batch of independent requests.
 #[derive(Debug, Default, Deserialize, ToSchema)]
@@ -146,28 +146,34 @@ pub(super) struct Outcomes {
 }
 
 /// The batches that may be under way at once.
-#[derive(Clone, Debug)]
-pub(super) struct Batches(Arc<Semaphore>);
+#[derive(Debug)]
+pub(super) struct Batches(TenantPool);
 
 impl Default for Batches {
     fn default() -> Self {
-        Self(Arc::new(Semaphore::new(BATCHES_MAX)))
+        Self(TenantPool::new(BATCHES_MAX, BATCHES_MAX / 2))
     }
 }
 
 /// Room for one batch, taken before its body is read: a body of 4 MiB takes several times that once it is.
 #[derive(Debug)]
-pub(super) struct Room(OwnedSemaphorePermit);
+pub(super) struct Room(TenantPermit);
 
 impl FromRequest for Room {
     type Error = Problem;
     type Future = Ready<Result<Self, Problem>>;
 
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
-        let batches = request.app_data::<Data<Batches>>().map(|batches| Arc::clone(&batches.0));
-        let room = batches.and_then(|batches| batches.try_acquire_owned().ok());
-        ready(room.map(Self).ok_or_else(|| Failure::Overloaded.into()))
+        ready(take_room(request))
     }
+}
+
+fn take_room(request: &HttpRequest) -> Result<Room, Problem> {
+    let doors = request.app_data::<Data<Arc<Doors>>>().expect("the app is made with it");
+    let batches = request.app_data::<Data<Batches>>().expect("the app is made with it");
+    let grant = grant_of(request, doors)?;
+    grant.check_moves()?;
+    Ok(Room(batches.get_ref().0.try_acquire(grant.tenant).ok_or(Failure::Overloaded)?))
 }
 
 /// Submit a batch

@@ -160,7 +160,7 @@ impl Doors {
             let event = watcher.next().await?;
             Some((event, watcher))
         });
-        Ok(told.boxed())
+        Ok(crate::unread::limit(told.boxed(), Failure::DeadlinePassed))
     }
 
     /// Has an account's events sent somewhere.

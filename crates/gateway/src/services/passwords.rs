@@ -7,7 +7,6 @@ use argon2::{Algorithm, Argon2, Params, Version};
 use ledger::{AccountId, Rejection, TenantId};
 use products::customer::Proof;
 use runtime::{Instant, timeout_at};
-use tokio::sync::Semaphore;
 use tonic::Status;
 use wire::convert::{NewPassword, Password, PasswordIntent, Refusal, new_password, shown_password};
 use wire::proto::v1;
@@ -18,6 +17,7 @@ use crate::api_key::MacKey;
 use crate::auth::Grant;
 use crate::call::Caller;
 use crate::grpc::{Doors, refused};
+use crate::pool::TenantPool;
 
 /// What one look at a password costs, as OWASP's Password Storage Cheat Sheet has it for Argon2id: 19 MiB, twice.
 const MEMORY_KIB: u32 = 19 << 10;
@@ -30,14 +30,14 @@ const AT_ONCE: usize = 2;
 #[derive(Clone, Debug)]
 pub struct Passwords {
     secret: MacKey,
-    room: Arc<Semaphore>,
+    room: Arc<TenantPool>,
 }
 
 impl Passwords {
     /// Proofs that only whoever has this secret can make: the same one at every gateway of the cluster.
     #[must_use]
     pub fn new(secret: MacKey) -> Self {
-        Self { secret, room: Arc::new(Semaphore::new(AT_ONCE)) }
+        Self { secret, room: Arc::new(TenantPool::new(AT_ONCE, AT_ONCE)) }
     }
 
     /// What other things are made under that are as good as a password for a while.
@@ -51,8 +51,8 @@ impl Passwords {
         password: Password,
         deadline: Instant,
     ) -> Result<Proof, Failure> {
-        let room = timeout_at(deadline, Arc::clone(&self.room).acquire_owned()).await;
-        let room = room.ok().and_then(Result::ok).ok_or(Failure::Overloaded)?;
+        let room = timeout_at(deadline, self.room.acquire(owner.0)).await;
+        let room = room.map_err(|_| Failure::Overloaded)?;
         let secret = self.secret.clone();
         let made = tokio::task::spawn_blocking(move || {
             let proof = Proof(secret.derive(b"payment password", &hash(owner, &password)));

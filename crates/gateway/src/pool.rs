@@ -1,0 +1,76 @@
+//! Pools that tenants share, so that one tenant cannot keep the others out.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use ledger::TenantId;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// Tenants that are remembered before the idle ones are forgotten. An operator's key can name any of 2^32.
+const TENANTS_KEPT: usize = 4_096;
+
+/// A value for each tenant that uses a pool.
+#[derive(Debug)]
+pub(crate) struct PerTenant<T>(Mutex<BTreeMap<TenantId, Arc<T>>>);
+
+impl<T> PerTenant<T> {
+    pub(crate) const fn new() -> Self {
+        Self(Mutex::new(BTreeMap::new()))
+    }
+
+    /// The tenant's value. It is kept at least as long as a clone of it is held.
+    pub(crate) fn get(&self, tenant: TenantId, new: impl FnOnce() -> T) -> Arc<T> {
+        let mut values = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if values.len() >= TENANTS_KEPT && !values.contains_key(&tenant) {
+            values.retain(|_, value| Arc::strong_count(value) > 1);
+        }
+        Arc::clone(values.entry(tenant).or_insert_with(|| Arc::new(new())))
+    }
+}
+
+/// A semaphore with a limit for each tenant.
+#[derive(Debug)]
+pub struct TenantPool {
+    all: Arc<Semaphore>,
+    tenants: PerTenant<Semaphore>,
+    tenant_max: usize,
+}
+
+/// A place in a [`TenantPool`], given back when dropped.
+#[derive(Debug)]
+pub struct TenantPermit {
+    _permits: [OwnedSemaphorePermit; 2],
+}
+
+impl TenantPool {
+    /// A pool of `max` places, of which one tenant holds at most `tenant_max`.
+    #[must_use]
+    pub fn new(max: usize, tenant_max: usize) -> Self {
+        Self { all: Arc::new(Semaphore::new(max)), tenants: PerTenant::new(), tenant_max }
+    }
+
+    /// Waits for a place, behind at most `tenant_max` waiters of each other tenant. The caller bounds the wait.
+    ///
+    /// # Panics
+    /// Never: the semaphores are not closed.
+    pub async fn acquire(&self, tenant: TenantId) -> TenantPermit {
+        let own = self.own(tenant).acquire_owned().await.expect("it is never closed");
+        let shared = Arc::clone(&self.all).acquire_owned().await.expect("it is never closed");
+        TenantPermit { _permits: [shared, own] }
+    }
+
+    /// Takes a place at once, unless the tenant already holds as many as are free. Each stalled tenant thus leaves half of what
+    /// it found.
+    pub(crate) fn try_acquire(&self, tenant: TenantId) -> Option<TenantPermit> {
+        let own = self.own(tenant);
+        if self.tenant_max.saturating_sub(own.available_permits()) >= self.all.available_permits() {
+            return None;
+        }
+        let shared = Arc::clone(&self.all).try_acquire_owned().ok()?;
+        Some(TenantPermit { _permits: [shared, own.try_acquire_owned().ok()?] })
+    }
+
+    fn own(&self, tenant: TenantId) -> Arc<Semaphore> {
+        self.tenants.get(tenant, || Semaphore::new(self.tenant_max))
+    }
+}
