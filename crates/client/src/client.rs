@@ -49,7 +49,7 @@ impl Client {
     /// # Errors
     /// [`Error::NotConnected`].
     pub async fn connect(endpoint: impl Into<String>) -> Result<Self, Error> {
-        Self::connected(to(endpoint.into())?).await
+        Self::connected(by_scheme(endpoint.into())?).await
     }
 
     /// The same with TLS: the endpoint reads `https://…`, and whoever answers there must show a certificate for its host.
@@ -71,7 +71,7 @@ impl Client {
     /// # Errors
     /// [`Error::NotConnected`] when the endpoint is no address.
     pub fn connect_lazy(endpoint: impl Into<String>) -> Result<Self, Error> {
-        Ok(Self::over(to(endpoint.into())?.connect_lazy()))
+        Ok(Self::over(by_scheme(endpoint.into())?.connect_lazy()))
     }
 
     /// The same with TLS, as [`Client::connect_tls`].
@@ -371,6 +371,15 @@ fn to(endpoint: String) -> Result<Endpoint, Error> {
         .keep_alive_while_idle(true)
         .initial_stream_window_size(WINDOW_BYTES)
         .initial_connection_window_size(WINDOW_BYTES))
+}
+
+/// An endpoint that trusts the system's authorities if it is an `https` one.
+fn by_scheme(endpoint: String) -> Result<Endpoint, Error> {
+    let endpoint = to(endpoint)?;
+    if endpoint.uri().scheme_str() != Some("https") {
+        return Ok(endpoint);
+    }
+    endpoint.tls_config(Tls::system_roots().into_config()).map_err(|error| not_connected(&error))
 }
 
 fn not_connected(error: &tonic::transport::Error) -> Error {

@@ -19,6 +19,15 @@ impl Tls {
         Self(self.0.identity(Identity::from_pem(certificate, key)))
     }
 
+    /// Trusts the system's certificate authorities, for a gateway with a publicly trusted certificate. `SSL_CERT_FILE` and
+    /// `SSL_CERT_DIR` name other ones. Certificates that cannot be read are skipped.
+    #[must_use]
+    pub fn system_roots() -> Self {
+        let found = rustls_native_certs::load_native_certs().certs;
+        let roots = found.iter().filter_map(|root| webpki::anchor_from_trusted_cert(root).ok());
+        Self(ClientTlsConfig::new().trust_anchors(roots.map(|root| root.to_owned())))
+    }
+
     pub(crate) fn into_config(self) -> ClientTlsConfig {
         self.0
     }

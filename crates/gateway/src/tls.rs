@@ -87,6 +87,8 @@ pub struct Identity {
     authority: Vec<u8>,
     certificate: Vec<u8>,
     key: Vec<u8>,
+    /// The certificate chain and key of the public listeners, if they have their own.
+    public: Option<(Vec<u8>, Vec<u8>)>,
 }
 
 impl std::fmt::Debug for Identity {
@@ -105,7 +107,13 @@ impl Identity {
         certificate: Vec<u8>,
         key: Vec<u8>,
     ) -> Self {
-        Self { cluster, authority, certificate, key }
+        Self { cluster, authority, certificate, key, public: None }
+    }
+
+    /// The same, with a PEM certificate chain and key for the public listeners. Any authority may have issued them.
+    #[must_use]
+    pub fn with_public(self, certificate: Vec<u8>, key: Vec<u8>) -> Self {
+        Self { public: Some((certificate, key)), ..self }
     }
 
     /// How it dials: it trusts the authority alone, checks the host name, and shows its certificate.
@@ -128,18 +136,24 @@ impl Identity {
     /// # Errors
     /// When one of the texts is not what it should be.
     pub fn check(&self) -> Result<(), TlsError> {
-        self.rule(Guests::Members).map(drop)
+        self.rule(Guests::Members)?;
+        self.rule(Guests::Everybody).map(drop)
     }
 
     fn rule(&self, guests: Guests) -> Result<Rule, TlsError> {
         let provider = Arc::new(ring::default_provider());
-        let chain = certificates(&self.certificate, "cert")?;
-        let key = PrivateKeyDer::from_pem_slice(&self.key)
-            .map_err(|why| TlsError::Pem { what: "key", why })?;
+        let (chain, key, names) = match self.public.as_ref().filter(|_| guests != Guests::Members) {
+            Some((chain, key)) => (chain, key, ("public_cert", "public_key")),
+            None => (&self.certificate, &self.key, ("cert", "key")),
+        };
+        let chain = certificates(chain, names.0)?;
+        let key = PrivateKeyDer::from_pem_slice(key)
+            .map_err(|why| TlsError::Pem { what: names.1, why })?;
         let config = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()?
             .with_client_cert_verifier(self.verifier(guests, provider)?)
-            .with_single_cert(chain, key)?;
+            .with_single_cert(chain, key)
+            .map_err(|why| TlsError::Pair { cert: names.0, key: names.1, why })?;
         let acceptor = |protocols: &[&str]| {
             let mut config = config.clone();
             config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
@@ -188,7 +202,17 @@ pub enum TlsError {
     #[error("`{0}` holds no certificate")]
     Nothing(&'static str),
     /// Give a key and a certificate that belong together.
-    #[error("certificate and key do not do: {0}")]
+    #[error("`{cert}` and `{key}` cannot be used together: {why}")]
+    Pair {
+        /// The certificate's setting.
+        cert: &'static str,
+        /// The key's setting.
+        key: &'static str,
+        /// What rustls said.
+        why: tokio_rustls::rustls::Error,
+    },
+    /// Give a well-formed certificate.
+    #[error("a certificate cannot be used: {0}")]
     Unfit(#[from] tokio_rustls::rustls::Error),
     /// Give an authority's certificate.
     #[error("the authority does not do: {0}")]

@@ -91,6 +91,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     };
     let process = format!("gateway-{}", args.number);
     let files = app::config::tls::files(&topology, &process, args.plaintext)?;
+    let files = files.map(|files| files.with_public(&topology.tls, &process));
     let http = args.http.clone().or_else(|| spec.and_then(|spec| spec.http.clone()));
     let admin = args.admin.clone().or_else(|| spec.and_then(|spec| spec.admin.clone()));
     let (listeners, trace) = (GatewaySpec { grpc, http, admin }, settings.trace.clone());

@@ -45,7 +45,7 @@ pub struct Client {
     pub api_key: Option<Secret>,
     /// The tenant that an operator acts for.
     pub tenant: Option<u32>,
-    /// The certificate of the authority that an `https` endpoint is trusted by, as a PEM file.
+    /// A PEM file of the authorities to trust for an `https` endpoint; the system's when absent.
     pub ca: Option<PathBuf>,
     /// The certificate to show there, if one is asked for, as a PEM file.
     pub cert: Option<PathBuf>,
@@ -105,10 +105,13 @@ impl Client {
     pub fn tls(&self) -> Result<Option<client::Tls>, Failure> {
         let read =
             |file: &PathBuf| std::fs::read(file).map_err(|why| Failure::io(file.display(), &why));
-        let Some(ca) = self.ca.as_ref().filter(|_| self.endpoint.starts_with("https:")) else {
+        if scheme_of(&self.endpoint).as_deref() != Some("https") {
             return Ok(None);
+        }
+        let tls = match &self.ca {
+            Some(ca) => client::Tls::trusting(&read(ca)?),
+            None => client::Tls::system_roots(),
         };
-        let tls = client::Tls::trusting(&read(ca)?);
         let Some((cert, key)) = self.cert.as_ref().zip(self.key.as_ref()) else {
             return Ok(Some(tls));
         };
@@ -251,14 +254,10 @@ pub enum LogFormat {
 impl Settings {
     /// What no type can say: values that are well-formed and still cannot work.
     pub(super) fn check(&self) -> Result<(), (&'static str, Problem)> {
-        let Client { endpoint, timeout_ms, ca, cert, key, .. } = &self.client;
+        let Client { endpoint, timeout_ms, cert, key, .. } = &self.client;
         let scheme = scheme_of(endpoint);
         if !matches!(scheme.as_deref(), Some("http" | "https")) {
             let what = format!("`{endpoint}` is no endpoint; one reads http://127.0.0.1:7100");
-            return Err(("client.endpoint", Problem::new("client.endpoint", what)));
-        }
-        if scheme.as_deref() == Some("https") && ca.is_none() {
-            let what = "an https endpoint needs `client.ca`, the authority that it is trusted by";
             return Err(("client.endpoint", Problem::new("client.endpoint", what)));
         }
         if cert.is_some() != key.is_some() {

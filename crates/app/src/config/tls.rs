@@ -6,6 +6,8 @@
 //! cert = "certs/{id}.pem"        # {id} is who the process is: node-1, gateway-1
 //! key = "certs/{id}.key"
 //! clients = "optional"           # or required: whether a gateway's callers must show a certificate
+//! public_cert = "public.pem"     # optional: what gateways show to their callers instead of `cert`
+//! public_key = "public.key"
 //! ```
 //!
 //! Without TLS everybody on the way can read and write what nodes tell one another, votes and money alike. So that is
@@ -36,6 +38,10 @@ pub struct Tls {
     cert: Option<PathBuf>,
     /// Its key.
     key: Option<PathBuf>,
+    /// The certificate chain that a gateway's gRPC and HTTP listeners show; `cert` when absent.
+    public_cert: Option<PathBuf>,
+    /// The private key of `public_cert`.
+    public_key: Option<PathBuf>,
     /// Whether a gateway's callers must show a certificate too.
     clients: Clients,
     /// Where the topology's file is.
@@ -58,6 +64,14 @@ impl Tls {
     /// What cannot work.
     pub(super) fn wrong(&self) -> Option<String> {
         let files = [&self.ca, &self.cert, &self.key].into_iter().flatten().count();
+        if self.public_cert.is_some() != self.public_key.is_some() {
+            return Some("`tls`: `public_cert` and `public_key` go together".to_owned());
+        }
+        if self.public_cert.is_some() && files == 0 {
+            let why =
+                "`tls`: `public_cert` needs TLS inside the cluster; set `ca`, `cert` and `key` too";
+            return Some(why.to_owned());
+        }
         match (self.plaintext, files) {
             (true, 0) | (false, 0 | 3) => None,
             (true, _) => Some("`tls`: either `plaintext`, or `ca`, `cert` and `key`".to_owned()),
@@ -85,18 +99,31 @@ pub struct Files {
     ca: PathBuf,
     cert: PathBuf,
     key: PathBuf,
+    /// The certificate and key of a gateway's public listeners.
+    public: Option<[PathBuf; 2]>,
 }
 
 impl Files {
+    /// Adds the public listeners' certificate, if the topology has one. Only gateways need to read its key.
+    #[must_use]
+    pub fn with_public(self, tls: &Tls, process: &str) -> Self {
+        let public = tls.public_cert.as_ref().zip(tls.public_key.as_ref());
+        let public = public.map(|(cert, key)| [cert, key].map(|file| tls.path(file, process)));
+        Self { public, ..self }
+    }
+
     /// What they hold now.
     ///
     /// # Errors
     /// When one of them cannot be read, or they are not what they should be.
     pub fn read(&self) -> Result<Identity, Failure> {
-        let Self { cluster, ca, cert, key } = self;
+        let Self { cluster, ca, cert, key, public } = self;
         let read =
             |path: &Path| std::fs::read(path).map_err(|why| Failure::io(path.display(), &why));
-        let identity = Identity::new(cluster.clone(), read(ca)?, read(cert)?, read(key)?);
+        let mut identity = Identity::new(cluster.clone(), read(ca)?, read(cert)?, read(key)?);
+        if let Some([cert, key]) = public {
+            identity = identity.with_public(read(cert)?, read(key)?);
+        }
         identity.check().map_err(|why| Failure::config(why.to_string()))?;
         Ok(identity)
     }
@@ -117,7 +144,7 @@ pub fn files(
     if let Some(((ca, cert), key)) = files.filter(|_| !plaintext) {
         let path = |file: &Path| topology.tls.path(file, process);
         let (ca, cert, key) = (path(ca), path(cert), path(key));
-        return Ok(Some(Files { cluster: topology.name.clone(), ca, cert, key }));
+        return Ok(Some(Files { cluster: topology.name.clone(), ca, cert, key, public: None }));
     }
     if plaintext || (topology.tls.plaintext && topology.is_on_loopback()) {
         return Ok(None);

@@ -89,10 +89,13 @@ impl GatewayAddress {
 }
 
 fn connector(settings: &Client) -> anyhow::Result<TlsConnector> {
-    let ca = settings.ca.as_ref().context("an https endpoint needs `client.ca`")?;
     let mut roots = RootCertStore::empty();
-    for root in certificates(ca)? {
-        roots.add(root).with_context(|| ca.display().to_string())?;
+    if let Some(ca) = &settings.ca {
+        for root in certificates(ca)? {
+            roots.add(root).with_context(|| ca.display().to_string())?;
+        }
+    } else {
+        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
     }
     let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()?
@@ -152,7 +155,7 @@ mod tests {
     #[test]
     fn tls_needs_an_authority_that_can_be_read() {
         let mut secure = settings("https://127.0.0.1:7100");
-        assert!(GatewayAddress::of(&secure).is_err());
+        assert!(GatewayAddress::of(&secure).is_ok(), "the system's authorities");
         let home = tempfile::tempdir().unwrap();
         secure.ca = Some(home.path().join("ca.pem"));
         assert!(GatewayAddress::of(&secure).is_err(), "it is not there");

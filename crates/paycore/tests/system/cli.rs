@@ -162,7 +162,7 @@ fn what_is_no_toml_is_refused_with_its_line() {
 fn values_that_cannot_work_are_refused() {
     let shell = Shell::new();
     for (name, value) in [
-        ("PAYCORE__CLIENT__ENDPOINT", "https://a:1"),
+        ("PAYCORE__CLIENT__ENDPOINT", "ftp://a:1"),
         ("PAYCORE__CLIENT__ENDPOINT", "nonsense"),
         ("PAYCORE__CLIENT__TIMEOUT_MS", "0"),
         ("PAYCORE__CLIENT__TIMEOUT_MS", "60001"),

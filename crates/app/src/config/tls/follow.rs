@@ -27,18 +27,19 @@ impl Files {
         Ok(receiver)
     }
 
-    async fn look(self, mut seen: [Option<Stamp>; 3], identity: watch::Sender<Arc<Identity>>) {
+    async fn look(self, mut seen: Vec<Option<Stamp>>, identity: watch::Sender<Arc<Identity>>) {
         let mut turns = tokio::time::interval(LOOK_EVERY);
         loop {
             tokio::select! {
                 _ = turns.tick() => {}
                 () = identity.closed() => return,
             }
-            let files = self.clone();
+            let (files, before) = (self.clone(), seen.clone());
             // The disk may be slow, and a process has one thread for everybody.
             let looked = tokio::task::spawn_blocking(move || {
                 let stamps = files.stamps();
-                (stamps, (stamps != seen).then(|| files.read()))
+                let read = (stamps != before).then(|| files.read());
+                (stamps, read)
             });
             let Ok((stamps, read)) = looked.await else { continue };
             seen = stamps;
@@ -61,7 +62,8 @@ impl Files {
         }
     }
 
-    fn stamps(&self) -> [Option<Stamp>; 3] {
-        [&self.ca, &self.cert, &self.key].map(|path| Stamp::of(path))
+    fn stamps(&self) -> Vec<Option<Stamp>> {
+        let own = [&self.ca, &self.cert, &self.key].into_iter();
+        own.chain(self.public.iter().flatten()).map(|path| Stamp::of(path)).collect()
     }
 }
