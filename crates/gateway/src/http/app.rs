@@ -7,7 +7,7 @@ use actix_web::dev::{ServiceFactory, ServiceRequest, ServiceResponse};
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, Data, ServiceConfig};
 use actix_web::{App, Error, Handler, Resource, Responder, Route};
-use actix_web::{FromRequest, HttpResponse};
+use actix_web::{FromRequest, HttpResponse, guard};
 use wire::convert::Refusal;
 
 use super::around::around;
@@ -162,7 +162,11 @@ where
     F::Output: Responder + 'static,
     Args: FromRequest + 'static,
 {
-    only(path, "GET", web::get().to(handler))
+    only(
+        path,
+        "GET, HEAD",
+        web::route().guard(guard::Any(guard::Get()).or(guard::Head())).to(handler),
+    )
 }
 
 fn post<F, Args>(path: &'static str, handler: F) -> Resource
@@ -174,7 +178,7 @@ where
     only(path, "POST", web::post().to(handler))
 }
 
-/// A path that takes one method, and says so to others.
+/// A path that answers other methods with 405 and `Allow`.
 fn only(path: &'static str, method: &'static str, route: Route) -> Resource {
     let refuse = move || async move { Err::<HttpResponse, _>(Problem::method_not_allowed(method)) };
     web::resource(path).route(route).default_service(web::to(refuse))

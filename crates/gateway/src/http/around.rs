@@ -19,11 +19,15 @@ const REQUEST_ID_MAX: usize = 128;
 
 /// Names a call, lets it through, and writes its problem if it ends with one.
 pub(super) async fn around(
-    request: ServiceRequest,
+    mut request: ServiceRequest,
     next: Next<BoxBody>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
     let request_id = request_id(request.headers());
     let is_read = [Method::GET, Method::HEAD].contains(request.method());
+    // Swagger UI routes only GET. The HTTP codec has seen the real method, and leaves the body out.
+    if is_read && request.path().starts_with("/docs/") {
+        request.head_mut().method = Method::GET;
+    }
 
     let mut answered = next.call(request).await?;
     let trace = trace::of(answered.request());

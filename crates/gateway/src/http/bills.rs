@@ -1,5 +1,6 @@
 //! Reports derived from an account's statement.
 
+use actix_web::http::Method;
 use actix_web::http::header::CONTENT_DISPOSITION;
 use actix_web::web::Bytes;
 use actix_web::{HttpRequest, HttpResponse};
@@ -183,7 +184,10 @@ pub(super) async fn describe(call: Call, id: Id, request: HttpRequest) -> Answer
     responses((status = 200, description = "The file", body = String, content_type = "text/csv")),
 )]
 pub(super) async fn download(call: Call, id: Id, request: HttpRequest) -> Answer {
-    let parts = parts(&call, &id, &request).await?;
+    let mut parts = parts(&call, &id, &request).await?;
+    if request.method() == Method::HEAD {
+        parts = futures::stream::empty().boxed();
+    }
     let lines = parts.map(|part| match part {
         Ok(part) => Ok(Bytes::from(part.csv)),
         // A file that breaks off has no end, and says so.

@@ -217,5 +217,10 @@ fn problem_of(status: u16) -> Response {
             .schema(Some(seconds));
         response = response.header("Retry-After", header.build());
     }
+    if status == 401 {
+        let text = ObjectBuilder::new().schema_type(Type::String);
+        let header = HeaderBuilder::new().description(Some("`Bearer realm=\"paycore\"`"));
+        response = response.header("WWW-Authenticate", header.schema(Some(text)).build());
+    }
     response.build()
 }

@@ -37,10 +37,10 @@ async fn paths_methods_and_media_types_are_refused_as_problems() {
     }
     for (method, target, allow) in [
         ("GET", "/v1/transfers", "POST"),
-        ("DELETE", "/v1/accounts/acc_1", "GET"),
+        ("DELETE", "/v1/accounts/acc_1", "GET, HEAD"),
         ("GET", "/v1/accounts/acc_1:freeze", "POST"),
-        ("PUT", "/v1/accounts/acc_1/postings", "GET"),
-        ("PATCH", "/openapi.json", "GET"),
+        ("PUT", "/v1/accounts/acc_1/postings", "GET, HEAD"),
+        ("PATCH", "/openapi.json", "GET, HEAD"),
     ] {
         let answer = http.send(method, target, &[], None).await;
         check(&answer, "METHOD_NOT_ALLOWED", &[]);
