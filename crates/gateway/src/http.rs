@@ -50,6 +50,7 @@ mod problem;
 mod reconciliation;
 mod repayments;
 mod requests;
+mod rfc3339;
 mod server;
 mod statement;
 mod suspense;

@@ -46,10 +46,7 @@ impl Document for AdvanceClock {}
 impl AdvanceClock {
     fn target(self, has_key: bool) -> Result<Target, Refusal> {
         match (self.to_time, self.duration_ms) {
-            (Some(text), None) => text.parse().map(Target::ToTime).map_err(|_| {
-                let wrong = format!("{text:?} is not a time such as 2027-02-01T00:00:00+08:00");
-                Refusal::field("to_time", wrong)
-            }),
+            (Some(text), None) => super::rfc3339::read("to_time", &text).map(Target::ToTime),
             (None, Some(_)) if has_key => Err(Refusal::field(
                 "duration_ms",
                 "advances again on every call, whatever the Idempotency-Key; drop the header, or give to_time, which is safe to repeat",

@@ -16,6 +16,7 @@ use wire::{Failure, status};
 
 use super::json;
 use super::problem::Problem;
+use super::rfc3339;
 use super::trace;
 use crate::auth::{AUTHORIZATION, Grant, TENANT};
 use crate::call::Caller;
@@ -156,12 +157,7 @@ impl Parameters {
 
     /// A time, as RFC 3339 has it; none when it is absent.
     pub(super) fn time(&mut self, name: &'static str) -> Result<Option<Timestamp>, Refusal> {
-        let read = |text: String| {
-            // A plus sign that nobody has escaped arrives as a space.
-            let time = text.replace(' ', "+").parse();
-            time.map_err(|_| Refusal::field(name, "a time, such as 2026-12-31T00:00:00+08:00"))
-        };
-        self.take(name).map(read).transpose()
+        self.take(name).map(|text| rfc3339::read_query(name, &text)).transpose()
     }
 
     fn take(&mut self, name: &str) -> Option<String> {

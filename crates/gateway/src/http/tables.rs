@@ -53,7 +53,7 @@ impl From<v1::Table> for Table {
     get, path = "/v1/tables/{id}", tag = "Tables",
     params(
         ("id" = String, Path, pattern = "^[0-9A-Za-z_.-]{1,64}$", description = "The table name"),
-        ("at" = Option<String>, Query, format = DateTime, description = "The time, in whole milliseconds. Defaults to now"),
+        ("at" = Option<String>, Query, format = DateTime, description = "The time. Defaults to now"),
     ),
     responses((status = 200, description = "The table", body = Table)),
 )]

@@ -13,7 +13,7 @@ use products::BusinessDate;
 use runtime::Instant;
 use sha2::{Digest, Sha256};
 use tonic::{Request, Response, Status};
-use wire::convert::{Refusal, read_time, timestamp};
+use wire::convert::{Refusal, read_bound, read_time, timestamp};
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
 use wire::proto::v1::bills_server::Bills;
@@ -101,9 +101,13 @@ impl Doors {
         asked: &v1::GetSummaryRequest,
         deadline: Instant,
     ) -> Result<v1::Summary, Status> {
-        let since = moment("since_time", asked.since_time.as_ref())?;
-        let until = moment("until_time", asked.until_time.as_ref())?;
-        if until <= since {
+        let bound = |field, at: Option<prost_types::Timestamp>| {
+            at.as_ref().and_then(read_bound).ok_or_else(|| no_time(field))
+        };
+        let since = bound("since_time", asked.since_time)?;
+        let until = bound("until_time", asked.until_time)?;
+        let exact = |at: prost_types::Timestamp| (at.seconds, at.nanos);
+        if asked.until_time.map(exact) <= asked.since_time.map(exact) {
             return Err(refused(Refusal::field("until_time", "later than since_time")));
         }
         let account = asked.account.as_str();
@@ -313,8 +317,12 @@ pub(crate) fn moment(
     field: &'static str,
     at: Option<&prost_types::Timestamp>,
 ) -> Result<Time, Status> {
-    let read = at.and_then(read_time);
-    read.ok_or_else(|| refused(Refusal::field(field, "a time after 1970")))
+    at.and_then(read_time).ok_or_else(|| no_time(field))
+}
+
+fn no_time(field: &'static str) -> Status {
+    let why = "missing or not a valid time; give one such as 2026-12-31T00:00:00+08:00";
+    refused(Refusal::field(field, why))
 }
 
 #[tonic::async_trait]

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use ledger::Time;
 
+use super::directory::TIME;
 use super::{Refusal, read_time, timestamp};
 use crate::limits::TEST_CLOCK_MS_MAX;
 use crate::proto::v1::AdvanceClockRequest;
@@ -17,8 +18,7 @@ pub fn advance_target(request: &AdvanceClockRequest, now: Time) -> Result<Time, 
     let (field, target) = match request.target {
         None => return Err(Refusal::field("to_time", "missing; give a time or a duration")),
         Some(Target::ToTime(time)) => {
-            let wrong = "must be a time after 1970 in whole milliseconds";
-            ("to_time", read_time(&time).ok_or_else(|| Refusal::field("to_time", wrong))?)
+            ("to_time", read_time(&time).ok_or_else(|| Refusal::field("to_time", TIME))?)
         }
         Some(Target::Duration(duration)) => {
             // Converting the most negative duration overflows, so the sign is checked first.

@@ -19,7 +19,8 @@ use crate::proto::v1;
 const NAME: &str = "1 to 64 letters, digits, `_`, `-`, `.`";
 const ALIAS: &str =
     "`acc_` and 1 to 64 letters, digits, `_`, `-`, `.`, which are no 32 hexadecimal digits";
-const TIME: &str = "a time from 1970 on, in whole milliseconds";
+pub(super) const TIME: &str =
+    "missing or not a valid timestamp; give seconds since 1970 and nanos from 0 to 999999999";
 
 /// A change of the directory. Everything but a tenant's own aliases is the operator's.
 fn direct(key: Key, tenant: TenantId, name: Name, record: Record) -> Intent {
@@ -215,13 +216,18 @@ fn timed(fields: &mut Fields<'_>, field: &'static str, at: Option<&Timestamp>) -
     read
 }
 
-/// A time as log time is written; `None` when it lies before 1970 or is no whole number of milliseconds.
+/// A timestamp as log time: rounded down to a millisecond, and 0 if it is before 1970. `None` if it is malformed.
 #[must_use]
 pub fn read_time(at: &Timestamp) -> Option<Time> {
     let nanos = u64::try_from(at.nanos).ok().filter(|nanos| *nanos < 1_000_000_000)?;
-    let whole = u64::try_from(at.seconds).ok()?.checked_mul(1_000)?;
-    nanos.is_multiple_of(1_000_000).then_some(())?;
-    whole.checked_add(nanos.checked_div(1_000_000)?).map(Time)
+    let Ok(seconds) = u64::try_from(at.seconds) else { return Some(Time(0)) };
+    seconds.checked_mul(1_000)?.checked_add(nanos / 1_000_000).map(Time)
+}
+
+/// An end of the range `since <= time < until`. Log times are whole milliseconds, so rounding both ends up keeps the range exact.
+#[must_use]
+pub fn read_bound(at: &Timestamp) -> Option<Time> {
+    Some(read_time(at)?.plus_ms((at.nanos % 1_000_000 != 0).into()))
 }
 
 /// The table of a name that is in force at a time: as far as is published, and else as it is built in.

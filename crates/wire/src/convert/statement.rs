@@ -4,7 +4,7 @@ use ledger::{AccountId, Currency, JournalKind, Posting, PostingKey, Time, Transf
 
 use prost_types::Timestamp;
 
-use super::directory::read_time;
+use super::directory::{TIME, read_bound};
 use super::posting_kind::PostingKind;
 use super::refusal::Refusal;
 use crate::proto::{cluster, v1};
@@ -39,9 +39,9 @@ impl WantedPostings {
     pub fn read(asked: &v1::ListPostingsRequest) -> Result<Self, Refusal> {
         let time = |field, at: &Option<Timestamp>| match at {
             None => Ok(None),
-            Some(at) => match read_time(at) {
+            Some(at) => match read_bound(at) {
                 Some(at) => Ok(Some(at)),
-                None => Err(Refusal::field(field, "a time after 1970, in whole milliseconds")),
+                None => Err(Refusal::field(field, TIME)),
             },
         };
         let kind = Some(asked.kind()).filter(|kind| *kind != v1::JournalKind::Unspecified);
