@@ -40,7 +40,8 @@ pub(crate) fn of_frame(timeout_ms: u32) -> Instant {
     }
 }
 
-fn within(timeout: Duration) -> Instant {
+/// The deadline of work that starts now and may take this long.
+pub(crate) fn within(timeout: Duration) -> Instant {
     let timeout = timeout.min(DEADLINE_MAX);
     let margin = timeout.checked_div(10).unwrap_or(timeout).min(MARGIN_MAX);
     let now = Instant::now();

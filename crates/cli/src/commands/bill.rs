@@ -131,7 +131,7 @@ fn download(args: &Download, context: &CliContext<'_>) -> Result<(), Failure> {
         while let Some(part) = parts.try_next().await? {
             let written = match &mut file {
                 Some(file) => file.write_all(part.csv.as_bytes()),
-                None => std::io::stdout().lock().write_all(part.csv.as_bytes()),
+                None => print(part.csv).await,
             };
             written.map_err(|why| Failure::io("the file", &why))?;
             end = part.end;
@@ -145,6 +145,11 @@ fn download(args: &Download, context: &CliContext<'_>) -> Result<(), Failure> {
         context.screen().say(format_args!("{rows} rows, SHA-256 {sha256}"));
         Ok(())
     })
+}
+
+/// Writes to standard output on another thread, so that the connection answers pings while a slow pipe blocks.
+async fn print(text: String) -> std::io::Result<()> {
+    tokio::task::spawn_blocking(move || std::io::stdout().lock().write_all(text.as_bytes())).await?
 }
 
 fn read_month(text: &str) -> Result<(Time, Time), String> {

@@ -5,9 +5,12 @@ use actix_web::http::header::CONTENT_DISPOSITION;
 use actix_web::web::Bytes;
 use actix_web::{HttpRequest, HttpResponse};
 use futures::StreamExt;
+use runtime::timeout_at;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+use wire::Failure;
 use wire::convert::Refusal;
+use wire::limits::DEADLINE_MAX;
 use wire::proto::v1;
 
 use super::extract::{Call, Id, Parameters};
@@ -15,6 +18,7 @@ use super::outcome::Answer;
 use super::problem::Problem;
 use super::repayments::RepaymentKind;
 use super::views::{Balance, JournalKind, Side, time};
+use crate::deadline;
 use crate::services::bills::{Parts, moment};
 
 /// An account's balance at a given time.
@@ -163,7 +167,12 @@ async fn parts(call: &Call, id: &Id, request: &HttpRequest) -> Result<Parts, Pro
 pub(super) async fn describe(call: Call, id: Id, request: HttpRequest) -> Answer {
     let mut parts = parts(&call, &id, &request).await?;
     let (mut rows, mut sha256) = (0, String::new());
-    while let Some(part) = parts.next().await {
+    // Hashing reads the whole bill, so it gets the longest deadline unless the caller has set one.
+    let is_timed = request.headers().contains_key(deadline::TIMEOUT);
+    let end = if is_timed { call.deadline } else { deadline::within(DEADLINE_MAX) };
+    while let Some(part) =
+        timeout_at(end, parts.next()).await.map_err(|_| Failure::DeadlinePassed)?
+    {
         let part = part?;
         (rows, sha256) = (part.rows, part.sha256);
     }

@@ -13,8 +13,9 @@ use products::BusinessDate;
 use runtime::Instant;
 use sha2::{Digest, Sha256};
 use tonic::{Request, Response, Status};
+use wire::Failure;
 use wire::convert::{Refusal, read_bound, read_time, timestamp};
-use wire::limits::PAGE_SIZE_MAX;
+use wire::limits::{DEADLINE_DEFAULT, PAGE_SIZE_MAX};
 use wire::proto::v1;
 use wire::proto::v1::bills_server::Bills;
 
@@ -22,6 +23,7 @@ use crate::auth::Grant;
 use crate::call::Caller;
 use crate::grpc::{Doors, refused};
 use crate::reads::Reads;
+use crate::{deadline, unread};
 
 /// The parts of a file, as they are written.
 pub(crate) type Parts = Pin<Box<dyn Stream<Item = Result<v1::BillPart, Status>> + Send>>;
@@ -35,14 +37,13 @@ struct Pages {
     reads: Arc<Reads>,
     grant: Grant,
     asked: Option<v1::ListPostingsRequest>,
-    deadline: Instant,
 }
 
 impl Pages {
     /// The next page; `None` after the last one.
-    async fn next(&mut self) -> Result<Option<Vec<v1::Posting>>, Status> {
+    async fn next(&mut self, deadline: Instant) -> Result<Option<Vec<v1::Posting>>, Status> {
         let Some(asked) = self.asked.take() else { return Ok(None) };
-        let page = self.reads.postings(self.grant.behalf(), &asked, self.deadline).await?;
+        let page = self.reads.postings(self.grant.behalf(), &asked, deadline).await?;
         if !page.next_page_token.is_empty() {
             self.asked =
                 Some(v1::ListPostingsRequest { page_token: page.next_page_token, ..asked });
@@ -52,12 +53,7 @@ impl Pages {
 }
 
 impl Doors {
-    fn pages(
-        &self,
-        grant: &Grant,
-        (account, since, until): (&str, Option<Time>, Time),
-        deadline: Instant,
-    ) -> Pages {
+    fn pages(&self, grant: &Grant, (account, since, until): (&str, Option<Time>, Time)) -> Pages {
         let asked = v1::ListPostingsRequest {
             parent: account.to_owned(),
             page_size: i32::try_from(PAGE_SIZE_MAX).unwrap_or(i32::MAX),
@@ -66,7 +62,7 @@ impl Doors {
             ..v1::ListPostingsRequest::default()
         };
         let (reads, grant) = (Arc::clone(&self.reads), grant.clone());
-        Pages { reads, grant, asked: Some(asked), deadline }
+        Pages { reads, grant, asked: Some(asked) }
     }
 
     /// What an account had before a time, and when it had come to that.
@@ -116,8 +112,8 @@ impl Doors {
         // What it has in the end comes from the same lines, so all of it adds up while money moves.
         let (opening, mut closing) = (none.units_minor, None);
         let mut sums: BTreeMap<(i32, i32, i32), (u64, i64)> = BTreeMap::new();
-        let mut pages = self.pages(grant, (&account, Some(since), until), deadline);
-        while let Some(mut page) = pages.next().await? {
+        let mut pages = self.pages(grant, (&account, Some(since), until));
+        while let Some(mut page) = pages.next(deadline).await? {
             self.reads.tell_apart(grant.behalf(), &account, &mut page, (false, deadline)).await?;
             for v1::Posting { kind, repayment_kind, side, amount, balance, .. } in page {
                 let amount = amount.map_or(0, |amount| amount.units_minor);
@@ -142,7 +138,7 @@ impl Doors {
         Ok(v1::Summary { account, opening, closing, lines })
     }
 
-    /// Writes a file of a day that is over.
+    /// Writes a file of a day that is over. `deadline` covers only the checks before the first part.
     pub(crate) async fn bill(
         &self,
         grant: &Grant,
@@ -175,16 +171,20 @@ impl Doors {
                     account: name,
                     next: Some(before.to_string()),
                     days: (since, until),
-                    deadline,
                 };
                 (Source::Trade(source), TRADE)
             }
             v1::BillKind::Funds => {
-                let pages = self.pages(grant, (&name, Some(since), until), deadline);
+                let pages = self.pages(grant, (&name, Some(since), until));
                 (Source::Funds(pages), FUNDS)
             }
         };
-        Ok(written(rows, columns))
+        // A slow download may outlive its caller's key.
+        let (access, grant) = (self.access.clone(), grant.clone());
+        let checked = move |part: Result<v1::BillPart, Status>| {
+            access.renew(&grant).map_err(refused).and(part)
+        };
+        Ok(written(rows, columns).map(checked).boxed())
     }
 }
 
@@ -202,23 +202,24 @@ struct Trade {
     /// After which event to go on; `None` after the last one.
     next: Option<String>,
     days: (Time, Time),
-    deadline: Instant,
 }
 
 impl Source {
     /// Some more lines; `None` after the last ones.
     async fn next(&mut self) -> Result<Option<Vec<String>>, Status> {
+        // The reader sets the pace, so each page has a deadline of its own.
+        let deadline = deadline::within(DEADLINE_DEFAULT);
         match self {
             Self::Funds(pages) => {
-                Ok(pages.next().await?.map(|page| page.iter().map(posting_row).collect()))
+                Ok(pages.next(deadline).await?.map(|page| page.iter().map(posting_row).collect()))
             }
-            Self::Trade(trade) => trade.next().await,
+            Self::Trade(trade) => trade.next(deadline).await,
         }
     }
 }
 
 impl Trade {
-    async fn next(&mut self) -> Result<Option<Vec<String>>, Status> {
+    async fn next(&mut self, deadline: Instant) -> Result<Option<Vec<String>>, Status> {
         let Some(after) = self.next.take() else { return Ok(None) };
         let asked = v1::ListEventsRequest {
             parent: self.account.clone(),
@@ -227,7 +228,7 @@ impl Trade {
             stale_ok: false,
             without_postings: true,
         };
-        let (page, limit) = self.reads.events(self.grant.behalf(), &asked, self.deadline).await?;
+        let (page, limit) = self.reads.events(self.grant.behalf(), &asked, deadline).await?;
         let (since, until) = self.days;
         let at = |event: &v1::Event| event.time.as_ref().and_then(read_time).unwrap_or_default();
         let is_last =
@@ -352,6 +353,7 @@ impl Bills for Doors {
         call: Request<v1::DownloadBillRequest>,
     ) -> Result<Response<Parts>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
-        self.bill(&grant, call.get_ref(), deadline).await.map(Response::new)
+        let parts = self.bill(&grant, call.get_ref(), deadline).await?;
+        Ok(Response::new(unread::limit(parts, Failure::DeadlinePassed)))
     }
 }
