@@ -6,6 +6,7 @@
 //! connection was never made: [`Said`] keeps these apart.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::Rejection;
@@ -19,6 +20,7 @@ use crate::obstacle::Obstacle;
 use crate::proto::cluster::Leader;
 use crate::reply;
 
+mod shorten;
 #[cfg(test)]
 mod tests;
 
@@ -68,10 +70,17 @@ pub fn rate_limited(wait: Duration) -> Status {
     Status::with_error_details(grpc_code(failure.entry()), failure.to_string(), details)
 }
 
-/// The edge's own refusal as a status.
+/// The edge's own refusal as a status. One that is too large for gRPC's trailers is shortened, and has the whole refusal as its
+/// source for the HTTP API, which has no such limit.
 #[must_use]
 pub fn refusal(refusal: &Refusal) -> Status {
-    coded(refusal.entry(), refusal.to_string(), HashMap::new(), &refusal.violations())
+    let whole = coded(refusal.entry(), refusal.to_string(), HashMap::new(), &refusal.violations());
+    if shorten::fits(&whole) {
+        return whole;
+    }
+    let mut short = shorten::shorten(refusal);
+    short.set_source(Arc::new(refusal.clone()));
+    short
 }
 
 /// Why an operation on the cluster was not done, as a status.

@@ -208,7 +208,8 @@ pub(super) fn title(code: &str) -> String {
 
 impl From<Refusal> for Problem {
     fn from(refusal: Refusal) -> Self {
-        Self::from(status::refusal(&refusal))
+        let (message, violations) = (refusal.to_string(), refusal.violations());
+        Self { entry: refusal.entry(), message, metadata: BTreeMap::new(), violations, allow: None }
     }
 }
 
@@ -220,6 +221,11 @@ impl From<Failure> for Problem {
 
 impl From<Status> for Problem {
     fn from(status: Status) -> Self {
+        // A status that was shortened for gRPC still has its whole refusal.
+        let source = std::error::Error::source(&status);
+        if let Some(refusal) = source.and_then(|source| source.downcast_ref::<Refusal>()) {
+            return refusal.clone().into();
+        }
         match Said::read(&status) {
             Said::Coded { entry, message, metadata, violations, retry_after: _ } => {
                 let metadata = metadata.into_iter().collect();
