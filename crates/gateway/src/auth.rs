@@ -32,6 +32,8 @@ pub(crate) struct Access {
     pub(crate) keys: Option<Keys>,
     /// What callers' aliases stand for.
     pub(crate) directory: watch::Receiver<Arc<Directory>>,
+    /// Turns true after `directory` has been filled for the first time.
+    pub(crate) is_directory_read: watch::Receiver<bool>,
 }
 
 /// What a caller may do.
@@ -42,7 +44,8 @@ pub(crate) struct Grant {
     scopes: Scopes,
     mac: Option<KeyMac>,
     bucket: Option<Arc<Bucket>>,
-    directory: Arc<Directory>,
+    /// `None` until the gateway has read it.
+    directory: Option<Arc<Directory>>,
 }
 
 impl Access {
@@ -59,7 +62,8 @@ impl Access {
     ///
     /// # Errors
     /// [`Refusal::Unauthenticated`] without a key that is good here, [`Refusal::PermissionDenied`] when it names a
-    /// tenant that is not its own, [`Refusal::InvalidField`] when what it names is no tenant.
+    /// tenant that is not its own, [`Refusal::InvalidField`] when what it names is no tenant, and
+    /// [`Refusal::DirectoryUnread`] for a key that may be in a directory that has not been read yet.
     pub(crate) fn grant(
         &self,
         authorization: Option<&[u8]>,
@@ -72,14 +76,13 @@ impl Access {
                 scopes: [Scope::Admin].into_iter().collect(),
                 mac: None,
                 bucket: None,
-                directory: Arc::clone(&self.directory.borrow()),
+                directory: self.known(),
             });
         };
         let missing = Refusal::Unauthenticated(CredentialFault::Missing);
         let key = read_bearer(authorization.ok_or(missing)?)
             .ok_or(Refusal::Unauthenticated(CredentialFault::Malformed))?;
-        let keyring = keys.now();
-        self.judge(&keyring, keyring.mac(&key), named)
+        self.judge(keys, |keyring| keyring.mac(&key), named)
     }
 
     /// The same grant again: for a stream that outlives a key, or a change of what it may do.
@@ -88,21 +91,29 @@ impl Access {
     /// As [`Self::grant`].
     pub(crate) fn renew(&self, grant: &Grant) -> Result<Grant, Refusal> {
         match (&self.keys, grant.mac) {
-            (Some(keys), Some(mac)) => self.judge(&keys.now(), mac, Some(grant.tenant)),
-            (None, _) | (Some(_), None) => {
-                let directory = Arc::clone(&self.directory.borrow());
-                Ok(Grant { directory, ..grant.clone() })
-            }
+            (Some(keys), Some(mac)) => self.judge(keys, |_| mac, Some(grant.tenant)),
+            (None, _) | (Some(_), None) => Ok(Grant { directory: self.known(), ..grant.clone() }),
         }
+    }
+
+    fn known(&self) -> Option<Arc<Directory>> {
+        let is_read = *self.is_directory_read.borrow();
+        is_read.then(|| Arc::clone(&self.directory.borrow()))
     }
 
     fn judge(
         &self,
-        keyring: &Keyring,
-        mac: KeyMac,
+        keys: &Keys,
+        mac: impl FnOnce(&Keyring) -> KeyMac,
         named: Option<TenantId>,
     ) -> Result<Grant, Refusal> {
-        let unknown = Refusal::Unauthenticated(CredentialFault::Unknown);
+        // In this order, so that the keyring is at least as new as the directory.
+        let (directory, keyring) = (self.known(), keys.now());
+        let mac = mac(&keyring);
+        let unknown = match directory {
+            Some(_) => Refusal::Unauthenticated(CredentialFault::Unknown),
+            None => Refusal::DirectoryUnread,
+        };
         let key: &KeyEntry = keyring.find(&mac).ok_or(unknown)?;
         if !key.is_good_at(runtime::wall_time()) {
             return Err(Refusal::Unauthenticated(CredentialFault::Expired));
@@ -113,7 +124,6 @@ impl Access {
         }
         // Whoever sends is who uses up the gateway, on whosever behalf.
         let bucket = keyring.bucket(key.tenant);
-        let directory = Arc::clone(&self.directory.borrow());
         Ok(Grant { tenant, scopes: key.scopes.clone(), mac: Some(mac), bucket, directory })
     }
 }
@@ -131,7 +141,10 @@ fn read_tenant(header: &[u8]) -> Result<TenantId, Refusal> {
 impl Grant {
     /// On whose behalf the call is, and what his aliases stand for.
     pub(crate) fn behalf(&self) -> Behalf<'_> {
-        Behalf::new(self.tenant, &self.directory)
+        match &self.directory {
+            Some(directory) => Behalf::new(self.tenant, directory),
+            None => Behalf::before_directory(self.tenant),
+        }
     }
 
     /// Whether the caller may ask for what changes something.

@@ -35,6 +35,7 @@ impl Place {
             Self::Replied(Reply::Answer(Answer { outcome: Err(_), .. })) => Told::Rejected,
             Self::Replied(Reply::Failure(failure)) if !failure.is_unknown() => Told::Failed,
             Self::Replied(Reply::Failure(_)) | Self::Waiting => Told::Unknown,
+            Self::Refused(Refusal::DirectoryUnread) => Told::Failed,
             Self::Refused(_) => Told::Refused,
         }
     }

@@ -31,14 +31,18 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// How long one look may take.
 const LOOK_MAX: Duration = Duration::from_secs(2);
 
+/// How long the first one may take: it reads every page, and the gateway is not ready before it ends.
+const FIRST_LOOK_MAX: Duration = Duration::from_secs(60);
+
 /// Follows the directory.
 #[derive(Debug)]
 pub(crate) struct Follower {
     reads: Arc<Reads>,
     nodes: Arc<Nodes>,
     known: watch::Sender<Arc<Directory>>,
-    /// One look at a time, each beginning where the last one ended.
-    looking: Mutex<()>,
+    is_read: watch::Sender<bool>,
+    /// Allows one read at a time, and holds the start of the last one that succeeded.
+    looking: Mutex<Option<Instant>>,
 }
 
 impl Follower {
@@ -47,7 +51,12 @@ impl Follower {
         nodes: Arc<Nodes>,
         known: watch::Sender<Arc<Directory>>,
     ) -> Self {
-        Self { reads, nodes, known, looking: Mutex::new(()) }
+        Self { reads, nodes, known, is_read: watch::Sender::new(false), looking: Mutex::new(None) }
+    }
+
+    /// Turns true once the whole directory has been read.
+    pub(crate) fn is_read(&self) -> watch::Receiver<bool> {
+        self.is_read.subscribe()
     }
 
     /// What is known now.
@@ -62,7 +71,8 @@ impl Follower {
         loop {
             looks.tick().await;
             let now = Instant::now();
-            let deadline = now.checked_add(LOOK_MAX).unwrap_or(now);
+            let limit = if *self.is_read.borrow() { LOOK_MAX } else { FIRST_LOOK_MAX };
+            let deadline = now.checked_add(limit).unwrap_or(now);
             if let Err(why) = self.look(deadline).await {
                 tracing::debug!(%why, "the directory could not be read; what is known stays");
             }
@@ -71,7 +81,14 @@ impl Follower {
 
     /// Reads what has changed: everything that was decided before this was called.
     pub(crate) async fn look(&self, deadline: Instant) -> Result<(), Status> {
-        let _turn = self.looking.lock().await;
+        let asked = Instant::now();
+        let turn = runtime::timeout_at(deadline, self.looking.lock()).await;
+        let mut last = turn.map_err(|_| status::failure(Failure::NoLeader, None))?;
+        // Callers that waited together share one read, so one tenant's look-ups cannot build a queue before the others'.
+        if last.is_some_and(|began| began > asked) {
+            return Ok(());
+        }
+        let began = Instant::now();
         let mut known = self.known();
         let mut after = known.version();
         loop {
@@ -97,6 +114,9 @@ impl Follower {
         if !Arc::ptr_eq(&known, &self.known.borrow()) {
             self.learn_nodes(&known);
             self.known.send_replace(known);
+        }
+        if last.replace(began).is_none() {
+            self.is_read.send_replace(true);
         }
         Ok(())
     }

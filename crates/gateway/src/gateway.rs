@@ -274,9 +274,9 @@ impl Gateway {
         let (drain, draining) = watch::channel(false);
         let mut parts = self.parts();
         let (reporter, health) = tonic_health::server::health_reporter();
-        let reporting = report(reporter, parts.links.clone(), draining.clone());
-        parts.tasks.spawn(reporting);
-        parts.tasks.spawn(show(self.standing.clone(), parts.links.clone(), draining.clone()));
+        parts.tasks.spawn(report(reporter, self.standing.subscribe()));
+        let (links, is_read) = (parts.links.clone(), parts.follower.is_read());
+        parts.tasks.spawn(show(self.standing.clone(), links, draining.clone(), is_read));
 
         let doors = self.doors(&parts, draining.clone());
         let web = http::serve(
@@ -358,7 +358,7 @@ impl Gateway {
         let follower = Arc::new(Follower::new(Arc::clone(&reads), Arc::clone(&nodes), known));
         tasks.spawn(Arc::clone(&follower).run());
         let keys = self.keys.clone().map(|file| Keys::new(file, directory.clone()));
-        let access = Access { keys, directory };
+        let access = Access { keys, directory, is_directory_read: follower.is_read() };
         Parts { nodes, router, reads, links, follower, access, tasks }
     }
 
@@ -419,31 +419,23 @@ async fn told(mut draining: watch::Receiver<bool>) {
     let _ = draining.wait_for(|draining| *draining).await;
 }
 
-/// Reports SERVING while every shard has a leader; ends, and whoever watches with it, when the gateway drains.
-async fn report(
-    mut reporter: HealthReporter,
-    links: Vec<Arc<Link>>,
-    mut draining: watch::Receiver<bool>,
-) {
-    let mut leaders: Vec<_> = links.iter().map(|link| link.leader()).collect();
+/// Reports readiness to the gRPC health service. When the gateway drains it ends, and so do the health watches.
+async fn report(mut reporter: HealthReporter, mut standing: watch::Receiver<Standing>) {
     loop {
-        let led = leaders.iter_mut().all(|leader| leader.borrow_and_update().is_some());
-        let draining_now = *draining.borrow_and_update();
-        let serving = led && !draining_now;
+        let now = standing.borrow_and_update().clone();
+        let serving = now.readiness().is_ok();
         let status = if serving { ServingStatus::Serving } else { ServingStatus::NotServing };
         for service in ["", SERVICE_NAME] {
             reporter.set_service_status(service, status).await;
         }
-        if draining_now {
+        if now.draining {
             for service in ["", SERVICE_NAME] {
                 reporter.clear_service_status(service).await;
             }
             return;
         }
-        let changes = leaders.iter_mut().map(|leader| Box::pin(leader.changed()));
-        tokio::select! {
-            _ = futures::future::select_all(changes) => {}
-            _ = draining.changed() => {}
+        if standing.changed().await.is_err() {
+            return;
         }
     }
 }
@@ -453,16 +445,19 @@ async fn show(
     shown: watch::Sender<Standing>,
     links: Vec<Arc<Link>>,
     mut draining: watch::Receiver<bool>,
+    mut is_directory_read: watch::Receiver<bool>,
 ) {
     let mut leaders: Vec<_> = links.iter().map(|link| link.leader()).collect();
     loop {
         shown.send_replace(Standing {
             leaders: leaders.iter_mut().map(|leader| *leader.borrow_and_update()).collect(),
             draining: *draining.borrow_and_update(),
+            is_directory_read: *is_directory_read.borrow_and_update(),
         });
         let changes = leaders.iter_mut().map(|leader| Box::pin(leader.changed()));
         tokio::select! {
             _ = futures::future::select_all(changes) => {}
+            Ok(()) = is_directory_read.changed() => {}
             changed = draining.changed() => if changed.is_err() { return },
         }
     }

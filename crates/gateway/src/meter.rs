@@ -196,13 +196,28 @@ pub struct Standing {
     pub leaders: Vec<Option<u64>>,
     /// Whether it takes nothing new any more.
     pub draining: bool,
+    /// Whether it has read the directory since it started.
+    pub is_directory_read: bool,
 }
 
 impl Standing {
-    /// Whether it can serve every request.
-    #[must_use]
-    pub fn is_ready(&self) -> bool {
-        !self.draining && !self.leaders.is_empty() && self.leaders.iter().all(Option::is_some)
+    /// Whether the gateway should get traffic. One shard with a leader is enough: a leaderless shard looks the same from every
+    /// gateway, and taking them all out would stop the other shards' payments too.
+    ///
+    /// # Errors
+    /// Why it should not.
+    pub fn readiness(&self) -> Result<(), &'static str> {
+        if self.draining {
+            Err("draining")
+        } else if self.leaders.is_empty() {
+            Err("starting")
+        } else if self.leaders.iter().all(Option::is_none) {
+            Err("no leader is known for shard 0 or any other shard")
+        } else if !self.is_directory_read {
+            Err("the directory has not been read from the meta group yet")
+        } else {
+            Ok(())
+        }
     }
 }
 

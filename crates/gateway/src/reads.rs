@@ -72,9 +72,10 @@ impl Reads {
         Self { router, nodes, replicas, known }
     }
 
-    /// The directory, as far as it is known.
-    pub(crate) fn known(&self) -> Arc<Directory> {
-        Arc::clone(&self.known.borrow())
+    /// The directory, for its tables. Fails until it has been read, so that no answer shows built-in tables for published ones.
+    pub(crate) fn known(&self, behalf: Behalf<'_>) -> Result<Arc<Directory>, Status> {
+        behalf.check_directory().map_err(refused)?;
+        Ok(Arc::clone(&self.known.borrow()))
     }
 
     pub(crate) async fn account(
@@ -175,7 +176,7 @@ impl Reads {
     ) -> Result<v1::Repayment, Status> {
         let id = convert::repayment_id("name", &asked.name).map_err(refused)?.order();
         let found = self.order(behalf, id, (asked.stale_ok, deadline)).await?;
-        Ok(convert::repayment((&found.0, found.1), found.2, (banks, &self.known())))
+        Ok(convert::repayment((&found.0, found.1), found.2, (banks, &*self.known(behalf)?)))
     }
 
     pub(crate) async fn charge(
@@ -199,7 +200,7 @@ impl Reads {
         let account = convert::named_account("account", &asked.account, behalf).map_err(refused)?;
         match self.customer_order(behalf, account, (asked.stale_ok, deadline)).await {
             Ok((order, now, position)) => {
-                Ok(convert::customer((&order, now), position, (banks, &self.known())))
+                Ok(convert::customer((&order, now), position, (banks, &*self.known(behalf)?)))
             }
             // Nobody has said anything of him yet; that the account is there is enough.
             Err(status) if status.code() == Code::NotFound => {

@@ -52,7 +52,7 @@ impl Edge {
         let links: Vec<_> = (0..shards.count()).map(begin).collect();
         let router = Router::new(shards, (links, begin(shards.meta())), Arc::clone(&budget));
         let (_, directory) = watch::channel(Arc::default());
-        let access = Access { keys: None, directory };
+        let access = Access { keys: None, directory, is_directory_read: watch::channel(true).1 };
         Self { router: Arc::new(router), budget, access, sessions: Mutex::default() }
     }
 

@@ -234,7 +234,9 @@ async fn listen(sockets: &Sockets, address: &str) -> Result<TcpListener, Failure
 
 /// How the gateway does, as its own thread sees it.
 fn sample(vitals: &Vitals) -> Sample {
-    let Standing { leaders, draining } = vitals.standing();
+    let standing = vitals.standing();
+    let ready = standing.readiness().map_err(str::to_owned);
+    let Standing { leaders, draining, .. } = standing;
     let count = |number: usize| float(u64::try_from(number).unwrap_or(u64::MAX));
     let mut readings = vec![
         Reading::new(series::GATEWAY_REQUESTS, count(vitals.requests_in_flight())),
@@ -245,14 +247,5 @@ fn sample(vitals: &Vitals) -> Sample {
         let known = flag(leader.is_some());
         readings.push(Reading::new(series::GATEWAY_LEADER, known).with("shard", &shard));
     }
-    let ready = if draining {
-        Err("draining".to_owned())
-    } else {
-        match leaders.iter().position(Option::is_none) {
-            Some(shard) => Err(format!("no leader of shard {shard} is known")),
-            None if leaders.is_empty() => Err("starting".to_owned()),
-            None => Ok(()),
-        }
-    };
     Sample { ready, readings }
 }

@@ -31,7 +31,7 @@ fn ring() -> (Access, watch::Sender<Arc<Keyring>>, BTreeMap<&'static str, ApiKey
     let (source, keyring) = watch::channel(Arc::new(keyring));
     let directory = nothing_known();
     let ring = Some(Keys::new(keyring, directory.clone()));
-    (Access { keys: ring, directory }, source, keys)
+    (Access { keys: ring, directory, is_directory_read: watch::channel(true).1 }, source, keys)
 }
 
 fn nothing_known() -> watch::Receiver<Arc<Directory>> {
@@ -84,7 +84,11 @@ fn the_operator_acts_for_the_tenant_that_a_call_names_and_others_for_themselves(
     for bad in [&b""[..], b"-1", b"shop", b"4294967296", b"\xff"] {
         assert_eq!(code(grant("boss", Some(bad))), "INVALID_FIELD");
     }
-    let open = Access { keys: None, directory: nothing_known() };
+    let open = Access {
+        keys: None,
+        directory: nothing_known(),
+        is_directory_read: watch::channel(true).1,
+    };
     assert_eq!(open.grant(None, Some(b"9")).unwrap().tenant, TenantId(9));
 }
 

@@ -186,6 +186,9 @@ impl Directory for DirectoryDoors {
         }
         // What was just named elsewhere is worth another look.
         let known = |grant: &Grant, follower: &Follower| {
+            if !*follower.is_read.borrow() {
+                return Err(Refusal::DirectoryUnread);
+            }
             let directory = follower.known();
             named_account("alias", &alias, Behalf::new(grant.tenant, &directory))
         };

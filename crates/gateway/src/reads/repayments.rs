@@ -53,7 +53,7 @@ impl Reads {
                 let is_its =
                     |card: &Card| terms.from.iter().chain(&terms.to).any(|one| is(one, card));
                 if *is_funding == terms.from.is_some() && card.as_ref().is_none_or(is_its) {
-                    let directory = self.known();
+                    let directory = self.known(behalf)?;
                     repayments.push(convert::repayment(
                         (&order, now),
                         position,

@@ -186,7 +186,7 @@ impl Doors {
         let said = in_time(asked, caller.deadline).await;
         let CardBill { bill, currency } = said.known("name")?;
         let now = self.now(caller.deadline).await?;
-        Ok(convert::bill(named, (bill, currency), &self.reads.known(), now))
+        Ok(convert::bill(named, (bill, currency), &*self.reads.known(grant.behalf())?, now))
     }
 }
 

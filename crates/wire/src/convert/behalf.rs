@@ -3,7 +3,7 @@
 use ledger::directory::{Name, Record};
 use ledger::{AccountId, Directory, IdError, TenantId};
 
-use super::names;
+use super::{Refusal, names};
 
 /// A caller's tenant, and where its aliases are looked up.
 #[derive(Clone, Copy, Debug)]
@@ -11,12 +11,13 @@ pub struct Behalf<'a> {
     /// The tenant.
     pub tenant: TenantId,
     directory: Option<&'a Directory>,
+    is_directory_read: bool,
 }
 
 impl From<TenantId> for Behalf<'_> {
     /// A tenant without aliases.
     fn from(tenant: TenantId) -> Self {
-        Self { tenant, directory: None }
+        Self { tenant, directory: None, is_directory_read: true }
     }
 }
 
@@ -24,7 +25,21 @@ impl<'a> Behalf<'a> {
     /// A tenant whose aliases stand in this directory.
     #[must_use]
     pub const fn new(tenant: TenantId, directory: &'a Directory) -> Self {
-        Self { tenant, directory: Some(directory) }
+        Self { tenant, directory: Some(directory), is_directory_read: true }
+    }
+
+    /// A tenant at a gateway that has not read the directory yet, and so cannot tell whether an alias exists.
+    #[must_use]
+    pub const fn before_directory(tenant: TenantId) -> Self {
+        Self { tenant, directory: None, is_directory_read: false }
+    }
+
+    /// Checks that an answer may rely on the directory.
+    ///
+    /// # Errors
+    /// [`Refusal::DirectoryUnread`].
+    pub const fn check_directory(&self) -> Result<(), Refusal> {
+        if self.is_directory_read { Ok(()) } else { Err(Refusal::DirectoryUnread) }
     }
 
     /// Reads an account's id, or what an alias stands for: `acc_` and a name that is no 32 hexadecimal digits.

@@ -44,6 +44,7 @@ impl<'a> Fields<'a> {
         match read {
             Some(read) if self.violations.is_empty() && self.unknown.is_none() => Ok(read),
             Some(_) | None if self.violations.is_empty() && self.unknown.is_some() => {
+                self.behalf.check_directory()?;
                 Err(Refusal::AliasNotFound(self.unknown.unwrap_or_default()))
             }
             Some(_) | None => Err(Refusal::InvalidField(self.violations)),

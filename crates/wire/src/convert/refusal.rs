@@ -67,6 +67,9 @@ pub enum Refusal {
     /// Send plain JSON.
     #[error("the body is not sent as plain application/json")]
     MediaTypeUnsupported,
+    /// Send it again. This is the only refusal that passes; it has the code `NO_LEADER`, which released clients retry.
+    #[error("the gateway has not yet read keys, aliases and tables from the meta group; try again")]
+    DirectoryUnread,
 }
 
 /// Why a caller is nobody.
@@ -143,6 +146,7 @@ impl Refusal {
             Self::MethodNotAllowed => "METHOD_NOT_ALLOWED",
             Self::BodyTooLarge(_) => "BODY_TOO_LARGE",
             Self::MediaTypeUnsupported => "MEDIA_TYPE_UNSUPPORTED",
+            Self::DirectoryUnread => "NO_LEADER",
         }
     }
 
@@ -184,11 +188,12 @@ impl Refusal {
             | Self::RouteNotFound
             | Self::MethodNotAllowed
             | Self::BodyTooLarge(_)
+            | Self::DirectoryUnread
             | Self::MediaTypeUnsupported => Vec::new(),
         }
     }
 
-    /// One of each, for tests of the catalogue.
+    /// One of each that has a code of its own, for tests of the catalogue.
     #[must_use]
     pub fn every() -> [Self; 17] {
         [
