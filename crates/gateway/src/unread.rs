@@ -4,7 +4,7 @@
 //! the stream, to give back what it holds: a share of the budget, a watcher's place, or a page of a bill.
 
 use std::sync::{Arc, Mutex, PoisonError, Weak};
-use std::task::Poll;
+use std::task::Waker;
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -20,19 +20,22 @@ type Messages<T> = BoxStream<'static, Result<T, Status>>;
 
 struct State<T> {
     messages: Messages<T>,
-    /// Checks since the last message was taken; `None` while the caller waits for the next one.
-    unread_for: Option<u32>,
+    /// Checks since the last poll.
+    unread_for: u32,
+    /// Woken at each check: a reader that only waits for the next message polls again, and one that is blocked does not.
+    reader: Waker,
 }
 
 /// The same stream, whose remaining messages are replaced by `failure` if it is left unread for a minute.
 pub(crate) fn limit<T: Send + 'static>(messages: Messages<T>, failure: Failure) -> Messages<T> {
-    let state = Arc::new(Mutex::new(State { messages, unread_for: Some(0) }));
+    let state =
+        Arc::new(Mutex::new(State { messages, unread_for: 0, reader: Waker::noop().clone() }));
     tokio::spawn(watch(Arc::downgrade(&state), failure));
     Box::pin(stream::poll_fn(move |context| {
         let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
-        let next = state.messages.poll_next_unpin(context);
-        state.unread_for = matches!(next, Poll::Ready(Some(_))).then_some(0);
-        next
+        state.unread_for = 0;
+        state.reader.clone_from(context.waker());
+        state.messages.poll_next_unpin(context)
     }))
 }
 
@@ -41,8 +44,9 @@ async fn watch<T: Send + 'static>(state: Weak<Mutex<State<T>>>, failure: Failure
         tokio::time::sleep(CHECK_EVERY).await;
         let Some(state) = state.upgrade() else { return };
         let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
-        state.unread_for = state.unread_for.map(|checks| checks.saturating_add(1));
-        if state.unread_for > Some(CHECKS_MAX) {
+        state.unread_for = state.unread_for.saturating_add(1);
+        state.reader.wake_by_ref();
+        if state.unread_for > CHECKS_MAX {
             state.messages = stream::iter([Err(status::failure(failure, None))]).boxed();
             return;
         }
@@ -69,7 +73,9 @@ mod tests {
             assert_eq!(messages.next().await.unwrap().unwrap(), number);
             assert!(timeout(Duration::from_secs(59), source.closed()).await.is_err());
         }
-        timeout(Duration::from_secs(7), source.closed()).await.unwrap();
+        // tonic polls until nothing more is ready before it tries to send.
+        assert!(futures::poll!(messages.next()).is_pending());
+        timeout(Duration::from_secs(66), source.closed()).await.unwrap();
         assert!(Said::read(&messages.next().await.unwrap().unwrap_err()).is_unknown());
     }
 }
