@@ -12,6 +12,8 @@
 mod bad_calls;
 mod both_doors;
 mod buckets;
+mod connections;
+mod conventions;
 mod directory;
 mod doors;
 mod events;
@@ -22,6 +24,8 @@ mod late;
 #[path = "../../../ledger/tests/mutants/mod.rs"]
 mod mutants;
 mod payroll;
+mod pools;
+mod readiness;
 mod risk;
 mod sdk;
 mod shares;

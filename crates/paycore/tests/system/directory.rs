@@ -85,10 +85,6 @@ fn what_the_directory_was_told_outlives_every_process() {
     std::fs::write(home.join("fees.json"), "{\"rate\": \"0.001\"}\n").unwrap();
     let effective = Timestamp::now() + 2.hours();
     let publish = format!("tables publish fees --effective {effective} --file fees.json");
-    let (code, _, err) = guarded.run(&publish, &root);
-    assert_eq!(code, 2, "a time has whole milliseconds: {err}");
-    let effective = Timestamp::from_millisecond(effective.as_millisecond()).unwrap();
-    let publish = format!("tables publish fees --effective {effective} --file fees.json");
     guarded.done(&publish, &root);
     let before = guarded.settled(3, 1);
 

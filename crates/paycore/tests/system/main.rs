@@ -19,6 +19,7 @@ mod envelopes;
 mod failpoints;
 mod file_permissions;
 mod http;
+mod listeners;
 mod manual;
 mod operations;
 mod operator_slips;

@@ -5,6 +5,7 @@
 
 pub(crate) mod http;
 mod node;
+pub(crate) mod tenants;
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -71,6 +72,8 @@ pub(crate) struct Shared {
     pub(crate) meta: Mutex<Ledger>,
     /// The node that leads; 0 is nobody.
     leader: AtomicU64,
+    /// A group that has no leader even while a node leads the others.
+    pub(crate) leaderless: Mutex<Option<u32>>,
     /// What a node that does not lead says about who does.
     pub(crate) hints: Mutex<Hints>,
     addresses: Mutex<BTreeMap<u64, String>>,
@@ -93,6 +96,7 @@ impl Shared {
             ledger: Mutex::new(Ledger::new(Books { shard: 0, shards }).with_products(&Business)),
             meta: Mutex::new(Ledger::new(Books { shard: shards.meta(), shards })),
             leader: AtomicU64::new(0),
+            leaderless: Mutex::default(),
             hints: Mutex::new(Hints::True),
             addresses: Mutex::default(),
             faults: Mutex::default(),
@@ -219,7 +223,8 @@ impl Cluster {
         Self::begin(configure, |gateway| gateway)
     }
 
-    fn begin(
+    /// Three nodes, none of which leads, and a gateway with any configuration and equipment.
+    pub(crate) fn begin(
         configure: impl FnOnce(&mut GatewayConfig),
         equip: impl FnOnce(Gateway) -> Gateway,
     ) -> Self {

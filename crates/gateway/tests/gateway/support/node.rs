@@ -77,6 +77,9 @@ impl Shard for Doors {
 
     async fn read(&self, request: Request<ReadRequest>) -> Result<Response<ReadReply>, Status> {
         let asked = request.into_inner();
+        if *self.shared.leaderless.lock().unwrap() == Some(asked.shard) {
+            return Err(status::failure(Failure::NoLeader, None));
+        }
         let question = asked.question.unwrap();
         let status = matches!(question, Question::Status(_));
         if !asked.stale_ok && !status && !self.shared.leads(self.id) {

@@ -1,0 +1,83 @@
+//! One tenant cannot use up what all tenants share.
+
+use std::time::Duration;
+
+use futures::stream::FuturesUnordered;
+use futures::{StreamExt, poll};
+use gateway::TenantPool;
+use ledger::TenantId;
+use serde_json::json;
+use tokio::time::timeout;
+use tonic_health::pb::health_check_response::ServingStatus;
+use wire::proto::v1;
+
+use crate::support::http::Http;
+use crate::support::tenants::{self, authorized};
+use crate::support::{code, said, transfer, wanted};
+
+#[tokio::test]
+async fn stalled_uploads_leave_room_for_another_tenants_payroll() {
+    let (cluster, [staller, other, reader]) = tenants::start(|_| ()).await;
+    let stall = async |bearer: &str| {
+        let mut http = Http::connect(&cluster.http).await;
+        let head = format!(
+            "POST /v1/payrolls HTTP/1.1\r\nHost: test\r\nAuthorization: {bearer}\r\nGrpc-Timeout: 60S\r\n\
+             Content-Type: application/json\r\nContent-Length: 100\r\n\r\n{{"
+        );
+        http.write(head.as_bytes()).await;
+        timeout(Duration::from_secs(30), http.read("POST")).await.unwrap().code()
+    };
+    assert_eq!(stall(&reader).await, "PERMISSION_DENIED");
+    let mut uploads: FuturesUnordered<_> = (0..40).map(|_| stall(&staller)).collect();
+    for _ in 16..40 {
+        assert_eq!(uploads.next().await.unwrap(), "OVERLOADED");
+    }
+    let payroll = json!({
+        "payer_account": format!("acc_{:032x}", 1),
+        "batch": "december",
+        "amount": { "amount": 1, "currency": "CNY" },
+        "rows": [{ "id": "1", "account": format!("acc_{:032x}", 2), "units_minor": 1 }],
+    });
+    let headers = [("Authorization", other.as_str()), ("Content-Type", "application/json")];
+    let (mut http, body) = (Http::connect(&cluster.http).await, payroll.to_string());
+    let answer = http.send("POST", "/v1/payrolls", &headers, Some(body.as_bytes())).await;
+    assert_eq!(answer.code(), "ACCOUNT_NOT_FOUND", "it reached the shard");
+}
+
+#[tokio::test]
+async fn a_tenant_gets_three_quarters_of_the_requests_in_flight() {
+    let (mut cluster, [large, small, _]) =
+        tenants::start(|config| config.limits.requests_in_flight = 40).await;
+    let pay = |n: u32| {
+        transfer(&n.to_string(), &format!("acc_{:032x}", 1), &format!("acc_{:032x}", 2), 1)
+    };
+    let batch = v1::SubmitBatchRequest { requests: (0..40).map(pay).map(wanted).collect() };
+    cluster.elect(0);
+    let (mut client, mut request) = (cluster.client.clone(), authorized(&large, batch.clone()));
+    request.set_timeout(Duration::from_secs(60));
+    let waiting = tokio::spawn(async move { client.submit_batch(request).await });
+    // The batch is how the gateway learns that the leader is gone.
+    cluster.wait_for(ServingStatus::NotServing).await;
+    let mut request = authorized(&small, pay(99));
+    request.set_timeout(Duration::from_secs(2));
+    let status = cluster.client.transfer(request).await.unwrap_err();
+    assert!(status.code() == tonic::Code::Cancelled || code(&status) == "NO_LEADER", "{status:?}");
+    cluster.elect(1);
+    let first = waiting.await.unwrap();
+    for answer in [first, cluster.client.submit_batch(authorized(&large, batch)).await] {
+        let outcomes = answer.unwrap().into_inner().outcomes;
+        assert_eq!(outcomes.iter().position(|outcome| said(outcome) == "OVERLOADED"), Some(30));
+    }
+}
+
+#[tokio::test]
+async fn a_tenant_does_not_wait_behind_anothers_backlog() {
+    let pool = TenantPool::new(1, 1);
+    let held = pool.acquire(TenantId(1)).await;
+    let mut waiting = [1, 1, 1, 2].map(|tenant| Box::pin(pool.acquire(TenantId(tenant))));
+    for waiter in &mut waiting {
+        assert!(poll!(waiter).is_pending());
+    }
+    drop(held);
+    assert_eq!(futures::future::select_all(waiting).await.1, 3);
+}
