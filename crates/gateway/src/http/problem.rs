@@ -129,7 +129,10 @@ impl Problem {
             response.insert_header((RETRY_AFTER, ms.div_ceil(1_000)));
         }
         if self.status_code() == StatusCode::UNAUTHORIZED {
-            response.insert_header((WWW_AUTHENTICATE, "Bearer realm=\"paycore\""));
+            // Banks sign their notifications; every other caller has an API key.
+            let is_bank = about.path.starts_with("/v1/banks/");
+            let scheme = if is_bank { "PAYCORE-HMAC-SHA256" } else { "Bearer" };
+            response.insert_header((WWW_AUTHENTICATE, format!("{scheme} realm=\"paycore\"")));
         }
         if let Some(allow) = self.allow {
             response.insert_header((ALLOW, HeaderValue::from_static(allow)));

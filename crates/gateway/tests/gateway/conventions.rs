@@ -47,6 +47,8 @@ async fn a_401_names_the_scheme() {
         assert_eq!(answer.status, 401);
         assert_eq!(answer.header("www-authenticate"), Some("Bearer realm=\"paycore\""));
     }
+    let bank = http.send("POST", "/v1/banks/sim:notify", &[], None).await;
+    assert_eq!(bank.header("www-authenticate"), Some("PAYCORE-HMAC-SHA256 realm=\"paycore\""));
 }
 
 #[tokio::test]
