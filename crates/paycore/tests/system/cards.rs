@@ -95,7 +95,7 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
     assert_eq!(salary, bind(&numbers[0]), "the same card");
     bind_otherwise(&cluster, account, &numbers);
     let mut wrong = numbers[3].clone();
-    wrong.push('0');
+    wrong.push('x');
     let refused = run.block_on(client.bind_card(&NewCard::new(account, "sim", &wrong)));
     assert!(!format!("{refused:?}").contains(&numbers[3][..12]), "{refused:?}");
 

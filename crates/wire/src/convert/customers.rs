@@ -37,24 +37,30 @@ impl fmt::Debug for CardNumber {
 }
 
 impl CardNumber {
-    /// Reads a number of 12 to 19 digits, perhaps with spaces or hyphens between, whose check digit is right (ISO/IEC 7812, Luhn's
-    /// formula).
+    /// Parses 12 to 19 digits, with optional spaces or hyphens. The number must pass the Luhn check,
+    /// unless it is a UnionPay number of at least 16 digits: some of those have no check digit.
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
-        /// The digits of each digit's double, added up.
+        let number = Self(text.replace(['-', ' '], ""));
+        let length = number.0.len();
+        if !(12..=19).contains(&length) || !number.0.bytes().all(|byte| byte.is_ascii_digit()) {
+            return None;
+        }
+        let is_exempt = length >= 16 && number.brand() == "unionpay";
+        (is_exempt || number.passes_luhn()).then_some(number)
+    }
+
+    /// Whether the last digit is the Luhn check digit (ISO/IEC 7812).
+    #[must_use]
+    pub fn passes_luhn(&self) -> bool {
+        /// The digit sum of each digit's double.
         const DOUBLED: [u32; 10] = [0, 2, 4, 6, 8, 1, 3, 5, 7, 9];
-        let written = text.chars().filter(|char| !matches!(char, '-' | ' '));
-        let digits: Vec<u32> = written
-            .map(|char| char.to_digit(10))
-            .collect::<Option<_>>()
-            .filter(|digits: &Vec<_>| (12..=19).contains(&digits.len()))?;
-        let counted = digits.iter().rev().enumerate().filter_map(|(place, digit)| {
-            let doubled = || DOUBLED.get(usize::try_from(*digit).ok()?).copied();
-            if place.is_multiple_of(2) { Some(*digit) } else { doubled() }
+        let digits = self.0.chars().rev().filter_map(|digit| digit.to_digit(10));
+        let counted = digits.enumerate().filter_map(|(place, digit)| {
+            let doubled = || DOUBLED.get(usize::try_from(digit).ok()?).copied();
+            if place.is_multiple_of(2) { Some(digit) } else { doubled() }
         });
-        let is_right = counted.sum::<u32>().is_multiple_of(10);
-        let digits = digits.iter().filter_map(|digit| char::from_digit(*digit, 10));
-        is_right.then(|| Self(digits.collect()))
+        counted.sum::<u32>().is_multiple_of(10)
     }
 
     /// The digits, for the card's bank and its fingerprint alone.

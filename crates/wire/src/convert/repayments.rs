@@ -53,8 +53,8 @@ impl Banks {
             fields.wrong("card", CARD);
             return None;
         };
-        // Such a text goes no further, into no log and no message.
-        if CardNumber::read(card).is_some() {
+        // A card number must reach no log. Digits that fail Luhn may be a format-preserving token.
+        if CardNumber::read(card).is_some_and(|number| number.passes_luhn()) {
             fields.wrong("card", "what the bank calls the card, and never its number");
             return None;
         }

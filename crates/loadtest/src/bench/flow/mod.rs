@@ -70,7 +70,8 @@ fn card_name(account: u32) -> String {
 /// The number of a run's card `n`, with its check digit.
 pub(super) fn card_number(n: u64) -> String {
     let number = |last: u8| format!("622202{n:09}{last}");
-    let last = (0..10).find(|last| CardNumber::read(&number(*last)).is_some());
+    let last =
+        (0..10).find(|last| CardNumber::read(&number(*last)).is_some_and(|it| it.passes_luhn()));
     number(last.unwrap_or(0))
 }
 

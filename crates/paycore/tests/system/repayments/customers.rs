@@ -100,12 +100,10 @@ fn customer(bank: &Bank, number: u64) -> Customer {
     let open = Request::open_account(Currency::CNY).with_account(payer(number));
     let open = open.with_opening(Amount::from_minor(OPENING).unwrap());
     bank.runtime.block_on(bank.client.send(&open)).unwrap();
-    // One of ten last digits is the check digit.
     let bind = |card: u64| {
-        let bound = (0..10).find_map(|last| {
-            let new = NewCard::new(payer(number), "sim", format!("622202{card:09}{last}"));
-            bank.runtime.block_on(bank.client.bind_card(&new)).ok()
-        });
+        let new = NewCard::new(payer(number), "sim", format!("622202{card:010}"));
+        // The bank drops some requests.
+        let bound = (0..10).find_map(|_| bank.runtime.block_on(bank.client.bind_card(&new)).ok());
         bound.unwrap().card.unwrap().1
     };
     (payer(number), bind(2 * number), bind(2 * number + 1))
