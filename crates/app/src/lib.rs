@@ -10,6 +10,7 @@ mod invocation;
 pub mod key_file;
 pub mod logging;
 pub mod options;
+pub mod outbound;
 pub mod output;
 pub mod replace_file;
 pub mod settings_file;

@@ -1,82 +1,95 @@
-//! A bank as its clients see it. Whatever is not signed by the bank, or not understood, was not said.
+//! The HTTP client for one bank. A response that is unsigned or malformed counts as no response.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use anyhow::{anyhow, ensure};
+use app::config::BankSpec;
+use app::exit::Failure;
+use app::outbound::{cause, read_body};
 use bytes::Bytes;
 use gateway::{BankSaid, CardBill, News};
-use http::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
-use http::{Method, Request, StatusCode};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper_util::rt::TokioIo;
+use http::header::{AUTHORIZATION, CONTENT_TYPE};
+use http::{Method, StatusCode};
 use ledger::{Currency, TenantId};
 use products::customer::Bill;
+use reqwest::{Client, Url};
 use serde::de::DeserializeOwned;
-use tokio::net::TcpStream;
 
 use super::protocol::{
     ANSWER_BYTES_MAX, Answer, DayFile, FILE_BYTES_MAX, Named, Owed, Payment, SIGNATURE, Status,
     Token,
 };
-use super::signature::Secret;
+use super::signature::{Secret, request_target};
 
-/// How long a bank may take to answer; then it has said nothing, and is asked again later.
+/// Time-out of a request, including the connection and the TLS handshake.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
-/// How long it may take to send a file.
+/// Time-out of a daily file's download.
 const FILE_MAX: Duration = Duration::from_secs(60);
 
-/// How long a file that was read is good for whoever asks next: when a bank was away, a thousand payments ask for the same one.
+/// How long a daily file is cached. After an outage, thousands of payments need the same one.
 const FILE_FRESH: Duration = Duration::from_secs(10);
 
-/// Connections that are kept for the next question.
-const IDLE_MAX: usize = 64;
+/// The least time between two warnings about one bank, so that an outage does not flood the log.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
-/// A way to a bank.
 #[derive(Debug)]
 pub(super) struct BankClient {
-    address: String,
+    name: String,
+    url: String,
+    http: Client,
     secret: Secret,
-    /// Where gateways hear what it says by itself.
+    /// The URL for the bank's notifications.
     notified: Option<String>,
-    idle: Mutex<Vec<SendRequest<Full<Bytes>>>>,
-    /// The files that were read just now, by date. Whoever reads one holds it, so that one at a time is in memory as text.
+    /// When a failed request was last logged as a warning, and its cause.
+    warned: Mutex<Option<(Instant, String)>>,
+    /// Cached files by date. The lock is held during a download, which bounds the memory in use.
     files: tokio::sync::Mutex<BTreeMap<String, (Instant, Arc<DayFile>)>>,
 }
 
 impl BankClient {
-    /// A way to the bank at `host:port`.
-    pub(super) fn new(address: String, secret: Secret) -> Self {
-        let (idle, files) = (Mutex::default(), tokio::sync::Mutex::default());
-        Self { address, secret, notified: None, idle, files }
+    /// A client for a bank of the topology in `directory`.
+    pub(super) fn new(spec: &BankSpec, directory: &Path) -> Result<Self, Failure> {
+        let (name, url) = (spec.name.clone(), spec.url());
+        Ok(Self {
+            secret: Secret::read(&spec.secret(directory))?,
+            http: spec.tls_files().client(&format!("bank `{name}`"), &url, directory)?,
+            name,
+            url,
+            notified: spec.notify_url(),
+            warned: Mutex::default(),
+            files: tokio::sync::Mutex::default(),
+        })
     }
 
-    /// The same, of which a gateway hears what the bank says by itself.
-    pub(super) fn notified_at(self, url: Option<String>) -> Self {
-        Self { notified: url, ..self }
+    /// The cause of the last failure that was logged as a warning.
+    pub(super) fn last_failure(&self) -> Option<String> {
+        let warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
+        warned.as_ref().map(|(_, why)| why.clone())
     }
 
-    /// Where it may say what became of a tenant's payment.
+    /// The URL for notifications about a tenant's payments.
     pub(super) fn notify_url(&self, tenant: TenantId) -> Option<String> {
         self.notified.as_ref().map(|url| format!("{url}?tenant={}", tenant.0))
     }
 
-    /// What it has said by itself; `None` when it was somebody else.
+    /// Verifies and parses a notification.
     pub(super) fn hear(&self, News { authorization, target, body }: News<'_>) -> Option<Answer> {
         self.secret.check(authorization, ("POST", target), body)?;
         serde_json::from_slice(body).ok()
     }
 
-    /// Asks for a payment, or what became of it. `None`: the bank has said nothing.
+    /// Submits a payment, idempotently. `None` means that the outcome is unknown.
     pub(super) async fn pay(&self, payment: &Payment) -> Option<Status> {
         let body = serde_json::to_vec(payment).ok()?;
         let answer = self.ask((Method::POST, "/payments"), body, (ANSWER_MAX, ANSWER_BYTES_MAX));
         status(&payment.reference, &answer.await?)
     }
 
-    /// Asks what became of a payment, and for none.
+    /// Reads a payment's status without submitting it.
     pub(super) async fn inquire(&self, reference: &str) -> Option<Status> {
         let path = format!("/payments/{reference}");
         let answer =
@@ -84,7 +97,7 @@ impl BankClient {
         status(reference, &answer)
     }
 
-    /// What the bank calls the card with a number.
+    /// Exchanges a card number for a token.
     pub(super) async fn token(&self, number: &str) -> BankSaid<String> {
         let Ok(body) = serde_json::to_vec(&Named { number: number.to_owned() }) else {
             return BankSaid::Nothing;
@@ -93,7 +106,7 @@ impl BankClient {
         said(answer.await, |token: Token| Some(token.card).filter(|card| card != number))
     }
 
-    /// What the bank wants to be repaid for a card.
+    /// Reads a card's bill.
     pub(super) async fn bill(&self, card: &str) -> BankSaid<CardBill> {
         let path = format!("/bills/{card}");
         let answer = self.ask((Method::GET, &path), Vec::new(), (ANSWER_MAX, ANSWER_BYTES_MAX));
@@ -129,16 +142,17 @@ impl BankClient {
         (within, bytes_max): (Duration, usize),
     ) -> Option<(StatusCode, Bytes)> {
         let asked = tokio::time::timeout(within, self.exchange(to, body, bytes_max)).await;
-        match asked {
-            Ok(Ok(answer)) => answer,
-            Ok(Err(why)) => {
-                tracing::debug!(bank = self.address, %why, "a bank has not answered");
-                None
-            }
-            Err(_) => {
-                tracing::debug!(bank = self.address, "a bank has not answered in time");
-                None
-            }
+        let asked = asked.unwrap_or_else(|_| Err(anyhow!("no response within {within:?}")));
+        asked.inspect_err(|why| self.log_failure(format!("{why:#}"))).ok()
+    }
+
+    fn log_failure(&self, why: String) {
+        let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
+        if warned.as_ref().is_some_and(|(at, _)| at.elapsed() < WARNING_INTERVAL) {
+            tracing::debug!(bank = self.name, why, "a bank request failed");
+        } else {
+            tracing::warn!(bank = self.name, why, "a bank request failed");
+            *warned = Some((Instant::now(), why));
         }
     }
 
@@ -147,57 +161,25 @@ impl BankClient {
         (method, path): (Method, &str),
         body: Vec<u8>,
         bytes_max: usize,
-    ) -> anyhow::Result<Option<(StatusCode, Bytes)>> {
-        let mut connection = self.connection().await?;
-        let (shown, nonce) = self.secret.authorize((method.as_str(), path), &body);
-        let request = Request::builder()
-            .method(method)
-            .uri(path)
-            .header(HOST, &self.address)
-            .header(AUTHORIZATION, shown)
-            .header(CONTENT_TYPE, "application/json")
-            .body(Full::from(body))?;
-        let answer = connection.send_request(request).await?;
-        let status = answer.status();
-        let signature = answer.headers().get(SIGNATURE).and_then(|shown| shown.to_str().ok());
+    ) -> anyhow::Result<(StatusCode, Bytes)> {
+        let url = Url::parse(&format!("{}{path}", self.url))?;
+        let (authorization, nonce) =
+            self.secret.authorize((method.as_str(), &request_target(&url)), &body);
+        let request = self
+            .http
+            .request(method, url)
+            .header(AUTHORIZATION, authorization)
+            .header(CONTENT_TYPE, "application/json");
+        let response = request.body(body).send().await.map_err(cause)?;
+        let status = response.status();
+        let signature = response.headers().get(SIGNATURE).and_then(|value| value.to_str().ok());
         let signature = signature.unwrap_or_default().to_owned();
-        let body = Limited::new(answer.into_body(), bytes_max).collect().await;
-        let body = body.map_err(|why| anyhow::anyhow!("{why}"))?.to_bytes();
-        self.keep(connection);
-        if !self.secret.has_signed(&signature, &nonce, status.as_u16(), &body) {
-            tracing::warn!(bank = self.address, %status, "an answer that the bank has not signed");
-            return Ok(None);
-        }
-        Ok(Some((status, body)))
-    }
-
-    async fn connection(&self) -> anyhow::Result<SendRequest<Full<Bytes>>> {
-        while let Some(mut idle) = self.idle() {
-            if idle.ready().await.is_ok() {
-                return Ok(idle);
-            }
-        }
-        let tcp = TcpStream::connect(&self.address).await?;
-        tcp.set_nodelay(true)?;
-        let (requests, connection) = handshake(TokioIo::new(tcp)).await?;
-        // Whoever waits for an answer on it hears that it has ended.
-        tokio::spawn(async move { drop(connection.await) });
-        Ok(requests)
-    }
-
-    fn idle(&self) -> Option<SendRequest<Full<Bytes>>> {
-        self.lock().pop()
-    }
-
-    fn keep(&self, connection: SendRequest<Full<Bytes>>) {
-        let mut idle = self.lock();
-        if idle.len() < IDLE_MAX {
-            idle.push(connection);
-        }
-    }
-
-    fn lock(&self) -> std::sync::MutexGuard<'_, Vec<SendRequest<Full<Bytes>>>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+        let body = read_body(response, bytes_max).await?;
+        ensure!(
+            self.secret.has_signed(&signature, &nonce, status.as_u16(), &body),
+            "the response ({status}) has no valid signature; check `secret` and both clocks"
+        );
+        Ok((status, body.into()))
     }
 }
 

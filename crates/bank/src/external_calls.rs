@@ -1,4 +1,4 @@
-//! The shard leader's errands to banks: what the ledger wants to know of one, asked; what it has said, for the ledger.
+//! A shard leader's calls to banks. Each response becomes an action on the order that needed it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,7 +15,6 @@ use wire::convert::key;
 
 use super::client::BankClient;
 use super::protocol::{Payment, Status, reference};
-use super::signature::Secret;
 use app::config::BankSpec;
 use app::exit::Failure;
 
@@ -26,27 +25,28 @@ const FILES_MAX: usize = 3;
 #[derive(Clone, Debug)]
 pub struct Banks(Arc<BTreeMap<u16, BankClient>>);
 
-/// The ways to a topology's banks, by their numbers.
+/// Clients for a topology's banks, by their numbers.
 ///
 /// # Errors
-/// When a secret cannot be read.
+/// When a secret or a TLS file cannot be read.
 pub(super) fn clients(
     banks: &[BankSpec],
     directory: &Path,
 ) -> Result<BTreeMap<u16, BankClient>, Failure> {
     let client = |bank: &BankSpec| {
-        let secret = Secret::read(&bank.secret(directory))?;
-        let client = BankClient::new(bank.address.clone(), secret);
-        Ok((bank.number, client.notified_at(bank.notify_url())))
+        if let Some(warning) = bank.plaintext_warning() {
+            tracing::warn!("{warning}");
+        }
+        Ok((bank.number, BankClient::new(bank, directory)?))
     };
     banks.iter().map(client).collect()
 }
 
 impl Banks {
-    /// The ways to a topology's banks.
+    /// Clients for a topology's banks.
     ///
     /// # Errors
-    /// When a secret cannot be read.
+    /// When a secret or a TLS file cannot be read.
     pub fn new(banks: &[BankSpec], directory: &Path) -> Result<Self, Failure> {
         Ok(Self(Arc::new(clients(banks, directory)?)))
     }
@@ -63,7 +63,10 @@ impl Banks {
         }
         let Some(errand) = errand(order) else { return Vec::new() };
         let Some(bank) = self.0.get(&errand.bank) else {
-            tracing::error!(bank = errand.bank, "no such bank in this node's topology");
+            tracing::error!(
+                bank = errand.bank,
+                "this bank number is not configured; add its [[banks]] section to the topology"
+            );
             return Vec::new();
         };
         let words = ask(bank, &errand, order.tenant).await;
@@ -71,7 +74,7 @@ impl Banks {
             |word: &Word| matches!(word, Word::Paid | Word::Declined | Word::NotInFile);
         if !words.iter().any(is_certain) && errand.payment.manual_since(now).is_some() {
             let repayment = reference(errand.reference, errand.side);
-            tracing::warn!(%repayment, tenant = order.tenant.0, "its bank has not said for days what it did: ask, and `paycore repayment resolve` it");
+            tracing::warn!(%repayment, tenant = order.tenant.0, "the bank has not said for days whether it paid; contact the bank, then run `paycore repayment resolve`");
         }
         words.into_iter().filter_map(|word| heard(&errand, word)).collect()
     }
@@ -83,7 +86,7 @@ impl Banks {
             let Some(bank) = self.0.get(&bank) else { continue };
             let BankSaid::This(said) = bank.bill(&token).await else { continue };
             if said.currency != customer.currency {
-                tracing::warn!(card = %id, "its bill is not in its account's currency, and nobody repays it by itself");
+                tracing::warn!(card = %id, "autopay skipped: the card's bill is not in the account's currency");
                 continue;
             }
             let name = format!("bill {} {id} {}", customer.id, asked_at.0);

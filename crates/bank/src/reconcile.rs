@@ -26,7 +26,6 @@ use wire::convert::{correction_ids, late_id, unasked_id};
 
 use super::client::BankClient;
 use super::protocol::{DayFile, FUNDING, Listed, read_reference, reference};
-use super::signature::Secret;
 use crate::clock::Clock;
 use app::config::BankSpec;
 use app::exit::Failure;
@@ -117,7 +116,7 @@ pub struct Difference {
 pub enum DifferenceKind {
     /// The bank has made it, and the ledger had not heard of it: it is booked now.
     Unheard,
-    /// The bank has paid although the payer had his money back: booked apart.
+    /// The bank has paid after the payer was refunded; booked to suspense.
     Late,
     /// The bank has paid what was booked before this day, and so perhaps twice.
     Unbooked,
@@ -150,16 +149,14 @@ impl DifferenceKind {
     /// In words.
     pub const fn text(self) -> &'static str {
         match self {
-            Self::Unheard => "made, and not heard of: it is booked now",
-            Self::Late => "paid although the payer had his money back: booked apart",
-            Self::Unbooked => "paid, and not booked since this day: see whether it was before",
-            Self::Unasked => "paid, and asked for by nobody of this tenant",
-            Self::WrittenDown => {
-                "asked for by nobody: written down until somebody says whose it is"
-            }
-            Self::Altered => "paid, but not as it was asked for",
+            Self::Unheard => "paid by the bank but not yet in the ledger; now booked",
+            Self::Late => "paid after the payer was refunded; booked to suspense",
+            Self::Unbooked => "paid, but not booked on or after this day; check earlier days",
+            Self::Unasked => "paid, but not requested by this tenant",
+            Self::WrittenDown => "unknown reference; booked to suspense until it is cleared",
+            Self::Altered => "paid with a different amount or currency",
             Self::Repeated => "listed more than once",
-            Self::Unlisted => "booked as paid, and listed nowhere",
+            Self::Unlisted => "booked as paid, but missing from the bank's files",
         }
     }
 }
@@ -194,8 +191,7 @@ impl Reconciler {
         shards: Shards,
         client: Client,
     ) -> Result<Self, Failure> {
-        let secret = Secret::read(&spec.secret(directory))?;
-        let bank = BankClient::new(spec.address.clone(), secret);
+        let bank = BankClient::new(spec, directory)?;
         let (name, number) = (spec.name.clone(), spec.number);
         let books = client.clone().for_tenant(TenantId(0));
         Ok(Self { bank, name, number, shards, client, books, clock: Clock::Wall })
@@ -270,7 +266,10 @@ impl Reconciler {
             }
             tokio::time::sleep(ASK_AGAIN).await;
         }
-        Err(no_file(date))
+        Err(match self.bank.last_failure() {
+            Some(why) => no_file(date).with_hint(format!("a request to the bank failed: {why}")),
+            None => no_file(date),
+        })
     }
 
     /// The currencies of a file, and all of the books: a file may lack one that an earlier file of its day had.
@@ -278,8 +277,9 @@ impl Reconciler {
         let codes: BTreeSet<&str> =
             file.payments.values().map(|listed| listed.currency.as_str()).collect();
         let read = |code| {
-            Currency::from_code(code)
-                .map_err(|_| Failure::config(format!("the bank's file names a currency `{code}`")))
+            Currency::from_code(code).map_err(|_| {
+                Failure::config(format!("the bank's file has the unknown currency `{code}`"))
+            })
         };
         let mut currencies: BTreeSet<Currency> =
             codes.into_iter().map(read).collect::<Result<_, _>>()?;
@@ -488,8 +488,8 @@ fn is_taken(name: &str) -> bool {
 }
 
 fn no_file(date: BusinessDate) -> Failure {
-    let what = format!("the bank has no whole file of {date}");
-    Failure::coded("OVERLOADED", what).with_hint("it has one from 10:00 of the next day on")
+    let what = format!("the bank has not delivered a complete file for {date}");
+    Failure::coded("OVERLOADED", what).with_hint("a day's file is due at 10:00 on the next day")
 }
 
 fn difference(reference: &str, listed: &Listed, what: DifferenceKind) -> Difference {
@@ -503,7 +503,7 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
-    use crate::sim;
+    use crate::{Secret, sim};
 
     /// Before a bank that has made one payment, and no ledger.
     async fn reconciler(home: &Path, name: &str, at: Time) -> Reconciler {
@@ -513,7 +513,9 @@ mod tests {
         std::fs::write(home.join("secret"), "known to the two of them").unwrap();
         let secret = Secret::read(&home.join("secret")).unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let bank = BankClient::new(listener.local_addr().unwrap().to_string(), secret.clone());
+        let address = listener.local_addr().unwrap().to_string();
+        let spec = serde_json::json!({ "name": "sim", "number": 1, "address": address, "secret": "secret" });
+        let bank = BankClient::new(&serde_json::from_value(spec).unwrap(), home).unwrap();
         tokio::spawn(sim::serve(listener, sim::without_faults_with(secret, &home.join("book"))));
         let client = Client::connect_lazy("http://127.0.0.1:1".to_owned()).unwrap();
         let (name, shards) = ("sim".to_owned(), Shards::new(1).unwrap());

@@ -46,9 +46,12 @@ impl Secret {
         let text = std::fs::read(path).map_err(|why| Failure::io(path.display(), &why))?;
         let secret = text.trim_ascii().to_vec();
         if secret.len() < SECRET_BYTES_MIN {
-            let what =
-                format!("{}: a secret has {SECRET_BYTES_MIN} bytes at least", path.display());
-            return Err(Failure::config(what));
+            let what = format!(
+                "{}: the secret has {} bytes, but needs at least {SECRET_BYTES_MIN}",
+                path.display(),
+                secret.len()
+            );
+            return Err(Failure::config(what).with_hint("create one with `openssl rand -hex 32`"));
         }
         Ok(Self(secret))
     }
@@ -99,6 +102,11 @@ impl Secret {
         let mac = self.mac(&[nonce.as_bytes(), status.as_bytes(), body]);
         unhex(shown).is_some_and(|shown| mac.verify_slice(&shown).is_ok())
     }
+}
+
+/// The path and query of a URL as they are sent, and therefore signed.
+pub(super) fn request_target(url: &reqwest::Url) -> String {
+    url.query().map_or_else(|| url.path().to_owned(), |query| format!("{}?{query}", url.path()))
 }
 
 fn now_s() -> u64 {

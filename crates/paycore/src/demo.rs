@@ -178,7 +178,7 @@ fn topology(data: &Path, ports: &[u16], test_clock: Option<Time>) -> Result<Topo
     let bank = format!(
         "address = \"127.0.0.1:{bank}\"\nsecret = \"bank.secret\"\nnotify = \"http://127.0.0.1:{http}\""
     );
-    text.push_str(&format!("\n[[banks]]\nname = \"sim\"\nnumber = 1\n{bank}\n"));
+    text.push_str(&format!("\n[[banks]]\nname = \"sim\"\nnumber = 1\nplaintext = true\n{bank}\n"));
     text.push_str("\n[callbacks]\nsecret = \"callbacks.secret\"\nprivate = true\n");
     text.push_str("\n[passwords]\nsecret = \"passwords.secret\"\n");
     if consensus::has_test_clock(&data.join("n1")) || test_clock.is_some() {

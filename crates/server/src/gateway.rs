@@ -117,7 +117,7 @@ fn with_outside(gateway: Gateway, topology: &Topology) -> Result<Gateway, Failur
         None => gateway,
     };
     Ok(match &topology.risk {
-        Some(spec) => gateway.with_risk(crate::risk::engine(spec)?),
+        Some(spec) => gateway.with_risk(crate::risk::engine(spec, topology.directory())?),
         None => gateway,
     })
 }

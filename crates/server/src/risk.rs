@@ -1,5 +1,6 @@
 //! The way to the risk engine: one question over HTTP for the payments of a call, and a verdict for each.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,16 +8,19 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use gateway::{Payment, RiskEngine, Verdict};
 use reqwest::header::CONTENT_TYPE;
-use reqwest::redirect::Policy;
 use reqwest::{Client, Url};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 
 use app::config::RiskSpec;
 use app::exit::Failure;
+use app::outbound::{cause, read_body};
 
 /// Questions at once. Those past it wait, and their time runs.
 const QUESTIONS_MAX: usize = 256;
+
+/// The longest response. It has room for more than 50,000 verdicts.
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Debug, Serialize)]
 struct Question {
@@ -41,12 +45,14 @@ struct Http {
 /// The risk engine of a topology.
 ///
 /// # Errors
-/// When its address is none.
-pub(crate) fn engine(spec: &RiskSpec) -> Result<Arc<dyn RiskEngine>, Failure> {
-    let wrong = |why: &dyn std::fmt::Display| Failure::config(format!("risk: {why}"));
-    let url = Url::parse(&spec.url).map_err(|why| wrong(&why))?;
-    let client = Client::builder().redirect(Policy::none()).no_proxy().build();
-    let client = client.map_err(|why| wrong(&why))?;
+/// When its URL or a TLS file cannot be used.
+pub(crate) fn engine(spec: &RiskSpec, directory: &Path) -> Result<Arc<dyn RiskEngine>, Failure> {
+    let url = Url::parse(&spec.url)
+        .map_err(|why| Failure::config(format!("`risk.url` is `{}`: {why}", spec.url)))?;
+    let client = spec.tls_files().client("risk", &spec.url, directory)?;
+    if let Some(warning) = spec.plaintext_warning() {
+        tracing::warn!("{warning}");
+    }
     let (timeout, otherwise) = (Duration::from_millis(spec.timeout_ms), spec.otherwise);
     Ok(Arc::new(Http {
         client,
@@ -68,10 +74,10 @@ impl RiskEngine for Http {
                 Ok(Ok(verdicts)) => {
                     format!("{} verdicts on {count} payments", verdicts.len())
                 }
-                Ok(Err(why)) => why.without_url().to_string(),
+                Ok(Err(why)) => format!("{why:#}"),
                 Err(_) => "no answer in time".to_owned(),
             };
-            tracing::warn!(why, otherwise = ?http.otherwise, "the risk engine has not judged");
+            tracing::warn!(why, otherwise = ?http.otherwise, "no verdict from the risk engine");
             let allows = http.otherwise == Verdict::Allow;
             vec![if allows { Verdict::AllowByDefault } else { http.otherwise }; count]
         }
@@ -80,14 +86,13 @@ impl RiskEngine for Http {
 }
 
 impl Http {
-    async fn ask(&self, payments: Vec<Payment>) -> Result<Vec<Verdict>, reqwest::Error> {
+    async fn ask(&self, payments: Vec<Payment>) -> anyhow::Result<Vec<Verdict>> {
         // Never closed.
         let _room = self.room.acquire().await;
         let question = serde_json::to_vec(&Question { payments }).expect("it is plain data");
         let asked = self.client.post(self.url.clone()).header(CONTENT_TYPE, "application/json");
-        let answer = asked.body(question).send().await?.error_for_status()?.bytes().await?;
-        // What cannot be read says nothing about any of them.
-        let read = serde_json::from_slice(&answer).map(|Answer { verdicts }| verdicts);
-        Ok(read.unwrap_or_default())
+        let response = asked.body(question).send().await.and_then(|it| it.error_for_status());
+        let body = read_body(response.map_err(cause)?, RESPONSE_BYTES_MAX).await?;
+        Ok(serde_json::from_slice::<Answer>(&body)?.verdicts)
     }
 }

@@ -1,14 +1,4 @@
-//! The banks that a cluster deals with: the topology's `[[banks]]`.
-//!
-//! ```toml
-//! [[banks]]
-//! name = "sim"                   # as callers write it: sim/tok_1
-//! number = 1                     # in the ledger, for ever
-//! address = "127.0.0.1:7300"     # plain HTTP: every request and answer is signed; put a tunnel before another machine
-//! secret = "secrets/sim"         # a file with what it is signed under, relative to the topology's own file
-//! window_s = 3600                # how long after it was asked the bank may still pay
-//! notify = "https://pay.example" # a gateway's HTTP door, where the bank may say by itself what it did; it is only asked, when absent
-//! ```
+//! The topology's `[[banks]]`. `docs/banks.md` describes the keys and the protocol.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -17,6 +7,7 @@ use serde::Deserialize;
 use wire::convert::{Banks, KnownBank};
 
 use super::topology::{NAME_MAX, is_address};
+use crate::outbound::{TlsFiles, is_origin};
 
 /// Banks of one cluster at the most.
 const BANKS_MAX: usize = 1_024;
@@ -32,19 +23,28 @@ const fn an_hour() -> u32 {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BankSpec {
-    /// What callers call it.
+    /// The name that API calls use.
     pub name: String,
-    /// Its number in the ledger, from 1 on: never another bank's.
+    /// Its number in the ledger, from 1. Never change or reuse it.
     pub number: u16,
-    /// Where it is asked, as `host:port`.
+    /// `https://HOST[:PORT]`. With `plaintext = true`, also `http://HOST[:PORT]` or `HOST:PORT`.
     pub address: String,
-    /// The file with the secret that requests and answers are signed under.
+    /// File with the shared secret that signs requests and responses.
     secret: PathBuf,
-    /// How long after it was asked it may still pay, in seconds.
+    /// Seconds after the first request during which the bank may still make a payment.
     #[serde(default = "an_hour")]
     window_s: u32,
-    /// Where it may say by itself what it did: `http://` or `https://`, and a host.
+    /// A gateway's HTTP API as the bank reaches it, `https://HOST[:PORT]`, for notifications.
     notify: Option<String>,
+    /// PEM file with the CAs to trust for it. Default: the system's CAs.
+    ca: Option<PathBuf>,
+    /// PEM file with a client certificate, for mutual TLS.
+    cert: Option<PathBuf>,
+    /// PEM file with the client certificate's private key.
+    key: Option<PathBuf>,
+    /// Allows `address` and `notify` without TLS.
+    #[serde(default)]
+    plaintext: bool,
 }
 
 impl BankSpec {
@@ -53,9 +53,52 @@ impl BankSpec {
         directory.join(&self.secret)
     }
 
-    /// Where it may say by itself what it did.
+    /// The bank's URL, without a trailing slash.
+    pub fn url(&self) -> String {
+        if is_address(&self.address) {
+            return format!("http://{}", self.address);
+        }
+        self.address.trim_end_matches('/').to_owned()
+    }
+
+    /// The files for TLS to it.
+    pub fn tls_files(&self) -> TlsFiles<'_> {
+        TlsFiles { ca: self.ca.as_deref(), cert: self.cert.as_deref(), key: self.key.as_deref() }
+    }
+
+    /// A warning about plaintext that the topology does not declare. Topologies of the first
+    /// release have no `plaintext` key, and must still start.
+    pub fn plaintext_warning(&self) -> Option<String> {
+        let (what, key) = if self.plaintext {
+            return None;
+        } else if is_address(&self.address) {
+            ("card numbers", "address")
+        } else if self.notify.as_ref()?.starts_with("http://") {
+            ("notifications", "notify")
+        } else {
+            return None;
+        };
+        Some(format!(
+            "bank `{}`: {what} travel in plaintext; use an https:// `{key}`, or set `plaintext = true`",
+            self.name
+        ))
+    }
+
+    fn address_problem(&self) -> Option<String> {
+        let Self { name, address, .. } = self;
+        let problem = if !is_address(address) && !is_origin(address) {
+            "write https://HOST or https://HOST:PORT, without a path"
+        } else if address.starts_with("http://") && !self.plaintext {
+            "card numbers would travel in plaintext; use https://, or set `plaintext = true`"
+        } else {
+            self.tls_files().problem(address)?
+        };
+        Some(format!("bank `{name}`: `address` is `{address}`: {problem}"))
+    }
+
+    /// The URL to which the bank may send notifications.
     pub fn notify_url(&self) -> Option<String> {
-        self.notify.as_ref().map(|door| format!("{door}/v1/banks/{}:notify", self.name))
+        self.notify.as_ref().map(|origin| format!("{origin}/v1/banks/{}:notify", self.name))
     }
 }
 
@@ -66,7 +109,7 @@ pub(super) fn wrong(banks: &[BankSpec]) -> Vec<String> {
         wrong.push(format!("{} banks; a cluster deals with {BANKS_MAX} at the most", banks.len()));
     }
     let (mut names, mut numbers) = (BTreeSet::new(), BTreeSet::new());
-    for BankSpec { name, number, address, window_s, notify, .. } in banks {
+    for bank @ BankSpec { name, number, window_s, notify, .. } in banks {
         let is_plain =
             name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
         if name.is_empty() || name.len() > NAME_MAX || !is_plain {
@@ -79,23 +122,21 @@ pub(super) fn wrong(banks: &[BankSpec]) -> Vec<String> {
                 "bank `{name}`, number {number}: each has a name and a number of its own, from 1 on"
             ));
         }
-        if !is_address(address) {
-            wrong.push(format!("bank `{name}` is at `{address}`; an address reads host:port"));
-        }
-        if let Some(door) = notify.as_ref().filter(|door| !is_door(door)) {
-            wrong.push(format!("bank `{name}`: `{door}` is no door: one reads https://HOST"));
+        wrong.extend(bank.address_problem());
+        if let Some(notify) = notify.as_ref().filter(|notify| !is_notify_origin(notify)) {
+            wrong.push(format!(
+                "bank `{name}`: `notify` is `{notify}`; write https://HOST[:PORT], without a path or a trailing slash"
+            ));
         }
         if !(1..=WINDOW_S_MAX).contains(window_s) {
-            wrong.push(format!(
-                "bank `{name}` may still pay after {window_s} s; 1 to {WINDOW_S_MAX} are possible"
-            ));
+            wrong.push(format!("bank `{name}`: `window_s` is {window_s}; use 1 to {WINDOW_S_MAX}"));
         }
     }
     wrong
 }
 
 /// Whether a text is the beginning of a URL, and no more than that.
-fn is_door(text: &str) -> bool {
+fn is_notify_origin(text: &str) -> bool {
     text.parse::<http::Uri>().is_ok_and(|uri| {
         let is_http = matches!(uri.scheme_str(), Some("http" | "https"));
         is_http && uri.path() == "/" && uri.query().is_none() && !text.ends_with('/')

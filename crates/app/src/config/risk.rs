@@ -2,13 +2,17 @@
 //!
 //! ```toml
 //! [risk]
-//! url = "http://127.0.0.1:7500/judge"   # asked with JSON: {"payments":[…]}; answers {"verdicts":["allow"]}, one for each
+//! url = "https://risk.internal/judge"   # asked with JSON: {"payments":[…]}; answers {"verdicts":["allow"]}, one for each
 //! timeout_ms = 200                       # how long callers wait for it at the most, 1 to 5,000
 //! otherwise = "hold"                     # what counts when it says nothing: allow, challenge, deny or hold
 //! ```
 
+use std::path::PathBuf;
+
 use gateway::Verdict;
 use serde::Deserialize;
+
+use crate::outbound::TlsFiles;
 
 /// How long callers may wait for a risk engine at the most.
 const TIMEOUT_MS_MAX: u64 = 5_000;
@@ -33,14 +37,38 @@ pub struct RiskSpec {
     /// What counts when it says nothing.
     #[serde(default = "hold")]
     pub otherwise: Verdict,
+    /// PEM file with the CAs to trust for it. Default: the system's CAs.
+    ca: Option<PathBuf>,
+    /// PEM file with a client certificate, for mutual TLS.
+    cert: Option<PathBuf>,
+    /// PEM file with the client certificate's private key.
+    key: Option<PathBuf>,
+    /// Allows `url` without TLS.
+    #[serde(default)]
+    plaintext: bool,
 }
 
 impl RiskSpec {
+    /// The files for TLS to it.
+    pub fn tls_files(&self) -> TlsFiles<'_> {
+        TlsFiles { ca: self.ca.as_deref(), cert: self.cert.as_deref(), key: self.key.as_deref() }
+    }
+
+    /// A warning about plaintext that the topology does not declare.
+    pub fn plaintext_warning(&self) -> Option<&'static str> {
+        (self.url.starts_with("http://") && !self.plaintext).then_some(
+            "risk: payments and verdicts travel in plaintext; use an https:// `url`, or set `plaintext = true`",
+        )
+    }
+
     /// What about it cannot work.
     pub(super) fn wrong(&self) -> Option<String> {
         let Self { url, timeout_ms, .. } = self;
         if !url.starts_with("http://") && !url.starts_with("https://") {
             return Some(format!("risk: `{url}` is no http:// or https:// address"));
+        }
+        if let Some(problem) = self.tls_files().problem(url) {
+            return Some(format!("risk: {problem}"));
         }
         let is_one = (1..=TIMEOUT_MS_MAX).contains(timeout_ms);
         let wrong = format!("risk: {timeout_ms} ms to answer; 1 to {TIMEOUT_MS_MAX} are possible");

@@ -221,8 +221,7 @@ impl Default for Log {
     }
 }
 
-/// Where a process's traces go. They say what was called and how long it took, never whose money moved, and travel in
-/// plaintext whatever the topology's `[tls]` says: to a collector on this machine, or on a network that is closed.
+/// Trace export. Spans name calls and their durations, never accounts or amounts.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Trace {
@@ -230,11 +229,13 @@ pub struct Trace {
     pub otlp: Option<String>,
     /// Which part of the calls is traced of which their callers do not say, from 0 to 1.
     pub sample_ratio: f64,
+    /// PEM file with the CAs to trust for an https:// collector. Default: the system's CAs.
+    pub ca: Option<PathBuf>,
 }
 
 impl Default for Trace {
     fn default() -> Self {
-        Self { otlp: None, sample_ratio: 0.001 }
+        Self { otlp: None, sample_ratio: 0.001, ca: None }
     }
 }
 
@@ -268,7 +269,8 @@ impl Settings {
             let what = format!("{timeout_ms} ms; a call may take 1 to {TIMEOUT_MAX_MS} ms");
             return Err(("client.timeout_ms", Problem::new("client.timeout_ms", what)));
         }
-        let is_http = |address: &String| scheme_of(address).as_deref() == Some("http");
+        let is_http =
+            |address: &String| matches!(scheme_of(address).as_deref(), Some("http" | "https"));
         if let Some(otlp) = self.trace.otlp.as_ref().filter(|otlp| !is_http(otlp)) {
             let what = format!("`{otlp}` is no collector; one reads http://127.0.0.1:4317");
             return Err(("trace.otlp", Problem::new("trace.otlp", what)));

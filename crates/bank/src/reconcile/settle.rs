@@ -44,7 +44,7 @@ impl Reconciler {
         for ((is_paid_out, code), sum) in sums.into_iter().filter(|(_, sum)| *sum > 0) {
             let money = Amount::from_minor(sum).ok().zip(Currency::from_code(code).ok());
             let (amount, currency) = money.ok_or_else(|| {
-                Failure::config(format!("the bank's file adds up to {sum} {code}"))
+                Failure::config(format!("the bank's file totals {sum} minor units of {code}, which is too large to settle"))
             })?;
             let (money, is_funding) = (Money { amount, currency }, !is_paid_out);
             let is_booked =

@@ -141,7 +141,7 @@ impl Book {
         };
         let kept = Kept { payment: asked, is_declined, pays_at_ms };
         if let Err(why) = self.write(&kept) {
-            tracing::error!(%why, "the bank cannot keep what it promises, and promises nothing");
+            tracing::error!(%why, "cannot write the data file; the payment is not recorded");
             return Ok(Status::Processing);
         }
         let status = status(&kept, now_ms);

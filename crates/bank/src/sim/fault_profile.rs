@@ -1,4 +1,4 @@
-//! How badly a bank behaves.
+//! Fault injection for the simulated bank.
 
 use std::time::Duration;
 

@@ -1,14 +1,14 @@
-//! `paycore bank-sim`: a bank that pays into credit cards, and misbehaves as it is told to.
+//! `paycore bank-sim`: a simulated bank with fault injection.
 //!
-//! It is a process of its own and speaks what any bank is spoken to with. What it has promised it keeps in a file, if it is given one,
-//! so that it may be killed like a real one. Its faults are drawn from a seed: answers that never come, before the bank has acted or
-//! after it, answers that take their time, payments that are declined, are paid a while later, or are declined and paid all the same, and of which
-//! it tells by itself before it answers, and twice.
+//! With a data file it survives being killed, like a real bank. Its faults are drawn from a seed:
+//! lost and slow responses, late and declined payments, payments made after a decline, and early
+//! or repeated notifications.
 
 mod book;
 mod fault_profile;
 mod notifier;
 mod serve;
+mod tls;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -18,7 +18,9 @@ use tokio::net::TcpListener;
 use self::book::Book;
 pub use self::book::{Paid, paid};
 use self::fault_profile::FaultProfile;
+use self::notifier::Notifier;
 pub use self::serve::serve;
+use self::tls::TlsArgs;
 use super::signature::Secret;
 use crate::clock::Clock;
 use app::Invocation;
@@ -41,6 +43,11 @@ pub struct Args {
     /// File that stores the bank's payments across restarts [default: memory only]
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
+    #[command(flatten)]
+    tls: TlsArgs,
+    /// Verify the gateway's certificate against this PEM file when sending notifications [default: accept any]
+    #[arg(long, value_name = "FILE")]
+    notify_ca: Option<PathBuf>,
     #[command(flatten)]
     fault_profile: FaultProfile,
     /// Serve a day's reconciliation file at any time, instead of from 10:00 the next day
@@ -65,21 +72,24 @@ impl Args {
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     app::logging::begin(&around.settings.log)?;
     let secret = Secret::read(&args.secret)?;
+    let tls = args.tls.acceptor().map_err(|why| Failure::config(format!("{why:#}")))?;
+    let notifier = args.notify_ca.as_deref().map(Notifier::trusting).transpose()?;
     let book = Book::open(args.data.as_deref())?;
     app::block_on(async {
         let listener = TcpListener::bind(&args.listen).await;
         let listener = listener.map_err(|why| {
             Failure::io(format!("the bank cannot listen on {}", args.listen), &why)
         })?;
-        tracing::info!(address = args.listen, payments = book.len(), "opened");
+        tracing::info!(address = args.listen, payments = book.len(), "listening");
         let bank = serve::Bank::new(secret, book, args.fault_profile.clone(), args.files_at_once);
+        let bank = bank.with_notifier(notifier.unwrap_or_else(Notifier::new));
         let bank = if args.test_clock {
             bank.with_clock(Clock::Cluster(Box::new(around.settings.client.connect_lazy()?)))
         } else {
             bank
         };
         tokio::select! {
-            () = serve(listener, bank) => Ok(()),
+            () = serve::serve_with(listener, bank, tls) => Ok(()),
             asked = app::signals::asked_to_stop() => asked,
         }
     })

@@ -1,49 +1,55 @@
-//! What the bank says by itself: it calls whoever has asked for a payment, under the secret that both have.
+//! The simulated bank's signed notifications to a gateway.
 
+use std::path::Path;
 use std::time::Duration;
 
+use app::exit::Failure;
+use app::outbound::TlsFiles;
 use reqwest::Client;
 use reqwest::header::{AUTHORIZATION, CONTENT_TYPE};
 
 use crate::protocol::Answer;
-use crate::signature::Secret;
+use crate::signature::{Secret, request_target};
 
-/// How long whoever is called may take: the bank has other things to do.
+/// Time-out of a notification. It may delay the response to a payment.
 const HEARD_WITHIN: Duration = Duration::from_secs(2);
 
-/// The way to whoever is called.
+/// Sends notifications.
 #[derive(Debug)]
 pub(super) struct Notifier(Option<Client>);
 
 impl Notifier {
-    /// What is said is signed, so whoever hears it need not be trusted.
+    /// Accepts any certificate. A notification is signed, and holds only a reference and a status.
     pub(super) fn new() -> Self {
         let client = Client::builder()
             .no_proxy()
             .tls_built_in_root_certs(false)
             .danger_accept_invalid_certs(true);
-        Self(client.timeout(HEARD_WITHIN).build().ok())
+        Self(client.build().ok())
     }
 
-    /// Says what became of a payment, twice: that is what banks do when they have not heard that they were heard.
+    /// Accepts only certificates that a CA in the file has issued.
+    pub(super) fn trusting(ca: &Path) -> Result<Self, Failure> {
+        let files = TlsFiles { ca: Some(ca), ..TlsFiles::default() };
+        Ok(Self(Some(files.client("--notify-ca", "https://", Path::new(""))?)))
+    }
+
+    /// Sends a payment's status twice, as a bank does that has missed the acknowledgement.
     pub(super) async fn tell(&self, secret: &Secret, url: &str, answer: &Answer) {
         for _ in 0..2 {
             if let Err(why) = self.call(secret, url, answer).await {
-                tracing::debug!(url, %why, "nobody has heard the bank");
+                tracing::debug!(url, why = format!("{why:#}"), "a notification failed");
             }
         }
     }
 
     async fn call(&self, secret: &Secret, url: &str, answer: &Answer) -> anyhow::Result<()> {
         let url: reqwest::Url = url.parse()?;
-        let target = match url.query() {
-            Some(query) => format!("{}?{query}", url.path()),
-            None => url.path().to_owned(),
-        };
+        let target = request_target(&url);
         let body = serde_json::to_vec(answer)?;
         let (shown, _) = secret.authorize(("POST", &target), &body);
-        let Some(client) = &self.0 else { anyhow::bail!("no way out") };
-        let call = client.post(url).header(AUTHORIZATION, shown);
+        let Some(client) = &self.0 else { anyhow::bail!("the HTTP client could not be created") };
+        let call = client.post(url).timeout(HEARD_WITHIN).header(AUTHORIZATION, shown);
         let answer = call.header(CONTENT_TYPE, "application/json").body(body).send().await?;
         answer.error_for_status()?;
         Ok(())

@@ -1,4 +1,4 @@
-//! The bank's door.
+//! The simulated bank's HTTP server.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -13,8 +13,10 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use jiff::civil::Date;
 use ledger::Time;
 use products::BusinessDate;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
+use tokio_rustls::TlsAcceptor;
 
 use super::book::{Book, Reused};
 use super::fault_profile::{FaultProfile, FaultSource, LATER_MS_MAX};
@@ -26,7 +28,7 @@ use crate::signature::Secret;
 /// Connections at once: each shard's leader has some.
 const CONNECTIONS_MAX: usize = 4_096;
 
-/// How long the head of a request may take to arrive.
+/// Time-out of a TLS handshake, and of a request's headers.
 const HEAD_MAX: Duration = Duration::from_secs(10);
 
 /// After a failed accept, so that a process without free files does not spin.
@@ -48,7 +50,7 @@ pub struct Bank {
 
 /// The bank hangs up and says nothing.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error("hung up on purpose")]
+#[error("connection dropped on purpose")]
 struct HungUp;
 
 type Said = Response<Full<Bytes>>;
@@ -68,6 +70,10 @@ impl Bank {
     #[must_use]
     pub fn with_clock(self, clock: Clock) -> Self {
         Self { clock, ..self }
+    }
+
+    pub(super) fn with_notifier(self, notifier: Notifier) -> Self {
+        Self { notifier, ..self }
     }
 
     /// A bank that does not know the time says nothing.
@@ -92,7 +98,10 @@ impl Bank {
         let at = (head.method.as_str(), path);
         let nonce = shown.and_then(|shown| self.secret.check(shown, at, &body));
         let Some(nonce) = nonce else {
-            return Ok(said(StatusCode::UNAUTHORIZED, "not signed under this bank's secret\n"));
+            return Ok(said(
+                StatusCode::UNAUTHORIZED,
+                "the signature is missing, wrong or expired\n",
+            ));
         };
         let fault = lock(&self.faults).fault();
         if fault.is_unheard {
@@ -112,17 +121,19 @@ impl Bank {
     fn act(&self, method: &Method, path: &str, body: &Bytes, now_ms: u64) -> Said {
         if (method, path) == (&Method::POST, "/payments") {
             let Ok(payment) = serde_json::from_slice::<Payment>(body) else {
-                return said(StatusCode::BAD_REQUEST, "no payment\n");
+                return said(StatusCode::BAD_REQUEST, "the body is not a valid payment\n");
             };
             let decide = || lock(&self.faults).decision();
             return match lock(&self.book).pay(&payment, now_ms, decide) {
                 Ok(status) => answered(payment.reference, status),
-                Err(Reused) => said(StatusCode::CONFLICT, "the name of another payment\n"),
+                Err(Reused) => {
+                    said(StatusCode::CONFLICT, "the reference belongs to a different payment\n")
+                }
             };
         }
         if (method, path) == (&Method::POST, "/cards") {
             let Ok(Named { number }) = serde_json::from_slice(body) else {
-                return said(StatusCode::BAD_REQUEST, "no card\n");
+                return said(StatusCode::BAD_REQUEST, "the body has no card number\n");
             };
             // The number is not kept: whoever asks again is told the same.
             let card = format!("tok_{}", self.secret.name(number.as_bytes()));
@@ -138,7 +149,7 @@ impl Bank {
             Some(date) if self.has_file(date, now_ms) => {
                 said(StatusCode::OK, lock(&self.book).file(date, now_ms))
             }
-            Some(_) | None => said(StatusCode::NOT_FOUND, "not here\n"),
+            Some(_) | None => said(StatusCode::NOT_FOUND, "not found\n"),
         }
     }
 
@@ -206,31 +217,47 @@ fn said(status: StatusCode, body: impl Into<Bytes>) -> Said {
     answer
 }
 
-/// Serves until it is dropped.
+/// Serves plaintext HTTP until it is dropped.
 pub async fn serve(listener: TcpListener, bank: Bank) {
+    serve_with(listener, bank, None).await;
+}
+
+pub(super) async fn serve_with(listener: TcpListener, bank: Bank, tls: Option<TlsAcceptor>) {
     let (bank, places) = (Arc::new(bank), Arc::new(Semaphore::new(CONNECTIONS_MAX)));
     loop {
         let place = Arc::clone(&places).acquire_owned().await;
         match listener.accept().await {
             Ok((socket, _)) => {
-                let bank = Arc::clone(&bank);
+                let (bank, tls) = (Arc::clone(&bank), tls.clone());
                 tokio::spawn(async move {
                     // The connection is closed on a malformed request, and when an injected fault drops it.
-                    let _ended = one(socket, bank).await;
+                    let _ended = Box::pin(connection(socket, bank, tls)).await;
                     drop(place);
                 });
             }
             Err(why) => {
-                tracing::warn!(%why, "the bank cannot accept");
+                tracing::warn!(%why, "cannot accept a connection");
                 tokio::time::sleep(PAUSE).await;
             }
         }
     }
 }
 
-async fn one(socket: TcpStream, bank: Arc<Bank>) -> Result<(), hyper::Error> {
-    // An answer goes out at once.
-    let _slow = socket.set_nodelay(true);
+async fn connection(
+    socket: TcpStream,
+    bank: Arc<Bank>,
+    tls: Option<TlsAcceptor>,
+) -> anyhow::Result<()> {
+    socket.set_nodelay(true)?;
+    let Some(tls) = tls else { return Ok(requests(socket, bank).await?) };
+    let socket = tokio::time::timeout(HEAD_MAX, tls.accept(socket)).await??;
+    Ok(requests(socket, bank).await?)
+}
+
+async fn requests(
+    socket: impl AsyncRead + AsyncWrite + Unpin,
+    bank: Arc<Bank>,
+) -> Result<(), hyper::Error> {
     let service = service_fn(move |request: Request<Incoming>| {
         let bank = Arc::clone(&bank);
         async move { bank.answer(request).await }

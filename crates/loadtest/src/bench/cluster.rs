@@ -145,6 +145,7 @@ struct Bank<'a> {
     secret: &'a str,
     window_s: u32,
     notify: String,
+    plaintext: bool,
 }
 
 #[derive(Serialize)]
@@ -193,6 +194,7 @@ impl Cluster {
                 secret: BANK_SECRET,
                 window_s,
                 notify: format!("http://{}", cluster.http),
+                plaintext: true,
             }]
         });
         if banks.is_some() {

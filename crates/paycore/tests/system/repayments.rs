@@ -345,7 +345,7 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     let (today, topology) = (BusinessDate::at(Time(now)), cluster.topology());
     let reconcile = format!("repayment reconcile sim {today} --topology {}", topology.display());
     let (_, found, _) = cluster.run(&reconcile);
-    assert!(found.contains("booked apart"), "{found}");
+    assert!(found.contains("paid after the payer was refunded"), "{found}");
 
     for name in names {
         let is_listed = || cluster.run("repayment suspense").1.contains(name);

@@ -3,13 +3,19 @@
 //! Spans are written into a queue with a bound; a thread of the SDK's own sends them, over a connection that the admin
 //! thread drives. A collector that is slow or gone costs spans, never requests.
 
+use std::path::Path;
 use std::time::Duration;
 
+use anyhow::{Context as _, ensure};
 use opentelemetry::{KeyValue, global};
-use opentelemetry_otlp::{SpanExporter, WithExportConfig};
+use opentelemetry_otlp::{SpanExporter, WithExportConfig, WithTonicConfig};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::trace::SdkTracerProvider;
+use tokio_rustls::rustls::RootCertStore;
+use tokio_rustls::rustls::pki_types::CertificateDer;
+use tokio_rustls::rustls::pki_types::pem::PemObject as _;
+use tonic::transport::{ClientTlsConfig, Endpoint};
 
 use app::config::Trace;
 use app::exit::Failure;
@@ -33,12 +39,8 @@ impl Traces {
         about: &[(&'static str, String)],
     ) -> Result<Self, Failure> {
         let Some(collector) = &settings.otlp else { return Ok(Self(None)) };
-        let exporter = SpanExporter::builder()
-            .with_tonic()
-            .with_endpoint(collector)
-            .with_timeout(DELIVERY_MAX)
-            .build()
-            .map_err(|why| Failure::config(format!("`trace.otlp` is `{collector}`: {why}")))?;
+        let exporter = exporter(collector, settings.ca.as_deref())
+            .map_err(|why| Failure::config(format!("`trace.otlp` is `{collector}`: {why:#}")))?;
         let about =
             about.iter().map(|(key, value)| KeyValue::new(format!("paycore.{key}"), value.clone()));
         let resource = Resource::builder()
@@ -64,4 +66,30 @@ impl Traces {
             tracing::warn!(%why, "the last spans were not sent");
         }
     }
+}
+
+fn exporter(collector: &str, ca: Option<&Path>) -> anyhow::Result<SpanExporter> {
+    let mut endpoint = Endpoint::from_shared(collector.to_owned())?.timeout(DELIVERY_MAX);
+    if endpoint.uri().scheme_str() == Some("https") {
+        let tls = ClientTlsConfig::new().trust_anchors(trusted(ca)?.roots).timeout(DELIVERY_MAX);
+        endpoint = endpoint.tls_config(tls)?;
+    } else {
+        ensure!(ca.is_none(), "`trace.ca` is set, but the address has no TLS; use https://");
+    }
+    let builder = SpanExporter::builder().with_tonic().with_channel(endpoint.connect_lazy());
+    Ok(builder.with_timeout(DELIVERY_MAX).build()?)
+}
+
+/// The CAs of a file, or else the system's.
+fn trusted(ca: Option<&Path>) -> anyhow::Result<RootCertStore> {
+    let certificates: Vec<_> = match ca {
+        Some(ca) => CertificateDer::pem_file_iter(ca)
+            .and_then(Iterator::collect)
+            .with_context(|| format!("cannot read `trace.ca` file {}", ca.display()))?,
+        None => rustls_native_certs::load_native_certs().certs,
+    };
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(certificates);
+    ensure!(!roots.is_empty(), "no CA certificate found; set `trace.ca` to a PEM file with one");
+    Ok(roots)
 }

@@ -1,0 +1,101 @@
+//! HTTP clients for the services that the operator configures: banks and the risk engine.
+//!
+//! A client talks only to the configured address. It follows no redirect and ignores the proxy
+//! variables of the environment, so that neither can divert a card number.
+
+use std::path::Path;
+
+use reqwest::redirect::Policy;
+use reqwest::{Certificate, Client, Identity, Response, Url};
+
+use crate::exit::Failure;
+
+/// Idle connections kept to one service: as many calls as a shard leader runs at once.
+const IDLE_MAX: usize = 64;
+
+/// The PEM files for TLS to one service.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct TlsFiles<'a> {
+    /// The only CAs to trust. Without it, the system's CAs are trusted.
+    pub ca: Option<&'a Path>,
+    /// The client certificate chain, for mutual TLS.
+    pub cert: Option<&'a Path>,
+    /// The client certificate's private key.
+    pub key: Option<&'a Path>,
+}
+
+impl TlsFiles<'_> {
+    /// Why these files cannot be used with `url`, if they cannot.
+    pub(crate) fn problem(self, url: &str) -> Option<&'static str> {
+        if self.cert.is_some() != self.key.is_some() {
+            return Some("only one of `cert` and `key` is set; set both or neither");
+        }
+        let is_unused = self.ca.or(self.cert).is_some() && !url.starts_with("https://");
+        is_unused.then_some("`ca` or `cert` is set, but the address has no TLS; use https://")
+    }
+
+    /// Builds a client for the service at `url`. Relative paths start at `directory`.
+    ///
+    /// # Errors
+    /// When a file cannot be read or used. The message begins with `service`.
+    pub fn client(self, service: &str, url: &str, directory: &Path) -> Result<Client, Failure> {
+        let invalid = |what: String| Failure::config(format!("{service}: {what}"));
+        let read = |key: &str, file: &Path| {
+            let path = directory.join(file);
+            std::fs::read(&path).map_err(|why| {
+                invalid(format!("cannot read `{key}` file {}: {why}", path.display()))
+            })
+        };
+        let mut builder = Client::builder()
+            .redirect(Policy::none())
+            .no_proxy()
+            .pool_max_idle_per_host(IDLE_MAX)
+            .tls_built_in_root_certs(url.starts_with("https://") && self.ca.is_none());
+        if let Some(ca) = self.ca {
+            let roots = Certificate::from_pem_bundle(&read("ca", ca)?).unwrap_or_default();
+            if roots.is_empty() {
+                return Err(invalid(format!("`ca` file {} has no PEM certificate", ca.display())));
+            }
+            builder = roots.into_iter().fold(builder, reqwest::ClientBuilder::add_root_certificate);
+        }
+        if let Some((cert, key)) = self.cert.zip(self.key) {
+            let pem = [read("cert", cert)?, read("key", key)?].join(&b'\n');
+            builder = builder.identity(Identity::from_pem(&pem).map_err(|_| {
+                invalid(format!(
+                    "`cert` {} and `key` {} must be a PEM certificate and its unencrypted key",
+                    cert.display(),
+                    key.display()
+                ))
+            })?);
+        }
+        builder.build().map_err(|why| {
+            invalid(format!("cannot set up TLS: {:#}; check `ca`, `cert` and `key`", cause(why)))
+        })
+    }
+}
+
+/// A request's error without its URL, which may hold a secret. `{:#}` prints the whole chain.
+pub fn cause(error: reqwest::Error) -> anyhow::Error {
+    error.without_url().into()
+}
+
+/// Reads a response body.
+///
+/// # Errors
+/// When the connection fails, or the body is longer than `bytes_max`.
+pub async fn read_body(mut response: Response, bytes_max: usize) -> anyhow::Result<Vec<u8>> {
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(cause)? {
+        let fits = body.len().saturating_add(chunk.len()) <= bytes_max;
+        anyhow::ensure!(fits, "the response is longer than {bytes_max} bytes");
+        body.extend_from_slice(&chunk);
+    }
+    Ok(body)
+}
+
+/// Whether `text` is `http://` or `https://`, a host and an optional port, and nothing else.
+pub(crate) fn is_origin(text: &str) -> bool {
+    let has_scheme = text.starts_with("https://") || text.starts_with("http://");
+    let is_bare = |url: Url| url.path() == "/" && url.port() != Some(0);
+    has_scheme && !text.contains(['@', '?', '#', ' ']) && Url::parse(text).is_ok_and(is_bare)
+}
