@@ -1,4 +1,4 @@
-//! Events, and the endpoints that they are sent to.
+//! Account events, and the webhook endpoints that receive them.
 
 use futures::{Stream, TryStreamExt};
 use ledger::{AccountId, Currency, EventFilter, EventId, Time};
@@ -7,43 +7,44 @@ use wire::convert::{account_id, account_name};
 use wire::proto::v1;
 
 use crate::client::{Client, timed};
+use crate::endpoint_details::EndpointDetails;
 use crate::error::Error;
 use crate::posted::{Posted, time};
 use crate::reads::Freshness;
 use crate::views::{Position, money};
 
-/// Something that has happened to an account, or to an order of its.
+/// A change to an account or to one of its orders.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Event {
-    /// Its name: who says which one he has seen last hears what came after it.
+    /// The unique event id. It also serves as a cursor.
     pub id: EventId,
-    /// What, such as `paycore.charge.paid.v1`.
+    /// The event type, such as `paycore.charge.paid.v1`.
     pub kind: String,
-    /// What it is about: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`, `envelopes/env_…`, `offers/off_…`, a transfer,
-    /// a hold or the account.
+    /// The resource that changed: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`,
+    /// `envelopes/env_…`, `offers/off_…`, a transfer, a hold or the account.
     pub subject: String,
-    /// When, in log time.
+    /// When the event occurred, in log time.
     pub at: Time,
-    /// How much was posted, held, released, paid, refunded, settled, is repaid or owed; was in an envelope that is empty, or is back from one
-    /// that has expired. In minor units.
+    /// The amount posted, held, released, paid, refunded, settled or owed. For an emptied envelope it is the total;
+    /// for an expired one, the refund. In minor units.
     pub amount: Option<(i64, Currency)>,
-    /// Who has paid a charge or an offer.
+    /// The account that paid a charge or an offer, or returned a share.
     pub payer: Option<AccountId>,
-    /// What has gone back of a charge altogether, in minor units.
+    /// The total refunded from the charge. In minor units.
     pub refunded: Option<(i64, Currency)>,
-    /// What has gone to others of a charge altogether, in minor units.
+    /// The total of the charge shared with other accounts. In minor units.
     pub shared: Option<(i64, Currency)>,
-    /// What the merchant was charged when he was settled with, in minor units.
+    /// The merchant's fee at settlement. In minor units.
     pub fee: Option<(i64, Currency)>,
-    /// The least that a card's bank asks for, in minor units.
+    /// The minimum payment on the card's bill. In minor units.
     pub minimum: Option<(i64, Currency)>,
-    /// Until when it does, as `2026-12-31`.
+    /// The due date of the card's bill, such as `2026-12-31`.
     pub due_date: Option<String>,
-    /// The merchant's own order number, of a charge that has one.
+    /// The merchant's order number, if the charge has one.
     pub out_trade_no: Option<String>,
-    /// Of a posting: who is on the other side, as `accounts/acc_…` or an order's name.
+    /// For a posting: the account or order on the other side.
     pub counter: Option<String>,
-    /// Of a posting: the account's balance after it, in minor units.
+    /// For a posting: the balance after it. Absent if it does not fit 64 bits. In minor units.
     pub balance: Option<(i64, Currency)>,
 }
 
@@ -68,11 +69,21 @@ impl Event {
     }
 }
 
-/// Something that is to be done with an account's endpoint. Like a [`crate::Request`] it carries its key: however often it is sent, it is done
-/// once.
-#[derive(Clone, Debug, PartialEq)]
+/// A change to an account's webhook endpoint. Like a [`crate::Request`], it carries its idempotency key and is safe
+/// to resend.
+#[derive(Clone, PartialEq)]
 pub struct EndpointRequest {
     wanted: Wanted,
+}
+
+impl std::fmt::Debug for EndpointRequest {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let mut wanted = self.wanted.clone();
+        if let Wanted::Set(v1::SetEndpointRequest { header: Some(header), .. }) = &mut wanted {
+            "hidden".clone_into(&mut header.value);
+        }
+        f.debug_struct("EndpointRequest").field("wanted", &wanted).finish()
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -84,31 +95,55 @@ enum Wanted {
 }
 
 impl EndpointRequest {
-    /// Its events are sent there: at first those from now on, and where it was stopped, all since.
+    /// Creates the endpoint, or replaces all its settings. A new endpoint receives events from now on. A stopped
+    /// one also receives those that it missed.
     #[must_use]
     pub fn set(account: AccountId, url: impl Into<String>) -> Self {
         Self::set_for(account, url, EventFilter::All)
     }
 
-    /// The same for some of them. Where an account has many postings, what else it is to hear waits behind those.
+    /// Like [`Self::set`], with a filter. Postings can delay a busy account's other events.
     #[must_use]
     pub fn set_for(account: AccountId, url: impl Into<String>, filter: EventFilter) -> Self {
+        Self::setting(account, url.into(), filter, None)
+    }
+
+    /// Like [`Self::set_for`], with a header for every delivery, such as `("Authorization", "Bearer …")`.
+    /// The value is stored encrypted and never returned. Needs feature level 2.
+    #[must_use]
+    pub fn set_with_header(
+        account: AccountId,
+        url: impl Into<String>,
+        filter: EventFilter,
+        (name, value): (&str, &str),
+    ) -> Self {
+        let header = v1::EndpointHeader { name: name.to_owned(), value: value.to_owned() };
+        Self::setting(account, url.into(), filter, Some(header))
+    }
+
+    fn setting(
+        account: AccountId,
+        url: String,
+        filter: EventFilter,
+        header: Option<v1::EndpointHeader>,
+    ) -> Self {
         Self::fresh(Wanted::Set(v1::SetEndpointRequest {
             account: account_name(account),
-            url: url.into(),
+            url,
+            header,
             without_postings: filter == EventFilter::WithoutPostings,
             ..Default::default()
         }))
     }
 
-    /// They are sent no longer.
+    /// Stops webhook deliveries.
     #[must_use]
     pub fn stop(account: AccountId) -> Self {
         let account = account_name(account);
         Self::fresh(Wanted::Stop(v1::StopEndpointRequest { account, ..Default::default() }))
     }
 
-    /// They are signed with a new secret. The one before it signs too, for a day.
+    /// Rotates the endpoint's keys. The previous keys stay in use for 24 hours.
     #[must_use]
     pub fn rotate(account: AccountId) -> Self {
         let account = account_name(account);
@@ -116,7 +151,7 @@ impl EndpointRequest {
         Self::fresh(Wanted::Rotate(message))
     }
 
-    /// Those after an event are sent once more; all, when absent.
+    /// Redelivers the events after `after`, or all events.
     #[must_use]
     pub fn replay(account: AccountId, after: Option<EventId>) -> Self {
         let (account, after) = (account_name(account), named(after));
@@ -127,7 +162,7 @@ impl EndpointRequest {
         }))
     }
 
-    /// The same under a key of the caller's own: 1 to 255 bytes, best a UUIDv7.
+    /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.
     #[must_use]
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         let own = match &mut self.wanted {
@@ -149,68 +184,70 @@ fn named(after: Option<EventId>) -> String {
     after.map(|after| after.to_string()).unwrap_or_default()
 }
 
-/// Whether events are sent.
+/// The state of a webhook endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EndpointState {
-    /// They are.
+    /// Events are delivered.
     On,
-    /// Somebody has said that they are not to be.
+    /// Deliveries were stopped through the API.
     Off,
-    /// The receiver has said that there is nobody any more.
+    /// Deliveries stopped because the receiver returned 410 Gone.
     Gone,
 }
 
-/// An event that was sent.
+/// One delivery attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Delivery {
-    /// Which.
+    /// The event.
     pub event: EventId,
-    /// When it was known how that went, in log time.
+    /// When the result was recorded, in log time.
     pub at: Time,
-    /// The how many-th try it was.
+    /// The attempt's number, from 1.
     pub tries: u32,
-    /// What the receiver has answered, as an HTTP status; 0 for nothing.
+    /// The response's HTTP status, or 0 if there was no response.
     pub status: u32,
-    /// Whether it is not sent again although the receiver has not taken it.
+    /// Whether the event failed and will not be retried.
     pub is_given_up: bool,
 }
 
-/// An event that is to be sent again.
+/// An event that awaits a retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Retry {
-    /// Which.
+    /// The event.
     pub event: EventId,
-    /// How often it was sent.
+    /// The number of attempts so far.
     pub tries: u32,
-    /// When it is sent next, in log time.
+    /// The time of the next attempt, in log time.
     pub next: Time,
 }
 
-/// Where an account's events are sent.
+/// An account's webhook endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Endpoint {
-    /// Whose.
+    /// The account.
     pub account: AccountId,
-    /// The address.
+    /// The receiver's URL.
     pub url: String,
-    /// Whether they are sent.
+    /// Whether events are delivered.
     pub state: EndpointState,
-    /// Which are.
+    /// Which events are delivered.
     pub filter: EventFilter,
-    /// What is to be sent again.
+    /// The retry queue, at most 128 events. New events wait while it is full.
     pub retries: Vec<Retry>,
-    /// What was sent last, the newest at the end.
+    /// The latest 32 delivery attempts, oldest first.
     pub deliveries: Vec<Delivery>,
-    /// Up to where this answer is true.
+    /// The log position of this read.
     pub position: Position,
 }
 
-/// What messages to an endpoint are signed and sealed with.
+/// The keys that verify and decrypt an endpoint's webhooks.
 #[derive(Clone, PartialEq, Eq)]
 pub struct EndpointSecret {
-    /// `whsec_…`, the present one first; for a day after a change the one before it, too.
+    /// Standard Webhooks secrets, `whsec_…`, newest first. For 24 hours after a rotation there are two, and both
+    /// sign.
     pub signing: Vec<String>,
-    /// The keys of the data, in base64, the newest first; for a day after a change it is still sealed with the one before it.
+    /// AES-256-GCM keys in base64, newest first. For 24 hours after a rotation there are two, and the older one
+    /// encrypts.
     pub sealing: Vec<String>,
 }
 
@@ -221,7 +258,7 @@ impl std::fmt::Debug for EndpointSecret {
 }
 
 impl Endpoint {
-    fn read(endpoint: &v1::Endpoint) -> Option<Self> {
+    pub(crate) fn read(endpoint: &v1::Endpoint) -> Option<Self> {
         let state = match endpoint.state() {
             v1::EndpointState::Unspecified => return None,
             v1::EndpointState::On => EndpointState::On,
@@ -250,10 +287,10 @@ impl Endpoint {
 }
 
 impl Client {
-    /// Does something with an endpoint, and tries again while that makes sense, until the outcome is known or time is up.
+    /// Changes a webhook endpoint. Retries until the outcome is known or the time-out passes.
     ///
     /// # Errors
-    /// Why there is no good outcome. After [`Error::Unknown`], send the same request again.
+    /// A rejection or a failure. After [`Error::Unknown`], send the same request again.
     pub async fn change_endpoint(&self, request: &EndpointRequest) -> Result<Posted, Error> {
         self.insist(|left| {
             let (mut door, wanted) = (self.events_door(), request.wanted.clone());
@@ -271,10 +308,11 @@ impl Client {
         .await
     }
 
-    /// Reads up to `limit` (1 to 1,000) of an account's events, the oldest first: those after one that was seen, or from the first on.
+    /// Lists up to `limit` (1 to 1,000) of an account's events, oldest first, starting after `after` or from the
+    /// first.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` when there is no such account, and why there is no answer.
+    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` when there is no such account, or the failure of the call.
     pub async fn events(
         &self,
         account: AccountId,
@@ -284,7 +322,7 @@ impl Client {
         self.events_of(account, after, (EventFilter::All, limit)).await
     }
 
-    /// The same for some of them.
+    /// Like [`Self::events`], with a filter.
     ///
     /// # Errors
     /// As [`Self::events`].
@@ -308,8 +346,8 @@ impl Client {
         events.collect::<Option<_>>().ok_or(Error::Unreadable("event"))
     }
 
-    /// An account's events as they happen, from the one after that which was seen, or from the first on. When the stream breaks, open another
-    /// one after the last event that came: none is left out.
+    /// Streams an account's events, starting after `after` or from the first. If the stream breaks, call again with
+    /// the last event received to resume without a gap.
     ///
     /// # Errors
     /// As [`Self::events`].
@@ -327,15 +365,27 @@ impl Client {
         Ok(told.map_err(failed).and_then(move |event| std::future::ready(read(event))))
     }
 
-    /// Reads an account's endpoint, and how the last events were delivered.
+    /// Returns an account's webhook endpoint and its latest deliveries.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` when it has none, and why there is no answer.
+    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` when the account has no endpoint, or the failure of the call.
     pub async fn endpoint(
         &self,
         account: AccountId,
         freshness: Freshness,
     ) -> Result<Endpoint, Error> {
+        Ok(self.endpoint_details(account, freshness).await?.endpoint)
+    }
+
+    /// Like [`Self::endpoint`], with the reason for each failed delivery, the header's name and any pause.
+    ///
+    /// # Errors
+    /// As [`Self::endpoint`].
+    pub async fn endpoint_details(
+        &self,
+        account: AccountId,
+        freshness: Freshness,
+    ) -> Result<EndpointDetails, Error> {
         let (account, stale_ok) = (account_name(account), freshness.stale_ok());
         let request = v1::GetEndpointRequest { account, stale_ok };
         let answer = self
@@ -343,10 +393,10 @@ impl Client {
                 client.events_door().get_endpoint(request).await
             })
             .await?;
-        Endpoint::read(&answer).ok_or(Error::Unreadable("endpoint"))
+        EndpointDetails::read(&answer).ok_or(Error::Unreadable("endpoint"))
     }
 
-    /// Reads what an endpoint's messages are signed and sealed with.
+    /// Returns an endpoint's signing secrets and encryption keys.
     ///
     /// # Errors
     /// As [`Self::endpoint`].

@@ -36,6 +36,7 @@ mod credentials;
 mod customers;
 mod dial;
 mod directory;
+mod endpoint_details;
 mod envelopes;
 mod error;
 mod events;
@@ -68,6 +69,7 @@ pub use customers::{
     Schedule,
 };
 pub use dial::Dial;
+pub use endpoint_details::{DeliveryFailure, EndpointDetails};
 pub use envelopes::{Envelope, EnvelopeShare, EnvelopeState, NewEnvelope, Split};
 pub use error::Error;
 pub use events::{

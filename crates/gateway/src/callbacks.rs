@@ -1,7 +1,7 @@
-//! What events on their way to endpoints are signed and sealed with, and where they may go.
+//! The keys of webhook endpoints, and the addresses that webhooks may go to.
 //!
-//! No secret of an endpoint's is kept anywhere: each is computed from the cluster's own, the endpoint's name and the secret's number. So whoever
-//! sends events and whoever shows a merchant his secret need to agree on nothing but a file.
+//! No endpoint key is stored. Each is derived from the cluster's secret, the endpoint's id and its
+//! number of rotations, so gateways and nodes share nothing but one file.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -9,6 +9,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use ledger::OrderId;
+use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use url::{Host, Url};
 
 use crate::api_key::MacKey;
@@ -51,18 +52,52 @@ impl Callbacks {
         EndpointKeys { signing: derive(b"callbacks/sign"), sealing: derive(b"callbacks/seal") }
     }
 
-    /// Whether events may be sent to an address.
+    /// Encrypts the value of an endpoint's custom header: nonce, ciphertext, tag.
+    ///
+    /// The nonce is a MAC of the value. A retried request therefore gives the same command, as its
+    /// idempotency key requires, and different values get different nonces.
+    pub(crate) fn encrypt_header(&self, endpoint: OrderId, value: &str) -> Vec<u8> {
+        let input = [&endpoint.to_u128().to_be_bytes(), value.as_bytes()].concat();
+        let mac = self.secret.derive(b"callbacks/header-nonce", &input);
+        let nonce: [u8; NONCE_LEN] = *mac.first_chunk().expect("a MAC is longer than a nonce");
+        let mut data = value.as_bytes().to_vec();
+        self.header_key(endpoint)
+            .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut data)
+            .expect("a header is far below the cipher's length limit");
+        [nonce.as_slice(), &data].concat()
+    }
+
+    /// Decrypts the value of a custom header. `None` if the cluster's secret has changed since.
+    #[must_use]
+    pub fn decrypt_header(&self, endpoint: OrderId, encrypted: &[u8]) -> Option<Vec<u8>> {
+        let (nonce, data) = encrypted.split_first_chunk()?;
+        let (nonce, mut data) = (Nonce::assume_unique_for_key(*nonce), data.to_vec());
+        let value = self.header_key(endpoint).open_in_place(nonce, Aad::empty(), &mut data).ok()?;
+        Some(value.to_vec())
+    }
+
+    fn header_key(&self, endpoint: OrderId) -> LessSafeKey {
+        let key = self.secret.derive(b"callbacks/header", &endpoint.to_u128().to_be_bytes());
+        LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key).expect("the key has 32 bytes"))
+    }
+
+    /// Checks that webhooks may be sent to a URL.
     ///
     /// # Errors
-    /// Says what is expected instead.
+    /// Says what is wrong. It does not repeat the path or query, which may hold a secret.
     pub fn check(&self, url: &str) -> Result<(), String> {
-        let is_one = |url: &Url| {
-            let is_secure = url.scheme() == "https" || self.is_private && url.scheme() == "http";
-            let is_plain = url.username().is_empty() && url.password().is_none();
-            is_secure && is_plain && (self.is_private || !names_private(url))
-        };
-        let is_one = Url::parse(url).is_ok_and(|url| is_one(&url));
-        if is_one { Ok(()) } else { Err("https://HOST/PATH, in a public network".to_owned()) }
+        let url = Url::parse(url).map_err(|why| format!("{why}; write https://HOST/PATH"))?;
+        let (scheme, host) = (url.scheme(), url.host_str().unwrap_or_default());
+        if !(scheme == "https" || self.is_private && scheme == "http") {
+            return Err(format!("the scheme {scheme:?} is not allowed; write https://HOST/PATH"));
+        }
+        if !url.username().is_empty() || url.password().is_some() {
+            return Err("contains credentials; send them in `header` instead".to_owned());
+        }
+        if !self.is_private && names_private(&url) {
+            return Err(format!("{host} is a private address; use a public one"));
+        }
+        Ok(())
     }
 }
 

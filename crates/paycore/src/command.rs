@@ -13,6 +13,7 @@ use cli::commands::{
     account, alias, audit, balance, bill, card, charge, clock, cluster, code, config, directory,
     envelope, event, hold, import, keys, log, lookup, multi_transfer, offer, password, pay,
     payroll, read_all, repayment, reverse, statement, tables, tenants, transfer, unclaimed,
+    webhook,
 };
 
 /// A payment core: accounts, and money between them, exactly once.
@@ -72,6 +73,7 @@ pub(crate) enum Command {
     Transfer(transfer::Args),
     Unclaimed(unclaimed::Args),
     Verify(loadtest::verify::Args),
+    Webhook(webhook::Args),
 }
 
 impl Command {
@@ -110,6 +112,7 @@ impl Command {
             Self::Tenants(args) => Some(args.reach().flags()),
             Self::Transfer(args) => Some(args.reach.flags()),
             Self::Unclaimed(args) => Some(args.reach().flags()),
+            Self::Webhook(args) => Some(args.reach().flags()),
             Self::BankSim(args) => args.flags(),
             Self::Cluster(_)
             | Self::Log(_)
@@ -185,6 +188,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Transfer(args) => transfer::run(args, around),
         Command::Unclaimed(args) => unclaimed::run(args, around),
         Command::Verify(args) => loadtest::verify::run(args, around),
+        Command::Webhook(args) => webhook::run(args, around),
     }
 }
 

@@ -4,9 +4,9 @@
 //! leader refuses a call above the cluster's level, and the ledger holds back whatever gets past it.
 
 use bincode::Decode;
-use ledger::directory::LEVEL_FIRST;
 #[cfg(next_level)]
 use ledger::directory::LEVEL_NEXT;
+use ledger::directory::{LEVEL_2, LEVEL_FIRST};
 use ledger::{AccountKind, OrderId, codec, unclaimed};
 
 use crate::appended::Appended;
@@ -34,7 +34,7 @@ fn product(order: OrderId) -> Option<(LevelOf, LevelOf)> {
         AccountKind::Repayment => (repayment::Terms::level_of, repayment::Action::level_of),
         AccountKind::Charge => (ChargeTerms::level_of, merchant::Action::level_of),
         AccountKind::Customer => (customer::Terms::level_of, customer::Action::level_of),
-        AccountKind::Endpoint => (endpoint::Terms::level_of, endpoint::Action::level_of),
+        AccountKind::Endpoint => (endpoint::FullTerms::level_of, endpoint::Action::level_of),
         // Only the ledger creates these, without terms.
         AccountKind::Unclaimed => (|_| LEVEL_FIRST, unclaimed::Action::level_of),
         AccountKind::Wallet
@@ -118,10 +118,10 @@ impl Leveled for customer::Terms {
     }
 }
 
-impl Leveled for endpoint::Terms {
+impl Leveled for endpoint::FullTerms {
     fn level(&self) -> u32 {
-        let Self { account: _, url: _ } = self;
-        LEVEL_FIRST
+        let (endpoint::Terms { account: _, url: _ }, Appended((_, Appended(header)))) = self;
+        if header.is_some() { LEVEL_2 } else { LEVEL_FIRST }
     }
 }
 
@@ -192,6 +192,7 @@ impl Leveled for endpoint::Action {
             | Self::Replay(..)
             | Self::Sent { .. }
             | Self::SetWithoutPostings(..) => LEVEL_FIRST,
+            Self::SetWithHeader { .. } | Self::Record(..) => LEVEL_2,
         }
     }
 }

@@ -29,7 +29,8 @@ pub(crate) fn external_calls(
     topology: &Topology,
 ) -> Result<Option<Arc<dyn ExternalCalls>>, Failure> {
     let banks = Banks::new(&topology.banks, topology.directory())?;
-    let sender = topology.callbacks()?.map(Sender::new).transpose()?;
+    let sender = topology.callbacks()?.zip(topology.webhook_transport()?);
+    let sender = sender.map(|(keys, transport)| Sender::new(keys, transport)).transpose()?;
     let has_any = !banks.is_empty() || sender.is_some();
     Ok(has_any.then(|| Arc::new(Runner { banks, sender }) as Arc<dyn ExternalCalls>))
 }
@@ -40,12 +41,13 @@ impl ExternalCalls for Runner {
         order: Order,
         events: Vec<(EventId, Event)>,
         now: Time,
+        level: u32,
     ) -> BoxFuture<'static, Vec<ExternalResult>> {
         let Self { banks, sender } = self.clone();
         async move {
             match sender {
                 Some(sender) if order.kind() == AccountKind::Endpoint => {
-                    sender.send(order, events, now).await
+                    sender.send(order, events, now, level).await
                 }
                 Some(_) | None => banks.run(&order, now).await,
             }

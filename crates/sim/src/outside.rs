@@ -22,6 +22,7 @@ impl ExternalCalls for Outside {
         order: Order,
         events: Vec<(EventId, Event)>,
         _now: Time,
+        _level: u32,
     ) -> BoxFuture<'static, Vec<ExternalResult>> {
         let Self { bank, receiver } = self.clone();
         async move {

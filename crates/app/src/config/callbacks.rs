@@ -1,30 +1,101 @@
-//! How events are sent to endpoints: the topology's `[callbacks]`. Without it they are sent nowhere.
-//!
-//! ```toml
-//! [callbacks]
-//! secret = "secrets/callbacks"   # a file with 64 hexadecimal digits, relative to the topology's own; every endpoint's secrets follow from it
-//! private = false                # whether receivers may be in private networks, and do without TLS: for tests
-//! ```
+//! The topology's `[callbacks]`, which enables webhooks. `docs/webhooks.md` describes the keys.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use gateway::Callbacks;
+use http::HeaderValue;
+use reqwest::Proxy;
 use serde::Deserialize;
 
 use super::secret;
 use crate::exit::Failure;
+use crate::outbound::is_origin;
 
-/// How events are sent.
+/// The longest time-out. A slow receiver occupies one of its shard's delivery slots meanwhile.
+const TIMEOUT_MS_MAX: u64 = 60_000;
+
+const fn fifteen_seconds() -> u64 {
+    15_000
+}
+
+/// Webhook delivery.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CallbackSpec {
+    /// File with 64 hexadecimal digits, from which every endpoint's keys are derived.
     pub(super) secret: PathBuf,
+    /// Allows receivers at private addresses and without TLS. For tests only.
     #[serde(default)]
     private: bool,
+    /// Time-out of one delivery in milliseconds, 1 to 60,000.
+    #[serde(default = "fifteen_seconds")]
+    timeout_ms: u64,
+    /// Egress proxy for all deliveries, as `http://HOST:PORT` or `https://HOST:PORT`.
+    proxy: Option<String>,
+    /// File with `USER:PASSWORD` for the proxy.
+    proxy_credentials: Option<PathBuf>,
+}
+
+/// How a node reaches webhook receivers.
+#[derive(Debug)]
+pub struct WebhookTransport {
+    /// Time-out of one delivery.
+    pub timeout: Duration,
+    /// The egress proxy.
+    pub proxy: Option<Proxy>,
 }
 
 impl CallbackSpec {
-    /// What they are signed and sealed with.
+    /// Why the section cannot be used, if it cannot.
+    pub(super) fn wrong(&self) -> Option<String> {
+        let Self { timeout_ms, proxy, proxy_credentials, .. } = self;
+        if !(1..=TIMEOUT_MS_MAX).contains(timeout_ms) {
+            return Some(format!(
+                "`callbacks.timeout_ms` is {timeout_ms}; use 1 to {TIMEOUT_MS_MAX}"
+            ));
+        }
+        let problem = match proxy {
+            Some(url) if url.contains('@') => {
+                "contains credentials; move them to a `proxy_credentials` file".to_owned()
+            }
+            Some(url) if !is_origin(url) => {
+                format!("is `{url}`; write http://HOST:PORT or https://HOST:PORT")
+            }
+            None if proxy_credentials.is_some() => {
+                "is missing; set it, or remove `proxy_credentials`".to_owned()
+            }
+            Some(_) | None => return None,
+        };
+        Some(format!("`callbacks.proxy` {problem}"))
+    }
+
+    pub(super) fn transport(&self, directory: &Path) -> Result<WebhookTransport, Failure> {
+        let proxy = self.proxy.as_ref().map(|url| self.read_proxy(url, directory)).transpose()?;
+        Ok(WebhookTransport { timeout: Duration::from_millis(self.timeout_ms), proxy })
+    }
+
+    fn read_proxy(&self, url: &str, directory: &Path) -> Result<Proxy, Failure> {
+        let proxy = Proxy::all(url)
+            .map_err(|why| Failure::config(format!("`callbacks.proxy` is `{url}`: {why}")))?;
+        let Some(file) = &self.proxy_credentials else { return Ok(proxy) };
+        let path = directory.join(file);
+        let place = format!("`callbacks.proxy_credentials` file {}", path.display());
+        let text = std::fs::read_to_string(&path).map_err(|why| Failure::io(&place, &why))?;
+        let credentials = text.trim();
+        if !credentials.contains(':') {
+            return Err(Failure::config(format!("{place} has no colon; write USER:PASSWORD")));
+        }
+        // `Proxy::basic_auth` goes through a URL, and would decode a `%41` in the password.
+        let header = HeaderValue::try_from(format!("Basic {}", BASE64.encode(credentials)));
+        let mut header = header.expect("base64 is a valid header value");
+        header.set_sensitive(true);
+        Ok(proxy.custom_http_auth(header))
+    }
+
+    /// Reads the secret.
     ///
     /// # Errors
     /// When the secret cannot be read.

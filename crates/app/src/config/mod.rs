@@ -24,6 +24,7 @@ pub mod tls;
 pub mod topology;
 
 pub use banks::BankSpec;
+pub use callbacks::WebhookTransport;
 pub use layers::{Flag, check_file};
 pub use layers::{Layers, config_home};
 pub use passwords::PasswordSpec;

@@ -16,7 +16,7 @@ use serde::Deserialize;
 use wire::convert::{Banks, ChargeTariff};
 
 use super::banks::{self, BankSpec};
-use super::callbacks::CallbackSpec;
+use super::callbacks::{CallbackSpec, WebhookTransport};
 use super::charges::Charges;
 use super::passwords::PasswordSpec;
 use super::problem::{Problem, check_toml};
@@ -244,6 +244,14 @@ impl Topology {
         self.callbacks.as_ref().map(|spec| spec.read(self.directory())).transpose()
     }
 
+    /// How nodes reach webhook receivers; `None` without webhooks.
+    ///
+    /// # Errors
+    /// When the proxy's credentials cannot be read.
+    pub fn webhook_transport(&self) -> Result<Option<WebhookTransport>, Failure> {
+        self.callbacks.as_ref().map(|spec| spec.transport(self.directory())).transpose()
+    }
+
     /// Whether it has a test clock.
     #[must_use]
     pub const fn has_test_clock(&self) -> bool {
@@ -323,6 +331,7 @@ impl Topology {
             wrong.push(format!("`replicas` is {}; a shard has 1 to {NODES_MAX}", self.replicas));
         }
         wrong.extend(self.risk.as_ref().and_then(RiskSpec::wrong));
+        wrong.extend(self.callbacks.as_ref().and_then(CallbackSpec::wrong));
         wrong.extend(self.test_clock.as_ref().and_then(|spec| spec.start().err()));
         wrong.extend(self.wrong_members());
         wrong.extend(self.wrong_accepted_changes());

@@ -1,28 +1,26 @@
-//! `paycore event`: what has happened to an account and to its orders, and where that is sent.
+//! `paycore event`: lists and streams events. It also keeps the released names of the webhook commands.
 
 use std::time::Duration;
 
 use clap::{Subcommand, value_parser};
-use client::{
-    Client, Endpoint, EndpointRequest, EndpointState, Event, EventFilter, EventId, IdError,
-};
+use client::{Event, EventFilter, EventId};
 use futures::{StreamExt, TryStreamExt};
 use ledger::Currency;
 use serde::Serialize;
 use wire::limits::PAGE_SIZE_MAX;
 
-use super::balance::freshness;
 use super::context::{CliContext, interrupted};
-use super::views::{Amount, Done};
+use super::views::Amount;
+use super::webhook;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::Connection;
 use app::output::{Paint, Show, time};
 
-/// How long until a stream that broke is begun anew.
+/// The wait before a broken stream is reopened.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// See what happens to an account and to its orders, and have it sent somewhere
+/// List or stream an account's events
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -33,115 +31,61 @@ pub struct Args {
 enum Command {
     List(List),
     Watch(Watch),
-    Send(Send),
-    /// Have events sent no longer
-    #[command(after_help = "Example:\n  paycore event stop acc_shop")]
-    Stop(One),
-    /// Show where events are sent, and how the last ones went
+    /// Same as `paycore webhook set`
+    #[command(after_help = "Example:\n  paycore event send acc_shop https://shop.example/paycore")]
+    Send(webhook::Set),
+    /// Same as `paycore webhook show`
     #[command(after_help = "Example:\n  paycore event endpoint acc_shop")]
-    Endpoint(Look),
-    /// Show what events are signed and sealed with, to whoever receives them
+    Endpoint(webhook::Read),
+    /// Same as `paycore webhook secret`
     #[command(after_help = "Example:\n  paycore event secret acc_shop")]
-    Secret(Look),
-    /// Sign with a new secret; the one before it signs too, for a day
+    Secret(webhook::Read),
+    /// Same as `paycore webhook rotate`
     #[command(after_help = "Example:\n  paycore event rotate acc_shop")]
-    Rotate(One),
-    Replay(Replay),
+    Rotate(webhook::Change),
+    /// Same as `paycore webhook replay`
+    #[command(
+        after_help = "Example:\n  paycore event replay acc_shop --after evt_0-1042-0-1766356000000"
+    )]
+    Replay(webhook::Replay),
+    /// Same as `paycore webhook stop`
+    #[command(after_help = "Example:\n  paycore event stop acc_shop")]
+    Stop(webhook::Change),
 }
 
-/// List an account's events, the oldest first
+/// List an account's events, oldest first
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore event list acc_shop --limit 50")]
 struct List {
-    /// The account: an alias, or an id
+    /// Account id or alias
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// How many at the most
+    /// Maximum number of results
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u32).range(1..=i64::from(PAGE_SIZE_MAX)))]
     limit: u32,
-    /// Only those after this one
-    #[arg(long, value_name = "EVENT", value_parser = read_event)]
+    /// Start after this event
+    #[arg(long, value_name = "EVENT")]
     after: Option<EventId>,
-    /// Leave out the account's postings
+    /// Omit postings
     #[arg(long)]
     without_postings: bool,
     #[command(flatten)]
     reach: Connection,
 }
 
-/// Show an account's events as they happen, until interrupted
+/// Stream an account's events until interrupted
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore event watch acc_shop")]
 struct Watch {
-    /// The account: an alias, or an id
+    /// Account id or alias
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// Only those after this one; from the first on, when absent
-    #[arg(long, value_name = "EVENT", value_parser = read_event)]
+    /// Start after this event [default: from the first event]
+    #[arg(long, value_name = "EVENT")]
     after: Option<EventId>,
-    /// End after so many
+    /// Exit after this many events
     #[arg(long, value_name = "N")]
     count: Option<u32>,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-/// Have an account's events sent to an address
-///
-/// Each is a POST, signed as Standard Webhooks has it, and sent again for a day until it is answered with 2xx. A new address gets events
-/// from now on; one that was stopped also gets those that it has missed.
-#[derive(Debug, clap::Args)]
-#[command(after_help = "Example:\n  paycore event send acc_shop https://shop.example/paycore")]
-struct Send {
-    /// The account: an alias, or an id
-    #[arg(value_name = "ACCOUNT")]
-    account: String,
-    /// Where to
-    #[arg(value_name = "URL")]
-    url: String,
-    /// Leave out the account's postings: where it has many, what else it is to hear waits behind them
-    #[arg(long)]
-    without_postings: bool,
-    #[command(flatten)]
-    key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-#[derive(Debug, clap::Args)]
-struct One {
-    /// The account: an alias, or an id
-    #[arg(value_name = "ACCOUNT")]
-    account: String,
-    #[command(flatten)]
-    key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-#[derive(Debug, clap::Args)]
-struct Look {
-    /// The account: an alias, or an id
-    #[arg(value_name = "ACCOUNT")]
-    account: String,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-/// Send events once more
-#[derive(Debug, clap::Args)]
-#[command(
-    after_help = "Example:\n  paycore event replay acc_shop --after evt_0-1042-0-1766356000000"
-)]
-struct Replay {
-    /// The account: an alias, or an id
-    #[arg(value_name = "ACCOUNT")]
-    account: String,
-    /// Those after this one; all, when absent
-    #[arg(long, value_name = "EVENT", value_parser = read_event)]
-    after: Option<EventId>,
-    #[command(flatten)]
-    key: KeyArg,
     #[command(flatten)]
     reach: Connection,
 }
@@ -166,43 +110,12 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::List(args) => list(args, &context),
         Command::Watch(args) => watch(args, &context),
-        Command::Send(args) => {
-            let account = context.account(&args.account)?;
-            let filter = EventFilter::new(args.without_postings);
-            let set = EndpointRequest::set_for(account, &args.url, filter);
-            send("sent", &set, (&args.account, &args.key), &context)
-        }
-        Command::Stop(args) => {
-            let account = context.account(&args.account)?;
-            send("stopped", &EndpointRequest::stop(account), (&args.account, &args.key), &context)
-        }
-        Command::Rotate(args) => {
-            let account = context.account(&args.account)?;
-            send("changed", &EndpointRequest::rotate(account), (&args.account, &args.key), &context)
-        }
-        Command::Replay(args) => {
-            let account = context.account(&args.account)?;
-            let request = EndpointRequest::replay(account, args.after);
-            send("replay asked for", &request, (&args.account, &args.key), &context)
-        }
-        Command::Endpoint(args) => {
-            let account = context.account(&args.account)?;
-            app::block_on(async {
-                let client = context.connect().await?;
-                let endpoint = client.endpoint(account, freshness(false)).await;
-                let endpoint = endpoint.map_err(|error| nowhere(error.into(), &args.account))?;
-                context.screen().show(&EndpointView::new(&endpoint))
-            })
-        }
-        Command::Secret(args) => {
-            let account = context.account(&args.account)?;
-            app::block_on(async {
-                let secret = context.connect().await?.endpoint_secret(account).await;
-                let secret = secret.map_err(|error| nowhere(error.into(), &args.account))?;
-                let (signing_secrets, sealing_keys) = (secret.signing, secret.sealing);
-                context.screen().show(&SecretView { signing_secrets, sealing_keys })
-            })
-        }
+        Command::Send(args) => webhook::set(args, &context),
+        Command::Stop(args) => webhook::stop(args, &context),
+        Command::Rotate(args) => webhook::rotate(args, &context),
+        Command::Replay(args) => webhook::replay(args, &context),
+        Command::Endpoint(args) => webhook::show(args, &context),
+        Command::Secret(args) => webhook::secret(args, &context),
     }
 }
 
@@ -224,23 +137,7 @@ fn list(args: &List, context: &CliContext<'_>) -> Result<(), Failure> {
     })
 }
 
-fn send(
-    what: &'static str,
-    request: &EndpointRequest,
-    (account, key): (&str, &KeyArg),
-    context: &CliContext<'_>,
-) -> Result<(), Failure> {
-    app::block_on(async {
-        let change = async |client: &Client, key: &str| {
-            client.change_endpoint(&request.clone().with_key(key)).await
-        };
-        let sent = context.send_new(None, key, change).await;
-        let sent = sent.map_err(|failure| nowhere(failure, account))?;
-        context.screen().show(&Done::new(what, &sent))
-    })
-}
-
-/// Shows events as they come. A stream that breaks is begun anew where it broke.
+/// Prints events as they arrive, and resumes a broken stream after the last one.
 fn watch(args: &Watch, context: &CliContext<'_>) -> Result<(), Failure> {
     let account = context.account(&args.account)?;
     app::block_on(async {
@@ -264,7 +161,7 @@ fn watch(args: &Watch, context: &CliContext<'_>) -> Result<(), Failure> {
                 context.screen().show(&EventView::new(&event, context))?;
                 continue;
             }
-            // Its gateway may be starting anew; what lasts is no reason to go on.
+            // The gateway may be restarting. Only a permanent error ends the command.
             let broken = event.err();
             tokio::time::sleep(PAUSE).await;
             let again = match broken.filter(|why| !why.is_retryable()) {
@@ -279,20 +176,6 @@ fn watch(args: &Watch, context: &CliContext<'_>) -> Result<(), Failure> {
         }
         Ok(())
     })
-}
-
-/// An account whose events are sent nowhere has no endpoint.
-fn nowhere(failure: Failure, account: &str) -> Failure {
-    if failure.code() != Some("ORDER_NOT_FOUND") {
-        return failure;
-    }
-    failure
-        .saying("its events are sent nowhere".to_owned())
-        .with_hint(format!("`paycore event send {account} https://…` sends them somewhere"))
-}
-
-fn read_event(text: &str) -> Result<EventId, String> {
-    text.parse().map_err(|why: IdError| why.to_string())
 }
 
 /// An event as it is shown.
@@ -358,7 +241,7 @@ impl Show for EventView {
         let amount = self.amount.as_ref().map(|amount| format!(" · {amount}")).unwrap_or_default();
         let payer = self.payer.as_ref().map(|payer| format!(" by {payer}")).unwrap_or_default();
         let owed = self.minimum.as_ref().zip(self.due_date.as_ref());
-        let owed = owed.map(|(least, due)| format!(", {least} at the least, until {due}"));
+        let owed = owed.map(|(least, due)| format!(", minimum {least}, due {due}"));
         let Self { time, subject, id, .. } = self;
         let owed = owed.unwrap_or_default();
         let balance = self.balance.as_ref().map(|it| format!(", balance {it}")).unwrap_or_default();
@@ -382,96 +265,5 @@ impl Show for EventsView {
 
     fn lines(&self) -> serde_json::Result<Vec<String>> {
         self.data.iter().map(serde_json::to_string).collect()
-    }
-}
-
-/// An event that was sent, or is to be sent again.
-#[derive(Debug, Serialize)]
-struct Sending {
-    event: String,
-    time: String,
-    tries: u32,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    status: Option<u32>,
-    is_given_up: bool,
-}
-
-/// An endpoint as it is shown.
-#[derive(Debug, Serialize)]
-struct EndpointView {
-    account: String,
-    url: String,
-    state: &'static str,
-    without_postings: bool,
-    retries: Vec<Sending>,
-    deliveries: Vec<Sending>,
-}
-
-impl EndpointView {
-    fn new(endpoint: &Endpoint) -> Self {
-        let state = match endpoint.state {
-            EndpointState::On => "on",
-            EndpointState::Off => "off",
-            EndpointState::Gone => "gone",
-        };
-        let retries = endpoint.retries.iter().map(|retry| Sending {
-            event: retry.event.to_string(),
-            time: time(retry.next),
-            tries: retry.tries,
-            status: None,
-            is_given_up: false,
-        });
-        let deliveries = endpoint.deliveries.iter().map(|delivery| Sending {
-            event: delivery.event.to_string(),
-            time: time(delivery.at),
-            tries: delivery.tries,
-            status: Some(delivery.status),
-            is_given_up: delivery.is_given_up,
-        });
-        Self {
-            account: endpoint.account.to_string(),
-            url: endpoint.url.clone(),
-            state,
-            without_postings: endpoint.filter == EventFilter::WithoutPostings,
-            retries: retries.collect(),
-            deliveries: deliveries.collect(),
-        }
-    }
-}
-
-impl Show for EndpointView {
-    fn text(&self, paint: Paint) -> String {
-        let filter = if self.without_postings { ", without postings" } else { "" };
-        let mut lines = vec![
-            format!("endpoint   {}", paint.bold(&self.url)),
-            format!("state      {}{filter}", self.state),
-        ];
-        for Sending { event, time, tries, status, is_given_up } in &self.deliveries {
-            let said = match status {
-                Some(0) | None => "no answer".to_owned(),
-                Some(status) => status.to_string(),
-            };
-            let end = if *is_given_up { ", given up" } else { "" };
-            lines.push(format!("{time} {event} · try {tries}: {said}{end}"));
-        }
-        for Sending { event, time, tries, .. } in &self.retries {
-            lines.push(format!("{time} {event} · sent again, after {tries} tries"));
-        }
-        lines.join("\n")
-    }
-}
-
-/// An endpoint's secrets as they are shown.
-#[derive(Serialize)]
-struct SecretView {
-    signing_secrets: Vec<String>,
-    sealing_keys: Vec<String>,
-}
-
-impl Show for SecretView {
-    fn text(&self, _: Paint) -> String {
-        let signing = self.signing_secrets.iter().map(|secret| format!("signing    {secret}"));
-        let sealing = self.sealing_keys.iter().map(|key| format!("sealing    {key}"));
-        signing.chain(sealing).collect::<Vec<_>>().join("\n")
     }
 }

@@ -39,3 +39,4 @@ pub mod tenants;
 pub mod transfer;
 pub mod unclaimed;
 mod views;
+pub mod webhook;

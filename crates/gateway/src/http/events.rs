@@ -1,4 +1,4 @@
-//! Events: listed, watched, and sent to endpoints.
+//! The HTTP routes for events and webhook endpoints.
 
 use actix_web::http::header::{ACCEPT, CACHE_CONTROL, LINK};
 use actix_web::web::Bytes;
@@ -26,11 +26,11 @@ const LAST_EVENT_ID: &str = "Last-Event-ID";
 /// How often a stream with nothing to tell gives a sign of life.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(15);
 
-/// Has events sent somewhere.
+/// Creates a webhook endpoint, or replaces all its settings.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct SetEndpoint {
-    /// An `https` address.
+    /// The receiver's public `https` URL, at most 512 bytes.
     #[serde(default)]
     #[schema(
         required = true,
@@ -39,14 +39,36 @@ pub(super) struct SetEndpoint {
         pattern = "^https://[0-9a-z.-]+(:[0-9]{1,5})?(/[!-~]*)?$"
     )]
     url: String,
-    /// Whether the account's postings are left out: where it has many, what else it is to hear waits behind them.
+    /// Omit postings, which can delay a busy account's other events. If they are enabled again, they resume after
+    /// the last event sent.
     #[serde(default)]
     without_postings: bool,
+    /// A header for every delivery, for receivers behind authentication. Omitting it removes an earlier one. Needs feature level 2.
+    #[serde(default)]
+    header: Option<EndpointHeader>,
 }
 
 impl Document for SetEndpoint {}
 
-/// Has them sent no longer. There is nothing to say.
+/// A custom HTTP header.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, expecting = "an object")]
+pub(super) struct EndpointHeader {
+    /// The name, such as `Authorization`: 1 to 64 letters, digits, `-`, `_` or `.`.
+    #[schema(pattern = "^[0-9A-Za-z_.-]{1,64}$")]
+    name: String,
+    /// The value: 1 to 2,048 printable ASCII characters. It is stored encrypted and never returned.
+    #[schema(min_length = 1, max_length = 2048, pattern = "^ *[!-~][ -~]*$")]
+    value: String,
+}
+
+impl std::fmt::Debug for EndpointHeader {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("EndpointHeader(hidden)")
+    }
+}
+
+/// Stops webhook deliveries.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct StopEndpoint {}
@@ -61,7 +83,7 @@ impl Wanted for StopEndpoint {
     }
 }
 
-/// Signs with a new secret. There is nothing to say.
+/// Rotates an endpoint's keys. The previous keys stay in use for 24 hours.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct RotateEndpointSecret {}
@@ -76,11 +98,11 @@ impl Wanted for RotateEndpointSecret {
     }
 }
 
-/// Sends events once more.
+/// Redelivers events.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct ReplayEvents {
-    /// Those after this one, `evt_…`; from the first on when absent.
+    /// Redeliver the events after this one, `evt_…`. Default: all events.
     #[serde(default)]
     #[schema(pattern = "^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$")]
     after: String,
@@ -97,82 +119,108 @@ impl Wanted for ReplayEvents {
 }
 
 shown! {
-    /// Whether events are sent.
+    /// The state of a webhook endpoint.
     EndpointState {
-        /// They are.
+        /// Events are delivered.
         On,
-        /// Somebody has said that they are not to be.
+        /// Deliveries were stopped through the API.
         Off,
-        /// The receiver has said that there is nobody any more, with 410.
+        /// Deliveries stopped because the receiver returned 410 Gone.
         Gone,
+    }
+    /// Why a delivery failed.
+    DeliveryFailure {
+        /// The response had a status other than 2xx.
+        HttpStatus,
+        /// No response came within the time-out, 15 seconds by default.
+        Timeout,
+        /// Nothing listens on the port.
+        ConnectionRefused,
+        /// The host was unreachable, closed the connection, or did not speak HTTP.
+        ConnectionFailed,
+        /// The host name did not resolve.
+        Dns,
+        /// The TLS handshake failed, for example on an expired or untrusted certificate.
+        Tls,
+        /// The address is private, or has no TLS.
+        BlockedAddress,
+        /// The cluster's egress proxy was unreachable, or refused the tunnel.
+        Proxy,
+        /// The node could not build the request.
+        Internal,
+        /// The event was given up to make room in the retry queue.
+        RetryQueueFull,
+        /// There was no response, and the cause was not recorded (feature level 1).
+        Unknown,
     }
 }
 
-/// Something that has happened to an account, or to an order of its, as a CloudEvent.
+/// A change to an account or to one of its orders, as a CloudEvent.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct CloudEvent {
     /// The version of CloudEvents: `1.0`.
     specversion: &'static str,
-    /// `evt_…`: what to name to hear what came after it. No other event has it.
+    /// The unique event id, `evt_…`. It also serves as a cursor.
     id: String,
-    /// Whom it was reported to: `accounts/acc_…`.
+    /// The account that the event belongs to, `accounts/acc_…`.
     source: String,
-    /// Such as `paycore.charge.paid.v1`.
+    /// The event type, such as `paycore.charge.paid.v1`.
     r#type: String,
-    /// What it is about: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`, `envelopes/env_…`, `offers/off_…`, a transfer,
-    /// a hold or the account.
+    /// The resource that changed: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`,
+    /// `envelopes/env_…`, `offers/off_…`, a transfer, a hold or the account.
     subject: String,
-    /// When, in log time.
+    /// When the event occurred, in log time.
     #[schema(format = DateTime)]
     time: String,
-    /// What there is to say of it.
+    /// The event's details. The fields present depend on its type.
     pub data: EventData,
 }
 
-/// What there is to say of an event.
+/// The event's details. The fields present depend on its type.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct EventData {
-    /// How much was posted, held, released, paid, refunded, settled, is repaid or is owed; was in an envelope that is empty, or is back from one that has expired.
+    /// The amount posted, held, released, paid, refunded, settled or owed. For an emptied envelope it is the total;
+    /// for an expired one, the refund.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     amount: Option<Balance>,
-    /// Who has paid a charge or an offer.
+    /// The account that paid a charge or an offer, or returned a share.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     payer_account: String,
-    /// What has gone back of a charge altogether.
+    /// The total refunded from the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     refunded: Option<Balance>,
-    /// What has gone to others of a charge altogether.
+    /// The total of the charge shared with other accounts.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     shared: Option<Balance>,
-    /// What the merchant was charged when he was settled with.
+    /// The merchant's fee at settlement.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     fee: Option<Balance>,
-    /// The least that a card's bank asks for.
+    /// The minimum payment on the card's bill.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     minimum: Option<Balance>,
-    /// Until when it does, as `2026-12-31`.
+    /// The due date of the card's bill, such as `2026-12-31`.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     due_date: String,
-    /// The merchant's own order number, of a charge that has one.
+    /// The merchant's order number, if the charge has one.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     out_trade_no: String,
-    /// Of a posting: the account on the other side, or the order.
+    /// For a posting: the account or order on the other side.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     counter_account: String,
-    /// Of a posting: the account's balance after it.
+    /// For a posting: the balance after it. Absent if it does not fit 64 bits.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     balance: Option<Balance>,
-    /// Of a posting: why money moved.
+    /// For a posting: its kind.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     kind: Option<JournalKind>,
@@ -208,72 +256,85 @@ impl From<v1::Event> for CloudEvent {
 /// A page of events.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct EventList {
-    /// The oldest first.
+    /// The events, oldest first.
     data: Vec<CloudEvent>,
-    /// What to ask for those after these with, now or whenever there are more; absent where there has been none.
+    /// The `cursor` for later events, also for those that have not occurred yet. Absent if there has been no event.
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schema(required = false)]
     next_cursor: String,
-    /// Whether there may be more now.
+    /// Whether more events may be available now.
     has_more: bool,
-    /// Up to where this answer is true.
+    /// The log position of this read.
     position: Position,
 }
 
-/// An event that was sent.
+/// One delivery attempt.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Delivery {
-    /// `evt_…`.
+    /// The event id, `evt_…`.
     event: String,
-    /// When it was known how that went, in log time.
+    /// When the result was recorded, in log time.
     #[schema(format = DateTime)]
     time: String,
-    /// Which try this was, counted from 1.
+    /// The attempt's number, from 1.
     tries: u32,
-    /// What the receiver has answered, as an HTTP status; 0 for nothing.
+    /// The response's HTTP status, or 0 if there was no response.
     status: u32,
-    /// Whether it is not sent again although the receiver has not taken it.
+    /// Whether the event failed and will not be retried.
     is_given_up: bool,
+    /// Why the attempt failed. Absent if it succeeded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    failure: Option<DeliveryFailure>,
 }
 
-/// An event that is to be sent again.
+/// An event that awaits a retry.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Retry {
-    /// `evt_…`.
+    /// The event id, `evt_…`.
     event: String,
-    /// How often it was sent.
+    /// The number of attempts so far.
     tries: u32,
-    /// When it is sent next, in log time.
+    /// The time of the next attempt, in log time.
     #[schema(format = DateTime)]
     next_time: String,
 }
 
-/// Where an account's events are sent.
+/// An account's webhook endpoint.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct Endpoint {
-    /// `accounts/acc_…`.
+    /// The account, `accounts/acc_…`.
     account: String,
-    /// The address.
+    /// The receiver's URL.
     url: String,
-    /// Whether they are sent.
+    /// Whether events are delivered.
     state: EndpointState,
-    /// Whether the account's postings are left out.
+    /// When deliveries resume, in log time. Present only during a pause requested with `Retry-After`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, format = DateTime)]
+    resume_time: Option<String>,
+    /// The name of the custom header, if there is one.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    #[schema(required = false)]
+    header_name: String,
+    /// Whether postings are omitted.
     without_postings: bool,
-    /// What is to be sent again: 128 events at the most. With so many, new ones wait.
+    /// The retry queue, at most 128 events. New events wait while it is full.
     retries: Vec<Retry>,
-    /// What was sent last, the newest at the end: 32 deliveries at the most.
+    /// The latest 32 delivery attempts, oldest first.
     deliveries: Vec<Delivery>,
-    /// Up to where this answer is true.
+    /// The log position of this read.
     position: Position,
 }
 
-/// What messages to an endpoint are signed and sealed with.
+/// The keys that verify and decrypt an endpoint's webhooks.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(super) struct EndpointSecret {
-    /// `whsec_…`, as Standard Webhooks has it, the newest first; for a day after a change the one before it signs, too.
+    /// Standard Webhooks secrets, `whsec_…`, newest first. For 24 hours after a rotation there are two, and both
+    /// sign.
     signing_secrets: Vec<String>,
-    /// The 32 bytes of the AES-256 keys that data is sealed with, in base64, the newest first. For a day after a change it is still sealed with
-    /// the one before it.
+    /// AES-256-GCM keys in base64, newest first. For 24 hours after a rotation there are two, and the older one
+    /// encrypts.
     sealing_keys: Vec<String>,
 }
 
@@ -284,13 +345,17 @@ impl From<v1::Endpoint> for Endpoint {
             Retry { event, tries, next_time: time(next_time) }
         };
         let delivery = |delivery: v1::EndpointDelivery| {
-            let v1::EndpointDelivery { event, time: at, tries, status, is_given_up } = delivery;
-            Delivery { event, time: time(at), tries, status, is_given_up }
+            let v1::EndpointDelivery { event, time: at, tries, status, is_given_up, failure } =
+                delivery;
+            let failure = (failure != 0).then(|| failure.into());
+            Delivery { event, time: time(at), tries, status, is_given_up, failure }
         };
         Self {
             account: endpoint.account,
             url: endpoint.url,
             state: endpoint.state.into(),
+            resume_time: endpoint.resume_time.map(|at| time(Some(at))),
+            header_name: endpoint.header_name,
             without_postings: endpoint.without_postings,
             retries: endpoint.retries.into_iter().map(retry).collect(),
             deliveries: endpoint.deliveries.into_iter().map(delivery).collect(),
@@ -299,24 +364,24 @@ impl From<v1::Endpoint> for Endpoint {
     }
 }
 
-/// List events, or watch them
+/// List or stream events
 ///
-/// Each change of the account and of its orders, and each of its postings, in order. Whoever accepts `text/event-stream` is told them
-/// as they happen, and names in `Last-Event-ID` the last one that he has seen.
+/// Returns the account's postings and the changes to it and its orders, oldest first. With `Accept:
+/// text/event-stream` the response is a stream of server-sent events. Resume it with `Last-Event-ID`.
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/events", tag = "Events",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`"),
-        ("limit" = Option<i32>, Query, minimum = 0, description = "How many at the most: 1 to 1,000; 100 when absent or 0. More is read as 1,000"),
-        ("cursor" = Option<String>, Query, pattern = "^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$", description = "Only events after this one; from the first on when absent"),
-        ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
-        ("without_postings" = Option<bool>, Query, description = "Whether the account's postings are left out"),
-        ("Last-Event-ID" = Option<String>, Header, pattern = "^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$", description = "For a stream: what `cursor` is for a page"),
+        ("limit" = Option<i32>, Query, minimum = 0, description = "Maximum number of events; 100 when absent or 0. Values above 1,000 count as 1,000"),
+        ("cursor" = Option<String>, Query, pattern = "^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$", description = "Start after this event. Default: from the first event"),
+        ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the result includes every write acknowledged before the call"),
+        ("without_postings" = Option<bool>, Query, description = "Omit postings"),
+        ("Last-Event-ID" = Option<String>, Header, pattern = "^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$", description = "Resume a stream after this event"),
     ),
     responses((
-        status = 200, description = "A page, the oldest event first; or a stream of CloudEvents, each with its id",
+        status = 200, description = "A page of events, oldest first, or a stream of CloudEvents",
         content((EventList = "application/json"), (String = "text/event-stream")),
-        headers(("Link" = String, description = "The next page, as `rel=\"next\"`; absent where there is none yet")),
+        headers(("Link" = String, description = "The next page, as `rel=\"next\"`; absent on the last page")),
     )),
 )]
 pub(super) async fn list(call: Call, id: Id, request: HttpRequest) -> Answer {
@@ -384,15 +449,16 @@ fn written(event: v1::Event) -> Bytes {
     format!("id: {id}\nevent: {kind}\ndata: {data}\n\n").into()
 }
 
-/// Have events sent somewhere
+/// Set the webhook endpoint
 ///
-/// Each is a POST of a CloudEvent whose data is sealed, signed as Standard Webhooks has it, and sent again until it is answered with 2xx. At
-/// first those from now on are sent, and where it was stopped, all since.
+/// Each event is posted as a CloudEvent with encrypted data, signed according to Standard Webhooks, and retried for
+/// about a day until the receiver returns 2xx. A new endpoint receives events from now on. A stopped one also
+/// receives those that it missed.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/endpoint:set", tag = "Events",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = SetEndpoint,
-    responses((status = 200, description = "Set, final", body = Posted)),
+    responses((status = 200, description = "The endpoint is set", body = Posted)),
 )]
 pub(super) async fn set(
     call: Call,
@@ -402,19 +468,21 @@ pub(super) async fn set(
 ) -> Answer {
     call.moves()?;
     call.charge()?;
-    let (idempotency_key, account, SetEndpoint { url, without_postings }) = (key.0, id.0, body.0);
-    let asked = v1::SetEndpointRequest { idempotency_key, account, url, without_postings };
+    let (idempotency_key, account, SetEndpoint { url, without_postings, header }) =
+        (key.0, id.0, body.0);
+    let header = header.map(|EndpointHeader { name, value }| v1::EndpointHeader { name, value });
+    let asked = v1::SetEndpointRequest { idempotency_key, account, url, without_postings, header };
     Ok(done(call.doors.set_endpoint(&call.grant, &asked, call.caller()).await?))
 }
 
-/// Have events sent no longer
+/// Stop webhooks
 ///
-/// The body may be absent.
+/// The request body is optional.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/endpoint:stop", tag = "Events",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = StopEndpoint,
-    responses((status = 200, description = "Stopped, final", body = Posted)),
+    responses((status = 200, description = "Deliveries are stopped", body = Posted)),
 )]
 pub(super) async fn stop(
     call: Call,
@@ -425,14 +493,14 @@ pub(super) async fn stop(
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Sign with a new secret
+/// Rotate the webhook keys
 ///
-/// The one before it signs too, for a day. The body may be absent.
+/// The previous keys stay in use for 24 hours. The request body is optional.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/endpoint:rotate", tag = "Events",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = RotateEndpointSecret,
-    responses((status = 200, description = "Changed, final", body = Posted)),
+    responses((status = 200, description = "The keys are rotated", body = Posted)),
 )]
 pub(super) async fn rotate(
     call: Call,
@@ -443,12 +511,12 @@ pub(super) async fn rotate(
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Send events once more
+/// Redeliver events
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/endpoint:replay", tag = "Events",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = ReplayEvents,
-    responses((status = 200, description = "They will be, final", body = Posted)),
+    responses((status = 200, description = "Redelivery is scheduled", body = Posted)),
 )]
 pub(super) async fn replay(
     call: Call,
@@ -459,14 +527,14 @@ pub(super) async fn replay(
     call.carry_out(key, id.0, body.0).await
 }
 
-/// Read an endpoint
+/// Get the webhook endpoint
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/endpoint", tag = "Events",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
-        ("stale_ok" = Option<bool>, Query, description = "Whether an answer that lags behind will do. Otherwise it shows everything acknowledged before the question"),
+        ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the result includes every write acknowledged before the call"),
     ),
-    responses((status = 200, description = "Where events are sent, and how that goes", body = Endpoint)),
+    responses((status = 200, description = "The endpoint and its latest deliveries", body = Endpoint)),
 )]
 pub(super) async fn show(call: Call, id: Id, request: HttpRequest) -> Answer {
     let mut parameters = Parameters::read(&request, &["stale_ok"])?;
@@ -476,11 +544,11 @@ pub(super) async fn show(call: Call, id: Id, request: HttpRequest) -> Answer {
     Ok(HttpResponse::Ok().json(Endpoint::from(events::shown(&call.grant, &found))))
 }
 
-/// Read an endpoint's secrets
+/// Get the webhook keys
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/endpoint/secret", tag = "Events",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
-    responses((status = 200, description = "What its messages are signed and sealed with", body = EndpointSecret)),
+    responses((status = 200, description = "The signing secrets and encryption keys", body = EndpointSecret)),
 )]
 pub(super) async fn secret(call: Call, id: Id) -> Answer {
     call.moves()?;

@@ -172,7 +172,8 @@ impl Doors {
     ) -> Result<v1::Posted, Status> {
         let callbacks = self.callbacks()?;
         let check = |url: &str| callbacks.check(url);
-        let new = new_endpoint(asked, grant.behalf(), check).map_err(refused)?;
+        let encrypt = |endpoint, value: &str| callbacks.encrypt_header(endpoint, value);
+        let new = new_endpoint(asked, grant.behalf(), check, encrypt).map_err(refused)?;
         let name = asked.account.clone();
         let account = v1::GetAccountRequest { name, stale_ok: false };
         let account = self.reads.account(grant.behalf(), &account, caller.deadline).await?;

@@ -1,12 +1,14 @@
-//! Endpoints 回调地址: where the events of an account are sent, and what has become of that.
+//! Webhook endpoints 回调地址: where an account's events are sent, and the state of their delivery.
 //!
-//! What is known of an endpoint is an order of the ledger's that never has money and never ends. It says up to where events were sent,
-//! which of them are to be sent again and when, and how the last ones went; so whoever leads the shard next goes on exactly there. An
-//! event is sent at least once, and always under the same name.
+//! An endpoint is an order that holds no money and never ends. It records how far events have been
+//! sent, which ones await a retry, and the latest results, so a new leader continues exactly there.
+//! Each event is delivered at least once, always under the same id.
 //!
-//! One that its receiver does not take does not hold up those after it. When too many wait to be sent again, and he takes none, it all
-//! waits until he is back. If he takes some, those that he was sent most often are given up; so is each after a day. They can be replayed.
+//! A failed event does not block later ones until the retry queue is full. If the receiver accepts
+//! nothing, new events then wait. If it accepts some, the most often tried events are given up to
+//! make room. An event is also given up after its last retry. Both kinds can be replayed.
 
+mod delivery;
 mod order;
 
 use bincode::{Decode, Encode};
@@ -14,11 +16,21 @@ use ledger::{AccountId, AccountKind, EventFilter, EventId, EventPlace, Order, Ti
 
 use crate::appended::Appended;
 
-pub(crate) use order::decide;
-pub use order::{Action, Attempt, Terms, begins_after};
+pub use delivery::{Attempt, DeliveryFailure, DeliveryResult, JITTER_PERCENT_MAX, Round};
+pub use order::{Action, Terms, begins_after};
+pub(crate) use order::{FullTerms, decide};
 
 /// Bytes of an address at the most.
 pub const URL_BYTES_MAX: usize = 512;
+
+/// The longest name of a custom header.
+pub const HEADER_NAME_BYTES_MAX: usize = 64;
+
+/// The longest value of a custom header. It fits an order's body beside a full retry queue.
+pub const HEADER_VALUE_BYTES_MAX: usize = 2_048;
+
+/// The same when encrypted, with a 12-byte nonce and a 16-byte tag.
+pub const HEADER_ENCRYPTED_BYTES_MAX: usize = HEADER_VALUE_BYTES_MAX + 28;
 
 /// Events that wait to be sent again at the most: then no new ones are sent.
 pub const LATE_MAX: usize = 128;
@@ -92,8 +104,27 @@ pub struct Body {
     pub late: Vec<Late>,
     /// What was sent last, the newest at the end.
     pub log: Vec<Delivery>,
-    /// Whether the account's postings are left out.
-    without_postings: Appended<bool>,
+    /// Whether the account's postings are left out, followed by the fields that were added later.
+    without_postings: Appended<(bool, Appended<Extension>)>,
+}
+
+/// The fields of feature level 2. Only terms and actions of that level fill them, and they take no
+/// bytes while empty, so a body at level 1 keeps its encoding.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+struct Extension {
+    header: Option<Header>,
+    paused_until: Option<Time>,
+    /// The causes for the newest entries of [`Body::log`]. The two lists end together.
+    failures: Vec<Option<DeliveryFailure>>,
+}
+
+/// A custom header that is sent with every delivery.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Header {
+    /// Its name.
+    pub name: String,
+    /// Its value, which the gateway has encrypted so that no log or backup holds a credential.
+    pub encrypted_value: Vec<u8>,
 }
 
 impl Body {
@@ -109,7 +140,36 @@ impl Body {
     /// Which of the account's events it gets.
     #[must_use]
     pub const fn filter(&self) -> EventFilter {
-        EventFilter::new(self.without_postings.0)
+        EventFilter::new(self.without_postings.0.0)
+    }
+
+    /// The custom header.
+    #[must_use]
+    pub const fn header(&self) -> Option<&Header> {
+        self.extension().header.as_ref()
+    }
+
+    /// The end of the pause that the receiver has asked for, if it still lasts at `now`.
+    #[must_use]
+    pub fn paused_until(&self, now: Time) -> Option<Time> {
+        self.extension().paused_until.filter(|until| now < *until)
+    }
+
+    /// The latest deliveries, oldest first. One without a response has its cause, if that is known.
+    pub fn deliveries(&self) -> impl Iterator<Item = (Delivery, Option<DeliveryFailure>)> {
+        let failures = &self.extension().failures;
+        let unknown = std::iter::repeat_n(None, self.log.len().saturating_sub(failures.len()));
+        self.log.iter().copied().zip(unknown.chain(failures.iter().copied()))
+    }
+
+    const fn extension(&self) -> &Extension {
+        let Appended((_, Appended(extension))) = &self.without_postings;
+        extension
+    }
+
+    const fn extension_mut(&mut self) -> &mut Extension {
+        let Appended((_, Appended(extension))) = &mut self.without_postings;
+        extension
     }
 }
 
@@ -135,6 +195,9 @@ pub fn wanted(order: &Order, now: Time) -> Option<Wanted> {
         return None;
     }
     let body = Body::of(order);
+    if body.paused_until(now).is_some() {
+        return None;
+    }
     let filter = body.filter();
     let Body { account, state, after, late, .. } = body;
     let new_max = LATE_MAX.saturating_sub(late.len()).min(AT_ONCE);

@@ -1,12 +1,15 @@
-//! What is asked of endpoints, and what becomes of what was sent.
+//! The terms and actions of an endpoint.
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, EventFilter, EventId, EventPlace, Occasion, Order, OrderId, Rejection,
-    Step, Time, codec,
+    AccountId, AccountKind, EventFilter, EventPlace, Occasion, Order, OrderId, Rejection, Step,
+    Time, codec,
 };
 
-use super::{AGAIN_S, AT_ONCE, Body, Delivery, LATE_MAX, LOG_MAX, Late, State, URL_BYTES_MAX};
+use super::{
+    Attempt, Body, Extension, HEADER_ENCRYPTED_BYTES_MAX, HEADER_NAME_BYTES_MAX, Header, Round,
+    State, URL_BYTES_MAX,
+};
 use crate::appended::Appended;
 
 /// How long a secret goes on to sign after the next one is in force: a day in log time.
@@ -18,11 +21,8 @@ const LOOK_MS: u64 = 5 * 60 * 1_000;
 /// How long until what was to be sent is sent again, where nobody has said how it went.
 const LOST_MS: u64 = 60 * 1_000;
 
-/// The longest pause that a receiver may ask for, in seconds.
-const PAUSE_S_MAX: u32 = 24 * 60 * 60;
-
-const OK: std::ops::RangeInclusive<u16> = 200..=299;
-const GONE: u16 = 410;
+/// Terms as they are encoded: followed by whether postings are left out, and by the custom header.
+pub(crate) type FullTerms = (Terms, Appended<(bool, Appended<Option<Header>>)>);
 
 /// What an endpoint is made with.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -64,17 +64,17 @@ pub enum Action {
     },
     /// As [`Self::Set`], and to leave the account's postings out.
     SetWithoutPostings(String),
-}
-
-/// An event that was sent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Attempt {
-    /// Which.
-    pub event: EventId,
-    /// What the receiver has answered, as an HTTP status; 0 for nothing.
-    pub status: u16,
-    /// How long he wants to be left alone, in seconds.
-    pub pause_s: u32,
+    /// As [`Self::Set`], with a custom header.
+    SetWithHeader {
+        /// The receiver's URL.
+        url: String,
+        /// Whether the account's postings are left out.
+        without_postings: bool,
+        /// The header.
+        header: Header,
+    },
+    /// Records a round. Shard leaders use it instead of [`Self::Sent`] from feature level 2 on.
+    Record(Round),
 }
 
 impl Terms {
@@ -87,7 +87,13 @@ impl Terms {
     /// The same of an endpoint that gets these events from the beginning.
     #[must_use]
     pub fn encode_for(&self, filter: EventFilter) -> Vec<u8> {
-        encode(&(self, Appended(filter == EventFilter::WithoutPostings)))
+        self.encode_with(filter, None)
+    }
+
+    /// The same with a custom header, so that not even the first delivery lacks it.
+    #[must_use]
+    pub fn encode_with(&self, filter: EventFilter, header: Option<&Header>) -> Vec<u8> {
+        encode(&(self, Appended((filter == EventFilter::WithoutPostings, Appended(header)))))
     }
 }
 
@@ -111,8 +117,26 @@ impl Body {
         let again = self.late.iter().map(|late| late.next).min();
         let look = now.plus_ms(LOOK_MS);
         let due = again.map_or(look, |again| again.min(look)).max(now.plus_ms(1));
+        let due = self.paused_until(now).unwrap_or(due);
         let due = (self.state == State::On).then_some(due);
         Step { body: Some(encode(self)), due, ..Step::default() }
+    }
+
+    /// Replaces all settings, so that a credential never follows the endpoint to another URL.
+    fn set(
+        &mut self,
+        url: String,
+        without_postings: bool,
+        header: Option<Header>,
+    ) -> Result<(), Rejection> {
+        check(&url, header.as_ref())?;
+        let failures = std::mem::take(&mut self.extension_mut().failures);
+        let extension = Extension { header, paused_until: None, failures };
+        self.without_postings = Appended((without_postings, Appended(extension)));
+        (self.url, self.state) = (url, State::On);
+        // Results that are still on their way belong to the old receiver.
+        self.round = self.round.wrapping_add(1);
+        Ok(())
     }
 }
 
@@ -137,36 +161,40 @@ pub(crate) fn decide(order: &Order, occasion: Occasion<'_>, now: Time) -> Result
     }
 }
 
-fn check(url: &str) -> Result<(), Rejection> {
+fn check(url: &str, header: Option<&Header>) -> Result<(), Rejection> {
     let is_one =
         (1..=URL_BYTES_MAX).contains(&url.len()) && url.bytes().all(|byte| byte.is_ascii_graphic());
-    if is_one { Ok(()) } else { Err(Rejection::InvalidCommand) }
+    let fits = header.is_none_or(|Header { name, encrypted_value }| {
+        (1..=HEADER_NAME_BYTES_MAX).contains(&name.len())
+            && encrypted_value.len() <= HEADER_ENCRYPTED_BYTES_MAX
+    });
+    if is_one && fits { Ok(()) } else { Err(Rejection::InvalidCommand) }
 }
 
 fn make(terms: &[u8], begins: &[u8; 32], now: Time) -> Result<Step, Rejection> {
-    let (Terms { account, url }, without_postings) =
+    let (Terms { account, url }, Appended((without_postings, Appended(header)))): FullTerms =
         codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
     let index = begins.first_chunk().map_or(0, |index| u64::from_be_bytes(*index));
     let after = EventPlace { index, number: u32::MAX };
-    check(&url)?;
+    check(&url, header.as_ref())?;
     if AccountKind::reserves(account) || OrderId::of_payee(account).is_some() {
         return Err(Rejection::AccountNotFound);
     }
     let (state, secret, old_until, round) = (State::On, 0, Time(0), 0);
     let (late, log) = (Vec::new(), Vec::new());
+    let extension = Extension { header, ..Extension::default() };
+    let without_postings = Appended((without_postings, Appended(extension)));
     let body =
         Body { account, url, state, secret, old_until, after, round, late, log, without_postings };
     Ok(Step { owner: Some(account), errand: true, ..body.step(now) })
 }
 
 fn ask(mut body: Body, action: Action, (order, now): (&Order, Time)) -> Result<Step, Rejection> {
-    let without_postings = Appended(matches!(action, Action::SetWithoutPostings(_)));
     match action {
-        Action::Set(url) | Action::SetWithoutPostings(url) => {
-            check(&url)?;
-            (body.url, body.state, body.without_postings) = (url, State::On, without_postings);
-            // What the old receiver says now is no longer about this one.
-            body.round = body.round.wrapping_add(1);
+        Action::Set(url) => body.set(url, false, None)?,
+        Action::SetWithoutPostings(url) => body.set(url, true, None)?,
+        Action::SetWithHeader { url, without_postings, header } => {
+            body.set(url, without_postings, Some(header))?;
         }
         Action::Stop => body.state = State::Off,
         Action::Rotate => {
@@ -179,64 +207,19 @@ fn ask(mut body: Body, action: Action, (order, now): (&Order, Time)) -> Result<S
             // Whatever is under way now is not what comes next.
             body.round = body.round.wrapping_add(1);
         }
-        Action::Sent { round, attempts } => {
-            if round != body.round || attempts.is_empty() {
-                // What has come up since waits for nobody.
-                let errand = body.state == State::On && round != body.round;
-                return Ok(Step { errand, ..Step::answer(order, 0) });
-            }
-            body.round = body.round.wrapping_add(1);
-            let is_there = attempts.iter().any(|attempt| OK.contains(&attempt.status));
-            for attempt in attempts {
-                body.take(attempt, now);
-            }
-            if is_there {
-                body.make_room(now);
-            }
+        Action::Sent { round, attempts } if round == body.round && !attempts.is_empty() => {
+            body.record_attempts(&attempts, now);
+        }
+        Action::Record(round) if round.number == body.round && !round.results.is_empty() => {
+            body.record_round(&round, now);
+        }
+        Action::Sent { round: number, .. } | Action::Record(Round { number, .. }) => {
+            // An outdated round is ignored, and the current one starts at once.
+            let errand = body.state == State::On && number != body.round;
+            return Ok(Step { errand, ..Step::answer(order, 0) });
         }
     }
-    // Perhaps there is more: the next round finds out.
+    // The next round finds out whether there is more to send.
     let errand = body.state == State::On;
     Ok(Step { errand, ..body.step(now) })
-}
-
-impl Body {
-    /// Whoever takes some events and never others is not to miss all that come later: those that he was sent most often are given up, where
-    /// they leave no room for new ones.
-    fn make_room(&mut self, now: Time) {
-        if self.late.len() < LATE_MAX {
-            return;
-        }
-        self.late.sort_by_key(|late| late.tries);
-        for Late { event, tries, .. } in self.late.split_off(LATE_MAX.saturating_sub(AT_ONCE)) {
-            self.remember(Delivery { event, at: now, tries, status: 0, is_given_up: true });
-        }
-    }
-
-    fn remember(&mut self, delivery: Delivery) {
-        if self.log.len() >= LOG_MAX {
-            self.log.remove(0);
-        }
-        self.log.push(delivery);
-    }
-
-    /// How one event went.
-    fn take(&mut self, Attempt { event, status, pause_s }: Attempt, now: Time) {
-        let before = self.late.iter().position(|late| late.event == event);
-        let tries = before.map_or(0, |place| self.late.remove(place).tries).saturating_add(1);
-        self.after = self.after.max(event.place);
-        let is_taken = OK.contains(&status);
-        let pause_s = u64::from(pause_s.min(PAUSE_S_MAX));
-        let again = AGAIN_S.get(usize::from(tries).saturating_sub(1)).filter(|_| !is_taken);
-        // There are never more: no more new ones are sent than there is room for.
-        if let Some(again_s) = again.filter(|_| self.late.len() < LATE_MAX) {
-            let next = now.plus_ms(pause_s.max(*again_s).saturating_mul(1_000));
-            self.late.push(Late { event, tries, next });
-        }
-        if status == GONE {
-            self.state = State::Gone;
-        }
-        let is_given_up = !is_taken && again.is_none();
-        self.remember(Delivery { event, at: now, tries, status, is_given_up });
-    }
 }

@@ -41,12 +41,14 @@ const NOBODY: SessionId = SessionId(u64::MAX);
 /// Runs external calls.
 pub trait ExternalCalls: Debug + Send + Sync {
     /// Asks outside what an order wants to know, or sends an endpoint its events, each with its name. Says what is then to be asked of the
-    /// order, one after the other; nothing when nobody has said anything certain. `now` is the cluster's time.
+    /// order, one after the other; nothing when nobody has said anything certain. `now` is the cluster's time. No result may need a
+    /// feature level above `level`.
     fn run(
         &self,
         order: Order,
         events: Vec<(EventId, Event)>,
         now: Time,
+        level: u32,
     ) -> BoxFuture<'static, Vec<ExternalResult>>;
 }
 
@@ -181,13 +183,14 @@ impl ShardRuntime {
             }
             let (leader_term, tenant, runner) = (self.leader_terms, order.tenant, runner.clone());
             let now = self.log_now();
+            let level = self.replica.with_ledger(|ledger| ledger.directory().level());
             let (replica, wanted) = (self.replica.clone(), wanted(&order, now));
             self.work(async move {
                 let events = match wanted {
                     Some(wanted) => events(&replica, wanted).await,
                     None => Vec::new(),
                 };
-                let heard = runner.run(order, events, now).await;
+                let heard = runner.run(order, events, now, level).await;
                 End::ExternalCall(ExternalCall { leader_term, order: id, tenant, heard })
             });
         }

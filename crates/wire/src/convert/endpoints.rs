@@ -1,7 +1,12 @@
 //! Endpoints: what a caller wrote → what the ledger is asked, and what it keeps → what a reader sees.
 
-use ledger::{AccountId, Command, Currency, EventFilter, EventId, Key, Order, TenantId};
-use products::endpoint::{Action, Body, Delivery, Late, State, Terms, URL_BYTES_MAX, begins_after};
+use ledger::{
+    AccountId, Command, Currency, EventFilter, EventId, Key, Order, OrderId, TenantId, Time,
+};
+use products::endpoint::{
+    Action, Body, Delivery, DeliveryFailure, HEADER_NAME_BYTES_MAX, HEADER_VALUE_BYTES_MAX, Header,
+    Late, State, Terms, URL_BYTES_MAX, begins_after,
+};
 
 use super::answers::timestamp;
 use super::behalf::Behalf;
@@ -12,6 +17,24 @@ use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent};
 use crate::proto::v1;
 
+/// Headers that frame, route or sign a delivery. A custom header may not replace them.
+const RESERVED_HEADERS: [&str; 14] = [
+    "connection",
+    "content-encoding",
+    "content-length",
+    "content-type",
+    "expect",
+    "host",
+    "keep-alive",
+    "te",
+    "trailer",
+    "transfer-encoding",
+    "upgrade",
+    "webhook-id",
+    "webhook-signature",
+    "webhook-timestamp",
+];
+
 /// What a new endpoint takes: its record, which may be there already, and then its address. Both under the same key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewEndpoint {
@@ -20,9 +43,11 @@ pub struct NewEndpoint {
     account: AccountId,
     url: String,
     without_postings: bool,
+    header: Option<Header>,
 }
 
-/// Reads a request to have events sent somewhere. `check` says why they may not be sent there.
+/// Parses a request to set an endpoint. `check` validates the URL, and `encrypt` encrypts the
+/// header's value.
 ///
 /// # Errors
 /// When a field is wrong or the key is missing.
@@ -30,6 +55,7 @@ pub fn new_endpoint<'a>(
     asked: &v1::SetEndpointRequest,
     behalf: impl Into<Behalf<'a>>,
     check: impl FnOnce(&str) -> Result<(), String>,
+    encrypt: impl FnOnce(OrderId, &str) -> Vec<u8>,
 ) -> Result<NewEndpoint, Refusal> {
     let behalf = behalf.into();
     let tenant = behalf.tenant;
@@ -43,9 +69,35 @@ pub fn new_endpoint<'a>(
     if let Err(why) = checked {
         fields.wrong("url", why);
     }
+    if let Some(header) = &asked.header {
+        check_header(&mut fields, header);
+    }
     let account = fields.done(account)?;
+    let header = asked.header.as_ref().map(|header| Header {
+        name: header.name.clone(),
+        encrypted_value: encrypt(endpoint_of(tenant, account), header.value.trim()),
+    });
     let (url, without_postings) = (asked.url.clone(), asked.without_postings);
-    Ok(NewEndpoint { key, tenant, account, url, without_postings })
+    Ok(NewEndpoint { key, tenant, account, url, without_postings, header })
+}
+
+/// The errors repeat neither the value nor a malformed name: either may hold a credential.
+fn check_header(fields: &mut Fields<'_>, v1::EndpointHeader { name, value }: &v1::EndpointHeader) {
+    let is_token = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+    let lower = name.to_ascii_lowercase();
+    if !is_token || !(1..=HEADER_NAME_BYTES_MAX).contains(&name.len()) {
+        let rule = format!("use 1 to {HEADER_NAME_BYTES_MAX} letters, digits, `-`, `_` or `.`");
+        fields.wrong("header.name", format!("is not a header name; {rule}"));
+    } else if RESERVED_HEADERS.contains(&lower.as_str()) || lower.starts_with("proxy-") {
+        fields.wrong("header.name", format!("{name:?} is reserved; use another name"));
+    }
+    let length = value.trim().len();
+    if !(1..=HEADER_VALUE_BYTES_MAX).contains(&length) {
+        let what = format!("has {length} bytes; use 1 to {HEADER_VALUE_BYTES_MAX}");
+        fields.wrong("header.value", what);
+    } else if !value.bytes().all(|byte| byte.is_ascii_graphic() || byte == b' ') {
+        fields.wrong("header.value", "has a control or non-ASCII character; use printable ASCII");
+    }
 }
 
 impl NewEndpoint {
@@ -53,12 +105,16 @@ impl NewEndpoint {
     /// them to the address.
     #[must_use]
     pub fn after(self, currency: Currency, index: u64) -> [Intent; 2] {
-        let Self { key, tenant, account, url, without_postings } = self;
+        let Self { key, tenant, account, url, without_postings, header } = self;
         let (order, chance) = (endpoint_of(tenant, account), begins_after(index));
-        let terms =
-            Terms { account, url: url.clone() }.encode_for(EventFilter::new(without_postings));
+        let terms = Terms { account, url: url.clone() }
+            .encode_with(EventFilter::new(without_postings), header.as_ref());
         let make = Command::Make { order, currency, terms, chance };
-        let set = if without_postings { Action::SetWithoutPostings(url) } else { Action::Set(url) };
+        let set = match header {
+            Some(header) => Action::SetWithHeader { url, without_postings, header },
+            None if without_postings => Action::SetWithoutPostings(url),
+            None => Action::Set(url),
+        };
         let set = Command::Act { order, action: set.encode() };
         [make, set].map(|command| intent(key, tenant, command))
     }
@@ -116,8 +172,9 @@ pub fn event_id(field: &'static str, text: &str) -> Result<EventId, Refusal> {
 pub fn endpoint(order: &Order, position: v1::Position) -> v1::Endpoint {
     let body = Body::of(order);
     let without_postings = body.filter() == EventFilter::WithoutPostings;
-    let Body { account, url, state, late, log, .. } = body;
-    let state = match state {
+    let now_s = position.log_time.and_then(|time| u64::try_from(time.seconds).ok()).unwrap_or(0);
+    let paused_until = body.paused_until(Time(now_s.saturating_mul(1_000)));
+    let state = match body.state {
         State::On => v1::EndpointState::On,
         State::Off => v1::EndpointState::Off,
         State::Gone => v1::EndpointState::Gone,
@@ -125,23 +182,44 @@ pub fn endpoint(order: &Order, position: v1::Position) -> v1::Endpoint {
     let retry = |Late { event, tries, next }: Late| v1::EndpointRetry {
         event: event.to_string(),
         tries: tries.into(),
-        next_time: Some(timestamp(next)),
+        next_time: Some(timestamp(paused_until.map_or(next, |until| until.max(next)))),
     };
     let delivery =
-        |Delivery { event, at, tries, status, is_given_up }: Delivery| v1::EndpointDelivery {
+        |(Delivery { event, at, tries, status, is_given_up }, cause)| v1::EndpointDelivery {
             event: event.to_string(),
             time: Some(timestamp(at)),
             tries: tries.into(),
             status: status.into(),
             is_given_up,
+            failure: failure(status, cause).into(),
         };
     v1::Endpoint {
-        account: account_name(account),
-        url,
+        account: account_name(body.account),
+        url: body.url.clone(),
         state: state.into(),
-        retries: late.into_iter().map(retry).collect(),
-        deliveries: log.into_iter().map(delivery).collect(),
+        retries: body.late.iter().copied().map(retry).collect(),
+        deliveries: body.deliveries().map(delivery).collect(),
         position: Some(position),
         without_postings,
+        header_name: body.header().map(|header| header.name.clone()).unwrap_or_default(),
+        resume_time: paused_until.map(timestamp),
+    }
+}
+
+const fn failure(status: u16, cause: Option<DeliveryFailure>) -> v1::DeliveryFailure {
+    use v1::DeliveryFailure as Public;
+    match (cause, status) {
+        (None, 200..=299) => Public::Unspecified,
+        (None, 0) => Public::Unknown,
+        (None, _) => Public::HttpStatus,
+        (Some(DeliveryFailure::Timeout), _) => Public::Timeout,
+        (Some(DeliveryFailure::ConnectionRefused), _) => Public::ConnectionRefused,
+        (Some(DeliveryFailure::ConnectionFailed), _) => Public::ConnectionFailed,
+        (Some(DeliveryFailure::Dns), _) => Public::Dns,
+        (Some(DeliveryFailure::Tls), _) => Public::Tls,
+        (Some(DeliveryFailure::BlockedAddress), _) => Public::BlockedAddress,
+        (Some(DeliveryFailure::Proxy), _) => Public::Proxy,
+        (Some(DeliveryFailure::Internal), _) => Public::Internal,
+        (Some(DeliveryFailure::RetryQueueFull), _) => Public::RetryQueueFull,
     }
 }

@@ -1,0 +1,226 @@
+//! `paycore webhook`: manages the endpoint that receives an account's events.
+
+mod views;
+
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use clap::Subcommand;
+use client::{Client, EndpointRequest, EventFilter, EventId};
+
+use self::views::{EndpointView, SecretView};
+use super::balance::freshness;
+use super::context::CliContext;
+use super::views::Done;
+use app::Invocation;
+use app::exit::Failure;
+use app::options::{Connection, KeyArg};
+
+/// How much of a header file is read. The gateway refuses a header long before this.
+const HEADER_FILE_BYTES_MAX: u64 = 32 << 10;
+
+/// Deliver an account's events as webhooks
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Send an account's events to a URL
+    ///
+    /// Each event is posted with a Standard Webhooks signature, and retried for about a day until the receiver returns 2xx.
+    /// A new endpoint receives events from now on. A stopped one also receives those that it missed. All earlier settings
+    /// are replaced, including the header.
+    #[command(
+        alias = "send",
+        after_help = "Example:\n  paycore webhook set acc_shop https://shop.example/paycore"
+    )]
+    Set(Set),
+    /// Show the endpoint, its latest deliveries and why any failed
+    #[command(alias = "endpoint", after_help = "Example:\n  paycore webhook show acc_shop")]
+    Show(Read),
+    /// Show the signing secret and the encryption key
+    #[command(after_help = "Example:\n  paycore webhook secret acc_shop")]
+    Secret(Read),
+    /// Create new keys; the previous ones stay in use for 24 hours
+    #[command(after_help = "Example:\n  paycore webhook rotate acc_shop")]
+    Rotate(Change),
+    /// Deliver past events again
+    #[command(
+        after_help = "Example:\n  paycore webhook replay acc_shop --after evt_0-1042-0-1766356000000"
+    )]
+    Replay(Replay),
+    /// Stop deliveries until the endpoint is set again
+    #[command(after_help = "Example:\n  paycore webhook stop acc_shop")]
+    Stop(Change),
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Set {
+    /// Account id or alias
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The receiver's public https URL
+    #[arg(value_name = "URL")]
+    url: String,
+    /// Omit postings, which can delay a busy account's other events
+    #[arg(long)]
+    without_postings: bool,
+    /// Header for every delivery, as 'NAME: VALUE'. It is stored encrypted
+    #[arg(long, value_name = "HEADER")]
+    header: Option<String>,
+    /// Read the header from a file, to keep it out of the shell history
+    #[arg(long, value_name = "FILE", conflicts_with = "header")]
+    header_file: Option<PathBuf>,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    pub(super) reach: Connection,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Change {
+    /// Account id or alias
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    pub(super) reach: Connection,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Read {
+    /// Account id or alias
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    #[command(flatten)]
+    pub(super) reach: Connection,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Replay {
+    /// Account id or alias
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// Start after this event [default: from the first event]
+    #[arg(long, value_name = "EVENT")]
+    after: Option<EventId>,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    pub(super) reach: Connection,
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Connection {
+        match &self.command {
+            Command::Set(args) => &args.reach,
+            Command::Show(args) | Command::Secret(args) => &args.reach,
+            Command::Rotate(args) | Command::Stop(args) => &args.reach,
+            Command::Replay(args) => &args.reach,
+        }
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(around)?;
+    match &args.command {
+        Command::Set(args) => set(args, &context),
+        Command::Show(args) => show(args, &context),
+        Command::Secret(args) => secret(args, &context),
+        Command::Rotate(args) => rotate(args, &context),
+        Command::Replay(args) => replay(args, &context),
+        Command::Stop(args) => stop(args, &context),
+    }
+}
+
+pub(super) fn set(args: &Set, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
+    let filter = EventFilter::new(args.without_postings);
+    let from_file = args.header_file.as_deref().map(read_header).transpose()?;
+    let request = match from_file.as_ref().or(args.header.as_ref()) {
+        Some(header) => {
+            // The message does not repeat the header, which is probably a credential.
+            let (name, value) = header.split_once(':').ok_or_else(|| {
+                Failure::usage("the header has no colon")
+                    .with_hint("write it as 'Authorization: Bearer TOKEN'")
+            })?;
+            EndpointRequest::set_with_header(account, &args.url, filter, (name, value.trim()))
+        }
+        None => EndpointRequest::set_for(account, &args.url, filter),
+    };
+    change("webhook set", &request, (&args.account, &args.key), context)
+}
+
+fn read_header(path: &Path) -> Result<String, Failure> {
+    let text = std::fs::File::open(path)
+        .and_then(|file| std::io::read_to_string(file.take(HEADER_FILE_BYTES_MAX)))
+        .map_err(|why| Failure::io(path.display(), &why))?;
+    Ok(text.trim_start_matches('\u{feff}').to_owned())
+}
+
+pub(super) fn stop(args: &Change, context: &CliContext<'_>) -> Result<(), Failure> {
+    let request = EndpointRequest::stop(context.account(&args.account)?);
+    change("webhook stopped", &request, (&args.account, &args.key), context)
+}
+
+pub(super) fn rotate(args: &Change, context: &CliContext<'_>) -> Result<(), Failure> {
+    let request = EndpointRequest::rotate(context.account(&args.account)?);
+    change("keys rotated", &request, (&args.account, &args.key), context)
+}
+
+pub(super) fn replay(args: &Replay, context: &CliContext<'_>) -> Result<(), Failure> {
+    let request = EndpointRequest::replay(context.account(&args.account)?, args.after);
+    change("replay scheduled", &request, (&args.account, &args.key), context)
+}
+
+pub(super) fn show(args: &Read, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
+    app::block_on(async {
+        let details = context.connect().await?.endpoint_details(account, freshness(false)).await;
+        let details = details.map_err(|error| explain(error.into(), &args.account))?;
+        context.screen().show(&EndpointView::new(&details))
+    })
+}
+
+pub(super) fn secret(args: &Read, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
+    app::block_on(async {
+        let secret = context.connect().await?.endpoint_secret(account).await;
+        let secret = secret.map_err(|error| explain(error.into(), &args.account))?;
+        context
+            .screen()
+            .show(&SecretView { signing_secrets: secret.signing, sealing_keys: secret.sealing })
+    })
+}
+
+fn change(
+    what: &'static str,
+    request: &EndpointRequest,
+    (account, key): (&str, &KeyArg),
+    context: &CliContext<'_>,
+) -> Result<(), Failure> {
+    app::block_on(async {
+        let send = async |client: &Client, key: &str| {
+            client.change_endpoint(&request.clone().with_key(key)).await
+        };
+        let sent = context.send_new(None, key, send).await;
+        let sent = sent.map_err(|failure| explain(failure, account))?;
+        context.screen().show(&Done::new(what, &sent))
+    })
+}
+
+/// The ledger stores an endpoint as an order, so a missing one is `ORDER_NOT_FOUND`.
+fn explain(failure: Failure, account: &str) -> Failure {
+    if failure.code() != Some("ORDER_NOT_FOUND") {
+        return failure;
+    }
+    failure
+        .saying(format!("{account} has no webhook endpoint"))
+        .with_hint(format!("create one with `paycore webhook set {account} URL`"))
+}

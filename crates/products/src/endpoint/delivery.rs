@@ -1,0 +1,160 @@
+//! Records the results of deliveries, and schedules retries.
+
+use std::hash::Hasher as _;
+
+use bincode::{Decode, Encode};
+use ledger::{EventId, Time};
+use siphasher::sip::SipHasher13;
+
+use super::{AGAIN_S, AT_ONCE, Body, Delivery, LATE_MAX, LOG_MAX, Late, State};
+
+/// Jitter lengthens each wait by up to this much, so that events that failed together spread out.
+pub const JITTER_PERCENT_MAX: u64 = 20;
+
+/// The longest pause that a receiver may ask for, in seconds.
+const PAUSE_S_MAX: u32 = 24 * 60 * 60;
+
+const OK: std::ops::RangeInclusive<u16> = 200..=299;
+const GONE: u16 = 410;
+
+/// The result of one delivery at feature level 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Attempt {
+    /// The event.
+    pub event: EventId,
+    /// The HTTP status; 0 without a response.
+    pub status: u16,
+    /// `Retry-After` in seconds. It delays only this event.
+    pub pause_s: u32,
+}
+
+/// Why a delivery has no HTTP status.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum DeliveryFailure {
+    /// No response came in time.
+    Timeout,
+    /// Nothing listens on the port.
+    ConnectionRefused,
+    /// The host was unreachable, closed the connection, or did not speak HTTP.
+    ConnectionFailed,
+    /// The host name did not resolve.
+    Dns,
+    /// The TLS handshake failed.
+    Tls,
+    /// The address is private, or has no TLS.
+    BlockedAddress,
+    /// The egress proxy was unreachable, or refused the tunnel.
+    Proxy,
+    /// The node could not build the request.
+    Internal,
+    /// The event was given up to make room in the retry queue.
+    RetryQueueFull,
+}
+
+/// The result of one delivery from feature level 2 on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct DeliveryResult {
+    /// The event.
+    pub event: EventId,
+    /// The HTTP status, or why there is none.
+    pub status: Result<u16, DeliveryFailure>,
+}
+
+/// The results of one round of deliveries.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Round {
+    /// The [`Body::round`] at which it began.
+    pub number: u64,
+    /// The results. New events are in order and without a gap.
+    pub results: Vec<DeliveryResult>,
+    /// The longest `Retry-After` in seconds, or 0. It pauses the whole endpoint.
+    pub pause_s: u32,
+}
+
+impl Body {
+    /// Records a round by the rules of feature level 1: no jitter, causes or endpoint-wide pause.
+    pub(super) fn record_attempts(&mut self, attempts: &[Attempt], now: Time) {
+        self.round = self.round.wrapping_add(1);
+        for &Attempt { event, status, pause_s } in attempts {
+            let result = DeliveryResult { event, status: Ok(status) };
+            self.record(result, now, |wait_ms| wait_ms.max(pause_ms(pause_s)));
+        }
+        if attempts.iter().any(|attempt| OK.contains(&attempt.status)) {
+            self.make_room(now, None);
+        }
+    }
+
+    pub(super) fn record_round(&mut self, Round { results, pause_s, .. }: &Round, now: Time) {
+        self.round = self.round.wrapping_add(1);
+        self.extension_mut().paused_until = (*pause_s > 0).then(|| now.plus_ms(pause_ms(*pause_s)));
+        for result in results {
+            self.record(*result, now, |wait_ms| with_jitter(wait_ms, result.event, now));
+        }
+        // A receiver that asks for a pause is busy. Its events wait, and none is given up.
+        let is_accepted = |result: &DeliveryResult| result.status.is_ok_and(|it| OK.contains(&it));
+        if *pause_s == 0 && results.iter().any(is_accepted) {
+            self.make_room(now, Some(DeliveryFailure::RetryQueueFull));
+        }
+    }
+
+    /// Records one result. `adjust` turns the schedule's wait into the actual one, in milliseconds.
+    fn record(&mut self, result: DeliveryResult, now: Time, adjust: impl FnOnce(u64) -> u64) {
+        let (event, status) = (result.event, result.status.unwrap_or(0));
+        let before = self.late.iter().position(|late| late.event == event);
+        let tries = before.map_or(0, |place| self.late.remove(place).tries).saturating_add(1);
+        self.after = self.after.max(event.place);
+        let is_accepted = OK.contains(&status);
+        let again = AGAIN_S.get(usize::from(tries).saturating_sub(1)).filter(|_| !is_accepted);
+        // There is always room: a round has no more new events than the queue can take.
+        if let Some(again_s) = again.filter(|_| self.late.len() < LATE_MAX) {
+            let next = now.plus_ms(adjust(again_s.saturating_mul(1_000)));
+            self.late.push(Late { event, tries, next });
+        }
+        if status == GONE {
+            self.state = State::Gone;
+        }
+        let is_given_up = !is_accepted && again.is_none();
+        self.remember(Delivery { event, at: now, tries, status, is_given_up }, result.status.err());
+    }
+
+    /// Gives up the most often tried events of a full retry queue, so that a receiver that always
+    /// rejects some events still gets the later ones.
+    fn make_room(&mut self, now: Time, cause: Option<DeliveryFailure>) {
+        if self.late.len() < LATE_MAX {
+            return;
+        }
+        self.late.sort_by_key(|late| late.tries);
+        for Late { event, tries, .. } in self.late.split_off(LATE_MAX.saturating_sub(AT_ONCE)) {
+            self.remember(Delivery { event, at: now, tries, status: 0, is_given_up: true }, cause);
+        }
+    }
+
+    fn remember(&mut self, delivery: Delivery, cause: Option<DeliveryFailure>) {
+        push_bounded(&mut self.log, delivery);
+        let failures = &mut self.extension_mut().failures;
+        if cause.is_some() || !failures.is_empty() {
+            push_bounded(failures, cause);
+        }
+    }
+}
+
+fn push_bounded<T>(log: &mut Vec<T>, entry: T) {
+    if log.len() >= LOG_MAX {
+        log.remove(0);
+    }
+    log.push(entry);
+}
+
+fn pause_ms(pause_s: u32) -> u64 {
+    u64::from(pause_s.min(PAUSE_S_MAX)).saturating_mul(1_000)
+}
+
+/// The jitter is a hash of the event and log time, so every replica computes the same.
+fn with_jitter(wait_ms: u64, event: EventId, now: Time) -> u64 {
+    let mut hasher = SipHasher13::new();
+    for part in [event.shard.into(), event.place.index, event.place.number.into(), now.0] {
+        hasher.write(&u64::to_le_bytes(part));
+    }
+    let spread_ms = wait_ms.saturating_mul(JITTER_PERCENT_MAX) / 100;
+    wait_ms.saturating_add(hasher.finish().checked_rem(spread_ms).unwrap_or(0))
+}

@@ -1,0 +1,190 @@
+//! Sends one round of an endpoint's events, encrypted and signed.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use futures::{StreamExt, stream};
+use gateway::{Callbacks, CloudEvent, EndpointKeys};
+use ledger::directory::LEVEL_2;
+use ledger::{Event, EventId, Order, OrderId, Time};
+use products::ExternalResult;
+use products::endpoint::{Action, Attempt, Body, DeliveryFailure, DeliveryResult, Header, Round};
+use reqwest::Url;
+use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
+use standardwebhooks::Webhook;
+use wire::convert::untimed_key;
+
+use super::encryption::encrypt;
+use super::http::{Http, Response};
+use app::config::WebhookTransport;
+use app::exit::Failure;
+
+/// Concurrent deliveries to one endpoint.
+const AT_ONCE: usize = 8;
+
+/// A round starts no delivery after this long, so that a slow receiver yields its slot to others.
+const ROUND_MAX: Duration = Duration::from_secs(10);
+
+type Outcome = (EventId, Result<Response, DeliveryFailure>);
+
+#[derive(Clone, Debug)]
+pub(crate) struct Sender {
+    callbacks: Arc<Callbacks>,
+    http: Http,
+}
+
+/// What all deliveries of a round share.
+struct Target {
+    url: Url,
+    headers: HeaderMap,
+    /// The keys in force, newest first.
+    keys: Vec<EndpointKeys>,
+}
+
+impl Sender {
+    /// # Errors
+    /// When the HTTP client cannot be set up.
+    pub(crate) fn new(callbacks: Callbacks, transport: WebhookTransport) -> Result<Self, Failure> {
+        let http = Http::new(callbacks.is_private, transport)?;
+        Ok(Self { callbacks: Arc::new(callbacks), http })
+    }
+
+    /// Sends events to an endpoint, and returns the action that records the results at `level`.
+    pub(crate) async fn send(
+        &self,
+        order: Order,
+        events: Vec<(EventId, Event)>,
+        now: Time,
+        level: u32,
+    ) -> Vec<ExternalResult> {
+        if events.is_empty() {
+            return Vec::new();
+        }
+        let sender = self.clone();
+        let round = async move {
+            let body = Body::of(&order);
+            let outcomes = match sender.target(order.id, &body, now).await {
+                Ok(target) => {
+                    let owner = (body.account, order.currency);
+                    let convert =
+                        |(id, event)| (id, wire::convert::event((id, &event), owner).into());
+                    sender.send_all(&target, events.into_iter().map(convert).collect()).await
+                }
+                Err(failure) => events.iter().map(|(id, _)| (*id, Err(failure))).collect(),
+            };
+            // The round's number makes the action idempotent, so any fresh key will do.
+            let action = report(body.round, &outcomes, level).encode();
+            ExternalResult { action, key: untimed_key() }
+        };
+        self.http.run(round).await.into_iter().collect()
+    }
+
+    async fn target(
+        &self,
+        endpoint: OrderId,
+        body: &Body,
+        now: Time,
+    ) -> Result<Target, DeliveryFailure> {
+        // The URL may have been stored while the topology allowed private receivers.
+        let url = Url::parse(&body.url).ok().filter(|_| self.callbacks.check(&body.url).is_ok());
+        let url = url.ok_or(DeliveryFailure::BlockedAddress)?;
+        if self.http.would_proxy_to_private(&url).await {
+            return Err(DeliveryFailure::BlockedAddress);
+        }
+        let mut headers = HeaderMap::new();
+        if let Some(header) = body.header() {
+            let Some((name, value)) = self.decrypt(endpoint, header) else {
+                tracing::warn!(account = %body.account, "cannot decrypt a webhook's header; restore `callbacks.secret`, or set the endpoint again");
+                return Err(DeliveryFailure::Internal);
+            };
+            headers.insert(name, value);
+        }
+        let previous = body.secret.checked_sub(1).filter(|_| now < body.old_until);
+        let numbers = std::iter::once(body.secret).chain(previous);
+        let keys = numbers.map(|number| self.callbacks.keys(endpoint, number)).collect();
+        Ok(Target { url, headers, keys })
+    }
+
+    fn decrypt(&self, endpoint: OrderId, header: &Header) -> Option<(HeaderName, HeaderValue)> {
+        let value = self.callbacks.decrypt_header(endpoint, &header.encrypted_value)?;
+        let mut value = HeaderValue::from_bytes(&value).ok()?;
+        value.set_sensitive(true);
+        Some((header.name.parse().ok()?, value))
+    }
+
+    /// Sends a prefix of the events, without a gap. The next round picks up the rest.
+    async fn send_all(&self, target: &Target, events: Vec<(EventId, CloudEvent)>) -> Vec<Outcome> {
+        let (began, is_paused) = (Instant::now(), &AtomicBool::new(false));
+        let deliveries = events.into_iter().map_while(move |(id, event)| {
+            let goes_on = !is_paused.load(Ordering::Relaxed) && began.elapsed() < ROUND_MAX;
+            goes_on.then_some(async move {
+                let response = self.send_one(target, id, event).await;
+                is_paused.fetch_or(response.is_ok_and(|it| it.pause_s > 0), Ordering::Relaxed);
+                (id, response)
+            })
+        });
+        stream::iter(deliveries.fuse()).buffered(AT_ONCE).collect().await
+    }
+
+    async fn send_one(
+        &self,
+        target: &Target,
+        id: EventId,
+        event: CloudEvent,
+    ) -> Result<Response, DeliveryFailure> {
+        let message = serialize(event, &target.keys).ok_or(DeliveryFailure::Internal)?;
+        let (id, time) = (id.to_string(), real_time_s());
+        let signature = sign(&target.keys, (&id, time), &message);
+        let mut headers = target.headers.clone();
+        headers.insert("webhook-timestamp", time.into());
+        for (name, value) in [("webhook-id", id), ("webhook-signature", signature)] {
+            headers.insert(name, value.parse().map_err(|_| DeliveryFailure::Internal)?);
+        }
+        self.http.post(&target.url, headers, message).await
+    }
+}
+
+/// The action that records a round's outcomes, as far as the feature level can express them.
+fn report(round: u64, outcomes: &[Outcome], level: u32) -> Action {
+    if level < LEVEL_2 {
+        let attempts = outcomes.iter().map(|&(event, response)| {
+            let (status, pause_s) = response.map_or((0, 0), |it| (it.status, it.pause_s));
+            Attempt { event, status, pause_s }
+        });
+        return Action::Sent { round, attempts: attempts.collect() };
+    }
+    let pauses = outcomes.iter().filter_map(|(_, response)| Some(response.ok()?.pause_s));
+    let results = outcomes
+        .iter()
+        .map(|&(event, response)| DeliveryResult { event, status: response.map(|it| it.status) });
+    Action::Record(Round {
+        number: round,
+        results: results.collect(),
+        pause_s: pauses.max().unwrap_or(0),
+    })
+}
+
+/// The request body. Only `data` is encrypted.
+fn serialize(event: CloudEvent, keys: &[EndpointKeys]) -> Option<Vec<u8>> {
+    let data = serde_json::to_vec(&event.data).ok()?;
+    let mut event = serde_json::to_value(event).ok()?;
+    // The older key, so that a receiver that has not fetched the new one can still decrypt.
+    let encrypted = encrypt(&keys.last()?.sealing, event.get("type")?.as_str()?, data)?;
+    event.as_object_mut()?.insert("data".to_owned(), encrypted);
+    serde_json::to_vec(&event).ok()
+}
+
+/// The signatures of a message, as Standard Webhooks writes them.
+fn sign(keys: &[EndpointKeys], (id, time): (&str, u64), message: &[u8]) -> String {
+    let time = i64::try_from(time).unwrap_or(i64::MAX);
+    let sign = |keys: &EndpointKeys| {
+        Webhook::from_bytes(keys.signing.to_vec()).ok()?.sign(id, time, message).ok()
+    };
+    keys.iter().filter_map(sign).collect::<Vec<_>>().join(" ")
+}
+
+/// The time of a signature. The receiver compares it with its own clock, so it is never the cluster's.
+fn real_time_s() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
+}
