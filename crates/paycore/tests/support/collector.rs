@@ -11,7 +11,7 @@ use opentelemetry_proto::tonic::collector::trace::v1::{
 use opentelemetry_proto::tonic::trace::v1::Span;
 use tokio::runtime::Runtime;
 use tokio_stream::wrappers::TcpListenerStream;
-use tonic::transport::Server;
+use tonic::transport::{Identity, Server, ServerTlsConfig};
 use tonic::{Request, Response, Status};
 
 /// Everything that was sent to it, with the role of who sent it.
@@ -39,13 +39,21 @@ impl TraceService for Collector {
 impl Collector {
     /// Listens on a free port for as long as the runtime lives, and gives its address.
     pub(crate) fn serve(&self, runtime: &Runtime) -> String {
+        self.serve_on(runtime, Server::builder(), "http")
+    }
+
+    /// The same with TLS.
+    pub(crate) fn serve_tls(&self, runtime: &Runtime, identity: Identity) -> String {
+        let server = Server::builder().tls_config(ServerTlsConfig::new().identity(identity));
+        self.serve_on(runtime, server.unwrap(), "https")
+    }
+
+    fn serve_on(&self, runtime: &Runtime, mut server: Server, scheme: &str) -> String {
         let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
-        let address = format!("http://{}", listener.local_addr().unwrap());
+        let address = format!("{scheme}://{}", listener.local_addr().unwrap());
         let service = TraceServiceServer::new(self.clone());
         runtime.spawn(
-            Server::builder()
-                .add_service(service)
-                .serve_with_incoming(TcpListenerStream::new(listener)),
+            server.add_service(service).serve_with_incoming(TcpListenerStream::new(listener)),
         );
         address
     }

@@ -10,6 +10,7 @@
 
 pub(crate) mod bank;
 pub(crate) mod collector;
+pub(crate) mod mock_server;
 pub(crate) mod proxy;
 pub(crate) mod receiver;
 pub(crate) mod sim;

@@ -410,3 +410,29 @@ fn the_accounts_of_one_owner_have_one_limit() {
         assert_eq!(cluster.json(&list)["class"], 2);
     }
 }
+
+#[test]
+fn only_unionpay_numbers_may_fail_luhn() {
+    let address = free();
+    let cluster = cluster_with_a_bank((&address, 20), (3, 1), &[]);
+    let _sim = BankSim::start(&cluster, &address, "");
+    cluster.introduced();
+    let Bank { client, runtime, .. } = Bank::open(&cluster.endpoint);
+    let open = Request::open_account(Currency::CNY).with_opening(yuan(OPENING).amount);
+    let account = runtime.block_on(client.send(&open)).unwrap().account.unwrap();
+    for (number, label, is_accepted) in [
+        ("6200000000000006", "", true),
+        ("6205500000000000005", "", true),
+        ("8100000000000000", "", true),
+        ("620000000000001", "", false),
+        ("4111111111111112", "", false),
+        ("6200000000000007", "6200000000000007", false),
+    ] {
+        assert!(!luhn(number), "{number}");
+        let new = NewCard::new(account, "sim", number).with_label(label);
+        let bound = runtime.block_on(client.bind_card(&new));
+        assert_eq!(bound.is_ok(), is_accepted, "{number}: {bound:?}");
+    }
+    // A format-preserving token fails Luhn on purpose, and is still a token.
+    cluster.json(&format!("repayment send {account} sim/6200000000000008 1.00 --currency CNY"));
+}

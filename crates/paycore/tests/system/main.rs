@@ -23,6 +23,7 @@ mod listeners;
 mod manual;
 mod operations;
 mod operator_slips;
+mod outbound_tls;
 mod payments;
 mod processes;
 mod read_all;
@@ -36,6 +37,7 @@ mod tenants;
 mod tls;
 mod traces;
 mod watched;
+mod webhooks;
 
 #[expect(dead_code, reason = "tests read the table, not each name")]
 #[path = "../../../server/src/admin/series.rs"]

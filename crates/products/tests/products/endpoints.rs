@@ -9,6 +9,7 @@
 )]
 
 mod accounts;
+mod level_2;
 
 use std::collections::BTreeSet;
 

@@ -38,6 +38,10 @@ pub(super) fn finish(round: &StoredRound<'_>) {
         until("the new event is delivered", || {
             receiver.messages().iter().any(|message| message.id() == event).then_some(())
         });
+        until("the delivery is recorded, at any feature level", || {
+            let endpoint = round.api().get(&format!("{account}/endpoint"));
+            endpoint["deliveries"].as_array()?.iter().any(|it| it["event"] == event).then_some(())
+        });
         let secrets = format!("{account}/endpoint/secret");
         let recorded = &round.recording.read(&secrets)["signing_secrets"][0];
         assert_eq!(&round.api().get(&secrets)["signing_secrets"][0], recorded);
