@@ -49,5 +49,5 @@ data:
     # [[banks]]
     # name = "sim"
     # number = 1
-    # address = "bank.example:7300"
+    # address = "https://bank.example"
     # secret = "/run/paycore/banks/bank-sim.secret"

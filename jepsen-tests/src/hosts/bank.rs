@@ -60,7 +60,7 @@ pub(super) fn introduced(dir: &Path, address: &str) -> anyhow::Result<String> {
     std::fs::write(dir.join(SECRET), "known to the two of them\n").context("writing a secret")?;
     Ok(format!(
         "\n[[banks]]\nname = \"{NAME}\"\nnumber = {NUMBER}\naddress = \"{address}\"\nsecret = \"{SECRET}\"\n\
-         window_s = {WINDOW_S}\n"
+         window_s = {WINDOW_S}\nplaintext = true\n"
     ))
 }
 

@@ -12,4 +12,5 @@ mod examples;
 mod links;
 mod page;
 mod sdk_example;
+mod webhook_example;
 mod wording;
