@@ -221,7 +221,8 @@ impl Grant {
                 return None;
             };
         // Until the directory has been read, a refusal is better than a freeze that a tenant can lift.
-        let is_level_1 = self.directory.version() > 0 && self.directory.level() < LEVEL_2;
+        let is_level_1 =
+            self.directory.as_ref().is_some_and(|it| it.version() > 0 && it.level() < LEVEL_2);
         (self.scopes.allow(Scope::Admin) && !is_level_1)
             .then_some(Command::OperatorFreeze { account, scope })
     }
