@@ -198,10 +198,15 @@ struct NodesOnly {
 }
 
 impl Interceptor for NodesOnly {
-    fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
-        let shown =
-            request.extensions().get::<gateway::Remote>().map(|it| it.shown).unwrap_or_default();
-        let Shown { role, node } = shown;
+    fn call(&mut self, request: Request<()>) -> Result<Request<()>, Status> {
+        let shown = request.extensions().get::<gateway::Remote>().map(|remote| remote.shown);
+        self.admit(request, shown)
+    }
+}
+
+impl NodesOnly {
+    fn admit(&self, mut request: Request<()>, shown: Option<Shown>) -> Result<Request<()>, Status> {
+        let Shown { role, node } = shown.unwrap_or_default();
         if !self.with_tls || role == Some(Role::Node) {
             request.extensions_mut().insert(Certified { node });
             return Ok(request);
@@ -445,9 +450,7 @@ mod tests {
     #[test]
     fn the_lanes_between_nodes_are_for_nodes_alone() {
         let passes = |with_tls, shown: Option<Shown>| {
-            let mut request = Request::new(());
-            shown.map(|shown| request.extensions_mut().insert(shown));
-            let passed = NodesOnly { with_tls }.call(request).ok()?;
+            let passed = NodesOnly { with_tls }.admit(Request::new(()), shown).ok()?;
             Some(passed.extensions().get::<Certified>()?.node)
         };
         let shown = |role| Some(Shown { role, node: Some(2) });
