@@ -6,18 +6,18 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use gateway::{Payment, RiskEngine, Verdict};
+use gateway::{Payment, RiskEngine, TenantPool, Verdict};
+use ledger::TenantId;
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Client, Url};
 use serde::{Deserialize, Serialize};
-use tokio::sync::Semaphore;
 
 use app::config::RiskSpec;
 use app::exit::Failure;
 use app::outbound::{cause, read_body};
 
-/// Questions at once. Those past it wait, and their time runs.
-const QUESTIONS_MAX: usize = 256;
+/// Questions at once, of which one tenant gets half. Those past it wait, and their time runs.
+const QUESTIONS_MAX: usize = 512;
 
 /// The longest response. It has room for more than 50,000 verdicts.
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
@@ -39,7 +39,7 @@ struct Http {
     url: Url,
     timeout: Duration,
     otherwise: Verdict,
-    room: Arc<Semaphore>,
+    room: Arc<TenantPool>,
 }
 
 /// The risk engine of a topology.
@@ -59,7 +59,7 @@ pub(crate) fn engine(spec: &RiskSpec, directory: &Path) -> Result<Arc<dyn RiskEn
         url,
         timeout,
         otherwise,
-        room: Arc::new(Semaphore::new(QUESTIONS_MAX)),
+        room: Arc::new(TenantPool::new(QUESTIONS_MAX, QUESTIONS_MAX / 2)),
     }))
 }
 
@@ -87,8 +87,8 @@ impl RiskEngine for Http {
 
 impl Http {
     async fn ask(&self, payments: Vec<Payment>) -> anyhow::Result<Vec<Verdict>> {
-        // Never closed.
-        let _room = self.room.acquire().await;
+        let tenant = TenantId(payments.first().map_or(0, |payment| payment.tenant));
+        let _room = self.room.acquire(tenant).await;
         let question = serde_json::to_vec(&Question { payments }).expect("it is plain data");
         let asked = self.client.post(self.url.clone()).header(CONTENT_TYPE, "application/json");
         let response = asked.body(question).send().await.and_then(|it| it.error_for_status());
