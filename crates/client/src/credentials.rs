@@ -79,7 +79,8 @@ impl Credentials {
     }
 
     pub(crate) fn set_proof(&mut self, proof: &str) -> Result<(), Error> {
-        let refusal = || Refusal::field("paycore-proof", "letters, digits and signs");
+        let refusal =
+            || Refusal::field("paycore-proof", "is not a valid header value; use printable ASCII");
         let proof = MetadataValue::try_from(proof);
         let mut proof = proof.map_err(|_| Error::of_status(&status::refusal(&refusal())))?;
         proof.set_sensitive(true);

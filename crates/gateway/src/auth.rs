@@ -11,7 +11,7 @@ use ledger::directory::LEVEL_2;
 use ledger::{Authority, Command, Directory, TenantId};
 use tokio::sync::watch;
 use tonic::metadata::MetadataMap;
-use wire::convert::{Behalf, CredentialFault, Forbidden, Intent, Refusal, ToIntent};
+use wire::convert::{Behalf, CredentialFault, Forbidden, Intent, Refusal, ToIntent, invalid};
 
 use crate::api_key::{ApiKey, KeyMac};
 use crate::keyring::{KeyEntry, Keyring, Scope, Scopes};
@@ -135,7 +135,10 @@ fn read_bearer(header: &[u8]) -> Option<ApiKey> {
 
 fn read_tenant(header: &[u8]) -> Result<TenantId, Refusal> {
     let read = std::str::from_utf8(header).ok().and_then(|text| text.parse().ok());
-    read.map(TenantId).ok_or_else(|| Refusal::field(TENANT, "a tenant's number"))
+    read.map(TenantId).ok_or_else(|| {
+        let sent = String::from_utf8_lossy(header);
+        Refusal::field(TENANT, invalid::text(&sent, "is not a tenant id", "a number such as 7"))
+    })
 }
 
 impl Grant {

@@ -15,6 +15,10 @@ use crate::budget::Permit;
 use crate::meter::{Door, Meter, Told};
 use crate::trace::Traced;
 
+/// Bytes of validation errors that one batch reports in full. Without a bound, a large batch of invalid requests would get a
+/// response over the 4 MiB message limit, and the caller would lose the outcomes of the valid ones.
+const VIOLATION_BYTES_MAX: usize = 512 << 10;
+
 /// What stands at one place of a call.
 #[derive(Debug)]
 enum Place {
@@ -99,6 +103,8 @@ struct State {
     places: Vec<Place>,
     /// Places that wait, and one more while the call is being opened.
     missing: usize,
+    /// Bytes of validation errors so far.
+    violation_bytes: usize,
     /// What happens when nothing is missing; there once every request is on its way.
     end: Option<End>,
 }
@@ -128,7 +134,7 @@ impl Opening {
     ) -> Self {
         let places = std::iter::repeat_with(|| Place::Waiting).take(requests).collect();
         let missing = requests.saturating_add(1);
-        let state = Mutex::new(State { places, missing, end: None });
+        let state = Mutex::new(State { places, missing, violation_bytes: 0, end: None });
         let Caller { deadline, trace, .. } = caller.into();
         let call = Arc::new(Call { deadline, trace, state });
         let end = End { made: Vec::new(), permit, way, begun: Instant::now(), meter };
@@ -158,6 +164,7 @@ impl Opening {
     /// The edge refuses the request at this place.
     pub(crate) fn refuse(&self, place: usize, refusal: Refusal) {
         let mut state = self.call.lock();
+        let refusal = state.bound(refusal);
         state.put(place, Place::Refused(refusal));
         Call::finish(state);
     }
@@ -179,6 +186,19 @@ impl Opening {
 }
 
 impl State {
+    /// Past [`VIOLATION_BYTES_MAX`], a validation error names only its first field.
+    fn bound(&mut self, refusal: Refusal) -> Refusal {
+        let Refusal::InvalidField(violations) = &refusal else { return refusal };
+        let bytes = violations.iter().flat_map(|it| [it.field.len(), it.description.len()]);
+        self.violation_bytes = bytes.fold(self.violation_bytes, usize::saturating_add);
+        match violations.first().filter(|_| self.violation_bytes > VIOLATION_BYTES_MAX) {
+            Some(first) => {
+                Refusal::field(first.field.clone(), "invalid; send this request alone for details")
+            }
+            None => refusal,
+        }
+    }
+
     /// The first word at a place stands.
     fn put(&mut self, place: usize, with: Place) {
         if let Some(at @ Place::Waiting) = self.places.get_mut(place) {

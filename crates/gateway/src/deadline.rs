@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use runtime::Instant;
 use tonic::metadata::MetadataMap;
-use wire::convert::Refusal;
+use wire::convert::{Refusal, invalid};
 use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX};
 
 /// The header that says how long a caller waits, on both doors.
@@ -25,7 +25,9 @@ pub(crate) fn of_call(metadata: &MetadataMap) -> Instant {
 pub(crate) fn of_header(said: Option<&[u8]>) -> Result<Instant, Refusal> {
     let timeout = match said {
         Some(said) => read(said).ok_or_else(|| {
-            Refusal::field(TIMEOUT, "one to eight digits and a unit (H, M, S, m, u or n): 500m")
+            let expected = "one to eight digits and a unit (H, M, S, m, u or n), such as 500m";
+            let sent = String::from_utf8_lossy(said);
+            Refusal::field(TIMEOUT, invalid::text(&sent, "is not a timeout", expected))
         })?,
         None => DEADLINE_DEFAULT,
     };

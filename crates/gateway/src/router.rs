@@ -128,7 +128,7 @@ impl Router {
             self.link(Slot::of(request.command.subject()))
         };
         if link.push(&request, call.call(), place).is_err() {
-            call.refuse(place, Refusal::field("legs", "fewer legs: the request is too long"));
+            call.refuse(place, Refusal::field("legs", "the request is too large; send fewer legs"));
         }
     }
 

@@ -17,6 +17,7 @@ mod endpoints;
 mod envelopes;
 mod events;
 mod fields;
+pub mod invalid;
 mod names;
 mod offers;
 mod page;

@@ -11,7 +11,7 @@ use crate::catalogue;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, thiserror::Error)]
 pub enum Failure {
     /// No log holds the request. Try again, here or at the leader.
-    #[error("the shard has no leader, or it is another node")]
+    #[error("the shard has no leader, or the request did not reach it")]
     NoLeader,
     /// No log holds the request. Try again, more slowly.
     #[error("a queue is full")]
@@ -40,10 +40,10 @@ pub enum Failure {
     #[error("the node cannot read the request's record")]
     InvalidRecord,
     /// No log holds the request. Try again later.
-    #[error("the channel to the payee's shard takes no more")]
+    #[error("the channel to the payee's shard is full")]
     PeerBehind,
     /// No log holds the request. Try again, as slowly as was agreed.
-    #[error("more requests a second than the tenant may send")]
+    #[error("the tenant's rate limit is exceeded")]
     RateLimited,
     /// No log holds the request. Operators: the meta group has no leader, or its messages do not arrive.
     #[error("the shard has not heard from the meta group for an hour")]
@@ -57,10 +57,10 @@ pub enum Failure {
     #[error("the card's bank does not answer")]
     BankSilent,
     /// No log holds the request. Have the payer prove who he is, and send it again with his proof.
-    #[error("the risk department wants a proof of who pays")]
+    #[error("the risk engine requires proof of the payer's identity")]
     RiskChallenged,
     /// No log holds the request. Try again later: somebody has to look at it first.
-    #[error("the risk department has not decided yet")]
+    #[error("the risk review is still pending")]
     RiskHeld,
 }
 

@@ -43,19 +43,19 @@ pub enum Obstacle {
         node: u64,
     },
     /// Start or undrain others first.
-    #[error("nobody else may lead shard {shard}")]
+    #[error("no other voter can lead shard {shard}")]
     NoHeir {
         /// The shard.
         shard: u32,
     },
     /// Use a new node id.
-    #[error("node {node} is known with another data directory")]
+    #[error("node {node} is registered with another data directory")]
     DiskMismatch {
         /// The node.
         node: u64,
     },
     /// Compare topologies and releases.
-    #[error("node {node} is another node, of another cluster, or of another release")]
+    #[error("node {node} reports a different node id, cluster or release")]
     NodeMismatch {
         /// The node.
         node: u64,
@@ -67,7 +67,7 @@ pub enum Obstacle {
         node: u64,
     },
     /// Make it a learner or a voter first.
-    #[error("node {node} has no such part in the shard")]
+    #[error("node {node} does not have the required role in the shard")]
     ReplicaRole {
         /// The node.
         node: u64,
@@ -81,7 +81,7 @@ pub enum Obstacle {
         wanted: u64,
     },
     /// Begin the reading again.
-    #[error("shard {shard} does not keep the whole cut any more")]
+    #[error("shard {shard} no longer has the snapshot")]
     CutGone {
         /// The shard.
         shard: u32,
@@ -90,7 +90,7 @@ pub enum Obstacle {
     #[error("the backup is not finished")]
     BackupUnfinished,
     /// Use another backup, and look at the disk.
-    #[error("the backup is not as it was written")]
+    #[error("the backup is corrupt")]
     BackupDamaged,
     /// Write a topology with the backup's number of shards.
     #[error("the backup has {shards} shards")]
@@ -108,7 +108,7 @@ pub enum Obstacle {
         node: u64,
     },
     /// Use a new node id.
-    #[error("node {node} has left the cluster for good")]
+    #[error("node {node} was permanently retired from the cluster")]
     NodeRetired {
         /// The node.
         node: u64,
@@ -120,7 +120,7 @@ pub enum Obstacle {
         node: u64,
     },
     /// Restart the node by other means.
-    #[error("nobody would start node {node} again")]
+    #[error("node {node} has no supervisor to restart it")]
     NodeUnsupervised {
         /// The node.
         node: u64,

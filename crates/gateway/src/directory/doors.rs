@@ -6,7 +6,7 @@ use std::time::Duration;
 use ledger::TenantId;
 use ledger::directory::Name;
 use tonic::{Request, Response, Status};
-use wire::convert::{Behalf, Refusal, ToIntent, account_name, named_account, read_alias};
+use wire::convert::{Behalf, Refusal, ToIntent, account_name, invalid, named_account, read_alias};
 use wire::proto::v1;
 use wire::proto::v1::directory_server::Directory;
 use wire::status;
@@ -181,8 +181,7 @@ impl Directory for DirectoryDoors {
         let grant = self.grant(&call)?;
         let alias = call.into_inner().alias;
         if read_alias(&alias).is_none() {
-            let wrong = "`acc_` and 1 to 64 letters, digits, `_`, `-`, `.`";
-            return Err(refused(Refusal::field("alias", wrong)));
+            return Err(refused(Refusal::field("alias", invalid::alias(&alias))));
         }
         // What was just named elsewhere is worth another look.
         let known = |grant: &Grant, follower: &Follower| {
@@ -209,8 +208,11 @@ impl Directory for DirectoryDoors {
     ) -> Result<Response<v1::Posted>, Status> {
         let grant = self.operator(&call)?;
         let content = call.get_ref().table.as_ref().map_or("", |table| &table.content);
-        if serde_json::from_str::<serde::de::IgnoredAny>(content).is_err() {
-            return Err(refused(Refusal::field("table.content", "a JSON document")));
+        if let Err(why) = serde_json::from_str::<serde::de::IgnoredAny>(content) {
+            return Err(refused(Refusal::field(
+                "table.content",
+                format!("is not a JSON document: {why}"),
+            )));
         }
         self.change(&grant, &call).await
     }

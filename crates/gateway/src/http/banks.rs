@@ -8,10 +8,11 @@ use actix_web::{HttpRequest, HttpResponse};
 use ledger::{Command, Request, TenantId};
 use runtime::timeout_at;
 use wire::Failure;
-use wire::convert::{CredentialFault, Intent, Refusal};
+use wire::convert::{CredentialFault, Intent, Refusal, invalid};
 
 use super::extract::{Id, Parameters, collect};
 use super::outcome::Answer;
+use super::place::query_field;
 use crate::auth::AUTHORIZATION;
 use crate::deadline;
 use crate::grpc::Doors;
@@ -33,8 +34,11 @@ pub(super) async fn notify(
     let shown = request.headers().get(AUTHORIZATION).and_then(|shown| shown.to_str().ok());
     let authorization = shown.ok_or_else(nobody)?;
     let mut parameters = Parameters::read(&request, &["tenant"])?;
-    let tenant = parameters.text("tenant").parse().map(TenantId);
-    let tenant = tenant.map_err(|_| Refusal::field("tenant", "a tenant's number"))?;
+    let tenant = parameters.text("tenant");
+    let tenant = tenant.parse().map(TenantId).map_err(|_| {
+        let why = invalid::text(&tenant, "is not a tenant id", "the callback URL unchanged");
+        Refusal::field(query_field("tenant"), why)
+    })?;
     let deadline = deadline::of_header(None)?;
     let body = collect(&request, payload.into_inner(), NEWS_BYTES_MAX);
     let body = timeout_at(deadline, body).await.map_err(|_| Failure::DeadlinePassed)??;

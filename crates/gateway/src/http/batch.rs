@@ -117,7 +117,7 @@ impl Item {
         }
         find! { open_account transfer multi_transfer place_hold }
         if is_named && let Some((method, _)) = found.first() {
-            return (method, Err(Refusal::field("name", "absent: the body says what it is about")));
+            return (method, Err(Refusal::field("name", "is not used by this operation; omit it")));
         }
         find! { freeze_account unfreeze_account close_account reverse_transfer post_hold void_hold }
         find! { claim_envelope accept_offer return_offer }

@@ -9,7 +9,7 @@ use runtime::timeout_at;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wire::Failure;
-use wire::convert::Refusal;
+use wire::convert::{Refusal, invalid};
 use wire::limits::DEADLINE_MAX;
 use wire::proto::v1;
 
@@ -146,7 +146,10 @@ async fn parts(call: &Call, id: &Id, request: &HttpRequest) -> Result<Parts, Pro
     let kind = match parameters.text("kind").as_str() {
         "trade" => v1::BillKind::Trade,
         "funds" => v1::BillKind::Funds,
-        _ => return Err(Refusal::field("kind", "trade or funds").into()),
+        other => {
+            let why = invalid::text(other, "is not a kind of bill", "trade or funds");
+            return Err(Refusal::field("kind", why).into());
+        }
     };
     call.charge()?;
     let date = request.match_info().get("date").unwrap_or_default().to_owned();

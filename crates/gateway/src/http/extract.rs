@@ -11,10 +11,11 @@ use futures::{FutureExt, StreamExt};
 use prost_types::Timestamp;
 use runtime::{Instant, timeout_at};
 use serde::de::DeserializeOwned;
-use wire::convert::Refusal;
+use wire::convert::{Refusal, invalid};
 use wire::{Failure, status};
 
 use super::json;
+use super::place::query_field;
 use super::problem::Problem;
 use super::rfc3339;
 use super::trace;
@@ -120,15 +121,19 @@ impl Parameters {
         let pairs = Query::<Vec<(String, String)>>::from_query(request.query_string());
         let pairs = pairs.map_err(|why| Refusal::field("query", why.to_string()))?.into_inner();
         if pairs.len() > PARAMETERS_MAX {
-            return Err(Refusal::field("query", "fewer parameters"));
+            return Err(Refusal::field(
+                "query",
+                format!("has {} parameters; send at most {PARAMETERS_MAX}", pairs.len()),
+            ));
         }
         for (place, (name, _)) in pairs.iter().enumerate() {
             if !known.contains(&name.as_str()) {
-                let expected = format!("unknown; there are {}", known.join(", "));
-                return Err(Refusal::field(name.clone(), expected));
+                let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
+                let why = format!("unknown parameter; this route takes {known}");
+                return Err(Refusal::field(query_field(name), why));
             }
             if pairs.iter().take(place).any(|(before, _)| before == name) {
-                return Err(Refusal::field(name.clone(), "once"));
+                return Err(Refusal::field(query_field(name), "is repeated; send it once"));
             }
         }
         Ok(Self(pairs))
@@ -144,15 +149,41 @@ impl Parameters {
         match self.take(name).as_deref() {
             None | Some("false") => Ok(false),
             Some("true") => Ok(true),
-            Some(_) => Err(Refusal::field(name, "true or false")),
+            Some(other) => {
+                Err(Refusal::field(name, invalid::text(other, "is not a boolean", "true or false")))
+            }
         }
     }
 
     /// A number; 0 when it is absent.
     pub(super) fn number(&mut self, name: &'static str) -> Result<i32, Refusal> {
-        let digits = self.take(name);
-        let number = digits.map_or(Ok(0), |digits| digits.parse());
-        number.map_err(|_| Refusal::field(name, "a whole number"))
+        let Some(digits) = self.take(name) else { return Ok(0) };
+        let why = || invalid::text(&digits, "is not a 32-bit integer", "a number such as 100");
+        digits.parse().map_err(|_| Refusal::field(name, why()))
+    }
+
+    /// The number of a protobuf enum's value, named without its prefix; 0 when it is absent. The accepted names and those
+    /// listed in the error both come from the enum, whose numbers must have no gaps.
+    pub(super) fn choice<E: TryFrom<i32>>(
+        &mut self,
+        name: &'static str,
+        prefix: &str,
+        full_name: fn(&E) -> &'static str,
+    ) -> Result<i32, Refusal> {
+        let sent = self.text(name);
+        if sent.is_empty() {
+            return Ok(0);
+        }
+        let values = (0..i32::MAX).map_while(|number| {
+            let full = full_name(&E::try_from(number).ok()?);
+            Some((number, full.strip_prefix(prefix)?))
+        });
+        let found = values.clone().find(|(_, value)| value.eq_ignore_ascii_case(&sent));
+        found.map(|(number, _)| number).ok_or_else(|| {
+            let names: Vec<_> = values.skip(1).map(|(_, value)| value.to_lowercase()).collect();
+            let expected = format!("one of {}", names.join(", "));
+            Refusal::field(name, invalid::text(&sent, "is not a known value", expected))
+        })
     }
 
     /// A time, as RFC 3339 has it; none when it is absent.

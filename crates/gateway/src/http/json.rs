@@ -9,7 +9,7 @@ use serde::de::{
 };
 use serde::{Deserialize, de};
 use serde_path_to_error::{Path, Segment};
-use wire::convert::Refusal;
+use wire::convert::{Refusal, invalid};
 
 /// Reads a whole document; nothing at all is read as `{}`, so that what is missing is named like any other field.
 pub(super) fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Refusal> {
@@ -28,8 +28,8 @@ fn wrong(path: &Path, said: &str) -> Refusal {
     for segment in path {
         match segment {
             Segment::Seq { index } => push(&mut pointer, &index.to_string()),
-            Segment::Map { key } => push(&mut pointer, key),
-            Segment::Enum { variant } => push(&mut pointer, variant),
+            Segment::Map { key } => push(&mut pointer, &invalid::excerpt(key)),
+            Segment::Enum { variant } => push(&mut pointer, &invalid::excerpt(variant)),
             Segment::Unknown => {}
         }
     }
@@ -41,7 +41,20 @@ fn wrong(path: &Path, said: &str) -> Refusal {
     if let Some(named) = named {
         push(&mut pointer, named);
     }
-    Refusal::field(pointer, said.to_owned())
+    Refusal::field(pointer, without_sensitive_input(said))
+}
+
+/// serde's messages repeat the input in full before they say what was expected.
+fn without_sensitive_input(message: &str) -> String {
+    let end = message.rfind(", expected ").max(message.rfind(", there are no fields"));
+    let Some((found, expected)) = end.map(|end| message.split_at(end)) else {
+        return message.to_owned();
+    };
+    // A string in place of an object is usually a body that was encoded twice, and may hold a password.
+    if found.starts_with("invalid type: string") && expected.starts_with(", expected an object") {
+        return format!("invalid type: string{expected}");
+    }
+    format!("{}{expected}", invalid::excerpt(found))
 }
 
 fn push(pointer: &mut String, segment: &str) {

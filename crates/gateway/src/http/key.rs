@@ -7,7 +7,7 @@ use std::future::{Ready, ready};
 
 use actix_web::dev::Payload;
 use actix_web::{FromRequest, HttpRequest};
-use wire::convert::{self, Refusal};
+use wire::convert::{self, Refusal, invalid};
 
 use super::problem::Problem;
 
@@ -26,7 +26,7 @@ impl FromRequest for IdempotencyKey {
         let read = match (said.next(), said.next()) {
             (None, _) => Err(Refusal::MissingKey),
             (Some(key), None) => read(key.as_bytes()),
-            (Some(_), Some(_)) => Err(wrong("one key")),
+            (Some(_), Some(_)) => Err(wrong("is repeated; send one key")),
         };
         // A body is not read for a key that will not do.
         let read = read.and_then(|key| convert::key(&key).map(|_| Self(key)));
@@ -39,13 +39,17 @@ fn wrong(what: &'static str) -> Refusal {
 }
 
 fn read(said: &[u8]) -> Result<String, Refusal> {
-    let said = std::str::from_utf8(said).map_err(|_| wrong("UTF-8"))?.trim_ascii();
+    let said = std::str::from_utf8(said)
+        .map_err(|_| wrong("is not valid UTF-8; use a UUIDv7"))?
+        .trim_ascii();
     match said.strip_prefix('"') {
         Some(quoted) => unquote(quoted),
         None if said.bytes().all(is_bare) => Ok(said.to_owned()),
-        None => Err(wrong(
-            "in double quotes, if it is more than letters, digits and -._~:/+=@!#$%&'*^`|",
-        )),
+        None => {
+            let expected = "double quotes, or only letters, digits and -._~:/+=@!#$%&'*^`|";
+            let why = invalid::text(said, "is not a bare token", expected);
+            Err(Refusal::field("idempotency_key", why))
+        }
     }
 }
 
@@ -62,18 +66,20 @@ fn unquote(quoted: &str) -> Result<String, Refusal> {
     while let Some(letter) = letters.next() {
         match letter {
             '"' if letters.as_str().is_empty() => return Ok(key),
-            '"' => return Err(wrong("nothing after the closing quote")),
+            '"' => return Err(wrong("has text after the closing quote; remove it")),
             '\\' => match letters.next() {
                 Some(escaped @ ('"' | '\\')) => key.push(escaped),
                 Some(_) | None => {
-                    return Err(wrong("a backslash only before a quote or a backslash"));
+                    return Err(wrong("has an invalid escape; escape only quotes and backslashes"));
                 }
             },
-            control if control.is_control() => return Err(wrong("no control characters")),
+            control if control.is_control() => {
+                return Err(wrong("has a control character; remove it"));
+            }
             other => key.push(other),
         }
     }
-    Err(wrong("a closing quote"))
+    Err(wrong("has no closing quote; add one"))
 }
 
 #[cfg(test)]

@@ -169,28 +169,6 @@ pub(super) enum Operation {
     ChangeEndpoint,
 }
 
-impl Operation {
-    fn read(name: &str) -> v1::Operation {
-        match name {
-            "open_account" => v1::Operation::OpenAccount,
-            "freeze_account" => v1::Operation::FreezeAccount,
-            "unfreeze_account" => v1::Operation::UnfreezeAccount,
-            "close_account" => v1::Operation::CloseAccount,
-            "transfer" => v1::Operation::Transfer,
-            "place_hold" => v1::Operation::PlaceHold,
-            "post_hold" => v1::Operation::PostHold,
-            "void_hold" => v1::Operation::VoidHold,
-            "reverse_transfer" => v1::Operation::ReverseTransfer,
-            "claim_envelope" => v1::Operation::ClaimEnvelope,
-            "answer_offer" => v1::Operation::AnswerOffer,
-            "change_charge" => v1::Operation::ChangeCharge,
-            "change_customer" => v1::Operation::ChangeCustomer,
-            "change_endpoint" => v1::Operation::ChangeEndpoint,
-            _ => v1::Operation::Unspecified,
-        }
-    }
-}
-
 /// Look up an outcome
 ///
 /// Returns a request's outcome by idempotency key, without resending the request.
@@ -207,7 +185,7 @@ pub(super) async fn look_up(call: Call, request: HttpRequest) -> Answer {
     let mut said = Parameters::read(&request, &["subject", "operation", "idempotency_key"])?;
     let asked = v1::LookupOutcomeRequest {
         subject: said.text("subject"),
-        operation: Operation::read(&said.text("operation")).into(),
+        operation: said.choice("operation", "OPERATION_", v1::Operation::as_str_name)?,
         idempotency_key: said.text("idempotency_key"),
     };
     call.charge()?;

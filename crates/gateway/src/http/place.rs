@@ -3,6 +3,16 @@
 //! The shared conversion names fields of the protobuf message. Over HTTP the same things stand in other places: a key in
 //! a header, a name in the path, a page size in the query, the rest in the body, which errors point into by RFC 6901.
 
+use wire::convert::{CardId, invalid};
+
+/// Marks a field name as a query parameter's own, which must not be translated like a message field's.
+const QUERY_MARK: char = '?';
+
+/// The field name under which to report a query parameter as the caller spelled it.
+pub(super) fn query_field(name: &str) -> String {
+    format!("{QUERY_MARK}{}", invalid::excerpt(name))
+}
+
 /// Where something stands.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Place {
@@ -15,15 +25,39 @@ pub(super) enum Place {
 }
 
 impl Place {
+    /// Like [`Self::of`], but also finds the fields that routes under an account take from their path.
+    pub(super) fn on_route(field: &str, path: &str, is_read: bool) -> Self {
+        let Some(rest) = path.strip_prefix("/v1/accounts/") else {
+            return Self::of(field, is_read);
+        };
+        let card = rest.split_once("/cards/").and_then(|(_, rest)| rest.split([':', '/']).next());
+        match (field, card) {
+            ("name" | "card", Some(card)) if card.parse::<CardId>().is_err() => {
+                Self::Parameter("card".to_owned())
+            }
+            ("card", Some(_)) | ("account" | "payer_account", _) => {
+                Self::Parameter("id".to_owned())
+            }
+            _ => Self::of(field, is_read),
+        }
+    }
+
     /// Where a field of the message stands. `is_read` says that the call has no body.
     pub(super) fn of(field: &str, is_read: bool) -> Self {
+        if let Some(name) = field.strip_prefix(QUERY_MARK) {
+            return Self::Parameter(name.to_owned());
+        }
         match field {
             crate::deadline::TIMEOUT => Self::Header("Grpc-Timeout"),
+            crate::auth::TENANT => Self::Header("Paycore-Tenant"),
             "idempotency_key" if !is_read => Self::Header("Idempotency-Key"),
             "name" | "parent" => Self::Parameter("id".to_owned()),
             "page_size" => Self::Parameter("limit".to_owned()),
             "page_token" => Self::Parameter("cursor".to_owned()),
             "after" if is_read => Self::Parameter("cursor".to_owned()),
+            "at_time" | "since_time" | "until_time" if is_read => {
+                Self::Parameter(field.trim_end_matches("_time").to_owned())
+            }
             other if is_read => Self::Parameter(other.to_owned()),
             other => Self::Body(pointer(other)),
         }

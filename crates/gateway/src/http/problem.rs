@@ -144,10 +144,9 @@ impl Problem {
     }
 
     fn document(&self, about: &About<'_>) -> Document {
-        let places = self
-            .violations
-            .iter()
-            .map(|wrong| (Place::of(&wrong.field, about.is_read), wrong.description.as_ref()));
+        let places = self.violations.iter().map(|wrong| {
+            (Place::on_route(&wrong.field, about.path, about.is_read), wrong.description.as_ref())
+        });
         let places: Vec<_> = places.collect();
         let mut document = Document::of(self.entry, self.detail(&places));
         document.instance = about.path.to_owned();

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use utoipa::ToSchema;
-use wire::convert::Refusal;
+use wire::convert::{Refusal, invalid};
 use wire::proto::v1;
 
 use super::extract::{Body, Call, Document, Id};
@@ -127,9 +127,11 @@ pub(super) async fn correct_repayment(
     call.grant.check_operates()?;
     let CorrectRepayment { bank, listed_minor, is_funding } = body.0;
     // Read as 0, a field that was forgotten would put the whole payment into suspense.
+    let expected = "the listed amount in minor units, or 0 if no file lists the payment";
     let listed_minor = listed_minor
-        .and_then(|listed| u64::try_from(listed).ok())
-        .ok_or_else(|| Refusal::field("listed_minor", "minor units; 0 when no file lists it"))?;
+        .ok_or_else(|| format!("missing; use {expected}"))
+        .and_then(|listed| u64::try_from(listed).map_err(|_| invalid::number(listed, expected)))
+        .map_err(|why| Refusal::field("listed_minor", why))?;
     let asked = v1::CorrectRepaymentRequest {
         idempotency_key: key.0,
         bank,

@@ -4,7 +4,6 @@ use actix_web::http::header::LINK;
 use actix_web::{HttpRequest, HttpResponse};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use wire::convert::Refusal;
 use wire::proto::v1;
 
 use super::extract::{Body, Call, Document, Id, Parameters};
@@ -35,24 +34,9 @@ use super::views::{JournalKind, Statement};
 pub(super) async fn postings(call: Call, id: Id, request: HttpRequest) -> Answer {
     let known = ["limit", "cursor", "stale_ok", "since", "until", "kind", "repayment_kind"];
     let mut parameters = Parameters::read(&request, &known)?;
-    let kind = match parameters.text("kind") {
-        none if none.is_empty() => v1::JournalKind::Unspecified,
-        kind => {
-            let kind = format!("JOURNAL_KIND_{}", kind.to_ascii_uppercase());
-            let kinds = "opening, transfer, post, reversal, return or order";
-            let kind = v1::JournalKind::from_str_name(&kind);
-            kind.ok_or_else(|| Refusal::field("kind", kinds))?
-        }
-    };
-    let repayment_kind = match parameters.text("repayment_kind") {
-        none if none.is_empty() => v1::RepaymentKind::Unspecified,
-        kind => {
-            let kind = format!("REPAYMENT_KIND_{}", kind.to_ascii_uppercase());
-            let kinds = "what a repayment is, such as top_up, withdrawal or repayment";
-            let kind = v1::RepaymentKind::from_str_name(&kind);
-            kind.ok_or_else(|| Refusal::field("repayment_kind", kinds))?
-        }
-    };
+    let kind = parameters.choice("kind", "JOURNAL_KIND_", v1::JournalKind::as_str_name)?;
+    let repayment_kind =
+        parameters.choice("repayment_kind", "REPAYMENT_KIND_", v1::RepaymentKind::as_str_name)?;
     let asked = v1::ListPostingsRequest {
         parent: id.0,
         page_size: parameters.number("limit")?,
@@ -60,8 +44,8 @@ pub(super) async fn postings(call: Call, id: Id, request: HttpRequest) -> Answer
         stale_ok: parameters.flag("stale_ok")?,
         since_time: parameters.time("since")?,
         until_time: parameters.time("until")?,
-        kind: kind.into(),
-        repayment_kind: repayment_kind.into(),
+        kind,
+        repayment_kind,
     };
     call.charge()?;
     let page = call.doors.reads.statement(call.grant.behalf(), &asked, call.deadline).await?;

@@ -7,7 +7,7 @@ use products::customer::{Card, CardId};
 use products::repayment::{BankCard, Body};
 use runtime::Instant;
 use tonic::{Code, Status};
-use wire::convert::{self, Banks, Behalf, Refusal};
+use wire::convert::{self, Banks, Behalf, Refusal, invalid};
 use wire::proto::v1;
 
 use super::repayment_kinds::LOOK_UPS;
@@ -79,7 +79,7 @@ impl Reads {
             return Ok(None);
         }
         let account = convert::named_account("parent", &asked.parent, behalf).map_err(refused)?;
-        let wrong = |_| refused(Refusal::field("card", "card_…, a card of the account's"));
+        let wrong = |_| refused(Refusal::field("card", invalid::card(&asked.card)));
         let card: CardId = asked.card.parse().map_err(wrong)?;
         self.card(behalf, (account, card), deadline).await.map(Some)
     }

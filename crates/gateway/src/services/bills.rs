@@ -14,7 +14,7 @@ use runtime::Instant;
 use sha2::{Digest, Sha256};
 use tonic::{Request, Response, Status};
 use wire::Failure;
-use wire::convert::{Refusal, read_bound, read_time, timestamp};
+use wire::convert::{Refusal, invalid, read_bound, read_time, timestamp};
 use wire::limits::{DEADLINE_DEFAULT, PAGE_SIZE_MAX};
 use wire::proto::v1;
 use wire::proto::v1::bills_server::Bills;
@@ -104,7 +104,9 @@ impl Doors {
         let until = bound("until_time", asked.until_time)?;
         let exact = |at: prost_types::Timestamp| (at.seconds, at.nanos);
         if asked.until_time.map(exact) <= asked.since_time.map(exact) {
-            return Err(refused(Refusal::field("until_time", "later than since_time")));
+            let (since, until) = (timestamp(since), timestamp(until));
+            let why = format!("{until} is not after the start, {since}; use a later time");
+            return Err(refused(Refusal::field("until_time", why)));
         }
         let account = asked.account.as_str();
         let before = self.balance_before(grant, (account, since), deadline).await?;
@@ -145,21 +147,22 @@ impl Doors {
         asked: &v1::DownloadBillRequest,
         deadline: Instant,
     ) -> Result<Parts, Status> {
-        let date: BusinessDate = asked
-            .date
-            .parse()
-            .map_err(|_| refused(Refusal::field("date", "a business day, such as 2026-12-31")))?;
+        let date: BusinessDate = asked.date.parse().map_err(|_| {
+            let why = invalid::text(&asked.date, "is not a date", "YYYY-MM-DD, such as 2026-12-31");
+            refused(Refusal::field("date", why))
+        })?;
         let (since, until) = (date.start(), date.plus_days(1).start());
         let account = v1::GetAccountRequest { name: asked.account.clone(), stale_ok: false };
         let account = self.reads.account(grant.behalf(), &account, deadline).await?;
         let now = account.position.and_then(|position| position.log_time);
         if moment("date", now.as_ref())? < until {
-            return Err(refused(Refusal::field("date", "a day that is over in China")));
+            let why = format!("{date} has not ended in China (UTC+8); use an earlier day");
+            return Err(refused(Refusal::field("date", why)));
         }
         let name = account.name;
         let (rows, columns) = match asked.kind() {
             v1::BillKind::Unspecified => {
-                let kinds = "BILL_KIND_TRADE or BILL_KIND_FUNDS";
+                let kinds = invalid::choice(asked.kind, "trade or funds");
                 return Err(refused(Refusal::field("kind", kinds)));
             }
             v1::BillKind::Trade => {

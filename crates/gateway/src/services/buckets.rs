@@ -68,7 +68,11 @@ impl Doors {
             Ok(his) if his == *currency => Ok(()),
             Err(status) if status.code() != Code::NotFound => Err(status),
             Ok(_) | Err(_) => {
-                Err(refused(Refusal::field(field, "an account of this tenant, in this currency")))
+                let code = currency.code();
+                let why = format!(
+                    "this tenant has no {code} account {merchant}; check the id and currency"
+                );
+                Err(refused(Refusal::field(field, why)))
             }
         }
     }

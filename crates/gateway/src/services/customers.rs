@@ -80,7 +80,10 @@ impl<T> BankSaid<T> {
     fn known(self, field: &'static str) -> Result<T, Status> {
         match self {
             Self::This(said) => Ok(said),
-            Self::NotKnown => Err(refused(Refusal::field(field, "a card that its bank knows"))),
+            Self::NotKnown => Err(refused(Refusal::field(
+                field,
+                "the bank does not recognize this card; check the card and the bank",
+            ))),
             Self::Nothing => Err(status::failure(Failure::BankSilent, None)),
         }
     }

@@ -104,7 +104,12 @@ impl Doors {
     ) -> Result<v1::Posted, Status> {
         let behalf = grant.behalf();
         let read = self.payment_codes()?.read(behalf.tenant, &asked.payment_code);
-        let wrong = || Refusal::field("payment_code", "what a payment code of this tenant says");
+        let wrong = || {
+            Refusal::field(
+                "payment_code",
+                "is not a payment code issued for this tenant; scan a new one",
+            )
+        };
         let shown = read.ok_or_else(|| refused(wrong()))?;
         let new = collected_charge(asked, behalf, self.tariff, shown).map_err(refused)?;
         self.know_payer(grant, (&asked.idempotency_key, new.payer), &caller).await?;

@@ -3,7 +3,7 @@
 use futures::future::try_join_all;
 use runtime::Instant;
 use tonic::Status;
-use wire::convert::{Intent, Refusal, new_payroll};
+use wire::convert::{Intent, Refusal, invalid, new_payroll};
 use wire::proto::v1;
 use wire::{Failure, status};
 
@@ -44,14 +44,19 @@ impl Doors {
         let payer = self.reads.account(grant.behalf(), &payer, deadline).await?;
         let (has, total) = payer.available.zip(asked.amount.clone()).unwrap_or_default();
         if has.currency_code != total.currency_code {
-            return Err(refused(Refusal::field("amount.currency_code", "the payer's currency")));
+            let why = invalid::text(
+                &total.currency_code,
+                "is not the payer's currency",
+                &has.currency_code,
+            );
+            return Err(refused(Refusal::field("amount.currency_code", why)));
         }
         let mut missing = total.units_minor.saturating_sub(has.units_minor);
         let mut parts = transfers.chunks(AT_ONCE).zip(asked.rows.chunks(AT_ONCE));
         while missing > 0 {
             let Some((transfers, rows)) = parts.next() else {
                 let why =
-                    format!("the payer lacks {missing}: pay in, and send the same batch again");
+                    format!("the payer lacks {missing} minor units; top up and resend the batch");
                 return Err(refused(Refusal::field("amount.units_minor", why)));
             };
             let keys: Vec<_> = transfers.iter().map(|one| one.request.scoped_key()).collect();

@@ -8,7 +8,7 @@ use ledger::{AccountId, AccountKind, Currency, Order, TenantId, Time};
 use runtime::Instant;
 use tonic::{Code, Status};
 use wire::convert::{
-    Refusal, RepaymentId, account_name, clearing_id, page_size, read_time, repayment_id,
+    Refusal, RepaymentId, account_name, clearing_id, invalid, page_size, read_time, repayment_id,
     suspense_case,
 };
 use wire::limits::PAGE_SIZE_MAX;
@@ -56,7 +56,8 @@ impl Doors {
         deadline: Instant,
     ) -> Result<v1::ListSuspenseResponse, Status> {
         grant.check_operates().map_err(refused)?;
-        let wrong = |_| refused(Refusal::field("currency_code", "a code of ISO 4217, such as CNY"));
+        let wrong =
+            |_| refused(Refusal::field("currency_code", invalid::currency(&asked.currency_code)));
         let currency = Currency::from_code(&asked.currency_code).map_err(wrong)?;
         let limit = page_size(asked.page_size).map_err(refused)?;
         let limit = usize::try_from(limit).unwrap_or(usize::MAX);

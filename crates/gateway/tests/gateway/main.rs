@@ -32,3 +32,4 @@ mod shares;
 mod statements;
 mod support;
 mod trade_numbers;
+mod validation;

@@ -297,9 +297,10 @@ fn a_repayment_by_hand() {
         (&shown["state"], &shown["card"]),
         (&"done".into(), &"banks/sim/cards/tok_lin".into())
     );
-    for (card, why) in
-        [("other/tok_lin", "known here: sim"), ("sim/4111111111111111", "never its number")]
-    {
+    for (card, why) in [
+        ("other/tok_lin", "configured bank; use sim"),
+        ("sim/4111111111111111", "never its number"),
+    ] {
         let words = format!("repayment send {lin} {card} 1.00 --currency CNY");
         let (code, out, err) = cluster.run(&words);
         assert_ne!(code, 0, "{out}");

@@ -9,6 +9,7 @@ use super::behalf::Behalf;
 use super::derive::{derived_charge, numbered_charge};
 use super::envelopes::money;
 use super::fields::Fields;
+use super::invalid;
 use super::names::{ChargeId, account_name, charge_name, key};
 use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent};
@@ -63,7 +64,9 @@ pub fn new_charge<'a>(
 /// Reads a merchant's order number, which may be empty.
 pub(super) fn trade_no<'a>(fields: &mut Fields<'_>, number: &'a str) -> &'a str {
     if !number.is_empty() && !is_trade_no(number) {
-        fields.wrong("out_trade_no", "1 to 32 letters, digits and _-|*");
+        let expected = "1 to 32 letters, digits or _-|*";
+        fields
+            .wrong("out_trade_no", invalid::text(number, "is not a valid order number", expected));
     }
     number
 }
@@ -182,7 +185,7 @@ fn read_shares(
     shares: &[v1::ChargeShare],
 ) -> Option<Vec<(AccountId, Amount)>> {
     if !(1..=RECEIVERS_MAX).contains(&shares.len()) {
-        fields.wrong("shares", "1 to 50 parts");
+        fields.wrong("shares", invalid::list(shares.len(), RECEIVERS_MAX));
         return None;
     }
     let mut read = Vec::with_capacity(shares.len());

@@ -16,6 +16,7 @@ use super::behalf::Behalf;
 use super::derive::{customer_of, derived_owner, owner_slot};
 use super::envelopes::money;
 use super::fields::Fields;
+use super::invalid;
 use super::names::{account_name, card_name, half, key};
 use super::reads::named_account;
 use super::refusal::Refusal;
@@ -23,8 +24,8 @@ use super::repayments::{Banks, KnownBank};
 use super::requests::{Intent, ToIntent, intent};
 use crate::proto::v1;
 
-const NUMBER: &str = "a card's number: 12 to 19 digits, of which the last fits the others";
-const LABEL: &str = "at most 64 bytes, no control characters, and no card's number";
+const NUMBER: &str =
+    "missing or not a valid card number; use 12 to 19 digits, and check them for typos";
 
 /// A card's number, on its way to its bank. It is written nowhere: not even [`fmt::Debug`] shows it.
 #[derive(Clone, PartialEq, Eq)]
@@ -143,13 +144,17 @@ pub fn new_card<'a>(
 }
 
 fn read_label(fields: &mut Fields<'_>, label: &str) -> Option<String> {
-    let is_one = label.len() <= LABEL_BYTES_MAX
-        && !label.chars().any(char::is_control)
-        && CardNumber::read(label).is_none();
-    if !is_one {
-        fields.wrong("label", LABEL);
-    }
-    is_one.then(|| label.to_owned())
+    let why = if label.len() > LABEL_BYTES_MAX {
+        invalid::length(label, "at most 64")
+    } else if label.chars().any(char::is_control) {
+        invalid::text(label, "contains a control character", "printable text")
+    } else if CardNumber::read(label).is_some() {
+        "is a card number, which must not be stored; use a nickname".to_owned()
+    } else {
+        return Some(label.to_owned());
+    };
+    fields.wrong("label", why);
+    None
 }
 
 impl NewCard {
@@ -237,7 +242,7 @@ impl ToIntent for v1::SetCardReminderRequest {
         ask_card((&self.idempotency_key, &self.name), behalf, |fields, card| {
             let days = u8::try_from(self.remind_days).ok().filter(|days| *days <= REMIND_DAYS_MAX);
             if days.is_none() {
-                fields.wrong("remind_days", "0 to 25");
+                fields.wrong("remind_days", invalid::number(self.remind_days, "0 to 25"));
             }
             Some(Action::Remind(card, days?))
         })
@@ -256,7 +261,7 @@ impl ToIntent for v1::SetAutopayRequest {
 fn read_schedule(fields: &mut Fields<'_>, asked: &v1::SetAutopayRequest) -> Option<Schedule> {
     let within = |fields: &mut Fields<'_>, (field, said): (&'static str, u32), (least, most)| {
         if !(least..=most).contains(&said) {
-            fields.wrong(field, format!("{least} to {most}"));
+            fields.wrong(field, invalid::number(said, format_args!("{least} to {most}")));
         }
         u16::try_from(said).ok().filter(|_| (least..=most).contains(&said))
     };
@@ -265,7 +270,7 @@ fn read_schedule(fields: &mut Fields<'_>, asked: &v1::SetAutopayRequest) -> Opti
     let minute = within(fields, ("minute", asked.minute), (0, 59));
     let is_fixed = asked.part() == v1::AutopayPart::Fixed;
     if !is_fixed && asked.units_minor != 0 {
-        fields.wrong("units_minor", "with AUTOPAY_PART_FIXED alone");
+        fields.wrong("units_minor", "is allowed only when part is fixed; omit it or change part");
     }
     let part = match asked.part() {
         v1::AutopayPart::Full => Some(Part::Full),
@@ -273,8 +278,7 @@ fn read_schedule(fields: &mut Fields<'_>, asked: &v1::SetAutopayRequest) -> Opti
         v1::AutopayPart::Fixed => fields.amount("units_minor", asked.units_minor).map(Part::Fixed),
         v1::AutopayPart::Nothing => Some(Part::Nothing),
         v1::AutopayPart::Unspecified => {
-            let parts = "AUTOPAY_PART_FULL, AUTOPAY_PART_MINIMUM, AUTOPAY_PART_FIXED or AUTOPAY_PART_NOTHING";
-            fields.wrong("part", parts);
+            fields.wrong("part", invalid::choice(asked.part, "full, minimum, fixed or nothing"));
             None
         }
     };
@@ -311,7 +315,7 @@ impl ToIntent for v1::SetCustomerLevelRequest {
             let level = u8::try_from(self.level).ok();
             let level = level.filter(|level| (1..=DAY_MAX.len()).contains(&usize::from(*level)));
             if level.is_none() {
-                fields.wrong("level", "1 to 5");
+                fields.wrong("level", invalid::number(self.level, "1 to 5"));
             }
             level.map(Action::Trust)
         })
@@ -326,8 +330,13 @@ impl ToIntent for v1::SetCustomerIdentityRequest {
             let class = u8::try_from(self.class).unwrap_or(0);
             let identity = Identity { class, is_name_checked, is_face_checked };
             if !identity.is_sound() {
-                let what = "1 to 3; from 2 on his name must be checked, and for 3 his face";
-                fields.wrong("class", what);
+                let remedy = "verify the customer first, or use a lower class";
+                let why = match self.class {
+                    2 => format!("2 requires is_name_checked; {remedy}"),
+                    3 => format!("3 requires is_name_checked and is_face_checked; {remedy}"),
+                    other => invalid::number(other, "1 to 3"),
+                };
+                fields.wrong("class", why);
             }
             if self.owner.is_empty() {
                 return Some(Action::Identify(identity));
@@ -335,7 +344,10 @@ impl ToIntent for v1::SetCustomerIdentityRequest {
             // Only accounts that live together can be counted together.
             let account = named_account("account", &self.account, behalf).ok()?;
             if account.slot() != owner_slot(behalf.tenant, &self.owner) {
-                fields.wrong("owner", "the one that the account was opened with");
+                fields.wrong(
+                    "owner",
+                    "does not match; use the owner that the account was opened with",
+                );
             }
             Some(Action::IdentifyAs(identity, derived_owner(behalf.tenant, &self.owner)))
         })

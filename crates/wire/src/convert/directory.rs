@@ -11,14 +11,13 @@ use super::answers::timestamp;
 use super::behalf::{Behalf, read_alias};
 use super::charges::ChargeTariff;
 use super::fields::Fields;
+use super::invalid;
 use super::names::key;
 use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent};
 use crate::proto::v1;
 
-const NAME: &str = "1 to 64 letters, digits, `_`, `-`, `.`";
-const ALIAS: &str =
-    "`acc_` and 1 to 64 letters, digits, `_`, `-`, `.`, which are no 32 hexadecimal digits";
+const NAME: &str = "1 to 64 letters, digits, `_`, `-` or `.`";
 pub(super) const TIME: &str =
     "missing or not a valid timestamp; give seconds since 1970 and nanos from 0 to 999999999";
 
@@ -36,14 +35,15 @@ impl ToIntent for v1::PutTenantRequest {
         let mut fields = Fields::of(behalf);
         let wanted = self.tenant.clone().unwrap_or_default();
         if wanted.tenant == 0 {
-            fields.wrong("tenant.tenant", "1 or more: 0 is the operator");
+            fields.wrong("tenant.tenant", "0 is reserved for the operator; use 1 or more");
         }
         if wanted.label.len() > NAME_BYTES_MAX {
-            fields.wrong("tenant.label", "at most 64 bytes");
+            fields.wrong("tenant.label", invalid::length(&wanted.label, "at most 64"));
         }
         let rate = wanted.rate.map(|rate| (rate.requests_per_second, rate.burst));
         if rate.is_some_and(|(rate, burst)| rate == 0 || burst == 0) {
-            fields.wrong("tenant.rate", "1 or more requests a second, and 1 or more at once");
+            fields
+                .wrong("tenant.rate", "has a rate or burst of 0; use 1 or more, or omit the limit");
         }
         fields.done(Some(()))?;
         let record = TenantRecord { label: wanted.label, rate };
@@ -116,7 +116,10 @@ impl ToIntent for v1::PublishTableRequest {
         let name = named(&mut fields, "table.name", &wanted.name);
         let effective = timed(&mut fields, "table.effective_time", wanted.effective_time.as_ref());
         if !(1..=TABLE_BYTES_MAX).contains(&wanted.content.len()) {
-            fields.wrong("table.content", "a JSON document of 1 to 3,072 bytes");
+            fields.wrong(
+                "table.content",
+                invalid::length(&wanted.content, "1 to 3,072 bytes of JSON"),
+            );
         } else if let Err(why) = tables::check(&wanted.name, &wanted.content) {
             fields.wrong("table.content", why);
         }
@@ -156,7 +159,7 @@ pub fn api_key_intent(
     let name = named(&mut fields, "api_key.name", &wanted.name);
     let scopes = match wanted.scope() {
         v1::ApiKeyScope::Unspecified => {
-            fields.wrong("api_key.scope", "READ, TENANT or ADMIN");
+            fields.wrong("api_key.scope", invalid::choice(wanted.scope, "read, tenant or admin"));
             0
         }
         v1::ApiKeyScope::Read => READ,
@@ -164,7 +167,11 @@ pub fn api_key_intent(
         v1::ApiKeyScope::Admin => ADMIN,
     };
     if scopes == ADMIN && wanted.tenant != 0 {
-        fields.wrong("api_key.tenant", "0: only the operator's keys may be of scope ADMIN");
+        let remedy = "use tenant 0, the operator, or a narrower scope";
+        fields.wrong(
+            "api_key.tenant",
+            format!("{} cannot have an admin key; {remedy}", wanted.tenant),
+        );
     }
     let expires = wanted.expire_time.as_ref();
     let expires = expires.and_then(|at| timed(&mut fields, "api_key.expire_time", Some(at)));
@@ -194,7 +201,7 @@ pub const fn scope(scopes: u8) -> v1::ApiKeyScope {
 
 fn named(fields: &mut Fields<'_>, field: &'static str, name: &str) -> Option<String> {
     if !is_name(name) {
-        fields.wrong(field, NAME);
+        fields.wrong(field, invalid::text(name, "is not a valid name", NAME));
         return None;
     }
     Some(name.to_owned())
@@ -203,7 +210,7 @@ fn named(fields: &mut Fields<'_>, field: &'static str, name: &str) -> Option<Str
 fn aliased(fields: &mut Fields<'_>, field: &'static str, text: &str) -> Option<String> {
     let alias = read_alias(text);
     if alias.is_none() {
-        fields.wrong(field, ALIAS);
+        fields.wrong(field, invalid::alias(text));
     }
     alias.map(str::to_owned)
 }

@@ -11,6 +11,7 @@ use super::answers::{Made, timestamp};
 use super::behalf::Behalf;
 use super::derive::derived_envelope;
 use super::fields::Fields;
+use super::invalid;
 use super::names::{EnvelopeId, account_name, envelope_name, key};
 use super::payments::pays;
 use super::refusal::Refusal;
@@ -68,7 +69,7 @@ pub fn new_envelope<'a>(
 
 fn read_receivers(fields: &mut Fields<'_>, named: &[v1::DirectedShare]) -> Vec<Share> {
     if named.len() > SHARES_MAX {
-        fields.wrong("receivers", "at most 100");
+        fields.wrong("receivers", invalid::list(named.len(), SHARES_MAX));
     }
     let mut shares = Vec::with_capacity(named.len().min(SHARES_MAX));
     for (place, share) in named.iter().take(SHARES_MAX).enumerate() {
@@ -85,13 +86,13 @@ fn read_split(fields: &mut Fields<'_>, split: i32, named: Vec<Share>) -> Option<
         Ok(v1::EnvelopeSplit::Even) => Split::Even,
         Ok(v1::EnvelopeSplit::Lucky) => Split::Lucky,
         Ok(v1::EnvelopeSplit::Unspecified) | Err(_) => {
-            let splits = "ENVELOPE_SPLIT_EVEN, ENVELOPE_SPLIT_LUCKY or ENVELOPE_SPLIT_DIRECTED";
-            fields.wrong("split", splits);
+            fields.wrong("split", invalid::choice(split, "even, lucky or directed"));
             return None;
         }
     };
     if !named.is_empty() {
-        fields.wrong("receivers", "of a directed envelope only");
+        fields
+            .wrong("receivers", "is allowed only when split is directed; omit it or change split");
     }
     Some(split)
 }
@@ -107,9 +108,8 @@ fn read_count(
             usize::try_from(asked.share_count).unwrap_or(usize::MAX)
         }
     };
-    let count = u16::try_from(count).ok().filter(|_| (1..=SHARES_MAX).contains(&count));
-    count.or_else(|| {
-        fields.wrong("share_count", "1 to 100");
+    u16::try_from(count).ok().filter(|_| (1..=SHARES_MAX).contains(&count)).or_else(|| {
+        fields.wrong("share_count", invalid::number(count, "1 to 100"));
         None
     })
 }
@@ -118,7 +118,7 @@ fn read_count(
 fn read_ttl(fields: &mut Fields<'_>, ttl: Option<&Duration>) -> Option<u64> {
     let Some(ttl) = ttl else { return Some(0) };
     whole_ms(ttl).filter(|ms| (1..=OPEN_MS).contains(ms)).or_else(|| {
-        fields.wrong("ttl", "1 ms to 24 hours, whole milliseconds");
+        fields.wrong("ttl", invalid::ttl(Some(ttl), "24 hours"));
         None
     })
 }

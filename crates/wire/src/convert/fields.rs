@@ -4,15 +4,15 @@ use std::borrow::Cow;
 
 use ledger::{AccountId, Amount, Authority, Currency, EventId, FreezeScope, HoldId, TransferId};
 
-use products::customer::{CardId, NoCard};
+use products::customer::CardId;
 
 use super::behalf::{Behalf, read_alias};
+use super::invalid;
 use super::names::{self, ChargeId, EnvelopeId, OfferId, RepaymentId};
 use super::refusal::{FieldViolation, Refusal};
 use crate::proto::v1;
 
 const AMOUNT: &str = "1 to 10^15 minor units";
-const CURRENCY: &str = "a code of ISO 4217 that has a minor unit, such as CNY";
 
 /// Collects what is wrong, so that the caller learns all of it at once.
 #[derive(Debug)]
@@ -61,16 +61,19 @@ impl<'a> Fields<'a> {
             self.unknown.get_or_insert_with(|| text.to_owned());
             return None;
         }
-        self.id(field, read)
+        self.id(field, text, read)
     }
 
     /// A card by its account and its own name, with or without their collections in front.
     pub(super) fn card(&mut self, field: &'static str, text: &str) -> Option<(AccountId, CardId)> {
         let Some((account, card)) = text.rsplit_once("/cards/") else {
-            self.wrong(field, "accounts/acc_…/cards/card_…");
+            self.wrong(
+                field,
+                invalid::text(text, "is not a card's full name", "accounts/acc_…/cards/card_…"),
+            );
             return None;
         };
-        let card = card.parse().map_err(|why: NoCard| self.wrong(field, why.to_string())).ok();
+        let card = card.parse().map_err(|_| self.wrong(field, invalid::card(card))).ok();
         self.account(field, account).zip(card)
     }
 
@@ -89,30 +92,33 @@ impl<'a> Fields<'a> {
         }
         let (account, card) = self.card(field, text)?;
         if of.is_some_and(|of| of != account) {
-            self.wrong(field, "a card of the payer's");
+            self.wrong(
+                field,
+                invalid::text(text, "belongs to another account", "one of the payer's cards"),
+            );
             return None;
         }
         Some(Some(card))
     }
 
     pub(super) fn hold(&mut self, field: &'static str, text: &str) -> Option<HoldId> {
-        self.id(field, names::read_hold(text))
+        self.id(field, text, names::read_hold(text))
     }
 
     pub(super) fn envelope(&mut self, field: &'static str, text: &str) -> Option<EnvelopeId> {
-        self.id(field, names::read_envelope(text))
+        self.id(field, text, names::read_envelope(text))
     }
 
     pub(super) fn offer(&mut self, field: &'static str, text: &str) -> Option<OfferId> {
-        self.id(field, names::read_offer(text))
+        self.id(field, text, names::read_offer(text))
     }
 
     pub(super) fn repayment(&mut self, field: &'static str, text: &str) -> Option<RepaymentId> {
-        self.id(field, names::read_repayment(text))
+        self.id(field, text, names::read_repayment(text))
     }
 
     pub(super) fn charge(&mut self, field: &'static str, text: &str) -> Option<ChargeId> {
-        self.id(field, names::read_charge(text))
+        self.id(field, text, names::read_charge(text))
     }
 
     /// After which event somebody wants to hear more: an empty text is before the first.
@@ -120,24 +126,25 @@ impl<'a> Fields<'a> {
         if text.is_empty() {
             return Some(EventId::default());
         }
-        self.id(field, text.parse())
+        self.id(field, text, text.parse())
     }
 
     pub(super) fn transfer(&mut self, field: &'static str, text: &str) -> Option<TransferId> {
-        self.id(field, names::read_transfer(text))
+        self.id(field, text, names::read_transfer(text))
     }
 
     fn id<T>(
         &mut self,
         field: impl Into<Cow<'static, str>>,
+        text: &str,
         read: Result<T, ledger::IdError>,
     ) -> Option<T> {
-        read.map_err(|error| self.wrong(field, error.to_string())).ok()
+        read.map_err(|error| self.wrong(field, invalid::id(text, &error))).ok()
     }
 
     pub(super) fn currency(&mut self, field: &'static str, code: &str) -> Option<Currency> {
         read_currency(code).or_else(|| {
-            self.wrong(field, CURRENCY);
+            self.wrong(field, invalid::currency(code));
             None
         })
     }
@@ -149,7 +156,7 @@ impl<'a> Fields<'a> {
     ) -> Option<Amount> {
         let minor = u64::try_from(units_minor).ok();
         minor.and_then(|minor| Amount::from_minor(minor).ok()).or_else(|| {
-            self.wrong(field, AMOUNT);
+            self.wrong(field, invalid::number(units_minor, AMOUNT));
             None
         })
     }
@@ -157,7 +164,7 @@ impl<'a> Fields<'a> {
     /// An amount with its currency, in the field `amount`.
     pub(super) fn money(&mut self, money: Option<&v1::Money>) -> Option<(Amount, Currency)> {
         let Some(v1::Money { currency_code, units_minor }) = money else {
-            self.wrong("amount", "an amount with its currency");
+            self.wrong("amount", "missing; send an amount and its currency");
             return None;
         };
         let currency = self.currency("amount.currency_code", currency_code);
@@ -170,7 +177,7 @@ impl<'a> Fields<'a> {
             Ok(v1::FreezeScope::Debit) => Some(FreezeScope::Debit),
             Ok(v1::FreezeScope::All) => Some(FreezeScope::All),
             Ok(v1::FreezeScope::Unspecified) | Err(_) => {
-                self.wrong("scope", "FREEZE_SCOPE_DEBIT or FREEZE_SCOPE_ALL");
+                self.wrong("scope", invalid::choice(scope, "debit or all"));
                 None
             }
         }
@@ -182,7 +189,7 @@ impl<'a> Fields<'a> {
             Ok(v1::Authority::Risk) => Some(Authority::Risk),
             Ok(v1::Authority::Judicial) => Some(Authority::Judicial),
             Ok(v1::Authority::Unspecified) | Err(_) => {
-                self.wrong("authority", "AUTHORITY_USER, AUTHORITY_RISK or AUTHORITY_JUDICIAL");
+                self.wrong("authority", invalid::choice(authority, "user, risk or judicial"));
                 None
             }
         }

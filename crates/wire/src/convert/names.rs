@@ -8,6 +8,7 @@ use products::customer::CardId;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
+use super::invalid;
 use super::refusal::Refusal;
 use crate::limits::TEXT_BYTES_MAX;
 
@@ -34,7 +35,10 @@ pub fn key(text: &str) -> Result<Key, Refusal> {
             }
         }
         1..=TEXT_BYTES_MAX => {}
-        _ => return Err(Refusal::field("idempotency_key", "1 to 255 bytes; best is a UUIDv7")),
+        _ => {
+            let why = invalid::length(text, "1 to 255 bytes, preferably a UUIDv7");
+            return Err(Refusal::field("idempotency_key", why));
+        }
     }
     Ok(Key::from_digest(half(Sha256::digest(text.as_bytes()).as_ref())))
 }

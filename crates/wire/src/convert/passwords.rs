@@ -15,7 +15,8 @@ use super::refusal::Refusal;
 use super::requests::{Intent, intent};
 use crate::proto::v1;
 
-const PASSWORD: &str = "6 to 64 bytes without control characters";
+const PASSWORD: &str =
+    "missing or not a valid password; use 6 to 64 bytes without control characters";
 
 /// A payment password, on its way to be made into what the ledger compares. It is written nowhere: not even [`fmt::Debug`] shows it.
 #[derive(Clone, PartialEq, Eq)]

@@ -11,6 +11,7 @@ use super::charges::{ChargeTariff, charged, trade_no};
 use super::derive::customer_of;
 use super::envelopes::NewOrder;
 use super::fields::Fields;
+use super::invalid;
 use super::names::{CHARGES, half, key, read_charge};
 use super::refusal::Refusal;
 use super::requests::{Intent, intent};
@@ -86,7 +87,8 @@ fn read_payee(fields: &mut Fields<'_>, text: &str) -> Option<Payee> {
     let name = read.unwrap_or(text);
     if name.starts_with(CHARGES) || name.starts_with("chg_") {
         let way = if read.is_some() { Way::DynamicCode } else { Way::Online };
-        let charge = read_charge(name).map_err(|why| fields.wrong("payee", why.to_string()));
+        let charge =
+            read_charge(name).map_err(|why| fields.wrong("payee", invalid::id(name, &why)));
         return charge.ok().map(|charge| Payee::There(charge.order().payee(), way));
     }
     let account = fields.account("payee", name)?;

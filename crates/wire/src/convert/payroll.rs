@@ -6,6 +6,7 @@ use ledger::Command;
 
 use super::behalf::Behalf;
 use super::fields::Fields;
+use super::invalid;
 use super::names::key;
 use super::refusal::Refusal;
 use super::requests::{Intent, intent};
@@ -14,6 +15,7 @@ use crate::proto::v1;
 
 /// Bytes of a batch's name and of a row's id at the most: both fit one key.
 const NAME_BYTES_MAX: usize = 64;
+const NAME: &str = "1 to 64 bytes without spaces";
 
 /// Reads a payroll: a transfer for each row.
 ///
@@ -26,18 +28,21 @@ pub fn new_payroll(
     let mut fields = Fields::of(behalf);
     let payer = fields.account("payer_account", &asked.payer_account);
     let money = fields.money(asked.amount.as_ref());
-    if let Err(why) = payroll_name(&asked.batch) {
-        fields.wrong("batch", why);
+    if payroll_name(&asked.batch).is_err() {
+        fields.wrong("batch", invalid::text(&asked.batch, "is not a valid name", NAME));
     }
     if !(1..=BATCH_REQUESTS_MAX).contains(&asked.rows.len()) {
-        fields.wrong("rows", "1 to 8,192 rows");
+        fields.wrong("rows", invalid::list(asked.rows.len(), BATCH_REQUESTS_MAX));
     }
     let (debit, (total, currency)) = fields.done(payer.zip(money))?;
     let (mut transfers, mut ids, mut sum) = (Vec::new(), BTreeSet::new(), 0_u64);
     for (place, row) in asked.rows.iter().enumerate() {
         let mut fields = Fields::of(behalf);
-        let is_new = |id| ids.insert(id).then_some(()).ok_or("an id that no other row has");
-        if let Err(why) = payroll_name(&row.id).and_then(is_new) {
+        if payroll_name(&row.id).is_err() {
+            let why = invalid::text(&row.id, "is not a valid id", NAME);
+            fields.wrong(format!("rows[{place}].id"), why);
+        } else if !ids.insert(&row.id) {
+            let why = invalid::text(&row.id, "is a duplicate", "an id that no other row has");
             fields.wrong(format!("rows[{place}].id"), why);
         }
         let credit = fields.account(format!("rows[{place}].account"), &row.account);
@@ -50,7 +55,10 @@ pub fn new_payroll(
     if sum != total.minor() {
         return Err(Refusal::field(
             "amount.units_minor",
-            format!("what the rows add up to: {sum}"),
+            format!(
+                "is {}, but the rows add up to {sum}; correct the total or the rows",
+                total.minor()
+            ),
         ));
     }
     Ok(transfers)
@@ -68,5 +76,5 @@ pub fn payroll_key(batch: &str, id: &str) -> String {
 /// What it should be.
 pub fn payroll_name(text: &str) -> Result<String, &'static str> {
     let is_one = (1..=NAME_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_whitespace);
-    is_one.then(|| text.to_owned()).ok_or("a name or an id has 1 to 64 bytes, and no spaces")
+    is_one.then(|| text.to_owned()).ok_or("a name or id must have 1 to 64 bytes and no spaces")
 }

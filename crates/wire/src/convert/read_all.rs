@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use ledger::{Account, Currency, Cut, Discrepancy, Hold};
 
 use super::audit::{audited, minor};
+use super::invalid;
 use super::reads::{account, hold, position};
 use super::refusal::Refusal;
 use crate::proto::v1;
@@ -19,7 +20,7 @@ pub fn wanted_currency(asked: &v1::ReadAllRequest) -> Result<Option<Currency>, R
         "" => Ok(None),
         code => Currency::from_code(code)
             .map(Some)
-            .map_err(|_| Refusal::field("currency_code", "a code of ISO 4217, or nothing")),
+            .map_err(|_| Refusal::field("currency_code", invalid::currency(code))),
     }
 }
 

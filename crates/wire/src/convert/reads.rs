@@ -9,6 +9,7 @@ use super::answers::timestamp;
 use super::behalf::Behalf;
 use super::derive::{customer_of, endpoint_of};
 use super::fields::Fields;
+use super::invalid;
 use super::names::{
     ChargeId, EnvelopeId, OfferId, account_name, counter_name, hold_name, key, transfer_name,
 };
@@ -57,7 +58,9 @@ pub fn page_size(asked: i32) -> Result<u32, Refusal> {
     match u32::try_from(asked) {
         Ok(0) => Ok(PAGE_SIZE_DEFAULT),
         Ok(asked) => Ok(asked.min(PAGE_SIZE_MAX)),
-        Err(_) => Err(Refusal::field("page_size", "1 to 1000, or 0 for 100")),
+        Err(_) => {
+            Err(Refusal::field("page_size", invalid::number(asked, "1 to 1000, or 0 for 100")))
+        }
     }
 }
 
@@ -75,7 +78,10 @@ pub fn scoped_key<'a>(
     let mut fields = Fields::of(behalf);
     let operation = read_operation(asked.operation);
     if operation.is_none() {
-        fields.wrong("operation", "what kind of request the key was used for");
+        fields.wrong(
+            "operation",
+            invalid::choice(asked.operation, "the request's operation, such as transfer"),
+        );
     }
     let subject = match operation {
         Some(Operation::Act) => {

@@ -23,19 +23,19 @@ pub enum Refusal {
     #[error("a mutating request needs an idempotency key")]
     MissingKey,
     /// Send fewer requests at once, or at least one.
-    #[error("{0} requests at once; 1 to 8192 are taken, of at most 4 MiB together")]
+    #[error("the batch has {0} requests; send 1 to 8192, of at most 4 MiB in total")]
     BatchTooLarge(usize),
     /// Use the page token as it came, for the same account.
-    #[error("the page token is not one of this account's")]
+    #[error("the page token is malformed or belongs to a different list")]
     PageTokenInvalid,
     /// Nothing was done under this key so far.
-    #[error("no outcome is known under this key")]
+    #[error("no outcome is recorded for this idempotency key, operation and subject")]
     OutcomeNotFound,
     /// Use a name that the tenant has given, or the account's id.
-    #[error("`{0}` is no account's id, and no name that the tenant has given to one")]
+    #[error("`{0}` is neither an account id nor an alias registered by this tenant")]
     AliasNotFound(String),
     /// Check the table's name, and from when on it is in force.
-    #[error("no table of this name is in force then")]
+    #[error("no table with this name is in effect at the requested time")]
     TableNotFound,
     /// Operators: read the balance another way.
     #[error("a balance does not fit 64 bits")]
@@ -47,25 +47,25 @@ pub enum Refusal {
     #[error("{0}")]
     PermissionDenied(Forbidden),
     /// Give the gateway a key file: its secret is what keys are kept under.
-    #[error("this gateway runs without keys: start it with `--keys FILE`")]
+    #[error("this gateway runs without API keys; start it with `--keys FILE`")]
     KeysAbsent,
     /// Operators: add that part to the topology.
-    #[error("this cluster does not do that: its topology has no `{0}`")]
+    #[error("this feature is not configured: the cluster's topology has no `{0}`")]
     NotConfigured(&'static str),
     /// Create a new cluster with a test clock.
     #[error("this cluster runs on the real clock, which cannot be advanced")]
     TestClockAbsent,
     /// Look the path up.
-    #[error("nothing is served under this path")]
+    #[error("no route matches this path; see /openapi.json")]
     RouteNotFound,
     /// Use another method.
-    #[error("the path does not take this method")]
+    #[error("this route does not support the method; see the Allow header")]
     MethodNotAllowed,
     /// Send less at once.
-    #[error("the body has more than {0} bytes")]
+    #[error("the request body exceeds the limit of {0} bytes")]
     BodyTooLarge(usize),
     /// Send plain JSON.
-    #[error("the body is not sent as plain application/json")]
+    #[error("the body must be uncompressed JSON; set Content-Type: application/json")]
     MediaTypeUnsupported,
     /// Send it again. This is the only refusal that passes; it has the code `NO_LEADER`, which released clients retry.
     #[error("the gateway has not yet read keys, aliases and tables from the meta group; try again")]
@@ -79,10 +79,10 @@ pub enum CredentialFault {
     #[error("no API key: send `authorization: Bearer pk_…`")]
     Missing,
     /// Send it as it was shown when it was made.
-    #[error("the authorization is no API key: it reads `Bearer pk_` and 64 hexadecimal digits")]
+    #[error("the API key is malformed; send `Bearer pk_` and 64 hexadecimal digits")]
     Malformed,
     /// Ask the operator for one that is known here.
-    #[error("the API key is not known here")]
+    #[error("the API key is unknown or was revoked")]
     Unknown,
     /// Ask the operator for a new one.
     #[error("the API key has expired")]
@@ -93,24 +93,22 @@ pub enum CredentialFault {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Forbidden {
     /// Use a key of scope `tenant`.
-    #[error("the API key may read, and nothing else")]
+    #[error("the API key is read-only; use a key of scope `tenant`")]
     ReadOnly,
     /// Name no tenant, or the key's own.
-    #[error("the API key acts for its own tenant alone")]
+    #[error("the API key can act only for its own tenant; omit `paycore-tenant`")]
     OtherTenant,
     /// Open the account without an opening balance, and have the operator pay into it.
-    #[error("an opening balance is the operator's money: only a key of scope `admin` gives one")]
+    #[error("an opening balance requires an API key of scope `admin`")]
     OpeningBalance,
     /// Have the operator do it, to whom courts speak.
-    #[error(
-        "a court's freeze is the operator's affair: only a key of scope `admin` sets or lifts one"
-    )]
+    #[error("setting or lifting a judicial freeze requires an API key of scope `admin`")]
     JudicialFreeze,
     /// Bind the card, and repay it by its name.
-    #[error("only a key of scope `admin` repays a card by its bank's token: bind the card first")]
+    #[error("repaying by bank token requires an API key of scope `admin`; bind the card first")]
     UnboundCard,
     /// Use a key of scope `admin`.
-    #[error("only a key of scope `admin` may ask for this")]
+    #[error("this call requires an API key of scope `admin`")]
     Operators,
 }
 
@@ -166,15 +164,15 @@ impl Refusal {
             Self::InvalidField(violations) => violations.clone(),
             Self::MissingKey => vec![FieldViolation {
                 field: Cow::Borrowed("idempotency_key"),
-                description: Cow::Borrowed("1 to 255 bytes; best is a UUIDv7"),
+                description: Cow::Borrowed("missing; use 1 to 255 bytes, preferably a UUIDv7"),
             }],
             Self::BatchTooLarge(_) => vec![FieldViolation {
                 field: Cow::Borrowed("requests"),
-                description: Cow::Borrowed("1 to 8192 requests, of at most 4 MiB together"),
+                description: Cow::Borrowed("must have 1 to 8192 items, at most 4 MiB in total"),
             }],
             Self::PageTokenInvalid => vec![FieldViolation {
                 field: Cow::Borrowed("page_token"),
-                description: Cow::Borrowed("the next_page_token of the page before"),
+                description: Cow::Borrowed("is not valid here; use the previous page's value"),
             }],
             Self::OutcomeNotFound
             | Self::AliasNotFound(_)

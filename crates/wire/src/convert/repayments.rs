@@ -14,12 +14,13 @@ use super::customers::CardNumber;
 use super::derive::{customer_of, derived_repayment, late_id, unasked_id};
 use super::envelopes::{NewOrder, money};
 use super::fields::Fields;
+use super::invalid;
 use super::names::{RepaymentId, account_name, counter_name, key, repayment_name};
 use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent};
 use crate::proto::v1;
 
-const CARD: &str = "banks/BANK/cards/TOKEN, with what the bank calls the card";
+const CARD: &str = "a bound card's id, card_…, or banks/BANK/cards/TOKEN";
 
 /// The banks whose cards can be repaid, by their names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -50,12 +51,12 @@ impl Banks {
             is_short && text.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'/')
         };
         let Some((bank, card)) = parts.filter(|(_, card)| token(card)) else {
-            fields.wrong("card", CARD);
+            fields.wrong("card", invalid::text(name, "does not name a card", CARD));
             return None;
         };
         // A card number must reach no log. Digits that fail Luhn may be a format-preserving token.
         if CardNumber::read(card).is_some_and(|number| number.passes_luhn()) {
-            fields.wrong("card", "what the bank calls the card, and never its number");
+            fields.wrong("card", "contains a card number; use the card's token, never its number");
             return None;
         }
         self.named(fields, "card", bank).map(|known| (known, card.to_owned()))
@@ -71,8 +72,15 @@ impl Banks {
         let known = self.0.get(name).copied();
         if known.is_none() {
             let names: Vec<_> = self.0.keys().map(String::as_str).collect();
-            let known = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
-            fields.wrong(field, format!("a bank that is known here: {known}"));
+            let why = if names.is_empty() {
+                let name = invalid::excerpt(name);
+                format!(
+                    "{name:?} is not a configured bank; add a [[banks]] section to the topology"
+                )
+            } else {
+                invalid::text(name, "is not a configured bank", names.join(" or "))
+            };
+            fields.wrong(field, why);
         }
         known
     }
@@ -119,14 +127,12 @@ pub fn new_repayment<'a>(
     let payer = fields.account("payer_account", &asked.payer_account);
     let from = bound_card(&asked.from_card);
     if from.is_none() && !asked.from_card.is_empty() {
-        fields.wrong("from_card", "accounts/acc_…/cards/card_…, a card of the payer's");
+        fields.wrong("from_card", invalid::card(&asked.from_card));
     }
     let portion =
         v1::RepaymentPortion::try_from(asked.portion).map(read_portion).unwrap_or_else(|_| {
-            fields.wrong(
-                "portion",
-                "REPAYMENT_PORTION_FULL, _MINIMUM, _PARTIAL or _FREE, or nothing",
-            );
+            fields
+                .wrong("portion", invalid::choice(asked.portion, "full, minimum, partial or free"));
             None
         });
     if let Some(card) = bound_card(&asked.card) {
@@ -136,10 +142,16 @@ pub fn new_repayment<'a>(
         return Ok(NewOrder { make: None, pay });
     }
     if from.is_some() {
-        fields.wrong("from_card", "only for a card that its payer has bound");
+        fields.wrong(
+            "from_card",
+            "is allowed only when repaying a bound card; omit it or bind the card",
+        );
     }
     if portion.is_some() {
-        fields.wrong("portion", "only for a card that its payer has bound");
+        fields.wrong(
+            "portion",
+            "is allowed only when repaying a bound card; omit it or bind the card",
+        );
     }
     let card = banks.card(&mut fields, &asked.card);
     let money = fields.money(asked.amount.as_ref());
@@ -217,12 +229,21 @@ pub fn unasked_payment<'a>(
     let reference = asked.reference.as_str();
     let is_short = (1..=CARD_BYTES_MAX).contains(&reference.len());
     if !is_short || !reference.bytes().all(|byte| byte.is_ascii_graphic()) {
-        fields.wrong("reference", "1 to 64 visible ASCII characters");
+        fields.wrong(
+            "reference",
+            invalid::text(reference, "is not valid", "1 to 64 visible ASCII characters"),
+        );
     }
     // Its repayment books it, however late: written down as well, it would stand in the books twice.
     let named = reference.rfind("rep_").and_then(|at| reference.get(at..));
     if named.is_some_and(|name| name.parse::<RepaymentId>().is_ok()) {
-        fields.wrong("reference", "one that names no repayment: resolve that repayment instead");
+        fields.wrong(
+            "reference",
+            format!(
+                "{:?} names a repayment; resolve that repayment instead",
+                invalid::excerpt(reference)
+            ),
+        );
     }
     let money = fields.money(asked.amount.as_ref());
     let (bank, (amount, currency)) = fields.done(bank.zip(money))?;
@@ -250,7 +271,7 @@ impl ToIntent for v1::ResolveRepaymentRequest {
             Ok(v1::BankVerdict::Paid) => Some(repayment::Action::Hear(side, Word::Paid)),
             Ok(v1::BankVerdict::NotPaid) => Some(repayment::Action::NotPaid(side)),
             Ok(v1::BankVerdict::Unspecified) | Err(_) => {
-                fields.wrong("verdict", "PAID or NOT_PAID");
+                fields.wrong("verdict", invalid::choice(self.verdict, "paid or not_paid"));
                 None
             }
         };

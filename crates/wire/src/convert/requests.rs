@@ -8,6 +8,7 @@ use super::answers::Made;
 use super::behalf::Behalf;
 use super::derive::{derived_account, derived_hold};
 use super::fields::Fields;
+use super::invalid;
 use super::names::key;
 use super::refusal::Refusal;
 use crate::limits::TEXT_BYTES_MAX;
@@ -52,7 +53,7 @@ impl ToIntent for v1::Request {
             Some(Wanted::AcceptOffer(wanted)) => wanted.to_intent(behalf),
             Some(Wanted::ReturnOffer(wanted)) => wanted.to_intent(behalf),
             None => {
-                Err(Refusal::field("command", "one of the requests that this message can carry"))
+                Err(Refusal::field("command", "must have exactly one operation, such as transfer"))
             }
         }
     }
@@ -87,7 +88,7 @@ impl ToIntent for v1::MultiTransferRequest {
         let initiator = fields.account("initiator_account", &self.initiator_account);
         let currency = fields.currency("currency_code", &self.currency_code);
         if !(1..=LEGS_MAX).contains(&self.legs.len()) {
-            fields.wrong("legs", "1 to 64 legs");
+            fields.wrong("legs", invalid::list(self.legs.len(), LEGS_MAX));
         }
         // Past the bound nothing more is read: a long list of bad legs would make a longer list of complaints.
         let mut legs = Vec::with_capacity(self.legs.len().min(LEGS_MAX));
@@ -146,7 +147,8 @@ impl ToIntent for v1::PlaceHoldRequest {
 fn named_hold(fields: &mut Fields<'_>, name: &str, debit: Option<AccountId>) -> Option<HoldId> {
     let hold = fields.hold("hold", name)?;
     if debit.is_some_and(|debit| debit.slot() != hold.slot()) {
-        fields.wrong("hold", "its last three digits must be those of the debit account");
+        let expected = "an id with the same last three digits, or omit it";
+        fields.wrong("hold", invalid::text(name, "does not match the debit account", expected));
         return None;
     }
     Some(hold)
@@ -155,7 +157,7 @@ fn named_hold(fields: &mut Fields<'_>, name: &str, debit: Option<AccountId>) -> 
 fn read_ttl(fields: &mut Fields<'_>, ttl: Option<&Duration>) -> Option<u64> {
     let read = ttl.and_then(whole_ms);
     read.filter(|ms| (1..=HOLD_MS_MAX).contains(ms)).or_else(|| {
-        fields.wrong("ttl", "1 ms to 400 days, whole milliseconds");
+        fields.wrong("ttl", invalid::ttl(ttl, "400 days"));
         None
     })
 }
@@ -200,21 +202,20 @@ impl ToIntent for v1::OpenAccountRequest {
         let key = key(&self.idempotency_key)?;
         let mut fields = Fields::of(behalf);
         if self.owner.len() > TEXT_BYTES_MAX {
-            fields.wrong("owner", "at most 255 bytes");
+            fields.wrong("owner", invalid::length(&self.owner, "at most 255"));
         }
         let account = if self.account.is_empty() {
             let buckets = Buckets::new(self.buckets.unwrap_or(1));
             if buckets.is_none() {
-                fields.wrong("buckets", "1 to 64");
+                fields.wrong("buckets", invalid::number(self.buckets.unwrap_or(1), "1 to 64"));
             }
             buckets.map(|buckets| derived_account(tenant, key, &self.owner).with_buckets(buckets))
         } else {
             if self.buckets.is_some() {
-                fields
-                    .wrong("buckets", "not together with an account: its id says how many it has");
+                fields.wrong("buckets", "cannot be combined with an account id; omit one of them");
             }
             if !self.owner.is_empty() {
-                fields.wrong("owner", "not together with an account: its id says where it lives");
+                fields.wrong("owner", "cannot be combined with an account id; omit one of them");
             }
             fields.account("account", &self.account)
         };
@@ -222,7 +223,12 @@ impl ToIntent for v1::OpenAccountRequest {
         let kind = read_kind(&mut fields, self.kind);
         let opening = self.opening_balance.as_ref().and_then(|money| {
             if money.currency_code != self.currency_code {
-                fields.wrong("opening_balance.currency_code", "the account's own currency");
+                let why = invalid::text(
+                    &money.currency_code,
+                    "differs from currency_code",
+                    "the account's currency",
+                );
+                fields.wrong("opening_balance.currency_code", why);
             }
             fields.amount("opening_balance.units_minor", money.units_minor)
         });
@@ -254,7 +260,7 @@ fn read_kind(fields: &mut Fields<'_>, kind: i32) -> Option<AccountKind> {
             | v1::AccountKind::Reserve,
         )
         | Err(_) => {
-            fields.wrong("kind", "ACCOUNT_KIND_WALLET: the others are the shard's own");
+            fields.wrong("kind", invalid::choice(kind, "wallet; the others are system accounts"));
             None
         }
     }

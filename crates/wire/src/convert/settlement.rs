@@ -7,6 +7,7 @@ use products::repayment::{Bank, SETTLE_DAYS_MAX, settlement};
 use super::answers::Made;
 use super::derive::settlement_id;
 use super::fields::Fields;
+use super::invalid;
 use super::names::key;
 use super::refusal::Refusal;
 use super::repayments::Banks;
@@ -28,9 +29,10 @@ pub fn bank_settlement(
     let age = |date| u64::from(BusinessDate::at(now).days_since(date));
     let date = asked.date.parse().ok().filter(|date| (1..=SETTLE_DAYS_MAX).contains(&age(*date)));
     if date.is_none() {
+        let expected = format!("a date 1 to {SETTLE_DAYS_MAX} days ago (UTC+8), as YYYY-MM-DD");
         fields.wrong(
             "date",
-            format!("a day that is over, of the last {SETTLE_DAYS_MAX}, as 2026-12-31"),
+            invalid::text(&asked.date, "is not a day that can be settled", expected),
         );
     }
     let money = fields.money(asked.amount.as_ref());

@@ -6,6 +6,7 @@
 use ledger::AccountId;
 
 use super::behalf::{Behalf, read_alias};
+use super::invalid;
 use super::reads::page_size;
 use super::refusal::Refusal;
 use crate::limits::{BATCH_ACCOUNTS_MAX, BATCH_POSTINGS_MAX, PAGE_SIZE_MAX};
@@ -27,13 +28,16 @@ impl WantedStatements {
     /// [`Refusal::InvalidField`].
     pub fn read(asked: &v1::BatchListPostingsRequest, behalf: Behalf<'_>) -> Result<Self, Refusal> {
         if !(1..=BATCH_ACCOUNTS_MAX).contains(&asked.parents.len()) {
-            return Err(Refusal::field("parents", "1 to 1000 accounts"));
+            return Err(Refusal::field(
+                "parents",
+                invalid::list(asked.parents.len(), BATCH_ACCOUNTS_MAX),
+            ));
         }
         let limit = batch_page_size(page_size(asked.page_size)?, asked.parents.len());
         let account = |(place, name): (usize, &String)| match behalf.account(name) {
             Ok(account) => Ok(Some(account)),
             Err(_) if read_alias(name).is_some() => Ok(None),
-            Err(why) => Err(Refusal::field(format!("parents[{place}]"), why.to_string())),
+            Err(why) => Err(Refusal::field(format!("parents[{place}]"), invalid::id(name, &why))),
         };
         let accounts = asked.parents.iter().enumerate().map(account).collect::<Result<_, _>>()?;
         Ok(Self { accounts, limit })

@@ -6,6 +6,7 @@ use ledger::{Command, IdError, Order, TenantId};
 use super::answers::timestamp;
 use super::behalf::Behalf;
 use super::envelopes::money;
+use super::invalid;
 use super::names::{UNCLAIMED, UnclaimedId, account_name, counter_name, key};
 use super::reads::named_account;
 use super::refusal::Refusal;
@@ -30,7 +31,7 @@ impl ToIntent for v1::ReleaseUnclaimedRequest {
 /// [`Refusal::InvalidField`].
 pub fn unclaimed_id(field: &'static str, name: &str) -> Result<UnclaimedId, Refusal> {
     let id = name.strip_prefix(UNCLAIMED).unwrap_or(name);
-    id.parse().map_err(|why: IdError| Refusal::field(field, why.to_string()))
+    id.parse().map_err(|why: IdError| Refusal::field(field, invalid::id(name, &why)))
 }
 
 /// Unclaimed money as the operator sees it.
