@@ -1,4 +1,4 @@
-//! The operator's audit: a consistent cut of all shards, and what of it does not add up.
+//! Audits of a consistent snapshot of all shards.
 
 use ledger::Currency;
 use wire::proto::v1;
@@ -6,45 +6,45 @@ use wire::proto::v1;
 use crate::client::Client;
 use crate::error::Error;
 
-/// What an audit found.
+/// The result of an audit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Audit {
-    /// The cut's number.
+    /// The snapshot's sequence number.
     pub cut: u64,
-    /// How many shards were cut.
+    /// The number of shards audited.
     pub shards: usize,
-    /// What there was, by currency.
+    /// Totals by currency.
     pub sums: Vec<AuditSum>,
-    /// What does not add up, in words: nothing, in a sound cluster.
+    /// Descriptions of the discrepancies found. Empty in a healthy cluster.
     pub discrepancies: Vec<String>,
 }
 
-/// What there was in one currency, over all shards, in minor units.
+/// Totals for one currency across all shards, in minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AuditSum {
     /// The currency.
     pub currency: Currency,
-    /// What all customers had.
+    /// Customer balances.
     pub customers: i64,
-    /// What was on its way between shards.
+    /// Money in transit between shards.
     pub under_way: i64,
-    /// What waited in suspense.
+    /// The suspense balance.
     pub suspense: i64,
-    /// What was in envelopes, offers, repayments and charges, or waited for receivers who could not take it.
+    /// Money in envelopes, offers, repayments and charges, plus unclaimed funds.
     pub orders: i64,
-    /// What banks have paid out for customers, less what they have taken in; settled or not.
+    /// Bank payouts less bank collections, whether settled or not.
     pub banks: i64,
-    /// What banks have settled into the reserve, less what out of it. So they are still owed this and `banks` together.
+    /// Bank settlements into the reserve, less settlements out of it. This plus `banks` is still owed to banks.
     pub reserve: i64,
-    /// What was earned by fees.
+    /// Fee income.
     pub fees: i64,
     /// The sum of the opening balances.
     pub opening: i64,
 }
 
 impl AuditSum {
-    /// By how much customers are owed more than there is for them: in the reserve, from opening balances, and at banks that have not settled
-    /// (I11). It is 0 unless banks have paid what nobody has covered, beyond the fees: the operator's own funds must make that good.
+    /// The shortfall: what customers are owed, less the reserve, opening balances and unsettled bank funds. It is 0
+    /// unless banks have made unfunded payouts that exceed fee income. The operator must cover it from its own funds.
     #[must_use]
     pub fn uncovered(&self) -> i64 {
         let owed = self.customers.saturating_add(self.under_way).saturating_add(self.orders);
@@ -53,10 +53,10 @@ impl AuditSum {
 }
 
 impl Client {
-    /// Audits the cluster while money moves. An operator's question.
+    /// Audits the cluster without pausing payments. Operators only.
     ///
     /// # Errors
-    /// Why there is no answer. A cluster whose books do not add up answers, with what is wrong.
+    /// An [`Error`] if the call is refused or fails. An imbalance is not an error; see [`Audit::discrepancies`].
     pub async fn audit(&self) -> Result<Audit, Error> {
         let ask = |client: Self, request| async move { client.admin().audit(request).await };
         let answer = self.read(v1::AuditRequest {}, ask).await?;

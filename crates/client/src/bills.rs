@@ -1,4 +1,4 @@
-//! What has become of an account in a day, a month, or until a time.
+//! Historical balances, period summaries and daily bills.
 
 use futures::{Stream, TryStreamExt};
 use ledger::{AccountId, Currency, Side, Time};
@@ -11,49 +11,49 @@ use crate::posted::time;
 use crate::repayments::RepaymentKind;
 use crate::views::{JournalKind, money, read_kind, read_side};
 
-/// Postings of one kind on one side, added up.
+/// The total of the postings of one kind and side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SummaryLine {
-    /// Why money moved.
+    /// The kind of posting.
     pub kind: JournalKind,
-    /// What the repayments on the other side are, where that is known: each kind of them has lines of its own.
+    /// The repayment kind of the postings, if known. Each repayment kind has its own lines.
     pub repayment_kind: Option<RepaymentKind>,
-    /// Which side of the account.
+    /// Debit or credit.
     pub side: Side,
-    /// How many.
+    /// The number of postings.
     pub count: u64,
-    /// How much altogether, in minor units.
+    /// The total, in minor units.
     pub amount: i64,
 }
 
-/// What has become of an account from one time to another.
+/// An account's activity over a period.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Summary {
-    /// Its currency.
+    /// The currency.
     pub currency: Currency,
-    /// What it had before, in minor units.
+    /// The balance at the start of the period, in minor units.
     pub opening: i64,
-    /// What it had after, in minor units.
+    /// The balance at the end of the period, in minor units.
     pub closing: i64,
-    /// Every kind that there was.
+    /// One line for each kind and side that occurred.
     pub lines: Vec<SummaryLine>,
 }
 
-/// What a file of a day is about.
+/// The kind of daily bill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BillKind {
-    /// What has become of a merchant's charges.
+    /// A merchant's payments, refunds, profit shares and settlements.
     Trade,
-    /// What has moved on the account, the newest first.
+    /// The account's postings, newest first.
     Funds,
 }
 
-/// A part of a file.
+/// One chunk of a bill.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BillPart {
     /// Lines of CSV.
     pub csv: String,
-    /// With the last part alone: how many lines there are without the first, and the SHA-256 of the whole file in hexadecimal.
+    /// Last part only: the number of rows excluding the header, and the SHA-256 of the whole file in hexadecimal.
     pub end: Option<(u64, String)>,
 }
 
@@ -73,10 +73,11 @@ impl Summary {
 }
 
 impl Client {
-    /// What an account had at a log time, in minor units, and when it had come to that, if it ever had anything.
+    /// Returns an account's balance at a log time in minor units, its currency, and the time of the last posting up to
+    /// then, if any.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` when there is no such account, and why there is no answer.
+    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn balance_at(
         &self,
         account: AccountId,
@@ -94,7 +95,7 @@ impl Client {
         Ok((minor, currency, time(found.post_time.as_ref())))
     }
 
-    /// Adds an account's postings up from one log time until before another.
+    /// Totals an account's postings from `since` (inclusive) to `until` (exclusive), in log time.
     ///
     /// # Errors
     /// As [`Self::balance_at`].
@@ -116,10 +117,11 @@ impl Client {
         Summary::read(&found).ok_or(Error::Unreadable("summary"))
     }
 
-    /// Downloads an account's file of a business day that is over, such as `2026-12-31`. It is whole when the last part has come.
+    /// Streams an account's bill for a completed business day, such as `2026-12-31`. The file is complete once a part
+    /// has [`BillPart::end`].
     ///
     /// # Errors
-    /// As [`Self::balance_at`], and [`Error::Refused`] for a day that is not over.
+    /// As [`Self::balance_at`], and [`Error::Refused`] if the day has not ended.
     pub async fn bill(
         &self,
         account: AccountId,

@@ -1,4 +1,4 @@
-//! What merchants were paid and do not have yet.
+//! Merchants' unsettled funds.
 
 use ledger::{AccountId, Currency};
 use wire::convert::account_name;
@@ -9,27 +9,28 @@ use crate::error::Error;
 use crate::reads::Freshness;
 use crate::views::{Position, money};
 
-/// What waits with a merchant's charges, before fees.
+/// A merchant's unsettled funds, before fees.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PendingBalance {
-    /// The sum of his buckets, in minor units. Each is read by itself, so this is not of one instant.
+    /// The sum over all buckets, in minor units. Buckets are read separately, so the sum is not an atomic snapshot.
     pub pending: i64,
-    /// In what.
+    /// The currency.
     pub currency: Currency,
-    /// His own first: the only one, unless he was opened with [`crate::Request::with_buckets`].
+    /// The buckets, starting with the one co-located with the account. There is only one unless the account was opened
+    /// with [`crate::Request::with_buckets`].
     pub buckets: Vec<Bucket>,
 }
 
-/// A part of a merchant's charges.
+/// A partition of a merchant's charges.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bucket {
-    /// Where it lives.
+    /// The shard that stores the bucket.
     pub shard: u32,
-    /// How many charges are unpaid or not settled.
+    /// The number of unpaid or unsettled charges.
     pub charges: u32,
-    /// What they have, in minor units.
+    /// The money held by those charges, in minor units.
     pub pending: i64,
-    /// Up to where this is true, in its shard's log.
+    /// The position in that shard's log that these figures reflect.
     pub position: Position,
 }
 
@@ -51,10 +52,10 @@ impl PendingBalance {
 }
 
 impl Client {
-    /// Reads what a merchant was paid and does not have yet.
+    /// Reads the total of a merchant's paid but unsettled charges.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` when there is no such account, and why there is no answer.
+    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn pending_balance(
         &self,
         merchant: AccountId,

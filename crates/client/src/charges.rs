@@ -1,4 +1,4 @@
-//! Payments to merchants, as merchants and their customers see them.
+//! Payments to merchants.
 
 use ledger::{AccountId, Amount, Currency, Time};
 use wire::convert::{ChargeId, account_id, account_name, charge_id, charge_name};
@@ -11,7 +11,7 @@ use crate::posted::{Posted, time};
 use crate::reads::Freshness;
 use crate::views::{Position, money};
 
-/// Something that is to be done with a charge. Like a [`crate::Request`] it carries its key: however often it is sent, it is done once.
+/// An operation on a charge. Like a [`crate::Request`], it holds its idempotency key, so resending it is safe.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ChargeRequest {
     wanted: Wanted,
@@ -30,7 +30,7 @@ enum Wanted {
 }
 
 impl ChargeRequest {
-    /// A merchant charges so much. Where he shares parts of it, it waits until he says that he has done.
+    /// Creates a charge. `is_shared` enables profit sharing, as [`Self::shared`] does.
     #[must_use]
     pub fn create(merchant: AccountId, amount: Money, is_shared: bool) -> Self {
         Self::fresh(Wanted::Create(v1::CreateChargeRequest {
@@ -41,7 +41,7 @@ impl ChargeRequest {
         }))
     }
 
-    /// A merchant charges whoever shows this payment code, and is paid at once, or not at all.
+    /// Creates a charge and pays it with a customer's payment code. If the payment is rejected, the charge is closed.
     #[must_use]
     pub fn collect(merchant: AccountId, amount: Money, code: impl Into<String>) -> Self {
         Self::fresh(Wanted::Collect(v1::CollectChargeRequest {
@@ -52,7 +52,7 @@ impl ChargeRequest {
         }))
     }
 
-    /// The same of a new charge of which parts go to others: it waits until its merchant says that he has done.
+    /// Enables profit sharing on a new charge. Settlement then waits for [`Self::settle`], for at most 30 days.
     #[must_use]
     pub fn shared(mut self) -> Self {
         match &mut self.wanted {
@@ -68,8 +68,9 @@ impl ChargeRequest {
         self
     }
 
-    /// A new charge under the merchant's own order number, of which he has one charge whatever the key. Asking again for the same gives that
-    /// charge while it is unpaid, and then `CHARGE_PAID` or `CHARGE_CLOSED`; asking for something else gives `TRADE_NO_CONFLICT`.
+    /// Sets a new charge's merchant order number, which is unique per merchant regardless of idempotency key. Repeating
+    /// a request returns the existing charge while it is unpaid, and `CHARGE_PAID` or `CHARGE_CLOSED` afterwards.
+    /// Reusing the number with different fields returns `TRADE_NO_CONFLICT`.
     #[must_use]
     pub fn with_out_trade_no(mut self, number: impl Into<String>) -> Self {
         match &mut self.wanted {
@@ -85,7 +86,7 @@ impl ChargeRequest {
         self
     }
 
-    /// Somebody pays it: what he has agreed to.
+    /// Pays a charge. `amount` is what the payer agreed to, and must equal the charge's amount.
     #[must_use]
     pub fn pay(charge: ChargeId, payer: AccountId, amount: Money) -> Self {
         Self::fresh(Wanted::Pay(v1::PayChargeRequest {
@@ -96,14 +97,14 @@ impl ChargeRequest {
         }))
     }
 
-    /// Nobody can pay it any more.
+    /// Closes an unpaid charge so that it can no longer be paid.
     #[must_use]
     pub fn close(charge: ChargeId) -> Self {
         let name = charge_name(charge);
         Self::fresh(Wanted::Close(v1::CloseChargeRequest { name, ..Default::default() }))
     }
 
-    /// So much goes back to whoever paid.
+    /// Refunds `amount` to the payer.
     #[must_use]
     pub fn refund(charge: ChargeId, amount: Amount) -> Self {
         Self::fresh(Wanted::Refund(v1::RefundChargeRequest {
@@ -113,7 +114,7 @@ impl ChargeRequest {
         }))
     }
 
-    /// Parts of it go to others: 1 to 50.
+    /// Pays profit shares to 1 to 50 receivers.
     #[must_use]
     pub fn share(charge: ChargeId, shares: &[(AccountId, Amount)]) -> Self {
         let share = |(receiver, amount): &(AccountId, Amount)| v1::ChargeShare {
@@ -127,7 +128,7 @@ impl ChargeRequest {
         }))
     }
 
-    /// Somebody gives his share back, or a part of it.
+    /// Returns all or part of a profit share.
     #[must_use]
     pub fn return_share(charge: ChargeId, partner: AccountId, amount: Money) -> Self {
         Self::fresh(Wanted::ReturnShare(v1::ReturnShareRequest {
@@ -138,14 +139,14 @@ impl ChargeRequest {
         }))
     }
 
-    /// The merchant has the rest now, less the fee.
+    /// Settles the charge now: pays the remainder to the merchant, less the fee.
     #[must_use]
     pub fn settle(charge: ChargeId) -> Self {
         let name = charge_name(charge);
         Self::fresh(Wanted::Settle(v1::SettleChargeRequest { name, ..Default::default() }))
     }
 
-    /// The same under a key of the caller's own: 1 to 255 bytes. A merchant's own number of an order or a refund does well.
+    /// Sets the idempotency key: 1 to 255 bytes. The merchant's order or refund number is a good choice.
     #[must_use]
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         let own = match &mut self.wanted {
@@ -167,45 +168,45 @@ impl ChargeRequest {
     }
 }
 
-/// Where a charge is in its life.
+/// The state of a charge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChargeState {
-    /// Made, and not paid yet.
+    /// Awaiting payment.
     Unpaid,
-    /// Over: nobody has paid it.
+    /// Closed or expired without payment. Final.
     Closed,
-    /// Paid, and the merchant does not have the money yet.
+    /// Paid but not yet settled.
     Paid,
-    /// The merchant has the money.
+    /// Settled to the merchant.
     Settled,
 }
 
 /// A payment to a merchant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Charge {
-    /// Its id.
+    /// The id.
     pub id: ChargeId,
-    /// Who is paid.
+    /// The merchant.
     pub merchant: AccountId,
-    /// Its currency.
+    /// The currency.
     pub currency: Currency,
-    /// How much it asks for, in minor units.
+    /// The amount charged, in minor units.
     pub amount: i64,
-    /// Where it is in its life.
+    /// The current state.
     pub state: ChargeState,
-    /// Who has paid it.
+    /// The payer, once the charge is paid.
     pub payer: Option<AccountId>,
-    /// What has gone back to him, in minor units.
+    /// The total refunded, in minor units.
     pub refunded: i64,
-    /// What others have of it, in minor units.
+    /// The total that profit-sharing receivers hold, in minor units.
     pub shared: i64,
-    /// What the merchant was charged for it, less what he has had back, in minor units.
+    /// The merchant's fee net of refunded fees, in minor units.
     pub fee: i64,
-    /// Until when it waits to be paid, in log time.
+    /// The payment deadline, in log time.
     pub expires_at: Time,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     pub position: Position,
-    /// The merchant's own order number, of a charge that has one.
+    /// The merchant order number, if any.
     pub out_trade_no: Option<String>,
 }
 
@@ -239,10 +240,10 @@ impl Charge {
 }
 
 impl Client {
-    /// Does something with a charge, and tries again while that makes sense, until the outcome is known or time is up.
+    /// Sends a charge operation. Retries like [`Client::send`].
     ///
     /// # Errors
-    /// Why there is no good outcome. After [`Error::Unknown`], send the same request again.
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
     pub async fn send_charge(&self, request: &ChargeRequest) -> Result<Posted, Error> {
         self.insist(|left| {
             let (mut door, wanted) = (self.charges_door(), request.wanted.clone());
@@ -265,7 +266,7 @@ impl Client {
     /// Reads a charge.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` when there is none, and why there is no answer.
+    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn charge(&self, id: ChargeId, freshness: Freshness) -> Result<Charge, Error> {
         let request =
             v1::GetChargeRequest { name: charge_name(id), stale_ok: freshness.stale_ok() };

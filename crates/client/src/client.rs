@@ -52,10 +52,10 @@ impl Client {
         Self::connected(by_scheme(endpoint.into())?).await
     }
 
-    /// The same with TLS: the endpoint reads `https://…`, and whoever answers there must show a certificate for its host.
+    /// Connects to an `https://…` endpoint. The server's certificate must be valid for the endpoint's host.
     ///
     /// # Errors
-    /// [`Error::NotConnected`]; its message says so when one of the two does not trust the other.
+    /// [`Error::NotConnected`]. The message says so if either side rejected the other's certificate.
     pub async fn connect_tls(endpoint: impl Into<String>, tls: Tls) -> Result<Self, Error> {
         let endpoint = to(endpoint.into())?.tls_config(tls.into_config());
         Self::connected(endpoint.map_err(|error| not_connected(&error))?).await
@@ -66,24 +66,24 @@ impl Client {
         Ok(Self::over(channel))
     }
 
-    /// The same, but the connection is made when the first request needs it, and again whenever it broke.
+    /// Creates a client that connects on first use, and reconnects when the connection breaks.
     ///
     /// # Errors
-    /// [`Error::NotConnected`] when the endpoint is no address.
+    /// [`Error::NotConnected`] if the endpoint is not a valid URI.
     pub fn connect_lazy(endpoint: impl Into<String>) -> Result<Self, Error> {
         Ok(Self::over(by_scheme(endpoint.into())?.connect_lazy()))
     }
 
-    /// The same with TLS, as [`Client::connect_tls`].
+    /// Like [`Client::connect_lazy`], with TLS as in [`Client::connect_tls`].
     ///
     /// # Errors
-    /// [`Error::NotConnected`] when the endpoint is no address.
+    /// [`Error::NotConnected`] if the endpoint is not a valid URI.
     pub fn connect_lazy_tls(endpoint: impl Into<String>, tls: Tls) -> Result<Self, Error> {
         let endpoint = to(endpoint.into())?.tls_config(tls.into_config());
         Ok(Self::over(endpoint.map_err(|error| not_connected(&error))?.connect_lazy()))
     }
 
-    /// A client over a connection that somebody else made.
+    /// Creates a client on an existing channel.
     #[must_use]
     pub fn over(channel: Channel) -> Self {
         let credentials = Credentials::default();
@@ -91,17 +91,17 @@ impl Client {
         Self { channel, credentials, inner, timeout: DEADLINE_DEFAULT }
     }
 
-    /// The same client, which shows this API key (`pk_…`) with every call.
+    /// Sends this API key (`pk_…`) with every call.
     ///
     /// # Errors
-    /// [`Error::Refused`] when the text cannot be a key.
+    /// [`Error::Refused`] if the key is malformed.
     pub fn with_api_key(mut self, key: &str) -> Result<Self, Error> {
         self.credentials.set_key(key)?;
         self.inner = self.credentials.over(self.channel.clone());
         Ok(self)
     }
 
-    /// The same client, on behalf of a tenant: for an operator's key, which may act for all.
+    /// Acts on behalf of a tenant. An operator key can act for any tenant.
     #[must_use]
     pub fn for_tenant(mut self, tenant: TenantId) -> Self {
         self.credentials.set_tenant(tenant);
@@ -109,27 +109,29 @@ impl Client {
         self
     }
 
-    /// The same client, which says how the payer has proven who he is: in answer to `RISK_CHALLENGED`, under the same key.
+    /// Sends proof of the payer's identity with every call. After `RISK_CHALLENGED`, resend the request with this
+    /// client and the same idempotency key.
     ///
     /// # Errors
-    /// [`Error::Refused`] when the text can stand in no header.
+    /// [`Error::Refused`] if the proof is not a valid header value.
     pub fn with_proof(mut self, proof: &str) -> Result<Self, Error> {
         self.credentials.set_proof(proof)?;
         self.inner = self.credentials.over(self.channel.clone());
         Ok(self)
     }
 
-    /// The same client with another time-out for each call, its retries included. The default is 10 s.
+    /// Sets the timeout of each call, including its retries. The default is 10 s.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
     }
 
-    /// Sends a request, and again while that makes sense, until its outcome is known or time is up.
+    /// Sends a request. Retries retryable failures with the same idempotency key, up to 20 times, until the outcome is
+    /// known or the timeout passes.
     ///
     /// # Errors
-    /// Why there is no good outcome. After [`Error::Unknown`], send the same request again.
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
     pub async fn send(&self, request: &Request) -> Result<Posted, Error> {
         self.insist(|left| self.attempt(request, left)).await
     }
@@ -157,8 +159,8 @@ impl Client {
         }
     }
 
-    /// Sends 1 to 8,192 requests at once: each by itself, not all or nothing. Gives one result for each, in order;
-    /// those that failed for now are sent again, as by [`Client::send`].
+    /// Sends 1 to 8,192 independent requests; the batch is not atomic. Returns one result per request, in order.
+    /// Retries like [`Client::send`].
     pub async fn send_batch(&self, requests: &[Request]) -> Vec<Result<Posted, Error>> {
         let message = batch(requests.iter());
         if let Err(refused) = check_size(requests.len(), message.encoded_len()) {
@@ -208,7 +210,7 @@ impl Client {
         }
     }
 
-    /// Opens a session: a stream on which many frames of requests may be under way at once.
+    /// Opens a session: a stream that can have many frames of requests in flight.
     #[must_use]
     pub fn session(&self) -> Session {
         Session::over(self.inner.clone(), self.timeout)

@@ -11,11 +11,11 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::posted::time;
 
-/// What the cluster's clock shows.
+/// A reading of the cluster clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ClockReading {
-    /// The time by which the cluster dates payments and decides deadlines.
+    /// The cluster's time, which timestamps payments and decides deadlines.
     pub time: Time,
     /// Whether the cluster has a test clock.
     pub is_test_clock: bool,

@@ -1,4 +1,4 @@
-//! Customers and their cards, as customers see them.
+//! Customer profiles and bound cards.
 
 use std::fmt;
 
@@ -13,13 +13,13 @@ use crate::posted::{Posted, time};
 use crate::reads::Freshness;
 use crate::views::{Position, money};
 
-/// A card that is to be bound to an account. Like a [`crate::Request`] it carries its key: however often it is sent, it is bound once.
+/// A card to bind to an account. Like a [`crate::Request`], it holds its idempotency key, so resending it is safe.
 #[derive(Clone, PartialEq)]
 pub struct NewCard {
     message: v1::BindCardRequest,
 }
 
-/// Its number is shown to nobody.
+/// Omits the card number.
 impl fmt::Debug for NewCard {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("NewCard").field("account", &self.message.account).finish_non_exhaustive()
@@ -27,7 +27,7 @@ impl fmt::Debug for NewCard {
 }
 
 impl NewCard {
-    /// A card of a bank, by its number, for an account.
+    /// Binds the card with this bank and card number to `account`.
     #[must_use]
     pub fn new(account: AccountId, bank: impl Into<String>, number: impl Into<String>) -> Self {
         let message = v1::BindCardRequest {
@@ -40,21 +40,21 @@ impl NewCard {
         Self { message }
     }
 
-    /// The same, which its customer calls something.
+    /// Sets the customer's label for the card.
     #[must_use]
     pub fn with_label(mut self, label: impl Into<String>) -> Self {
         self.message.label = label.into();
         self
     }
 
-    /// The same, which is somebody else's: then less may be repaid at once.
+    /// Marks the card as a third party's. Such cards have a lower limit per repayment.
     #[must_use]
     pub const fn of_somebody_else(mut self) -> Self {
         self.message.is_others = true;
         self
     }
 
-    /// The same under a key of the caller's own: 1 to 255 bytes, best a UUIDv7.
+    /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.
     #[must_use]
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         self.message.idempotency_key = key.into();
@@ -62,7 +62,7 @@ impl NewCard {
     }
 }
 
-/// Something that is to be changed about a customer. It carries its key, too.
+/// A customer or card operation. Like a [`crate::Request`], it holds its idempotency key, so resending it is safe.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CustomerRequest {
     wanted: Wanted,
@@ -82,61 +82,61 @@ enum Wanted {
     Withdraw(v1::CreateWithdrawalRequest),
 }
 
-/// Who a customer is known to be: that decides what he may pay out of his account.
+/// A customer's identity verification (KYC) status, which limits payments from the balance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Identity {
     /// The account's class, 1 to 3.
     pub class: u32,
-    /// Whether his name was compared with a register of identities: from the second class on it must be.
+    /// Whether the customer's name was verified against an identity register. Required for classes 2 and 3.
     pub is_name_checked: bool,
-    /// Whether his face was: for the third class it must be.
+    /// Whether the customer passed face verification. Required for class 3.
     pub is_face_checked: bool,
 }
 
-/// When a card is repaid by itself, and how much of it.
+/// When autopay runs and how much it repays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Schedule {
-    /// The day of the month, 1 to 31: the last one, where a month is shorter. Days are China's.
+    /// The day of the month in China Standard Time (UTC+8), 1 to 31. Shorter months use their last day.
     pub day: u32,
     /// The hour of that day, 0 to 23.
     pub hour: u32,
     /// The minute of that hour, 0 to 59.
     pub minute: u32,
-    /// How much.
+    /// How much of the bill to repay.
     pub part: Part,
-    /// Another of the account's cards, which pays where the account cannot.
+    /// A fallback card, bound to the same account. It is debited if the account cannot pay.
     pub or_card: Option<CardId>,
 }
 
-/// How much of a card's bill is repaid by itself.
+/// How much of the bill autopay repays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
-    /// All of it.
+    /// The full amount due.
     Full,
-    /// The least that the bank asks for.
+    /// The minimum payment.
     Minimum,
-    /// So much each month, whatever the bill says.
+    /// A fixed amount each month, regardless of the bill.
     Fixed(Amount),
-    /// Nothing: its customer is told what is owed, by an event.
+    /// No payment. An event notifies the customer of the amount due.
     Nothing,
 }
 
 impl CustomerRequest {
-    /// A card is called something else.
+    /// Changes a card's label.
     #[must_use]
     pub fn label((account, card): (AccountId, CardId), label: impl Into<String>) -> Self {
         let (name, label) = (card_name(account, card), label.into());
         Self::fresh(Wanted::Label(v1::LabelCardRequest { name, label, ..Default::default() }))
     }
 
-    /// A card is forgotten.
+    /// Unbinds a card and cancels its autopay.
     #[must_use]
     pub fn unbind((account, card): (AccountId, CardId)) -> Self {
         let name = card_name(account, card);
         Self::fresh(Wanted::Unbind(v1::UnbindCardRequest { name, ..Default::default() }))
     }
 
-    /// A card is repaid by itself from now on.
+    /// Sets up autopay for a card.
     #[must_use]
     pub fn autopay((account, card): (AccountId, CardId), schedule: Schedule) -> Self {
         let Schedule { day, hour, minute, part, or_card } = schedule;
@@ -158,14 +158,14 @@ impl CustomerRequest {
         }))
     }
 
-    /// A card is no longer repaid by itself.
+    /// Cancels a card's autopay.
     #[must_use]
     pub fn stop_autopay((account, card): (AccountId, CardId)) -> Self {
         let name = card_name(account, card);
         Self::fresh(Wanted::Stop(v1::StopAutopayRequest { name, ..Default::default() }))
     }
 
-    /// A customer is reminded 1 to 25 days before a card's bill is due; no longer, when 0.
+    /// Sets a reminder 1 to 25 days before a card's bill is due. 0 removes the reminder.
     #[must_use]
     pub fn remind((account, card): (AccountId, CardId), remind_days: u32) -> Self {
         let name = card_name(account, card);
@@ -173,7 +173,7 @@ impl CustomerRequest {
         Self::fresh(Wanted::Remind(message))
     }
 
-    /// A customer is trusted so far, from 1 to 5.
+    /// Sets the customer's level, 1 to 5, which determines the daily repayment limit.
     #[must_use]
     pub fn level(account: AccountId, level: u32) -> Self {
         let account = account_name(account);
@@ -181,13 +181,14 @@ impl CustomerRequest {
         Self::fresh(Wanted::Level(message))
     }
 
-    /// A customer is known to be this from now on.
+    /// Sets the customer's identity verification status.
     #[must_use]
     pub fn identity(account: AccountId, identity: Identity) -> Self {
         Self::identity_of(account, identity, "")
     }
 
-    /// The same of the owner that the account was opened with: from then on all his accounts use up his limits and his free quota together.
+    /// Like [`Self::identity`], and permanently pools the limits and the fee-free quota across the owner's accounts.
+    /// `owner` must be the value that the account was opened with.
     #[must_use]
     pub fn identity_of(account: AccountId, identity: Identity, owner: impl Into<String>) -> Self {
         let Identity { class, is_name_checked, is_face_checked } = identity;
@@ -201,7 +202,8 @@ impl CustomerRequest {
         }))
     }
 
-    /// A customer lets himself pay and repay so much in a day at the most; what his level allows, when absent.
+    /// Sets the customer's own daily limit on payments, repayments and withdrawals. With `None`, the level's limit
+    /// applies.
     #[must_use]
     pub fn limit(account: AccountId, day_max: Option<Amount>) -> Self {
         let (account, day_max_minor) = (account_name(account), day_max.map(units));
@@ -209,7 +211,7 @@ impl CustomerRequest {
         Self::fresh(Wanted::Limit(message))
     }
 
-    /// Money comes from a card into its account. The answer names the repayment that it is.
+    /// Tops up an account from a bound card. Track the result with [`Posted::repayment`].
     #[must_use]
     pub fn top_up((account, card): (AccountId, CardId), amount: Money) -> Self {
         let (card, amount) = (card_name(account, card), Some(amount.into()));
@@ -217,7 +219,7 @@ impl CustomerRequest {
         Self::fresh(Wanted::TopUp(message))
     }
 
-    /// Money goes from an account to one of its cards. The answer names the repayment that it is.
+    /// Withdraws to a bound card. Track the result with [`Posted::repayment`].
     #[must_use]
     pub fn withdraw((account, card): (AccountId, CardId), amount: Money) -> Self {
         let (card, amount) = (card_name(account, card), Some(amount.into()));
@@ -225,7 +227,7 @@ impl CustomerRequest {
         Self::fresh(Wanted::Withdraw(message))
     }
 
-    /// The same under a key of the caller's own: 1 to 255 bytes, best a UUIDv7.
+    /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.
     #[must_use]
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         let own = match &mut self.wanted {
@@ -249,92 +251,94 @@ impl CustomerRequest {
     }
 }
 
-/// How a month's autopay ended.
+/// The result of a monthly autopay run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AutopayEnd {
-    /// The repayment was made; what became of it, it says itself.
+    /// A repayment was created. Read the repayment for its result.
     Repaid,
-    /// The bill asked for nothing.
+    /// Nothing was due.
     NothingOwed,
-    /// Nobody could pay for hours, or the bank said nothing.
+    /// No funding source could pay during the retry period, or the bank did not respond.
     Missed,
-    /// Its customer was told what is owed.
+    /// The customer was notified of the amount due.
     Told,
 }
 
-/// A card that is repaid by itself.
+/// A card's autopay settings and status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Autopay {
-    /// When, and how much.
+    /// When autopay runs and how much it repays.
     pub schedule: Schedule,
-    /// When it is next done, or tried again, in log time.
+    /// The next run or retry, in log time.
     pub next: Time,
-    /// How the last one ended, and when.
+    /// The result and time of the last run.
     pub last: Option<(AutopayEnd, Time)>,
 }
 
-/// A card that somebody has bound.
+/// A bound card.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Card {
-    /// Its name, on its account.
+    /// The card's id within its account.
     pub id: CardId,
-    /// Its bank.
+    /// The issuing bank.
     pub bank: String,
-    /// Whose network it belongs to.
+    /// The card network: `unionpay`, `visa`, `mastercard`, `amex`, `jcb` or `other`.
     pub brand: String,
     /// The last four digits of its number.
     pub last_four: String,
-    /// A keyed hash of its number: the same on every account of a tenant. Empty where the cluster had no secret for it.
+    /// A keyed hash of the card number, the same across a tenant's accounts. Empty if the card was bound in a cluster
+    /// without `[passwords]`.
     pub fingerprint: String,
-    /// What its customer calls it.
+    /// The customer's label for the card, at most 64 bytes.
     pub label: String,
-    /// Whether it is somebody else's.
+    /// Whether the card belongs to a third party. Such cards have a lower limit per repayment.
     pub is_others: bool,
     /// Its autopay.
     pub autopay: Option<Autopay>,
-    /// How many days before its bill is due the customer is reminded; 0 when he is not.
+    /// Days before the due date that the reminder is sent. 0 if there is no reminder.
     pub remind_days: u32,
 }
 
-/// What is known of whoever owns an account.
+/// The customer profile of an account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Customer {
-    /// His account.
+    /// The account.
     pub account: AccountId,
-    /// Its currency.
+    /// The currency.
     pub currency: Currency,
-    /// How far he is trusted, from 1 to 5.
+    /// The customer's level, 1 to 5.
     pub level: u32,
-    /// What he may repay in a day at the most, in minor units.
+    /// The daily limit on repayments and withdrawals, in minor units.
     pub day_max: i64,
-    /// What today's repayments have taken of it, in minor units.
+    /// The part of `day_max` used today by this account, in minor units.
     pub repaid_today: i64,
-    /// Who he is known to be.
+    /// The identity verification status.
     pub identity: Identity,
-    /// What he may pay out of his account in this year, and of the first class ever, in minor units.
+    /// The limit on payments from the balance, in minor units: lifetime for class 1, otherwise for this year.
     pub pay_max: i64,
-    /// What he has paid of it, in minor units.
+    /// The part of `pay_max` used by this account, in minor units.
     pub paid: i64,
-    /// His cards, the first bound first.
+    /// The bound cards, oldest first.
     pub cards: Vec<Card>,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     pub position: Position,
 }
 
-/// What a card's bank wants to be repaid.
+/// A credit card bill, as reported by the bank.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CardBill {
-    /// In what.
+    /// The currency.
     pub currency: Currency,
-    /// All of it, in minor units.
+    /// The full amount due, in minor units.
     pub full: i64,
-    /// The least that it asks for, in minor units.
+    /// The minimum payment, in minor units.
     pub minimum: i64,
-    /// Until when, as `2026-12-31`.
+    /// The due date, such as `2026-12-31`.
     pub due_date: String,
-    /// When the bank has said so.
+    /// When the bill was fetched from the bank.
     pub fetched_at: Time,
-    /// The day on which the bank counts what is repaid now, as `2026-12-31`: after `due_date` that is too late.
+    /// The date on which the bank would credit a repayment made now, such as `2026-12-31`. If it is after `due_date`,
+    /// the repayment is late.
     pub value_date: String,
 }
 
@@ -425,10 +429,10 @@ impl CardBill {
 }
 
 impl Client {
-    /// Binds a card, and tries again while that makes sense, until the outcome is known or time is up. The answer names it.
+    /// Binds a card. Retries like [`Client::send`]. The card is in [`Posted::card`].
     ///
     /// # Errors
-    /// Why there is no good outcome. After [`Error::Unknown`], send the same card again.
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same card again.
     pub async fn bind_card(&self, new: &NewCard) -> Result<Posted, Error> {
         self.insist(|left| {
             let (mut door, message) = (self.customers_door(), new.message.clone());
@@ -437,7 +441,7 @@ impl Client {
         .await
     }
 
-    /// Changes something about a customer, in the same way.
+    /// Sends a customer or card operation. Retries like [`Client::send`].
     ///
     /// # Errors
     /// As [`Self::bind_card`].
@@ -470,7 +474,8 @@ impl Client {
     /// Reads a customer.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` when there is no such account, and why there is no answer.
+    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` when there is no such account, or another [`Error`] if the call
+    /// fails.
     pub async fn customer(
         &self,
         account: AccountId,
@@ -486,10 +491,11 @@ impl Client {
         Customer::read(&answer).ok_or(Error::Unreadable("customer"))
     }
 
-    /// Asks a card's bank what it wants to be repaid.
+    /// Fetches a card's current bill from its bank.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `CARD_NOT_FOUND` when the account has no such card, and why there is no answer.
+    /// [`Error::Rejected`] with `CARD_NOT_FOUND` if the account has no such card, or another [`Error`] if the call
+    /// fails.
     pub async fn card_bill(&self, (account, card): (AccountId, CardId)) -> Result<CardBill, Error> {
         let request = v1::GetCardBillRequest { name: card_name(account, card) };
         let answer = self

@@ -10,12 +10,12 @@ use wire::proto::v1::{SessionRequest, SessionResponse};
 
 use crate::credentials::Door;
 
-/// The way to a gateway, or to whichever of several takes the next stream.
+/// The transport of a session. Each stream may go to a different gateway.
 pub trait Dial: Send + 'static {
-    /// A stream's answers: an error, or the end, when it breaks.
+    /// The responses on a stream. An error or the end of the stream means that it broke.
     type Answers: Stream<Item = Result<SessionResponse, Status>> + Send + Unpin;
 
-    /// Opens a stream that carries these frames. It may take for ever: whoever asks has a deadline.
+    /// Opens a stream that sends these frames. It needs no timeout of its own, because the session applies one.
     fn open(
         &mut self,
         frames: mpsc::Receiver<SessionRequest>,

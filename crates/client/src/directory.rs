@@ -16,7 +16,7 @@ macro_rules! change {
         $(#[$doc])*
         ///
         /// # Errors
-        /// Why there is no good outcome. After [`Error::Unknown`], send the same request again.
+        /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
         pub async fn $name(&self, request: $request) -> Result<Posted, Error> {
             let ask = |client: Self, request| async move {
                 client.directory_door().$name(request).await
@@ -28,7 +28,7 @@ macro_rules! change {
 
 impl Client {
     change! {
-        /// Says what a tenant is called, and how often it may ask. The operator's.
+        /// Creates or updates a tenant's label and rate limit. Operators only.
         put_tenant(v1::PutTenantRequest)
     }
     change! {
@@ -40,35 +40,35 @@ impl Client {
         set_tenant_pair(v1::SetTenantPairRequest)
     }
     change! {
-        /// Takes an API key away. The operator's.
+        /// Revokes an API key. Operators only.
         revoke_api_key(v1::RevokeApiKeyRequest)
     }
     change! {
-        /// Gives an account a readable name, by which its tenant may call it.
+        /// Creates an alias that the tenant can use in place of an account id.
         put_alias(v1::PutAliasRequest)
     }
     change! {
-        /// Takes a readable name away.
+        /// Deletes an alias.
         delete_alias(v1::DeleteAliasRequest)
     }
     change! {
-        /// Publishes a table. The operator's.
+        /// Publishes a table. Operators only.
         publish_table(v1::PublishTableRequest)
     }
     change! {
-        /// Withdraws a table. The operator's.
+        /// Withdraws a table. Operators only.
         withdraw_table(v1::WithdrawTableRequest)
     }
     change! {
-        /// Raises the feature level. The operator's.
+        /// Raises the feature level. Operators only.
         raise_level(v1::RaiseLevelRequest)
     }
 
-    /// Makes an API key, and gives it; the operator's. Sent once: whoever does not hear of it revokes the name and makes
-    /// another.
+    /// Creates an API key and returns its secret. Operators only.
     ///
     /// # Errors
-    /// Why there is none.
+    /// A rejection, refusal or failure. The call is not retried. After [`Error::Unknown`], revoke the key by name and
+    /// create another.
     pub async fn create_api_key(&self, wanted: v1::ApiKey) -> Result<String, Error> {
         let request = v1::CreateApiKeyRequest { api_key: Some(wanted) };
         let answer = self.directory_door().create_api_key(timed(request, self.timeout())).await;
@@ -76,10 +76,10 @@ impl Client {
         Ok(answer.into_inner().secret)
     }
 
-    /// The account that a readable name of the caller's tenant stands for.
+    /// Resolves one of the tenant's aliases to its account.
     ///
     /// # Errors
-    /// [`Error::Refused`] with `ALIAS_NOT_FOUND` when there is none, and why there is no answer.
+    /// [`Error::Refused`] with `ALIAS_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn alias(&self, alias: &str) -> Result<AccountId, Error> {
         let request = v1::GetAliasRequest { alias: alias.to_owned() };
         let ask =
@@ -89,20 +89,20 @@ impl Client {
         account.map_err(|_| Error::Unreadable("alias"))
     }
 
-    /// The table that is in force at a time, as far as is published, and else as it is built in. The operator's.
+    /// Returns the published table in effect at a given time, or else the built-in one. Operators only.
     ///
     /// # Errors
-    /// [`Error::Refused`] with `TABLE_NOT_FOUND` when there is none, and why there is no answer.
+    /// [`Error::Refused`] with `TABLE_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn table(&self, request: v1::GetTableRequest) -> Result<v1::Table, Error> {
         let ask =
             |client: Self, request| async move { client.directory_door().get_table(request).await };
         self.read(request, ask).await
     }
 
-    /// Everything that the directory knows, but the aliases. The operator's.
+    /// Reads the cluster directory, excluding aliases. Operators only.
     ///
     /// # Errors
-    /// Why there is no answer.
+    /// An [`Error`] if the call is refused or fails.
     pub async fn directory(&self) -> Result<v1::GetDirectoryResponse, Error> {
         let ask = |client: Self, request| async move {
             client.directory_door().get_directory(request).await

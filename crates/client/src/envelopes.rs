@@ -16,22 +16,22 @@ use crate::views::{Position, money};
 /// How an envelope is divided.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Split {
-    /// Into so many equal shares, 1 to 100; the last one has what cannot be divided.
+    /// This many equal shares, 1 to 100. The last share includes the remainder.
     Even(u32),
-    /// Into so many by chance.
+    /// This many random shares, 1 to 100.
     Lucky(u32),
-    /// Among these receivers, each with his amount; together they have all of it.
+    /// A fixed amount for each receiver. The amounts must add up to the envelope's total.
     Directed(Vec<(AccountId, Amount)>),
 }
 
-/// An envelope that is to be made and paid. Like a [`crate::Request`] it carries its key: however often it is sent, there is one.
+/// An envelope to create and fund. Like a [`crate::Request`], it holds its idempotency key, so resending it is safe.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NewEnvelope {
     message: v1::CreateEnvelopeRequest,
 }
 
 impl NewEnvelope {
-    /// From somebody, with so much in it: 1 to 20,000 minor units for each share.
+    /// An envelope from `sender`. `amount` is the total: 1 to 20,000 minor units per share.
     #[must_use]
     pub fn new(sender: AccountId, amount: Money, split: Split) -> Self {
         let (split, share_count, receivers) = match split {
@@ -57,21 +57,22 @@ impl NewEnvelope {
         Self { message }
     }
 
-    /// The same, which one of the sender's cards pays: until its bank has done so there is nothing to claim.
+    /// Funds the envelope from one of the sender's cards. It cannot be claimed until the bank has paid.
     #[must_use]
     pub fn from_card(mut self, card: CardId) -> Self {
         self.message.from_card = card.to_string();
         self
     }
 
-    /// The same, counted against the sender's limits as a customer's payment is.
+    /// Counts the amount against the sender's limits, like a customer payment.
     #[must_use]
     pub const fn within_limits(mut self) -> Self {
         self.message.is_within_limits = true;
         self
     }
 
-    /// The same, which expires so long after it is paid, and not after 24 hours: 1 ms to that, whole milliseconds.
+    /// Sets how long the envelope stays open once funded: 1 ms to 24 hours, in whole milliseconds. The default is 24
+    /// hours.
     #[must_use]
     pub fn expiring_in(mut self, ttl: Duration) -> Self {
         self.message.ttl = Some(prost_types::Duration {
@@ -81,7 +82,7 @@ impl NewEnvelope {
         self
     }
 
-    /// The same under a key of the caller's own: 1 to 255 bytes, best a UUIDv7.
+    /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.
     #[must_use]
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         self.message.idempotency_key = key.into();
@@ -89,52 +90,52 @@ impl NewEnvelope {
     }
 }
 
-/// Where an envelope is in its life.
+/// The state of an envelope.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EnvelopeState {
-    /// Made, and not paid yet.
+    /// Awaiting payment.
     Unpaid,
     /// Shares can be claimed.
     Open,
     /// Every share was claimed.
     Empty,
-    /// Its time is over; what was left went back.
+    /// Expired. The remainder was refunded.
     Expired,
 }
 
 /// A share that was claimed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EnvelopeShare {
-    /// By whom.
+    /// The receiver.
     pub receiver: AccountId,
-    /// How much, in minor units.
+    /// The amount, in minor units.
     pub amount: i64,
-    /// Whether it is the greatest so far.
+    /// Whether this is the largest share so far.
     pub is_luckiest: bool,
 }
 
 /// An envelope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Envelope {
-    /// Its id.
+    /// The id.
     pub id: EnvelopeId,
-    /// Who pays.
+    /// The sender.
     pub sender: AccountId,
-    /// Its currency.
+    /// The currency.
     pub currency: Currency,
-    /// What was in it, in minor units.
+    /// The original total, in minor units.
     pub amount: i64,
-    /// What nobody has claimed, in minor units.
+    /// The unclaimed amount, in minor units.
     pub remaining: i64,
-    /// How many shares it was made with.
+    /// The total number of shares.
     pub share_count: u32,
-    /// Where it is in its life.
+    /// The current state.
     pub state: EnvelopeState,
-    /// The shares that were claimed, in that order.
+    /// The claimed shares, in claim order.
     pub shares: Vec<EnvelopeShare>,
     /// When it expires, in log time.
     pub expires_at: Time,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     pub position: Position,
 }
 
@@ -172,10 +173,10 @@ impl Envelope {
 }
 
 impl Client {
-    /// Makes an envelope and pays it, and tries again while that makes sense, until the outcome is known or time is up.
+    /// Creates and funds an envelope. Retries like [`Client::send`].
     ///
     /// # Errors
-    /// Why there is no good outcome. After [`Error::Unknown`], send the same envelope again.
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same envelope again.
     pub async fn send_envelope(&self, new: &NewEnvelope) -> Result<Posted, Error> {
         self.insist(|left| {
             let (mut door, message) = (self.envelopes_door(), new.message.clone());
@@ -187,7 +188,7 @@ impl Client {
     /// Reads an envelope.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` when there is none, and why there is no answer.
+    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn envelope(&self, id: EnvelopeId, freshness: Freshness) -> Result<Envelope, Error> {
         let name = envelope_name(id);
         let request = v1::GetEnvelopeRequest { name, stale_ok: freshness.stale_ok() };

@@ -1,4 +1,4 @@
-//! Why a request has no good outcome, and what that means.
+//! The SDK's error type.
 
 use std::time::Duration;
 
@@ -18,61 +18,61 @@ const EXIT_REJECTED: u8 = 3;
 /// The command line's exit code for an answer that cannot be.
 const EXIT_PROTOCOL: u8 = 76;
 
-/// Why a request has no good outcome. Each variant says what its reader can do about it.
+/// Why a call did not succeed. The variant tells whether the request may have been applied, and whether to retry.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The ledger said no, and will say no to this request for ever. The code says what to change; send the changed
-    /// request with a new key.
+    /// The ledger rejected the request. This is final for its idempotency key. Fix the cause and send a new request.
     #[error("{code}: {message}")]
     Rejected {
-        /// A code of the catalogue.
+        /// The error code.
         code: String,
-        /// For a person.
+        /// A human-readable message.
         message: String,
-        /// What the message says in numbers, by name.
+        /// Machine-readable details.
         metadata: Vec<(String, String)>,
-        /// Whether the ledger had said so before.
+        /// Whether this is the stored outcome of an earlier request with the same key.
         replayed: bool,
     },
-    /// Nothing happened, and nothing will unless the request is sent again, with the same key. The client has tried.
+    /// The request was not applied, and the client has stopped retrying. Resend it later with the same key.
     #[error("{code}: {message}; nothing was done")]
     NotProposed {
-        /// A code of the catalogue.
+        /// The error code.
         code: String,
-        /// For a person.
+        /// A human-readable message.
         message: String,
-        /// How long to wait first.
+        /// How long to wait before retrying.
         retry_after: Option<Duration>,
     },
-    /// Nothing happened: there was no connection to the server. Check its address.
+    /// The request was not sent, because there was no connection. Check the server's address.
     #[error("no connection: {message}; nothing was done")]
     NotConnected {
-        /// For a person.
+        /// A human-readable message.
         message: String,
     },
-    /// It may have happened. Send the same request again, with the same key, to learn its outcome.
+    /// The request may have been applied. Resend it with the same key to learn its outcome.
     #[error("the outcome is unknown: {message}")]
     Unknown {
-        /// For a person.
+        /// A human-readable message.
         message: String,
     },
-    /// Nothing happened, and the same request will be refused again: correct it. Also what is not found.
+    /// The request is invalid, is not allowed, or names something that does not exist. It was not applied; correct it
+    /// before resending.
     #[error("{code}: {message}")]
     Refused {
-        /// A code of the catalogue.
+        /// The error code.
         code: String,
-        /// For a person.
+        /// A human-readable message.
         message: String,
-        /// Which fields are wrong.
+        /// The invalid fields.
         violations: Vec<FieldViolation>,
     },
-    /// A read's answer makes no sense to this release of the client: use the server's.
+    /// The response to a read could not be decoded. Use the SDK release that matches the server.
     #[error("the answer's {0} cannot be read")]
     Unreadable(&'static str),
 }
 
 impl Error {
-    /// The code of the catalogue, if it has one.
+    /// The error code, if there is one.
     #[must_use]
     pub fn code(&self) -> Option<&str> {
         match self {
@@ -84,7 +84,7 @@ impl Error {
         }
     }
 
-    /// Whether the request may have been carried out.
+    /// Whether the request may have been applied.
     #[must_use]
     pub const fn is_unknown(&self) -> bool {
         match self {
@@ -97,7 +97,7 @@ impl Error {
         }
     }
 
-    /// Whether sending the same request again, with the same key, may bring its outcome.
+    /// Whether to retry the same request with the same key.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         match self {
@@ -122,7 +122,7 @@ impl Error {
         }
     }
 
-    /// The rejection in the ledger's words, if this release knows it.
+    /// The typed rejection, if this is a rejection that this release of the SDK knows.
     #[must_use]
     pub fn rejection(&self) -> Option<Rejection> {
         let Self::Rejected { code, metadata, .. } = self else { return None };
@@ -132,7 +132,7 @@ impl Error {
         })
     }
 
-    /// The command line's exit code for it.
+    /// The exit code that the CLI uses for this error.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
         let entry = self.code().and_then(catalogue::find);

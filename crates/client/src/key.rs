@@ -8,7 +8,7 @@ use uuid::{ContextV7, Timestamp, Uuid};
 /// Keeps the keys that this process makes within one millisecond in order.
 static SEQUENCE: Mutex<ContextV7> = Mutex::new(ContextV7::new());
 
-/// Makes an idempotency key: a UUIDv7 with the present time. Every request gets one this way unless it is given a key.
+/// Generates an idempotency key: a UUIDv7 with the current time. Requests get such a key by default.
 #[must_use]
 pub fn new_key() -> String {
     let now = Duration::from_millis(runtime::wall_ms());

@@ -1,9 +1,8 @@
-//! The Rust SDK: one key per intent, retries only what the catalogue calls retryable.
+//! The Rust SDK for paycore, with automatic idempotency keys and safe retries.
 //!
-//! A [`Request`] is one intent, and carries the idempotency key that it was given when it was made. Sending it, again or
-//! for the first time, is [`Client::send`]; however often it is sent, it takes effect once. Within one call the client
-//! sends it again by itself, as long as that makes sense and time is left; when a call ends with [`Error::Unknown`], the
-//! same request may be sent again at any time to learn its outcome.
+//! A [`Request`] gets an idempotency key when it is built, and takes effect at most once however often you pass it to
+//! [`Client::send`]. The client retries retryable failures until its timeout. After [`Error::Unknown`], send the same
+//! request again to learn its outcome. Building a new one could pay twice.
 //!
 //! ```no_run
 //! # async fn example() -> Result<(), client::Error> {
@@ -22,9 +21,11 @@
 //! # }
 //! ```
 //!
-//! A gateway that asks for an API key gets it from [`Client::with_api_key`].
+//! If the gateway requires an API key, set it with [`Client::with_api_key`].
 //!
-//! Many requests at once go by [`Client::send_batch`], a steady stream of them by [`Client::session`].
+//! Use [`Client::send_batch`] for many requests at once, and [`Client::session`] for a continuous stream.
+//!
+//! Times are in *log time*: the cluster clock as recorded in a shard's log. Balances are in minor units, such as fen.
 
 mod audit;
 mod bills;

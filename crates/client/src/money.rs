@@ -9,25 +9,25 @@ use wire::proto::v1;
 /// An amount of a currency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Money {
-    /// How much.
+    /// The amount.
     pub amount: Amount,
-    /// Of what.
+    /// The currency.
     pub currency: Currency,
 }
 
 impl Money {
-    /// So many minor units: fen, cents, yen.
+    /// An amount in minor units, such as fen, cents or yen.
     ///
     /// # Errors
-    /// [`Rejection::InvalidAmount`] outside 1 … 10^15.
+    /// [`Rejection::InvalidAmount`] unless it is 1 to 10^15.
     pub fn minor(units: u64, currency: Currency) -> Result<Self, Rejection> {
         Ok(Self { amount: Amount::from_minor(units)?, currency })
     }
 
-    /// Reads an amount that a person wrote, such as `8.88`. Too many digits is a refusal, never a rounding.
+    /// Parses a decimal amount, such as `8.88`. Never rounds.
     ///
     /// # Errors
-    /// [`Rejection::InvalidAmount`] when it is no number, not positive, too large, or finer than the currency's minor
+    /// [`Rejection::InvalidAmount`] if it is not a positive number, is too large, or is finer than the currency's minor
     /// unit.
     pub fn parse(written: &str, currency: Currency) -> Result<Self, Rejection> {
         let decimal = Decimal::from_str_exact(written).map_err(|_| Rejection::InvalidAmount)?;

@@ -1,4 +1,4 @@
-//! Transfers that their receiver confirms, as their senders and receivers see them.
+//! Offers: transfers that the receiver must accept.
 
 use ledger::{AccountId, Currency, Time};
 use wire::convert::{OfferId, account_id, account_name, offer_id, offer_name};
@@ -11,14 +11,14 @@ use crate::posted::{Posted, time};
 use crate::reads::Freshness;
 use crate::views::{Position, money};
 
-/// An offer that is to be made and paid. Like a [`crate::Request`] it carries its key: however often it is sent, there is one.
+/// An offer to create and fund. Like a [`crate::Request`], it holds its idempotency key, so resending it is safe.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NewOffer {
     message: v1::CreateOfferRequest,
 }
 
 impl NewOffer {
-    /// From somebody, to somebody else, of so much.
+    /// An offer of `amount` from `sender` to `receiver`.
     #[must_use]
     pub fn new(sender: AccountId, receiver: AccountId, amount: Money) -> Self {
         let message = v1::CreateOfferRequest {
@@ -31,14 +31,14 @@ impl NewOffer {
         Self { message }
     }
 
-    /// The same, counted against the sender's limits as a customer's payment is.
+    /// Counts the amount against the sender's limits, like a customer payment.
     #[must_use]
     pub const fn within_limits(mut self) -> Self {
         self.message.is_within_limits = true;
         self
     }
 
-    /// The same under a key of the caller's own: 1 to 255 bytes, best a UUIDv7.
+    /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.
     #[must_use]
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         self.message.idempotency_key = key.into();
@@ -46,37 +46,37 @@ impl NewOffer {
     }
 }
 
-/// Where an offer is in its life.
+/// The state of an offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OfferState {
-    /// Made, and not paid yet.
+    /// Awaiting payment.
     Unpaid,
-    /// Its receiver may accept it.
+    /// Waiting for the receiver.
     Open,
-    /// Its receiver has it.
+    /// Accepted by the receiver.
     Accepted,
-    /// Its sender has it back.
+    /// Refunded to the sender.
     Returned,
 }
 
-/// A transfer that its receiver confirms.
+/// A transfer that the receiver must accept.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offer {
-    /// Its id.
+    /// The id.
     pub id: OfferId,
-    /// Who pays.
+    /// The sender.
     pub sender: AccountId,
-    /// Who may accept it.
+    /// The receiver.
     pub receiver: AccountId,
-    /// Its currency.
+    /// The currency.
     pub currency: Currency,
-    /// How much, in minor units.
+    /// The amount, in minor units.
     pub amount: i64,
-    /// Where it is in its life.
+    /// The current state.
     pub state: OfferState,
-    /// When it goes back by itself, in log time.
+    /// When the sender is refunded if the offer is still open, in log time.
     pub expires_at: Time,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     pub position: Position,
 }
 
@@ -105,10 +105,10 @@ impl Offer {
 }
 
 impl Client {
-    /// Makes an offer and pays it, and tries again while that makes sense, until the outcome is known or time is up.
+    /// Creates and funds an offer. Retries like [`Client::send`].
     ///
     /// # Errors
-    /// Why there is no good outcome. After [`Error::Unknown`], send the same offer again.
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same offer again.
     pub async fn send_offer(&self, new: &NewOffer) -> Result<Posted, Error> {
         self.insist(|left| {
             let (mut door, message) = (self.offers_door(), new.message.clone());
@@ -120,7 +120,7 @@ impl Client {
     /// Reads an offer.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` when there is none, and why there is no answer.
+    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn offer(&self, id: OfferId, freshness: Freshness) -> Result<Offer, Error> {
         let request = v1::GetOfferRequest { name: offer_name(id), stale_ok: freshness.stale_ok() };
         let answer = self

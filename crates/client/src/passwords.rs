@@ -10,7 +10,8 @@ use crate::client::{Client, timed};
 use crate::error::Error;
 use crate::posted::Posted;
 
-/// Something about an account's payment password. Like a [`crate::Request`] it carries its key: a check has a new one for each look.
+/// A payment password operation. Like a [`crate::Request`], it holds its idempotency key. Build a new one for each
+/// password attempt.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PasswordRequest {
     wanted: Wanted,
@@ -22,7 +23,7 @@ enum Wanted {
     Check(v1::CheckPasswordRequest),
 }
 
-/// Passwords are shown to nobody.
+/// Omits the passwords.
 impl fmt::Debug for PasswordRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (what, account) = match &self.wanted {
@@ -34,7 +35,8 @@ impl fmt::Debug for PasswordRequest {
 }
 
 impl PasswordRequest {
-    /// Sets a password, 6 to 64 bytes, or takes it away. Whoever is no operator has to show the one so far.
+    /// Sets a password of 6 to 64 bytes, or removes it if `new` is `None`. Callers other than operators must pass the
+    /// current password as `old`.
     #[must_use]
     pub fn set(account: AccountId, old: Option<&str>, new: Option<&str>) -> Self {
         Self {
@@ -47,7 +49,7 @@ impl PasswordRequest {
         }
     }
 
-    /// Asks whether a password is right.
+    /// Verifies a password. Success authorizes one payment within five minutes.
     #[must_use]
     pub fn check(account: AccountId, password: &str) -> Self {
         Self {
@@ -59,7 +61,7 @@ impl PasswordRequest {
         }
     }
 
-    /// The same under a key of the caller's own: 1 to 255 bytes, best a UUIDv7.
+    /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.
     #[must_use]
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         let own = match &mut self.wanted {
@@ -72,10 +74,11 @@ impl PasswordRequest {
 }
 
 impl Client {
-    /// Sets or checks a payment password, and tries again while that makes sense, until the outcome is known or time is up.
+    /// Sets or checks a payment password. Retries like [`Client::send`].
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `PASSWORD_WRONG`, `PASSWORD_LOCKED` or `PASSWORD_NOT_SET`, and why there is no answer.
+    /// [`Error::Rejected`] with `PASSWORD_WRONG`, `PASSWORD_LOCKED` or `PASSWORD_NOT_SET`, or another [`Error`] if the
+    /// call fails.
     pub async fn ask_password(&self, request: &PasswordRequest) -> Result<Posted, Error> {
         self.insist(|left| {
             let (mut door, wanted) = (self.customers_door(), request.wanted.clone());

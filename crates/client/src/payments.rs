@@ -1,4 +1,4 @@
-//! What customers pay: by name, by a code that they read, by one that they show, and from their cards.
+//! Customer payments and payment codes.
 
 use ledger::{AccountId, Time};
 use wire::convert::{CardId, account_name};
@@ -9,14 +9,15 @@ use crate::error::Error;
 use crate::money::Money;
 use crate::posted::{Posted, time};
 
-/// A payment that counts against its payer's limits. Like a [`crate::Request`] it carries its key: however often it is sent, it is made once.
+/// A payment that counts against its payer's limits. Like a [`crate::Request`], it holds its idempotency key, so
+/// resending it is safe.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NewPayment {
     message: v1::PayRequest,
 }
 
 impl NewPayment {
-    /// Somebody pays an account (`acc_…`), a charge (`chg_…`), or what a code says that he has read (`paycore:…`).
+    /// A payment to an account (`acc_…`), a charge (`chg_…`) or a scanned QR code (`paycore:…`).
     #[must_use]
     pub fn new(payer: AccountId, payee: impl Into<String>, amount: Money) -> Self {
         let message = v1::PayRequest {
@@ -30,21 +31,21 @@ impl NewPayment {
         Self { message }
     }
 
-    /// The same, which one of the payer's cards pays. The answer then names the repayment that says what became of that.
+    /// Funds the payment from one of the payer's cards. Track the result with [`Posted::repayment`].
     #[must_use]
     pub fn from_card(mut self, card: CardId) -> Self {
         self.message.from_card = card.to_string();
         self
     }
 
-    /// The same, which the payer has confirmed, by a fingerprint for instance: then more may be paid by codes.
+    /// Marks the payment as confirmed by the payer, for example by fingerprint. This raises the QR code limit.
     #[must_use]
     pub const fn confirmed(mut self) -> Self {
         self.message.is_confirmed = true;
         self
     }
 
-    /// The same under a key of the caller's own: 1 to 255 bytes, best a UUIDv7.
+    /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.
     #[must_use]
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         self.message.idempotency_key = key.into();
@@ -52,20 +53,20 @@ impl NewPayment {
     }
 }
 
-/// What a merchant reads off a payer's telephone ([`crate::ChargeRequest::collect`]).
+/// A single-use code that a merchant scans from the payer's phone. See [`crate::ChargeRequest::collect`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PaymentCode {
-    /// As a QR code has it.
+    /// The QR code's content.
     pub code: String,
-    /// Until when it is good, in log time.
+    /// When the code expires, in log time.
     pub expires_at: Time,
 }
 
 impl Client {
-    /// Pays somebody, and tries again while that makes sense, until the outcome is known or time is up.
+    /// Makes a customer payment. Retries like [`Client::send`].
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `LIMIT_EXCEEDED` and others, and why there is no good outcome. After [`Error::Unknown`], send the same payment
+    /// A rejection such as `LIMIT_EXCEEDED`, a refusal or a failure. After [`Error::Unknown`], send the same payment
     /// again.
     pub async fn pay(&self, new: &NewPayment) -> Result<Posted, Error> {
         self.insist(|left| {
@@ -75,10 +76,10 @@ impl Client {
         .await
     }
 
-    /// Makes a payment code: it is good for one payment, and for a minute.
+    /// Creates a payment code, valid for one payment and one minute.
     ///
     /// # Errors
-    /// Why there is no answer.
+    /// An [`Error`] if the call is refused or fails.
     pub async fn payment_code(&self, payer: AccountId) -> Result<PaymentCode, Error> {
         let request = v1::CreatePaymentCodeRequest { account: account_name(payer) };
         let made = self

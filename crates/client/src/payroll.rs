@@ -12,15 +12,15 @@ use crate::error::Error;
 use crate::money::{Money, units};
 use crate::posted::Posted;
 
-/// A named batch. A row's key is the batch's name and the row's id: so however often it is sent, in whichever order and beside whichever other
-/// rows, it is paid once, for as long as the cluster keeps keys.
+/// A named batch of payouts. A row's idempotency key consists of the batch name and the row id. For as long as the
+/// cluster retains keys, each row is paid once, however the rows are resent, reordered or regrouped.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Payroll {
     message: v1::SubmitPayrollRequest,
 }
 
 impl Payroll {
-    /// A batch without rows, which are to add up to `total`. Its name has 1 to 64 bytes, and no spaces.
+    /// An empty batch whose rows must add up to `total`. The name has 1 to 64 bytes and no spaces.
     #[must_use]
     pub fn new(payer: AccountId, batch: impl Into<String>, total: Money) -> Self {
         let message = v1::SubmitPayrollRequest {
@@ -32,7 +32,7 @@ impl Payroll {
         Self { message }
     }
 
-    /// The same with one more row, of 8,192 at the most. Its id, such as an employee's number, is written as the batch's name is.
+    /// Adds a row, up to 8,192. Its id, such as an employee number, has 1 to 64 bytes and no spaces.
     #[must_use]
     pub fn with_row(mut self, id: impl Into<String>, receiver: AccountId, amount: Amount) -> Self {
         let (account, units_minor) = (account_name(receiver), units(amount));
@@ -55,12 +55,11 @@ impl Payroll {
 }
 
 impl Client {
-    /// Pays a payroll's rows, each by itself. Gives one result for each, in order; those that failed for now are sent again, as by
-    /// [`Client::send`].
+    /// Pays each row independently and returns one result per row, in order. Retries like [`Client::send`].
     ///
-    /// Every row is [`Error::Refused`] when one of them cannot be read, they do not add up, or the payer lacks the money for those that were
-    /// not sent before. That says nothing of what an earlier call has paid: only [`Error::Rejected`] is final. A payroll without
-    /// rows has one result, which refuses it.
+    /// Every row gets [`Error::Refused`] if any row is invalid, the rows do not add up, or the payer cannot cover the
+    /// rows not sent before. An earlier call may still have paid those rows: only [`Error::Rejected`] is final. An
+    /// empty payroll returns a single refusal.
     pub async fn send_payroll(&self, payroll: &Payroll) -> Vec<Result<Posted, Error>> {
         let count = payroll.message.rows.len();
         if let Err(refused) = check_size(count, payroll.message.encoded_len()) {

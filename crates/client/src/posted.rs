@@ -11,30 +11,30 @@ use wire::proto::v1::outcome::Result as Said;
 
 use crate::error::Error;
 
-/// The ledger did it. Final.
+/// The ledger applied the request. Final.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Posted {
-    /// Where it stands in the log; the transfer's name, if it moved money.
+    /// The request's position in the log, which is also the transfer's id if it moved money.
     pub transfer: TransferId,
-    /// When, in log time.
+    /// When it was posted, in log time.
     pub at: Time,
-    /// Whether this repeats an earlier answer: the ledger changed nothing now.
+    /// Whether this is the stored outcome of an earlier request with the same key. If so, this attempt changed nothing.
     pub replayed: bool,
     /// The account that the request opened.
     pub account: Option<AccountId>,
     /// The hold that the request placed.
     pub hold: Option<HoldId>,
-    /// The envelope that the request made.
+    /// The envelope that the request created.
     pub envelope: Option<EnvelopeId>,
-    /// The offer that the request made.
+    /// The offer that the request created.
     pub offer: Option<OfferId>,
-    /// The repayment that the request made.
+    /// The repayment that the request created.
     pub repayment: Option<RepaymentId>,
-    /// The charge that the request made.
+    /// The charge that the request created.
     pub charge: Option<ChargeId>,
-    /// The card that the request bound: its account, and its name there.
+    /// The card that the request bound, with its account.
     pub card: Option<(AccountId, CardId)>,
-    /// What an envelope gave, in its currency.
+    /// The claimed share, in the envelope's currency.
     pub share: Option<Amount>,
 }
 

@@ -1,4 +1,4 @@
-//! The operator's reading of everything: one consistent cut of all shards, record by record, while money moves.
+//! Streaming a consistent snapshot of all shards.
 
 use futures::{Stream, StreamExt, stream};
 use ledger::{Currency, TenantId};
@@ -10,18 +10,18 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::views::{Account, Hold};
 
-/// A record of one shard, and whose it is.
+/// A record with its shard and tenant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Found<T> {
     /// The shard.
     pub shard: u16,
     /// The tenant.
     pub tenant: TenantId,
-    /// The record as of the cut; its position is the cut's.
+    /// The record at the snapshot's position.
     pub record: T,
 }
 
-/// What was on its way from one shard to another, in one currency, in minor units.
+/// Money in transit from one shard to another, in minor units of one currency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ChannelMoney {
     /// The payers' shard.
@@ -30,45 +30,44 @@ pub struct ChannelMoney {
     pub to: u16,
     /// The currency.
     pub currency: Currency,
-    /// What had not arrived.
+    /// Sent but not yet credited.
     pub arriving: i64,
-    /// What had been refused there, and was not back.
+    /// Rejected by the destination but not yet returned.
     pub returning: i64,
 }
 
-/// The end of a reading.
+/// The totals at the end of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Summary {
-    /// How many accounts there were.
+    /// The number of accounts.
     pub accounts: u64,
-    /// How many active holds there were.
+    /// The number of active holds.
     pub holds: u64,
-    /// The audit of the same cut, in all currencies.
+    /// The audit of the same snapshot, in all currencies.
     pub audit: Audit,
 }
 
-/// A piece of what a whole cut found.
+/// One chunk of the snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Piece {
-    /// Accounts of one shard in the order of their ids, the shard's own among them; all shards' come before any hold.
+    /// Accounts from one shard, including system accounts, ordered by id. All accounts come before any hold.
     Accounts(Vec<Found<Account>>),
-    /// Active holds of one shard in the order of their ids.
+    /// Active holds from one shard, ordered by id.
     Holds(Vec<Found<Hold>>),
-    /// Every channel that had money.
+    /// Every cross-shard channel with money in transit.
     Channels(Vec<ChannelMoney>),
-    /// The end: what was read without it was not everything.
+    /// The last piece. A stream without it is incomplete.
     Summary(Summary),
 }
 
 impl Client {
-    /// Reads all accounts, holds and money under way, in one currency or all, as one consistent cut found them. An
-    /// operator's question. The client's time-out is for the whole stream, a minute at the most.
+    /// Streams all accounts, holds and money in transit from one consistent snapshot, optionally in one currency.
+    /// Operators only. The client's timeout covers the whole stream and is capped at one minute.
     ///
-    /// The stream ends with [`Piece::Summary`] or with an error; after `CUT_GONE` and whatever else is retryable, begin
-    /// again.
+    /// The stream ends with [`Piece::Summary`] or an error. After `CUT_GONE` or another retryable error, start again.
     ///
     /// # Errors
-    /// Why the reading has not begun. A cluster whose books do not add up is read, and the summary says what is wrong.
+    /// An [`Error`] if the stream cannot be started. An imbalance is not an error; the summary reports it.
     pub async fn read_all(
         &self,
         currency: Option<Currency>,

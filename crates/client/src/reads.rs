@@ -14,13 +14,13 @@ use crate::posted::Posted;
 use crate::retry::Attempts;
 use crate::views::{Account, Hold, Posting};
 
-/// How fresh an answer must be.
+/// The consistency of a read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Freshness {
-    /// It shows everything acknowledged before the question.
+    /// Reflects every write acknowledged before the read.
     #[default]
     Linearizable,
-    /// It may lag behind; its position says how far it goes.
+    /// May be stale. The response's position shows how recent it is.
     StaleOk,
 }
 
@@ -33,7 +33,7 @@ impl Freshness {
     }
 }
 
-/// What a request was about, as its key's scope has it.
+/// The resource that a request's idempotency key is scoped to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Subject {
     /// An account: the one opened, frozen, closed, debited, or, for a reversal, credited.
@@ -46,9 +46,9 @@ pub enum Subject {
     Offer(OfferId),
     /// A charge that was closed, refunded, shared or settled.
     Charge(ChargeId),
-    /// An account's customer or one of his cards: top-ups, withdrawals, and repayments of cards that he has bound, too.
+    /// An account's customer profile or cards, including top-ups, withdrawals and repayments of bound cards.
     Customer(AccountId),
-    /// An account's endpoint.
+    /// An account's webhook endpoint.
     Endpoint(AccountId),
 }
 
@@ -56,7 +56,7 @@ impl Client {
     /// Reads an account.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` when there is none, and why there is no answer.
+    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn account(&self, id: AccountId, freshness: Freshness) -> Result<Account, Error> {
         let name = account_name(id);
         let request = v1::GetAccountRequest { name, stale_ok: freshness.stale_ok() };
@@ -71,7 +71,7 @@ impl Client {
     /// Reads a hold.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `HOLD_NOT_FOUND` when there is none, and why there is no answer.
+    /// [`Error::Rejected`] with `HOLD_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn hold(&self, id: HoldId, freshness: Freshness) -> Result<Hold, Error> {
         let name = hold_name(id);
         let request = v1::GetHoldRequest { name, stale_ok: freshness.stale_ok() };
@@ -81,8 +81,8 @@ impl Client {
         Hold::read(&answer).ok_or(Error::Unreadable("hold"))
     }
 
-    /// An account's statement, newest first, as far back as it goes: pages of `page_size` (1 to 1,000) are fetched as
-    /// they are needed. A posting written meanwhile does not appear, and none appears twice.
+    /// Streams an account's whole statement, newest first. Pages of `page_size` (1 to 1,000) are fetched on demand.
+    /// Postings made after the first page are not included, and none appears twice.
     pub fn postings(
         &self,
         id: AccountId,
@@ -119,11 +119,11 @@ impl Client {
         pages.try_flatten()
     }
 
-    /// What became of a request that was sent under this key, without sending it again.
+    /// Looks up a request's outcome by idempotency key, without resending the request.
     ///
     /// # Errors
-    /// [`Error::Refused`] with `OUTCOME_NOT_FOUND` when nothing was done under it so far; the rejection, when the ledger
-    /// said no; and why there is no answer.
+    /// [`Error::Refused`] with `OUTCOME_NOT_FOUND` if there is no outcome yet, [`Error::Rejected`] if the request was
+    /// rejected, or another [`Error`] if the call fails.
     pub async fn outcome(
         &self,
         subject: Subject,
@@ -159,10 +159,10 @@ impl Client {
         Posted::of_outcome(&answer)
     }
 
-    /// One page of a statement, as the wire has it: for who keeps the token himself.
+    /// Reads one page of a statement as a protobuf message, for callers that manage page tokens themselves.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` when there is none, and why there is no answer.
+    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn page(
         &self,
         request: v1::ListPostingsRequest,

@@ -14,16 +14,16 @@ use crate::posted::{Posted, time};
 use crate::reads::Freshness;
 use crate::views::{Position, money};
 
-/// A repayment that is to be made and paid. Like a [`crate::Request`] it carries its key: however often it is sent, there is one.
+/// A repayment to create and fund. Like a [`crate::Request`], it holds its idempotency key, so resending it is safe.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NewRepayment {
     message: v1::CreateRepaymentRequest,
 }
 
 impl NewRepayment {
-    /// From somebody, to a card, of so much. The card is one that he has bound, `card_…`; or any other as `banks/BANK/cards/TOKEN` or
-    /// `BANK/TOKEN`, with what its bank calls it and never its number.
-    /// That form skips the customer's limits and fees, and is for operators only.
+    /// A repayment of `amount` from `payer`. `card` is a bound card, `card_…`, or any card as `banks/BANK/cards/TOKEN`
+    /// or `BANK/TOKEN`. TOKEN is the bank's token, never the card number. The token forms bypass customer limits and
+    /// fees, and require an operator key.
     #[must_use]
     pub fn new(payer: AccountId, card: impl Into<String>, amount: Money) -> Self {
         let message = v1::CreateRepaymentRequest {
@@ -37,21 +37,21 @@ impl NewRepayment {
         Self { message }
     }
 
-    /// The same, which another of the payer's cards pays, and not his account.
+    /// Funds the repayment from another of the payer's cards instead of the balance.
     #[must_use]
     pub fn from_card(mut self, card: CardId) -> Self {
         self.message.from_card = card.to_string();
         self
     }
 
-    /// The same, with which it is kept how the payer came to the amount. Only for a card that he has bound.
+    /// Records how the payer chose the amount. Only for repaying a bound card.
     #[must_use]
     pub fn with_portion(mut self, portion: Portion) -> Self {
         self.message.portion = write_portion(Some(portion)).into();
         self
     }
 
-    /// The same under a key of the caller's own: 1 to 255 bytes, best a UUIDv7.
+    /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.
     #[must_use]
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         self.message.idempotency_key = key.into();
@@ -59,31 +59,31 @@ impl NewRepayment {
     }
 }
 
-/// What a repayment is.
+/// The kind of repayment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RepaymentKind {
-    /// A credit card is repaid.
+    /// A credit card repayment.
     Repayment,
-    /// Money goes from an account to a card.
+    /// A withdrawal from an account to a card.
     Withdrawal,
-    /// Money comes from a card into an account.
+    /// A top-up from a card to an account.
     TopUp,
-    /// Somebody is paid by a card.
+    /// A payment funded by a card.
     Payment,
-    /// A bank has moved money that nobody had asked it for.
+    /// An unsolicited bank payment.
     Unasked,
-    /// What a card has paid goes back to it.
+    /// A refund to a card.
     Refund,
-    /// The operator clears a bank's payment out of suspense.
+    /// An operator's clearing of a suspense item.
     Clearing,
-    /// A bank's files lack a payment that was booked, or a part of it: that is in suspense.
+    /// All or part of a booked payment that is missing from the bank's settlement files, held in suspense.
     Unlisted,
-    /// A bank has settled one side of a business day.
+    /// A bank's settlement of one day's collections or payouts.
     Settlement,
 }
 
 impl RepaymentKind {
-    /// Reads what the wire says; `None` when it says nothing.
+    /// Converts from the protobuf enum. Returns `None` for `Unspecified`.
     #[must_use]
     pub const fn read(kind: v1::RepaymentKind) -> Option<Self> {
         Some(match kind {
@@ -101,73 +101,73 @@ impl RepaymentKind {
     }
 }
 
-/// Where a repayment is in its life.
+/// The state of a repayment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RepaymentState {
-    /// Made, and not paid yet.
+    /// Awaiting payment.
     Unpaid,
-    /// Paid, or asked for, and a bank has not said for certain what it did.
+    /// In progress: waiting for a definite result from a bank.
     UnderWay,
-    /// The money is where it was to go.
+    /// The money reached its destination.
     Done,
-    /// The payer has his money back, or never paid.
+    /// The payer was refunded, or was never debited.
     Refunded,
 }
 
-/// How far a repayment has come.
+/// A stage in the progress of a repayment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RepaymentStage {
-    /// A card's bank was asked for the money.
+    /// Waiting for the funding card's bank.
     Funding,
-    /// It has not paid: over.
+    /// The funding card's bank did not pay. Final.
     NotFunded,
-    /// The money is in transit, and who is to have it was asked to take it.
+    /// The money is in transit, waiting for the receiving side to accept it.
     UnderWay,
-    /// The money has come through the payer's account, and is on its way to the payee.
+    /// The money has passed through the payer's account and is in transit to the payee.
     Paying,
-    /// It is where it was to go: over.
+    /// The money reached its destination. Final.
     Done,
-    /// The payer has it back: over.
+    /// The payer was refunded. Final.
     Refunded,
 }
 
-/// A credit-card repayment.
+/// A credit card repayment, withdrawal, top-up or card payment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Repayment {
-    /// Its id.
+    /// The id.
     pub id: RepaymentId,
-    /// What it is.
+    /// The kind of repayment.
     pub kind: RepaymentKind,
-    /// Who pays; of a top-up, whose account it is; nobody, of what a bank was not asked for.
+    /// The payer, or the credited account of a top-up. `None` for an unsolicited bank payment.
     pub payer: Option<AccountId>,
-    /// Which card it goes to, `banks/BANK/cards/TOKEN`; empty when it goes to none.
+    /// The receiving card: `banks/BANK/cards/TOKEN`. Empty if there is none.
     pub card: String,
-    /// Which card the money comes from; empty when it comes from the account.
+    /// The funding card. Empty if paid from the balance.
     pub from_card: String,
-    /// Who is paid by a card, such as `charges/chg_…`; empty of all else.
+    /// The payee of a card payment, such as `charges/chg_…`. Empty for other kinds.
     pub payee: String,
-    /// Its currency.
+    /// The currency.
     pub currency: Currency,
-    /// How much, in minor units.
+    /// The amount, in minor units.
     pub amount: i64,
-    /// How the payer came to that, if he has said.
+    /// How the payer chose the amount, if specified.
     pub portion: Option<Portion>,
-    /// What it costs beside that, in minor units.
+    /// The fee in addition to `amount`, in minor units.
     pub fee: i64,
-    /// Where it is in its life.
+    /// The current state.
     pub state: RepaymentState,
     /// When the payer paid, in log time.
     pub paid_at: Option<Time>,
-    /// The day on which the card's bank counts it, as `2026-12-31`; empty until that bank was asked.
+    /// The date on which the bank credits the card, such as `2026-12-31`. Empty until the payment is sent to that bank.
     pub value_date: String,
-    /// Every stage that it has reached, and when, in log time: the first first.
+    /// The stages reached, with their log times, oldest first.
     pub progress: Vec<(RepaymentStage, Time)>,
-    /// How often its bank was asked.
+    /// The number of inquiries sent to the bank.
     pub inquiries: u32,
-    /// Since when it needs a person, in log time: its bank has not said for days what it did. It stays under way until the bank or an
-    /// operator says that.
+    /// When the repayment began to need manual review, in log time: the bank had given no result by the third day. It
+    /// stays in progress until the bank or an operator gives the result.
     pub manual_since: Option<Time>,
-    /// Up to where this answer is true.
+    /// The log position that this response reflects.
     pub position: Position,
 }
 
@@ -205,12 +205,12 @@ impl Repayment {
     }
 }
 
-/// A page of repayments. It may be empty although there are more.
+/// A page of repayments. It can be empty even if more follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RepaymentPage {
     /// The oldest first.
     pub repayments: Vec<Repayment>,
-    /// Where the next page begins; `None` when this is the last.
+    /// Pass this as `after` to get the next page. `None` on the last page.
     pub next: Option<EventId>,
 }
 
@@ -228,11 +228,11 @@ fn reached(reached: &v1::RepaymentProgress) -> Option<(RepaymentStage, Time)> {
 }
 
 impl Client {
-    /// Makes a repayment and pays it, and tries again while that makes sense, until the outcome is known or time is up. What its bank
-    /// then does, the repayment says.
+    /// Creates and funds a repayment. Retries like [`Client::send`]. Use [`Client::repayment`] to read the bank's
+    /// result.
     ///
     /// # Errors
-    /// Why there is no good outcome. After [`Error::Unknown`], send the same repayment again.
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same repayment again.
     pub async fn send_repayment(&self, new: &NewRepayment) -> Result<Posted, Error> {
         self.insist(|left| {
             let (mut door, message) = (self.repayments_door(), new.message.clone());
@@ -241,12 +241,12 @@ impl Client {
         .await
     }
 
-    /// Says what a card's bank has told an operator of a repayment: that it has paid, or has not and never will. `is_funding`: it is the bank
-    /// that was asked for the money. What a bank has said for certain before stays so; but if it has paid although the payer had his money
-    /// back, that is booked apart.
+    /// Records a bank's definite result for a repayment: it paid, or it did not and will not. `is_funding` selects the
+    /// funding card's bank. An earlier definite result is not overwritten, but a payout made after the payer was
+    /// refunded is booked separately.
     ///
     /// # Errors
-    /// As [`Self::send_repayment`]; [`Error::Refused`] with `PERMISSION_DENIED` when the caller is no operator;
+    /// As [`Self::send_repayment`]; [`Error::Refused`] with `PERMISSION_DENIED` without an operator key;
     /// [`Error::Rejected`] with `BANK_MAY_STILL_PAY` for "not paid" before the bank's cut-off.
     pub async fn resolve_repayment(
         &self,
@@ -267,11 +267,11 @@ impl Client {
         .await
     }
 
-    /// Writes down what a bank has moved without being asked, by the name that it gives the payment: once. What it has paid out somebody owes, and
-    /// what it has taken from a card (`is_funding`) is owed to somebody.
+    /// Books an unsolicited bank payment to suspense, once per bank reference. A payout is a receivable; a collection
+    /// from a card (`is_funding`) is a payable.
     ///
     /// # Errors
-    /// As [`Self::resolve_repayment`]; [`Error::Rejected`] with `ORDER_EXISTS` when it was written down before.
+    /// As [`Self::resolve_repayment`]; [`Error::Rejected`] with `ORDER_EXISTS` if it is already booked.
     pub async fn write_down_payment(
         &self,
         (bank, reference): (&str, &str),
@@ -292,11 +292,12 @@ impl Client {
         .await
     }
 
-    /// Books that a bank has settled what it took from cards (`is_funding`), or paid out, on a business day such as `2026-12-31`. Said again, it
-    /// changes nothing.
+    /// Books a bank's settlement of its collections (`is_funding`) or payouts for a business day, such as `2026-12-31`.
+    /// Repeating it has no effect.
     ///
     /// # Errors
-    /// As [`Self::resolve_repayment`]; [`Error::Rejected`] with `ORDER_EXISTS` when that was settled with another amount.
+    /// As [`Self::resolve_repayment`]; [`Error::Rejected`] with `ORDER_EXISTS` if it was settled with a different
+    /// amount.
     pub async fn settle_bank_day(
         &self,
         (bank, date): (&str, &str),
@@ -317,11 +318,12 @@ impl Client {
         .await
     }
 
-    /// Books to suspense by how much a bank's files differ from a payment that is booked as made. `listed_minor` is 0 when none lists it.
+    /// Books to suspense the difference between a completed payment and the bank's settlement files. `listed_minor` is
+    /// 0 if no file lists the payment.
     ///
     /// # Errors
-    /// As [`Self::resolve_repayment`]; [`Error::Rejected`] with `ORDER_EXISTS` when there is no more to book, and with `ORDER_NOT_FOUND` when no
-    /// such payment is booked.
+    /// As [`Self::resolve_repayment`]; [`Error::Rejected`] with `ORDER_EXISTS` if nothing is left to book, or
+    /// `ORDER_NOT_FOUND` if no such payment was booked.
     pub async fn correct_repayment(
         &self,
         bank: &str,
@@ -342,11 +344,12 @@ impl Client {
         .await
     }
 
-    /// Takes a bank's payment out of suspense, once: what the bank took in is paid to the account, and what it paid out `is_collected` from it.
+    /// Clears a suspense item, once. A bank collection is credited to the account; a bank payout (`is_collected`) is
+    /// debited from it.
     ///
     /// # Errors
-    /// As [`Self::resolve_repayment`]; [`Error::Rejected`] with `ORDER_NOT_FOUND` when no such payment was put there, and with
-    /// `ORDER_NOT_PAYABLE` or `RETURNED` when it was cleared before.
+    /// As [`Self::resolve_repayment`]; [`Error::Rejected`] with `ORDER_NOT_FOUND` if there is no such item, or with
+    /// `ORDER_NOT_PAYABLE` or `RETURNED` if it is already cleared.
     pub async fn clear_suspense(
         &self,
         (bank, reference): (&str, &str),
@@ -367,11 +370,11 @@ impl Client {
         .await
     }
 
-    /// Reads a page of an account's repayments, top-ups, withdrawals, payments by card and refunds to cards, or of those of one of its cards:
-    /// each as it is now, in the order in which they began.
+    /// Reads a page of the repayments, top-ups, withdrawals, card payments and card refunds of an account or of one of
+    /// its cards, oldest first, in their current state.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` or `CARD_NOT_FOUND`, and why there is no answer.
+    /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` or `CARD_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn repayments(
         &self,
         account: AccountId,
@@ -399,7 +402,7 @@ impl Client {
     /// Reads a repayment.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` when there is none, and why there is no answer.
+    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn repayment(
         &self,
         id: RepaymentId,

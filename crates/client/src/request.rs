@@ -11,9 +11,10 @@ use wire::proto::v1::request::Command;
 
 use crate::money::{Money, units};
 
-/// One intent, and its idempotency key: a fresh UUIDv7 unless [`Request::with_key`] says otherwise.
+/// A ledger operation and its idempotency key, which is a fresh UUIDv7 unless set by [`Request::with_key`].
 ///
-/// Keep it until its outcome is known: sending the same request again is safe, making it anew is not.
+/// Keep the request until its outcome is known. Resending it is safe; building a new one could apply the operation
+/// twice.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Request {
     command: Command,
@@ -41,7 +42,8 @@ impl Request {
         }))
     }
 
-    /// Moves money by 1 to 64 legs, all or nothing, on behalf of one of the accounts that are debited.
+    /// A transfer of 1 to 64 legs, debited atomically. A leg that another shard cannot credit is refunded (`RETURNED`).
+    /// `initiator` must be one of the debited accounts.
     #[must_use]
     pub fn multi_transfer(initiator: AccountId, currency: Currency, legs: &[Leg]) -> Self {
         let legs = legs.iter().map(|leg| v1::TransferLeg {
@@ -57,7 +59,7 @@ impl Request {
         }))
     }
 
-    /// Undoes a transfer, whole, once. `credit` is an account that it credited.
+    /// Reverses a transfer in full, at most once. `credit` is an account that the transfer credited.
     #[must_use]
     pub fn reverse_transfer(transfer: TransferId, credit: AccountId) -> Self {
         Self::fresh(Command::ReverseTransfer(v1::ReverseTransferRequest {
@@ -67,7 +69,7 @@ impl Request {
         }))
     }
 
-    /// Sets money aside for so long: 1 ms to 400 days, whole milliseconds.
+    /// Reserves funds for `ttl`: 1 ms to 400 days, in whole milliseconds.
     #[must_use]
     pub fn place_hold(debit: AccountId, credit: AccountId, money: Money, ttl: Duration) -> Self {
         let ttl = prost_types::Duration {
@@ -83,7 +85,8 @@ impl Request {
         }))
     }
 
-    /// Moves held money: so much of it, or all that is left. What is then left stays held, unless it is released.
+    /// Posts (captures) `amount` of a hold, or all that remains if `None`. The remainder stays held unless
+    /// `release_rest` is set.
     #[must_use]
     pub fn post_hold(hold: HoldId, amount: Option<Amount>, release_rest: bool) -> Self {
         Self::fresh(Command::PostHold(v1::PostHoldRequest {
@@ -94,14 +97,14 @@ impl Request {
         }))
     }
 
-    /// Releases what is left of a hold.
+    /// Releases the remaining amount of a hold.
     #[must_use]
     pub fn void_hold(hold: HoldId) -> Self {
         let name = hold_name(hold);
         Self::fresh(Command::VoidHold(v1::VoidHoldRequest { name, ..Default::default() }))
     }
 
-    /// Freezes an account on somebody's authority.
+    /// Freezes an account on behalf of an authority.
     #[must_use]
     pub fn freeze_account(account: AccountId, scope: FreezeScope, authority: Authority) -> Self {
         let scope = match scope {
@@ -126,14 +129,16 @@ impl Request {
         }))
     }
 
-    /// Closes an account for ever, once nothing is left that would pay it or waits for it: [`ledger::Rejection::AccountInUse`] says what.
+    /// Closes an account permanently. It must have no balance, holds or open orders;
+    /// [`ledger::Rejection::AccountInUse`] lists the blockers.
     #[must_use]
     pub fn close_account(account: AccountId) -> Self {
         let name = account_name(account);
         Self::fresh(Command::CloseAccount(v1::CloseAccountRequest { name, ..Default::default() }))
     }
 
-    /// Claims a share of an envelope for somebody; what it is, the answer says. Who has one already is answered with the same.
+    /// Claims a share of an envelope. The amount is in [`crate::Posted::share`]. A receiver who already has a share
+    /// gets the same result.
     #[must_use]
     pub fn claim_envelope(envelope: EnvelopeId, receiver: AccountId) -> Self {
         Self::fresh(Command::ClaimEnvelope(v1::ClaimEnvelopeRequest {
@@ -143,7 +148,7 @@ impl Request {
         }))
     }
 
-    /// Takes an offer's money for its receiver.
+    /// Accepts an offer.
     #[must_use]
     pub fn accept_offer(offer: OfferId, receiver: AccountId) -> Self {
         Self::fresh(Command::AcceptOffer(v1::AcceptOfferRequest {
@@ -153,21 +158,21 @@ impl Request {
         }))
     }
 
-    /// Gives an offer's money back to its sender.
+    /// Returns an offer to its sender.
     #[must_use]
     pub fn return_offer(offer: OfferId) -> Self {
         let name = offer_name(offer);
         Self::fresh(Command::ReturnOffer(v1::ReturnOfferRequest { name, ..Default::default() }))
     }
 
-    /// The same request under a key of the caller's own: 1 to 255 bytes, best a UUIDv7.
+    /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.
     #[must_use]
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         *self.key_mut() = key.into();
         self
     }
 
-    /// For an opening: the account begins with so much, in its currency. Other requests stay as they are.
+    /// Sets a new account's opening balance, in its currency. Has no effect on other requests.
     #[must_use]
     pub fn with_opening(mut self, amount: Amount) -> Self {
         if let Command::OpenAccount(open) = &mut self.command {
@@ -177,7 +182,7 @@ impl Request {
         self
     }
 
-    /// For an opening: the account lives together with this owner's other accounts. Other requests stay as they are.
+    /// Co-locates a new account with this owner's other accounts. Has no effect on other requests.
     #[must_use]
     pub fn with_owner(mut self, owner: impl Into<String>) -> Self {
         if let Command::OpenAccount(open) = &mut self.command {
@@ -186,8 +191,9 @@ impl Request {
         self
     }
 
-    /// For an opening: the account's charges are spread over so many buckets, 1 to 64, for ever. With as many as there are shards, all of
-    /// them take a large merchant's payments. An account with several cannot be closed. Other requests stay as they are.
+    /// Spreads a new account's charges over 1 to 64 buckets, permanently. With as many buckets as shards, every shard
+    /// takes the merchant's payments. An account with several buckets cannot be closed. Has no effect on other
+    /// requests.
     #[must_use]
     pub const fn with_buckets(mut self, buckets: u32) -> Self {
         if let Command::OpenAccount(open) = &mut self.command {
@@ -196,7 +202,7 @@ impl Request {
         self
     }
 
-    /// For an opening: the account gets this id instead of one made from the key. Other requests stay as they are.
+    /// Sets a new account's id, which is otherwise derived from the idempotency key. Has no effect on other requests.
     #[must_use]
     pub fn with_account(mut self, account: AccountId) -> Self {
         if let Command::OpenAccount(open) = &mut self.command {
@@ -205,8 +211,8 @@ impl Request {
         self
     }
 
-    /// For a hold: it gets this id, in its debit account's slot, instead of one made from the key. Other requests stay
-    /// as they are.
+    /// Sets a new hold's id, which is otherwise derived from the idempotency key. Its last three digits must match
+    /// those of the debit account. Has no effect on other requests.
     #[must_use]
     pub fn with_hold(mut self, hold: HoldId) -> Self {
         if let Command::PlaceHold(place) = &mut self.command {

@@ -37,7 +37,8 @@ const OPEN_MAX: Duration = Duration::from_secs(5);
 
 type Results = Vec<Result<Posted, Error>>;
 
-/// A stream of requests. Clones share it. It ends when the last clone is dropped and everything is answered.
+/// A stream of requests, shared by its clones. If the stream breaks, the session reconnects and resends unanswered
+/// frames with the same idempotency keys. It ends when the last clone is dropped and every frame is answered.
 #[derive(Clone, Debug)]
 pub struct Session {
     frames: mpsc::Sender<Frame>,
@@ -45,7 +46,7 @@ pub struct Session {
     timeout: Duration,
 }
 
-/// A frame under way: a future of one result for each of its requests, in order.
+/// A frame in flight. Resolves to one result per request, in order.
 #[derive(Debug)]
 pub struct Pending {
     results: oneshot::Receiver<Results>,
@@ -66,7 +67,7 @@ struct Frame {
 }
 
 impl Session {
-    /// A session over streams that somebody else opens, with this time-out for each frame.
+    /// Creates a session on a custom transport, with this timeout for each frame.
     #[must_use]
     pub fn over(dial: impl Dial, timeout: Duration) -> Self {
         let (frames, incoming) = mpsc::channel(FRAMES_WAITING_MAX);
@@ -75,17 +76,17 @@ impl Session {
         Self { frames, room: Arc::new(Semaphore::new(REQUESTS_MAX)), timeout }
     }
 
-    /// Puts 1 to 8,192 requests on their way, as soon as there is room for them. The results come by themselves; they
-    /// may overtake one another.
+    /// Queues a frame of 1 to 8,192 requests, waiting for capacity if necessary. Await the returned [`Pending`] for the
+    /// results. Frames may complete in any order.
     ///
     /// # Errors
-    /// [`Error::Refused`] when there are too many requests, or none, or they take more than 4 MiB.
+    /// [`Error::Refused`] if the frame is empty, has too many requests, or exceeds 4 MiB.
     pub async fn send(&self, requests: &[Request]) -> Result<Pending, Error> {
         self.send_frame(requests, None).await
     }
 
-    /// The same, as part of a trace: `traceparent` is the caller's name for it, as W3C's Trace Context has it. A gateway
-    /// that traces nothing, or cannot read it, does not heed it.
+    /// Like [`Session::send`], with a W3C Trace Context `traceparent`. The gateway ignores it if it is invalid or
+    /// tracing is off.
     ///
     /// # Errors
     /// As [`Session::send`].

@@ -1,4 +1,4 @@
-//! Banks' payments that wait in suspense, as the operator sees them.
+//! Listing bank payments in suspense.
 
 use ledger::{Currency, Time};
 use wire::proto::v1;
@@ -8,20 +8,20 @@ use crate::error::Error;
 use crate::posted::time;
 use crate::views::money;
 
-/// A bank's payment in suspense, with what [`Client::clear_suspense`] takes.
+/// A bank payment in suspense.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SuspenseCase {
-    /// What it is cleared by.
+    /// The reference to pass to [`Client::clear_suspense`].
     pub reference: String,
-    /// Its bank. Empty unless the payment is the operator's own, or the tenant's for whom he asks.
+    /// The bank. Empty unless the payment belongs to the operator, or to the tenant that the operator is acting for.
     pub bank: String,
-    /// Its card, `banks/BANK/cards/TOKEN`; empty likewise.
+    /// The card: `banks/BANK/cards/TOKEN`. Empty in the same cases as `bank`.
     pub card: String,
-    /// Its currency.
+    /// The currency.
     pub currency: Currency,
-    /// How much, in minor units.
+    /// The amount, in minor units.
     pub amount: i64,
-    /// Whether somebody owes it; otherwise it is owed to somebody.
+    /// True for a receivable, false for a payable.
     pub is_collected: bool,
     /// When it was booked, in log time.
     pub booked_at: Time,
@@ -37,10 +37,10 @@ impl SuspenseCase {
 }
 
 impl Client {
-    /// Lists all that waits in suspense in a currency, the oldest first. Operators only.
+    /// Lists all open suspense items in a currency, oldest first. Operators only.
     ///
     /// # Errors
-    /// Why there is no answer.
+    /// An [`Error`] if the call is refused or fails.
     pub async fn suspense(&self, currency: Currency) -> Result<Vec<SuspenseCase>, Error> {
         let (mut all, mut page_token) = (Vec::new(), String::new());
         loop {

@@ -1,19 +1,19 @@
-//! TLS towards a gateway: whom to trust, and what to show.
+//! TLS settings for connecting to a gateway.
 
 use tonic::transport::{Certificate, ClientTlsConfig, Identity};
 
-/// Whom a client trusts, and what it shows.
+/// A client's trusted certificate authority and optional client certificate.
 #[derive(Clone, Debug)]
 pub struct Tls(ClientTlsConfig);
 
 impl Tls {
-    /// Trusts whoever has a certificate of this authority for the host that is dialled; the text is PEM.
+    /// Trusts server certificates issued by this PEM-encoded certificate authority for the endpoint's host.
     #[must_use]
     pub fn trusting(authority: &[u8]) -> Self {
         Self(ClientTlsConfig::new().ca_certificate(Certificate::from_pem(authority)))
     }
 
-    /// The same, and shows this certificate, where a gateway asks for one; both texts are PEM.
+    /// Adds a PEM-encoded client certificate and private key, for mutual TLS.
     #[must_use]
     pub fn showing(self, certificate: &[u8], key: &[u8]) -> Self {
         Self(self.0.identity(Identity::from_pem(certificate, key)))

@@ -1,4 +1,4 @@
-//! Money that its receivers could not take, as the operator sees it.
+//! Listing and releasing unclaimed funds.
 
 use ledger::{AccountId, Currency, Time};
 use wire::convert::{UnclaimedId, account_id, account_name, unclaimed_id};
@@ -9,18 +9,19 @@ use crate::error::Error;
 use crate::posted::{Posted, time};
 use crate::views::money;
 
-/// Money that an order paid to an account that could not take it.
+/// A payout that could not be credited to its receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unclaimed {
-    /// Its id.
+    /// The id.
     pub id: UnclaimedId,
-    /// Whom it was meant for.
+    /// The intended receiver.
     pub receiver: AccountId,
-    /// Its currency.
+    /// The currency.
     pub currency: Currency,
-    /// How much, in minor units.
+    /// The amount, in minor units.
     pub amount: i64,
-    /// When it is offered to its receiver again. Absent when he can never take it: only then can it be released.
+    /// When the credit is next retried. Absent if the receiver can never be credited; only then can the funds be
+    /// released.
     pub retry_at: Option<Time>,
 }
 
@@ -41,7 +42,7 @@ impl Client {
     /// Lists all unclaimed money. Operators only.
     ///
     /// # Errors
-    /// Why there is no answer.
+    /// An [`Error`] if the call is refused or fails.
     pub async fn unclaimed(&self) -> Result<Vec<Unclaimed>, Error> {
         let (mut all, mut page_token) = (Vec::new(), String::new());
         loop {
@@ -59,12 +60,12 @@ impl Client {
         }
     }
 
-    /// Pays unclaimed money to another account, once. If that is on another shard and cannot take it either, the money is listed again
-    /// under a new id. Operators only.
+    /// Pays unclaimed funds to a different account, once. If that account is on another shard and cannot be credited
+    /// either, the funds are listed again under a new id. Operators only.
     ///
     /// # Errors
-    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` when it was paid under another key, and with `UNCLAIMED_STILL_OWED` while its receiver
-    /// may still take it. After [`Error::Unknown`], call again with the same key.
+    /// [`Error::Rejected`] with `ORDER_NOT_FOUND` if they were released with another key, or `UNCLAIMED_STILL_OWED`
+    /// while the original receiver may still be credited. After [`Error::Unknown`], call again with the same key.
     pub async fn release_unclaimed(
         &self,
         id: UnclaimedId,

@@ -12,7 +12,7 @@ use wire::proto::v1;
 use crate::posted::{time, transfer_id};
 use crate::repayments::RepaymentKind;
 
-/// Up to which point of the log an answer is true.
+/// The point in a shard's log that a response reflects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Position {
     /// The log index of the shard that answered.
@@ -24,90 +24,90 @@ pub struct Position {
 /// One freeze of an account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Freeze {
-    /// On whose authority.
+    /// The authority that ordered the freeze.
     pub authority: Authority,
-    /// What the account may no longer do.
+    /// What a freeze blocks.
     pub scope: FreezeScope,
 }
 
-/// An account.
+/// An account. Balances are in minor units, and can be negative for system accounts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Account {
-    /// Its id.
+    /// The id.
     pub id: AccountId,
-    /// What kind.
+    /// The kind of account.
     pub kind: AccountKind,
-    /// Its currency.
+    /// The currency.
     pub currency: Currency,
-    /// What its journals add up to.
+    /// The posted balance.
     pub posted: i64,
-    /// What its active holds set aside.
+    /// The amount reserved by active holds.
     pub held: i64,
-    /// What it can pay now.
+    /// The available balance: posted less held.
     pub available: i64,
-    /// How often it has changed.
+    /// Starts at 1 and increases with each change.
     pub version: u64,
     /// When it was opened.
     pub opened_at: Time,
-    /// Who has frozen it.
+    /// The active freezes.
     pub freezes: Vec<Freeze>,
-    /// How many active holds it has.
+    /// The number of active holds.
     pub active_holds: u32,
-    /// Whether it is closed, for ever.
+    /// Whether the account is permanently closed.
     pub closed: bool,
-    /// Up to where this is true.
+    /// The log position that this response reflects.
     pub position: Position,
 }
 
-/// Money set aside.
+/// A reservation of funds. Amounts are in minor units.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hold {
-    /// Its id.
+    /// The id.
     pub id: HoldId,
-    /// Who pays.
+    /// The payer.
     pub debit: AccountId,
-    /// Who is paid.
+    /// The payee.
     pub credit: AccountId,
-    /// In what.
+    /// The currency.
     pub currency: Currency,
-    /// What it began with.
+    /// The amount originally reserved.
     pub amount: i64,
-    /// What was moved.
+    /// The amount posted to the credit account.
     pub posted: i64,
-    /// What is still held.
+    /// The amount still reserved.
     pub remaining: i64,
-    /// Where it is in its life.
+    /// The current state.
     pub state: HoldState,
     /// When it expires.
     pub expires_at: Time,
-    /// Up to where this is true.
+    /// The log position that this response reflects.
     pub position: Position,
 }
 
 /// One line of a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Posting {
-    /// The transfer that wrote it.
+    /// The transfer that it belongs to.
     pub transfer: TransferId,
-    /// Its leg of the transfer.
+    /// The zero-based index of the leg within the transfer.
     pub leg: u32,
-    /// Which side of the account it stands on.
+    /// Whether a posting is a debit or a credit.
     pub side: Side,
-    /// In what.
+    /// The currency.
     pub currency: Currency,
-    /// How much.
+    /// The amount.
     pub amount: Amount,
-    /// The account's balance after it.
+    /// The account's balance after this posting.
     pub balance: i64,
-    /// The account on the other side.
+    /// The counterparty.
     pub counter: AccountId,
-    /// When.
+    /// When it was posted, in log time.
     pub at: Time,
-    /// Why money moved.
+    /// The kind of posting.
     pub kind: JournalKind,
-    /// What the repayment on the other side is, if one is there and can be read.
+    /// If the counterparty is a repayment that can be read, its kind.
     pub repayment_kind: Option<RepaymentKind>,
-    /// The transfer that it undoes.
+    /// The transfer that this posting reverses.
     pub reverses: Option<TransferId>,
 }
 
@@ -244,30 +244,31 @@ pub(crate) const fn read_side(side: v1::Side) -> Option<Side> {
     }
 }
 
-/// Why money moved.
+/// The kind of posting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum JournalKind {
     /// An opening balance.
     Opening,
-    /// A transfer, of one leg or many.
+    /// A single-leg or multi-leg transfer.
     Transfer,
-    /// Held money that was posted.
+    /// A posted (captured) hold.
     Post,
-    /// The undoing of a transfer.
+    /// A reversal of a transfer.
     Reversal,
-    /// Money that the payee's shard refused, back with its payer.
+    /// A transfer returned to the payer because the payee's shard rejected it.
     Return,
-    /// Money for a red envelope, or from one.
+    /// A payment into or out of a red envelope.
     Envelope,
-    /// Money that was offered, or accepted.
+    /// An offer that was sent or accepted.
     Offer,
-    /// Money for a card, or from one.
+    /// A payment to or from a card.
     Repayment,
-    /// Money for a charge, or from one.
+    /// A payment into or out of a charge.
     Charge,
-    /// Money from any of these, back with whoever had paid it: refunded, expired, returned or not paid out.
+    /// Money back to the payer of an envelope, offer, repayment or charge, after a refund, expiry, return or failed
+    /// payout.
     Refund,
-    /// Money that an account could not take before.
+    /// Unclaimed funds that could not be credited earlier.
     Unclaimed,
 }
 

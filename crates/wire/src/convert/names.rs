@@ -80,7 +80,7 @@ macro_rules! order_ids {
         pub struct $name(OrderId);
 
         impl $name {
-            /// The order of the ledger's that it is.
+            /// The id of the underlying ledger order.
             #[must_use]
             pub const fn order(self) -> OrderId {
                 self.0
@@ -118,7 +118,7 @@ order_ids! {
     RepaymentId Repayment "rep_";
     /// A payment to a merchant: `chg_…`.
     ChargeId Charge "chg_";
-    /// Money that its receiver could not take: `ord_…`.
+    /// Unclaimed funds: `ord_…`.
     UnclaimedId Unclaimed "ord_";
 }
 

@@ -4,12 +4,12 @@ use std::borrow::Cow;
 
 use crate::catalogue;
 
-/// A field that is wrong.
+/// An invalid field.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FieldViolation {
     /// Its path in the request, such as `amount.units_minor`.
     pub field: Cow<'static, str>,
-    /// What it should be.
+    /// What is wrong, and what to send instead.
     pub description: Cow<'static, str>,
 }
 
