@@ -294,7 +294,6 @@ impl Cluster {
         }
         self.flags = flags(self.home.path());
         self.start_gateway();
-        until("the gateway opens its door", || TcpStream::connect(&self.endpoint).ok());
     }
 
     /// Every node's id.
@@ -414,6 +413,7 @@ impl Cluster {
         words.extend(flags.iter().map(String::as_str));
         let gateway = self.spawn("gateway", &words);
         assert!(self.gateway.replace(gateway).is_none(), "the gateway runs already");
+        until("the gateway listens", || TcpStream::connect(&self.endpoint).ok());
     }
 
     /// Asks the gateway to stop, and waits until it has.

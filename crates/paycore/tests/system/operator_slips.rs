@@ -204,7 +204,7 @@ fn no_restore_gives_a_transfer_name_twice() {
         ));
         cluster.start_node(1);
         let [new, ..] = pay_often(&cluster);
-        assert_refused(&cluster, &reverse(&lost), 3, "TRANSFER_NOT_FOUND");
+        assert_refused(&cluster, &reverse(&lost), 4, "TRANSFER_NOT_FOUND");
         cluster.json(&reverse(&new));
     }
     cluster.kill_node(1);
