@@ -1,7 +1,7 @@
 //! What a person's commands remember between them: the endpoint, the API key, and names for accounts.
 //!
-//! An alias (`acc_lin`) is a name that somebody wrote for an account's id. It is resolved here, before anything is
-//! sent, and never travels. An alias decides who is paid, so it is never moved to another account by accident:
+//! An alias (`acc_lin`) is a name for an account's id. Commands look here first, and only then ask for the
+//! cluster's aliases. An alias decides who is paid, so it is never moved to another account by accident:
 //! [`Aliases::add`] refuses that, and the file is changed under a lock and replaced whole.
 
 use std::collections::BTreeMap;

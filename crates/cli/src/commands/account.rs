@@ -39,7 +39,8 @@ struct Open {
     /// Opening balance, such as 100.00
     #[arg(long, value_name = "AMOUNT")]
     opening: Option<String>,
-    /// Name for the account, such as acc_lin
+    /// Name for the account, such as acc_lin, for use in commands and over HTTP and gRPC. A name that lacks the `acc_`
+    /// prefix or is taken in the cluster works only on this machine
     #[arg(long, value_name = "NAME")]
     alias: Option<String>,
     /// Owner's identifier. An owner's accounts share a shard, so transfers between them are fastest
@@ -220,7 +221,13 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
             Some(identity) => Box::pin(identify(args, identity, &sent, context)).await,
             None => Ok(()),
         };
-        context.screen().show(&Done::new("opened", &sent).with_alias(alias))?;
+        let mut done = Done::new("opened", &sent);
+        if let Some((alias, account)) = alias.zip(sent.posted.account.or(args.id)) {
+            let scope =
+                Box::pin(super::alias::publish(&sent.client, alias, account, context)).await;
+            done = done.with_alias(alias, scope);
+        }
+        context.screen().show(&done)?;
         identified.and(named)
     })
 }

@@ -30,6 +30,16 @@ impl std::fmt::Display for Amount {
     }
 }
 
+/// Where an alias can be used.
+#[derive(Clone, Copy, Debug, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum AliasScope {
+    /// In commands that share this context file.
+    Local,
+    /// By every caller of the tenant.
+    Cluster,
+}
+
 /// What a request did.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Done {
@@ -43,6 +53,8 @@ pub(super) struct Done {
     account: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     alias: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    alias_scope: Option<AliasScope>,
     #[serde(skip_serializing_if = "Option::is_none")]
     hold: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -91,6 +103,7 @@ impl Done {
             amount: None,
             account: posted.account.map(|id| id.to_string()),
             alias: None,
+            alias_scope: None,
             hold: posted.hold.map(|id| id.to_string()),
             envelope: posted.envelope.map(|id| id.to_string()),
             offer: posted.offer.map(|id| id.to_string()),
@@ -108,8 +121,8 @@ impl Done {
         Self { amount: Some(Amount::new(minor, currency)), ..self }
     }
 
-    pub(super) fn with_alias(self, alias: Option<&str>) -> Self {
-        Self { alias: alias.map(str::to_owned), ..self }
+    pub(super) fn with_alias(self, alias: &str, scope: AliasScope) -> Self {
+        Self { alias: Some(alias.to_owned()), alias_scope: Some(scope), ..self }
     }
 
     pub(super) fn with_postings(self, postings: Vec<Line>) -> Self {
@@ -390,6 +403,7 @@ mod tests {
             amount: Some(amount(888)),
             account: None,
             alias: None,
+            alias_scope: None,
             hold: None,
             envelope: None,
             offer: None,
