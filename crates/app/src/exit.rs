@@ -114,8 +114,8 @@ impl Failure {
         Self::new(verdict.exit(), message)
     }
 
-    /// The reader of our output went away, as `head` does. There is nobody to tell, and nothing wrong.
-    pub fn nobody_reads() -> Self {
+    /// The reader closed stdout, as `head` does. The command exits with 0 and no message.
+    pub fn closed_pipe() -> Self {
         Self::new(0, "")
     }
 

@@ -62,6 +62,8 @@ pub fn begin(log: &Log) -> Result<(), Failure> {
         LogFormat::Json => true,
     };
     let events = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
+    // The library reports a failed write with `eprintln!`, which panics if stderr is a closed pipe.
+    let events = events.log_internal_errors(false);
     // An error here means that somebody has begun before, which is as good.
     let _ = if is_json { events.json().try_init() } else { events.with_target(false).try_init() };
     Ok(())

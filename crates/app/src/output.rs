@@ -128,11 +128,22 @@ impl Screen {
         self.out
     }
 
-    /// Shows a record.
+    /// Prints a result. A closed pipe is ignored, so that the command still exits with its own verdict.
     ///
     /// # Errors
-    /// When stdout does not take it.
+    /// When stdout fails for another reason.
     pub fn show(&self, record: &impl Show) -> Result<(), Failure> {
+        match self.stream(record) {
+            Err(failure) if failure == Failure::closed_pipe() => Ok(()),
+            shown => shown,
+        }
+    }
+
+    /// Prints one record of a stream that should end when its reader does.
+    ///
+    /// # Errors
+    /// As [`Self::write`].
+    pub fn stream(&self, record: &impl Show) -> Result<(), Failure> {
         if self.transcript.is_some() {
             self.record(format_args!("{}", record.text(Paint::new(false))));
         }
@@ -150,16 +161,23 @@ impl Screen {
         }
     }
 
-    /// Writes one line on stdout as it is.
+    /// Writes one line to stdout, whatever the format.
     ///
     /// # Errors
-    /// When stdout does not take it.
+    /// As [`Self::write`].
     pub fn line(&self, line: &str) -> Result<(), Failure> {
+        self.write(format!("{line}\n").as_bytes())
+    }
+
+    /// Writes bytes to stdout, whatever the format.
+    ///
+    /// # Errors
+    /// When stdout fails. [`Failure::closed_pipe`] ends the command quietly.
+    pub fn write(&self, bytes: &[u8]) -> Result<(), Failure> {
         let mut out = io::stdout().lock();
-        writeln!(out, "{line}").and_then(|()| out.flush()).map_err(|why| {
-            let nobody_reads = why.kind() == io::ErrorKind::BrokenPipe;
-            if nobody_reads {
-                Failure::nobody_reads()
+        out.write_all(bytes).and_then(|()| out.flush()).map_err(|why| {
+            if why.kind() == io::ErrorKind::BrokenPipe {
+                Failure::closed_pipe()
             } else {
                 Failure::io("standard output", &why)
             }

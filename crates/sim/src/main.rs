@@ -59,32 +59,36 @@ fn duration(text: &str) -> Result<Duration, String> {
     Ok(Duration::from_secs(number.saturating_mul(seconds)))
 }
 
-#[expect(clippy::print_stdout, reason = "it is a program that tells")]
+/// Prints a line. A closed pipe must not turn the verdict into a panic.
+fn print(line: std::fmt::Arguments<'_>) {
+    let _ = writeln!(std::io::stdout(), "{line}");
+}
+
 fn main() -> ExitCode {
     consensus::failpoint::arm();
     let flags = Flags::parse();
     if let Some(seed) = flags.seed {
         let draw = flags.draw.clone().unwrap_or_else(|| Draw::of(seed));
         let report = sim::run(seed, &draw, flags.print);
-        println!("{draw}\n{report}");
+        print(format_args!("{draw}\n{report}"));
         return if report.broken.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE };
     }
     let began = Instant::now();
     let summary = match run_all(&flags, began) {
         Ok(summary) => summary,
         Err(error) => {
-            println!("cannot write what was run: {error}");
+            print(format_args!("cannot write what was run: {error}"));
             return ExitCode::FAILURE;
         }
     };
     let seconds = began.elapsed().as_secs().max(1);
     let per_minute = summary.seeds.saturating_mul(60).checked_div(seconds).unwrap_or(0);
     let text = format!("{summary}\n{seconds} s, {per_minute} seeds a minute");
-    println!("{text}");
+    print(format_args!("{text}"));
     if let Some(out) = &flags.out
         && let Err(error) = fs::write(out.join("summary.txt"), format!("{text}\n"))
     {
-        println!("cannot write the summary: {error}");
+        print(format_args!("cannot write the summary: {error}"));
         return ExitCode::FAILURE;
     }
     if summary.failed > 0 { ExitCode::FAILURE } else { ExitCode::SUCCESS }
@@ -147,9 +151,8 @@ impl Shared<'_> {
         is_wanted.then_some(seed)
     }
 
-    #[expect(clippy::print_stdout, reason = "it is a program that tells")]
     fn tell(&self, report: &Report) -> std::io::Result<()> {
-        println!("{report}");
+        print(format_args!("{report}"));
         self.summary.lock().expect("nobody panics here").add(report);
         match self.lines.lock().expect("nobody panics here").as_mut() {
             Some(lines) => writeln!(lines, "{}", report.to_json()),

@@ -29,7 +29,8 @@ impl Trace {
         state.hash.update(line.as_bytes());
         state.events = state.events.saturating_add(1);
         if state.prints {
-            eprint!("{line}");
+            // The reader may have closed the pipe.
+            let _ = std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes());
         }
     }
 

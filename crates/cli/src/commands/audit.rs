@@ -54,9 +54,9 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 async fn audit(client: &Client, context: &CliContext<'_>) -> Result<(), Failure> {
     let began = Instant::now();
     let audit = client.audit().await?;
-    context.screen().show(&Found::new(&audit, began.elapsed()))?;
+    let shown = context.screen().stream(&Found::new(&audit, began.elapsed()));
     match audit.discrepancies.len() {
-        0 => Ok(()),
+        0 => shown,
         found => Err(Failure::verdict(Verdict::Violated, format!("{found} sums do not add up"))),
     }
 }

@@ -17,7 +17,7 @@ use super::views::Amount;
 use app::Invocation;
 use app::exit::Failure;
 use app::options::Connection;
-use app::output::{Paint, Show};
+use app::output::{Paint, Screen, Show};
 
 /// Show monthly totals and download daily bills
 #[derive(Debug, clap::Args)]
@@ -129,11 +129,12 @@ fn download(args: &Download, context: &CliContext<'_>) -> Result<(), Failure> {
         }
         let mut end = None;
         while let Some(part) = parts.try_next().await? {
-            let written = match &mut file {
-                Some(file) => file.write_all(part.csv.as_bytes()),
-                None => print(part.csv).await,
-            };
-            written.map_err(|why| Failure::io("the file", &why))?;
+            match file.as_mut().zip(partial.as_ref()) {
+                Some((file, path)) => file
+                    .write_all(part.csv.as_bytes())
+                    .map_err(|why| Failure::io(path.display(), &why))?,
+                None => print(*context.screen(), part.csv).await?,
+            }
             end = part.end;
         }
         let Some((rows, sha256)) = end else {
@@ -148,8 +149,9 @@ fn download(args: &Download, context: &CliContext<'_>) -> Result<(), Failure> {
 }
 
 /// Writes to standard output on another thread, so that the connection answers pings while a slow pipe blocks.
-async fn print(text: String) -> std::io::Result<()> {
-    tokio::task::spawn_blocking(move || std::io::stdout().lock().write_all(text.as_bytes())).await?
+async fn print(screen: Screen, text: String) -> Result<(), Failure> {
+    let written = tokio::task::spawn_blocking(move || screen.write(text.as_bytes())).await;
+    written.map_err(|why| Failure::internal(why.to_string()))?
 }
 
 fn read_month(text: &str) -> Result<(Time, Time), String> {

@@ -158,7 +158,7 @@ fn watch(args: &Watch, context: &CliContext<'_>) -> Result<(), Failure> {
             if let Ok(Some(event)) = event {
                 after = Some(event.id);
                 left = left.saturating_sub(1);
-                context.screen().show(&EventView::new(&event, context))?;
+                context.screen().stream(&EventView::new(&event, context))?;
                 continue;
             }
             // The gateway may be restarting. Only a permanent error ends the command.

@@ -65,9 +65,9 @@ async fn read_all(
                 page.write(List::Channels, channels.iter().map(ChannelView::new))?;
             }
             Piece::Summary(summary) => {
-                page.finish(&SummaryView::new(&summary, began.elapsed()))?;
+                let shown = page.finish(&SummaryView::new(&summary, began.elapsed()));
                 return match summary.audit.discrepancies.len() {
-                    0 => Ok(()),
+                    0 => shown,
                     found => {
                         let message = format!("{found} sums do not add up");
                         Err(Failure::verdict(Verdict::Violated, message))
