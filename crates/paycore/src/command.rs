@@ -1,4 +1,6 @@
-//! Every command, and what it is handed to.
+//! The command tree and its dispatch.
+
+pub(crate) mod groups;
 
 use std::process::ExitCode;
 
@@ -16,14 +18,10 @@ use cli::commands::{
     webhook,
 };
 
-/// A payment core: accounts, and money between them, exactly once.
+/// A replicated double-entry ledger with exactly-once payments
 #[derive(Debug, Parser)]
 #[command(name = "paycore", version)]
-#[command(
-    disable_help_subcommand = true,
-    subcommand_required = true,
-    arg_required_else_help = true
-)]
+#[command(subcommand_required = true, arg_required_else_help = true)]
 #[command(after_help = "Example:\n  paycore transfer acc_lin acc_wang 8.88 --currency CNY")]
 pub(crate) struct Cli {
     #[command(flatten)]
@@ -47,7 +45,9 @@ pub(crate) enum Command {
     Clock(clock::Args),
     Cluster(cluster::Args),
     Code(code::Args),
+    Completions(crate::completions::Args),
     Config(config::Args),
+    Customer(card::customer::Args),
     Demo(crate::demo::Args),
     Directory(directory::Args),
     Envelope(envelope::Args),
@@ -58,6 +58,7 @@ pub(crate) enum Command {
     Keys(keys::Args),
     Log(log::Args),
     Lookup(lookup::Args),
+    Man(crate::man::Args),
     MultiTransfer(multi_transfer::Args),
     Node(server::node::Args),
     Offer(offer::Args),
@@ -91,6 +92,7 @@ impl Command {
             Self::Clock(args) => Some(args.reach().flags()),
             Self::Code(args) => Some(args.reach().flags()),
             Self::Config(_) => Some(Vec::new()),
+            Self::Customer(args) => Some(args.reach().flags()),
             Self::Directory(args) => Some(args.reach().flags()),
             Self::Envelope(args) => Some(args.reach().flags()),
             Self::Event(args) => Some(args.reach().flags()),
@@ -115,6 +117,8 @@ impl Command {
             Self::Webhook(args) => Some(args.reach().flags()),
             Self::BankSim(args) => args.flags(),
             Self::Cluster(_)
+            | Self::Completions(_)
+            | Self::Man(_)
             | Self::Log(_)
             | Self::Demo(_)
             | Self::Gateway(_)
@@ -162,7 +166,9 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Clock(args) => clock::run(args, around),
         Command::Cluster(args) => cluster::run(args, around),
         Command::Code(args) => code::run(args, around),
+        Command::Completions(args) => crate::completions::run(args, Cli::command(), &around.screen),
         Command::Config(args) => config::run(args, around),
+        Command::Customer(args) => card::customer::run(args, around),
         Command::Demo(args) => crate::demo::run(args, around),
         Command::Directory(args) => directory::run(args, around),
         Command::Envelope(args) => envelope::run(args, around),
@@ -173,6 +179,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Keys(args) => keys::run(args, around),
         Command::Log(args) => log::run(args, around),
         Command::Lookup(args) => lookup::run(args, around),
+        Command::Man(args) => crate::man::run(args, Cli::command(), &around.screen),
         Command::MultiTransfer(args) => multi_transfer::run(args, around),
         Command::Node(args) => server::node::run(args, around),
         Command::Offer(args) => offer::run(args, around),
@@ -200,7 +207,8 @@ fn parse(args: impl IntoIterator<Item = std::ffi::OsString>) -> Result<Cli, clap
     } else {
         ColorChoice::Auto
     };
-    let matches = Cli::command().color(color).try_get_matches_from(args)?;
+    let matches =
+        groups::with_grouped_help(Cli::command()).color(color).try_get_matches_from(args)?;
     Cli::from_arg_matches(&matches)
 }
 

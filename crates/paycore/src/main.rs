@@ -4,7 +4,9 @@
 //! through the public door, under a key that its caller can repeat.
 
 mod command;
+mod completions;
 mod demo;
+mod man;
 
 /// Requests are many small allocations of short life, made on one thread and dropped on another; mimalloc costs about
 /// a fifth less CPU per request there than the system's allocator.

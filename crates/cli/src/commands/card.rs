@@ -1,5 +1,6 @@
-//! `paycore card`: the cards of an account, what they may be repaid with, and what is repaid by itself.
+//! `paycore card`: an account's bank cards, top-ups, withdrawals and autopay.
 
+pub mod customer;
 mod show;
 
 use clap::Subcommand;
@@ -276,14 +277,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
         Command::Bind(args) => bind(args, &context),
-        Command::List(args) => {
-            let account = context.account(&args.account)?;
-            app::block_on(async {
-                let client = context.connect().await?;
-                let customer = client.customer(account, freshness(args.stale_ok)).await?;
-                context.screen().show(&CustomerView::new(&customer, &context))
-            })
-        }
+        Command::List(args) => list(args, &context),
         Command::Label(args) => {
             let label = |card| CustomerRequest::label(card, &args.label);
             change("labelled", (&args.account, &args.card), label, (&args.key, &context))
@@ -320,26 +314,41 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             change("set", (&one.account, &one.card), remind, (&one.key, &context))
         }
         Command::Autopay(args) => autopay(args, &context),
-        Command::Limit(args) => {
-            let account = context.account(&args.account)?;
-            let currency = currency_of(&context, account)?;
-            let amount = args.amount.as_deref().map(|amount| read_money(amount, currency.code()));
-            let amount = amount.transpose()?.map(|money| money.amount);
-            send("limited", &CustomerRequest::limit(account, amount), &args.key, &context)
-        }
-        Command::Level(args) => {
-            let account = context.account(&args.account)?;
-            send("trusted", &CustomerRequest::level(account, args.level), &args.key, &context)
-        }
-        Command::Identity(args) => {
-            let account = context.account(&args.account)?;
-            let (is_name_checked, is_face_checked) = (args.name_checked, args.face_checked);
-            let identity = Identity { class: args.class, is_name_checked, is_face_checked };
-            let owner = args.owner.as_deref().unwrap_or_default();
-            let request = CustomerRequest::identity_of(account, identity, owner);
-            send("identified", &request, &args.key, &context)
-        }
+        Command::Limit(args) => set_limit(args, &context),
+        Command::Level(args) => set_level(args, &context),
+        Command::Identity(args) => set_identity(args, &context),
     }
+}
+
+fn list(args: &List, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
+    app::block_on(async {
+        let client = context.connect().await?;
+        let customer = client.customer(account, freshness(args.stale_ok)).await?;
+        context.screen().show(&CustomerView::new(&customer, context))
+    })
+}
+
+fn set_limit(args: &Limit, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
+    let currency = currency_of(context, account)?;
+    let amount = args.amount.as_deref().map(|amount| read_money(amount, currency.code()));
+    let amount = amount.transpose()?.map(|money| money.amount);
+    send("limited", &CustomerRequest::limit(account, amount), &args.key, context)
+}
+
+fn set_level(args: &Level, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
+    send("trusted", &CustomerRequest::level(account, args.level), &args.key, context)
+}
+
+fn set_identity(args: &Identify, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
+    let (is_name_checked, is_face_checked) = (args.name_checked, args.face_checked);
+    let identity = Identity { class: args.class, is_name_checked, is_face_checked };
+    let owner = args.owner.as_deref().unwrap_or_default();
+    let request = CustomerRequest::identity_of(account, identity, owner);
+    send("identified", &request, &args.key, context)
 }
 
 fn bind(args: &Bind, context: &CliContext<'_>) -> Result<(), Failure> {

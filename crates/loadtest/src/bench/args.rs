@@ -28,8 +28,6 @@ pub struct Args {
     /// operator key, to open funded accounts and audit the books
     #[arg(long, value_name = "URL", conflicts_with = "spawn")]
     pub(super) cluster: Option<String>,
-    #[command(flatten)]
-    pub(super) credentials: Credentials,
     /// With --cluster, declare that there is no other traffic, so that each shard's trial balance is checked too
     #[arg(long, requires = "cluster")]
     pub(super) alone: bool,
@@ -120,6 +118,9 @@ pub struct Args {
     /// Objectives that the run must meet, such as `p99<=100ms,pause_max<=5s,posted_per_s>=150000`
     #[arg(long, value_name = "EXPR", value_delimiter = ',')]
     pub(super) slo: Vec<Objective>,
+    // Last, because its help heading applies to all flags after it.
+    #[command(flatten)]
+    pub(super) credentials: Credentials,
 }
 
 impl Args {

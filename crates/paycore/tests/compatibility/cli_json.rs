@@ -12,8 +12,9 @@ use std::sync::LazyLock;
 
 use crate::pins;
 
-/// Commands that print no JSON: servers, and a download of CSV.
-const WITHOUT_JSON: [&str; 5] = ["bank-sim", "bill download", "demo", "gateway", "node"];
+/// Commands that print no JSON: servers, a download of CSV, and generated documentation.
+const WITHOUT_JSON: [&str; 8] =
+    ["bank-sim", "bill download", "completions", "demo", "gateway", "man", "node", "reference"];
 
 /// A new cluster is at the newest level, so this command cannot succeed there. It prints the same type as `tenants put`.
 const CANNOT_SUCCEED: &str = "directory raise-level";

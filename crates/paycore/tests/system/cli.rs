@@ -12,16 +12,16 @@ use std::path::PathBuf;
 use assert_cmd::Command;
 
 /// The binary, with nothing of this machine's settings around it.
-struct Shell {
+pub(crate) struct Shell {
     home: tempfile::TempDir,
 }
 
 impl Shell {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { home: tempfile::tempdir().unwrap() }
     }
 
-    fn file(&self, name: &str, text: &str) -> PathBuf {
+    pub(crate) fn file(&self, name: &str, text: &str) -> PathBuf {
         let path = self.home.path().join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(&path, text).unwrap();
@@ -36,7 +36,7 @@ impl Shell {
     }
 
     /// Runs it: exit code, stdout, stderr.
-    fn run(&self, words: &str) -> (i32, String, String) {
+    pub(crate) fn run(&self, words: &str) -> (i32, String, String) {
         ran(&mut self.paycore(words))
     }
 }
