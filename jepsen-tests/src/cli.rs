@@ -291,7 +291,7 @@ fn wanted(around: &Around, net: Option<&Net>, name: &str) -> anyhow::Result<Want
     let out = around.out.join(format!("{now}-{name}-{}", around.seed));
     std::fs::create_dir_all(&out).with_context(|| format!("creating {}", out.display()))?;
     let there = |file: &PathBuf| {
-        std::fs::canonicalize(file).with_context(|| format!("there is no {}", file.display()))
+        std::fs::canonicalize(file).with_context(|| format!("cannot find {}", file.display()))
     };
     Ok(Wanted {
         workloads: vec![Workload::Bank],
@@ -399,7 +399,8 @@ fn say(words: &str) {
 /// Reads `30s`, `2m`, `500ms` or `1h`.
 fn duration(text: &str) -> Result<Duration, String> {
     let digits = text.trim_end_matches(|letter: char| letter.is_ascii_alphabetic());
-    let number: u64 = digits.parse().map_err(|_| format!("`{text}` is no time: write 30s, 2m"))?;
+    let number: u64 =
+        digits.parse().map_err(|_| format!("`{text}` is not a duration; write 30s or 2m"))?;
     let unit = text.get(digits.len()..).unwrap_or_default();
     let ms = match unit {
         "ms" => 1,

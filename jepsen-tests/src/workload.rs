@@ -124,7 +124,9 @@ impl FromStr for Workload {
     fn from_str(text: &str) -> Result<Self, String> {
         let found = WORKLOADS.iter().find(|(name, _)| *name == text);
         let known = || WORKLOADS.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
-        found.map(|(_, workload)| *workload).ok_or_else(|| format!("there are {}", known()))
+        found
+            .map(|(_, workload)| *workload)
+            .ok_or_else(|| format!("unknown workload; use one of {}", known()))
     }
 }
 

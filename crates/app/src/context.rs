@@ -35,8 +35,8 @@ pub fn path() -> Result<PathBuf, Failure> {
         .map(PathBuf::from)
         .or_else(|| crate::config::config_home().map(|home| home.join("context.toml")))
         .ok_or_else(|| {
-            Failure::config("there is no place for the context file")
-                .with_hint("set PAYCORE_CONTEXT to a file of yours, or HOME")
+            Failure::config("cannot locate the context file: no home directory")
+                .with_hint("set HOME, or set PAYCORE_CONTEXT to a file path")
         })
 }
 
@@ -97,11 +97,10 @@ impl Aliases {
             let known = self.kept.aliases.keys().map(String::as_str);
             let hint = match nearest(name, known) {
                 Some(alias) => format!("did you mean `{alias}`?"),
-                None => "an id reads acc_ and 32 hexadecimal digits; aliases are made by \
-                         `paycore account open --alias`"
+                None => "an id is acc_ and 32 hexadecimal digits; create aliases with `paycore alias put`"
                     .to_owned(),
             };
-            Failure::coded("INVALID_FIELD", format!("`{text}` is no account's id, and no alias"))
+            Failure::coded("INVALID_FIELD", format!("`{text}` is not an account id or alias"))
                 .with_hint(hint)
         })
     }
@@ -161,7 +160,8 @@ impl Aliases {
         let mut kept = read(&self.path)?;
         change(&mut kept.aliases)?;
         if kept.aliases.len() > ALIASES_MAX {
-            let what = format!("more than {ALIASES_MAX} aliases in {}", self.path.display());
+            let what =
+                format!("more than {ALIASES_MAX} aliases in {}; remove some", self.path.display());
             return Err(Failure::config(what));
         }
         write(&self.path, &kept)?;
@@ -178,7 +178,8 @@ impl Aliases {
     }
 
     fn spoilt(&self, alias: &str, id: &str) -> Failure {
-        let what = format!("`{alias}` stands for `{id}`, which is no account's id");
+        let what =
+            format!("alias `{alias}` is `{id}`, which is not an account id; correct or remove it");
         Failure::config(Problem::new(self.path.display().to_string(), what).to_string())
     }
 }
@@ -188,16 +189,16 @@ fn check_alias(alias: &str) -> Result<(), Failure> {
     let well_formed = (1..=ALIAS_BYTES_MAX).contains(&alias.len()) && alias.bytes().all(plain);
     // An alias that reads like an id would hide the account of that id.
     if !well_formed || alias.parse::<AccountId>().is_ok() {
-        return Err(Failure::usage(format!("`{alias}` cannot be an alias")).with_hint(format!(
-            "1 to {ALIAS_BYTES_MAX} letters, digits, `_`, `-`, `.`, and not an id itself"
+        return Err(Failure::usage(format!("`{alias}` is not a valid alias")).with_hint(format!(
+            "use 1 to {ALIAS_BYTES_MAX} letters, digits, `_`, `-` or `.`, and not an account id"
         )));
     }
     Ok(())
 }
 
 fn taken(alias: &str, id: &str) -> Failure {
-    Failure::usage(format!("`{alias}` stands for {id} already"))
-        .with_hint("choose another alias, or take that one out of the context file")
+    Failure::usage(format!("alias `{alias}` already refers to {id}"))
+        .with_hint("choose another alias, or remove this one from the context file")
 }
 
 fn read(path: &Path) -> Result<Kept, Failure> {
@@ -213,7 +214,7 @@ fn read(path: &Path) -> Result<Kept, Failure> {
 
 fn write(path: &Path, kept: &Kept) -> Result<(), Failure> {
     let text = toml::to_string(kept)
-        .map_err(|why| Failure::internal(format!("the context is no TOML: {why}")))?;
+        .map_err(|why| Failure::internal(format!("cannot encode the context as TOML: {why}")))?;
     replace_file::write(path, &text)
 }
 

@@ -215,7 +215,7 @@ impl From<client::Error> for Failure {
         let exit = error.exit_code();
         match error {
             client::Error::Rejected { code, message, replayed, .. } => {
-                let before = if replayed { " (as it said before)" } else { "" };
+                let before = if replayed { " (replayed)" } else { "" };
                 Self { exit, ..Self::coded(code, format!("{message}{before}")) }
             }
             client::Error::NotProposed { code, message, .. } => {
@@ -231,17 +231,17 @@ impl From<client::Error> for Failure {
                 Self { exit, ..Self::coded(code, format!("{message}{fields}")) }
             }
             client::Error::Unknown { message } => {
-                let what = format!("it is not known whether it was done: {message}");
+                let what = format!("the request may have taken effect: {message}");
                 Self { exit, ..Self::coded("OUTCOME_UNKNOWN", what) }
             }
             client::Error::NotConnected { message } => Self::new(
                 exit,
                 format!("no connection to the cluster: {message}; nothing was done"),
             )
-            .with_hint("is it running? `paycore demo` starts one; --endpoint names another"),
+            .with_hint("check --endpoint, or start a local cluster with `paycore demo`"),
             client::Error::Unreadable(what) => {
                 Self::new(exit, format!("the server's {what} cannot be read"))
-                    .with_hint("use the paycore of the server's release")
+                    .with_hint("use the same paycore release as the server")
             }
         }
     }

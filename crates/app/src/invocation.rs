@@ -58,7 +58,7 @@ pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|why| Failure::io("the runtime", &why))?
+        .map_err(|why| Failure::io("cannot start the async runtime", &why))?
         .block_on(future)
 }
 

@@ -51,8 +51,12 @@ pub fn silence() {
 /// # Errors
 /// When the filter cannot be read.
 pub fn begin(log: &Log) -> Result<(), Failure> {
-    let filter = EnvFilter::try_new(with_moved_targets(&log.level))
-        .map_err(|why| Failure::config(format!("`log.level` is `{}`: {why}", log.level)))?;
+    let filter = EnvFilter::try_new(with_moved_targets(&log.level)).map_err(|why| {
+        Failure::config(format!(
+            "`log.level` is `{}`: {why}; write a filter such as `info,consensus=debug`",
+            log.level
+        ))
+    })?;
     // Whatever was asked for: below this it writes down what travels, credentials among it.
     let quiet = "h2=info".parse().expect("a directive");
     let filter = filter.add_directive(quiet);

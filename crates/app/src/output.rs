@@ -229,7 +229,7 @@ fn tell(words: fmt::Arguments<'_>) {
 }
 
 fn unwritable(why: &serde_json::Error) -> Failure {
-    Failure::internal(format!("the record is no JSON: {why}"))
+    Failure::internal(format!("cannot encode the result as JSON: {why}"))
 }
 
 #[cfg(test)]

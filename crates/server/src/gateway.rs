@@ -82,7 +82,10 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let spec = args.number.checked_sub(1).and_then(|number| topology.gateways.get(number));
     let grpc =
         args.listen.clone().or_else(|| spec.map(|spec| spec.grpc.clone())).ok_or_else(|| {
-            Failure::usage(format!("the topology has no gateway {}", args.number))
+            Failure::usage(format!(
+                "--number: the topology has no gateway {}; [[gateways]] count from 1",
+                args.number
+            ))
         })?;
     let guests = match (&args.keys, args.open) {
         (Some(file), _) => Guests::Keys(file.clone()),
@@ -219,10 +222,9 @@ fn is_private(listener: &TcpListener) -> bool {
 
 fn too_open(listener: &TcpListener) -> Failure {
     let address = listener.local_addr().map_or_else(|_| "it".to_owned(), |at| at.to_string());
-    let what = format!("without keys, whoever reaches {address} could move all money");
-    Failure::config(what).with_hint(
-        "give it a key file with --keys FILE, or say --open if the network itself lets nobody else in",
-    )
+    let what =
+        format!("no API keys are configured, so any caller of {address} could move all money");
+    Failure::config(what).with_hint("pass --keys FILE, or --open on a trusted network")
 }
 
 async fn listen(sockets: &Sockets, address: &str) -> Result<TcpListener, Failure> {

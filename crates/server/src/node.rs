@@ -86,7 +86,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let id = args
         .id
         .or(settings.node.id)
-        .ok_or_else(|| Failure::usage("which node is this? Say --id N, or set node.id"))?;
+        .ok_or_else(|| Failure::usage("the node id is missing; pass --id N or set node.id"))?;
     let data = args.data.clone().unwrap_or_else(|| settings.node.data_dir.clone());
     let admin = args.admin.clone();
     let admin = admin.or_else(|| topology.node(id).and_then(|node| node.admin.clone()));
@@ -230,10 +230,12 @@ pub async fn serve(
     if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
         return asked;
     }
-    let spec = plan
-        .topology
-        .node(plan.id)
-        .ok_or_else(|| Failure::config(format!("the topology has no node {}", plan.id)))?;
+    let spec = plan.topology.node(plan.id).ok_or_else(|| {
+        Failure::config(format!(
+            "the topology has no node {}; check --id, or add it to [[nodes]]",
+            plan.id
+        ))
+    })?;
     let address = plan.listen.as_ref().unwrap_or(&spec.grpc);
     let listener = plan.ports.sockets.listen(address).await.map_err(|why| {
         Failure::io(format!("node {}: cannot listen on {address}", plan.id), &why)

@@ -292,7 +292,7 @@ impl FromStr for Family {
         }
         let families = FAMILIES.iter().map(|(name, _)| *name);
         let all: Vec<&str> = families.chain(FAULTS.iter().map(|(name, _)| *name)).collect();
-        Err(format!("there are {}", all.join(", ")))
+        Err(format!("unknown fault; use one of {}", all.join(", ")))
     }
 }
 

@@ -23,18 +23,19 @@ const fn an_hour() -> u32 {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BankSpec {
-    /// The name that API calls use.
+    /// Name used in requests: 1 to 63 lowercase letters, digits or hyphens.
     pub name: String,
-    /// Its number in the ledger, from 1. Never change or reuse it.
+    /// The bank's number in the ledger, from 1. Never change or reuse it.
     pub number: u16,
     /// `https://HOST[:PORT]`. With `plaintext = true`, also `http://HOST[:PORT]` or `HOST:PORT`.
     pub address: String,
     /// File with the shared secret that signs requests and responses.
     secret: PathBuf,
-    /// Seconds after the first request during which the bank may still make a payment.
+    /// Seconds after a request during which the bank may still pay, 1 to 86,400.
     #[serde(default = "an_hour")]
     window_s: u32,
-    /// A gateway's HTTP API as the bank reaches it, `https://HOST[:PORT]`, for notifications.
+    /// Base URL of a gateway's HTTP API for the bank's callbacks, such as `https://pay.example`. Without it, the bank
+    /// is only polled.
     notify: Option<String>,
     /// PEM file with the CAs to trust for it. Default: the system's CAs.
     ca: Option<PathBuf>,
@@ -106,7 +107,7 @@ impl BankSpec {
 pub(super) fn wrong(banks: &[BankSpec]) -> Vec<String> {
     let mut wrong = Vec::new();
     if banks.len() > BANKS_MAX {
-        wrong.push(format!("{} banks; a cluster deals with {BANKS_MAX} at the most", banks.len()));
+        wrong.push(format!("`banks` has {} entries; list at most {BANKS_MAX}", banks.len()));
     }
     let (mut names, mut numbers) = (BTreeSet::new(), BTreeSet::new());
     for bank @ BankSpec { name, number, window_s, notify, .. } in banks {
@@ -114,12 +115,12 @@ pub(super) fn wrong(banks: &[BankSpec]) -> Vec<String> {
             name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
         if name.is_empty() || name.len() > NAME_MAX || !is_plain {
             wrong.push(format!(
-                "bank `{name}`: a name has 1 to {NAME_MAX} small letters, digits and hyphens"
+                "bank `{name}`: invalid `name`; use 1 to {NAME_MAX} lowercase letters, digits or hyphens"
             ));
         }
         if !names.insert(name) || !numbers.insert(number) || *number == 0 {
             wrong.push(format!(
-                "bank `{name}`, number {number}: each has a name and a number of its own, from 1 on"
+                "bank `{name}`, number {number}: give each bank a unique `name` and a unique `number` from 1"
             ));
         }
         wrong.extend(bank.address_problem());

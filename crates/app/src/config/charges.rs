@@ -15,7 +15,9 @@ use wire::convert::ChargeTariff;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Charges {
+    /// Fee on each charge, in parts per million.
     fee_ppm: u32,
+    /// Largest part of a charge that a merchant may share, in parts per million.
     share_cap_ppm: u32,
 }
 
@@ -35,7 +37,8 @@ impl Charges {
 
     /// Everything about it that cannot work.
     pub(super) fn wrong(self) -> Option<String> {
-        let why = "`charges`: a part of a payment is 1,000,000 parts of a million at the most";
-        self.tariff().is_none().then(|| why.to_owned())
+        let rates = [("fee_ppm", self.fee_ppm), ("share_cap_ppm", self.share_cap_ppm)];
+        let (key, ppm) = rates.into_iter().find(|(_, ppm)| Rate::from_ppm(*ppm).is_none())?;
+        Some(format!("`charges.{key}` is {ppm}, which is over 100%; use 0 to 1000000"))
     }
 }

@@ -17,6 +17,7 @@ use crate::exit::Failure;
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PasswordSpec {
+    /// File with a secret of 64 hexadecimal digits. Changing it invalidates every stored password.
     pub(super) secret: PathBuf,
 }
 

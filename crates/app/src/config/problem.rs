@@ -81,14 +81,33 @@ fn what(error: &Error, key: Option<&str>) -> String {
     let key = key.unwrap_or("it");
     match &error.kind {
         Kind::UnknownField(field, known) => {
-            format!("unknown key `{key}`{}", meant(field, known, "keys here"))
+            format!("unknown key `{key}`{}", meant(field, known, "valid keys"))
         }
         Kind::UnknownVariant(found, known) => {
             format!("`{key}` is `{found}`{}", meant(found, known, "values"))
         }
         Kind::MissingField(_) => format!("`{key}` is missing"),
+        Kind::InvalidType(found, expected) | Kind::InvalidValue(found, expected) => {
+            format!("`{key}`: found {found}; write {}", plain_type(expected))
+        }
         Kind::Message(message) if error.path.is_empty() => message.trim_end().to_owned(),
         other => format!("`{key}`: {other}"),
+    }
+}
+
+/// A Rust type, as serde names it, in the terms of a TOML file.
+fn plain_type(expected: &str) -> &str {
+    match expected {
+        "u8" => "a whole number from 0 to 255",
+        "u16" => "a whole number from 0 to 65535",
+        "u32" => "a whole number from 0 to 4294967295",
+        "u64" | "usize" => "a whole number, 0 or more",
+        "f64" => "a number",
+        "a boolean" => "true or false",
+        "path string" => "a path in quotes",
+        "a sequence" => "an array, or [[double brackets]] around the section's name",
+        table if table.starts_with("struct ") => "a [section] with keys",
+        other => other,
     }
 }
 

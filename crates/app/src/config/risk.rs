@@ -29,12 +29,12 @@ const fn hold() -> Verdict {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RiskSpec {
-    /// Where it is asked.
+    /// `http://` or `https://` URL that payments are posted to for screening.
     pub url: String,
-    /// How long callers wait for it, in milliseconds.
+    /// Time limit for the engine's response, 1 to 5,000 milliseconds.
     #[serde(default = "short")]
     pub timeout_ms: u64,
-    /// What counts when it says nothing.
+    /// Verdict to use when the engine fails or does not respond in time.
     #[serde(default = "hold")]
     pub otherwise: Verdict,
     /// PEM file with the CAs to trust for it. Default: the system's CAs.
@@ -65,13 +65,13 @@ impl RiskSpec {
     pub(super) fn wrong(&self) -> Option<String> {
         let Self { url, timeout_ms, .. } = self;
         if !url.starts_with("http://") && !url.starts_with("https://") {
-            return Some(format!("risk: `{url}` is no http:// or https:// address"));
+            return Some(format!("`risk.url` is `{url}`; start it with http:// or https://"));
         }
         if let Some(problem) = self.tls_files().problem(url) {
             return Some(format!("risk: {problem}"));
         }
         let is_one = (1..=TIMEOUT_MS_MAX).contains(timeout_ms);
-        let wrong = format!("risk: {timeout_ms} ms to answer; 1 to {TIMEOUT_MS_MAX} are possible");
+        let wrong = format!("`risk.timeout_ms` is {timeout_ms}; use 1 to {TIMEOUT_MS_MAX}");
         (!is_one).then_some(wrong)
     }
 }

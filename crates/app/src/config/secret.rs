@@ -13,7 +13,7 @@ use crate::exit::Failure;
 pub(super) fn read(path: &Path) -> Result<MacKey, Failure> {
     let text = std::fs::read_to_string(path).map_err(|why| Failure::io(path.display(), &why))?;
     MacKey::read(text.trim()).ok_or_else(|| {
-        let what = format!("{}: the secret has 64 hexadecimal digits", path.display());
-        Failure::config(what).with_hint("make one with `openssl rand -hex 32`")
+        let what = format!("{}: the secret must be 64 hexadecimal digits", path.display());
+        Failure::config(what).with_hint("generate one with `openssl rand -hex 32`")
     })
 }

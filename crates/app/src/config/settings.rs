@@ -19,17 +19,18 @@ const TIMEOUT_MAX_MS: u64 = 60_000;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Settings {
-    /// How a command reaches the cluster.
+    /// How commands connect to the cluster.
     pub client: Client,
-    /// How output looks.
+    /// Output of commands.
     pub output: Output,
-    /// Which cluster a node or a gateway belongs to.
+    /// The cluster that a node, gateway or `paycore cluster` command uses.
     pub cluster: Cluster,
-    /// Which node this is.
+    /// The identity and data of a node.
     pub node: Node,
-    /// What a process writes about itself.
+    /// Logging of nodes and gateways.
     pub log: Log,
-    /// Where a process's traces go.
+    /// Trace export. Traces hold call names and timings but no account data. They are always sent without TLS, so keep
+    /// the collector on the same machine or a trusted network.
     pub trace: Trace,
 }
 
@@ -37,19 +38,19 @@ pub struct Settings {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Client {
-    /// The gateway's gRPC door.
+    /// gRPC URL of a gateway.
     pub endpoint: String,
-    /// How long one call may take, in milliseconds.
+    /// Time limit for one call, 1 to 60,000 milliseconds.
     pub timeout_ms: u64,
-    /// The API key that is shown to the gateway, if it asks for one.
+    /// API key sent to the gateway. `PAYCORE_API_KEY` also sets it.
     pub api_key: Option<Secret>,
-    /// The tenant that an operator acts for.
+    /// Tenant to act for (operators only).
     pub tenant: Option<u32>,
     /// A PEM file of the authorities to trust for an `https` endpoint; the system's when absent.
     pub ca: Option<PathBuf>,
-    /// The certificate to show there, if one is asked for, as a PEM file.
+    /// PEM file with a client certificate, for gateways that require one.
     pub cert: Option<PathBuf>,
-    /// Its key, likewise.
+    /// PEM file with the client certificate's private key.
     pub key: Option<PathBuf>,
 }
 
@@ -169,9 +170,9 @@ impl Client {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Output {
-    /// How data is written on stdout.
+    /// Format of results on standard output.
     pub format: Format,
-    /// When output is coloured.
+    /// When to use colours. `auto` uses them on a terminal, unless `NO_COLOR` is set.
     pub color: Color,
 }
 
@@ -179,7 +180,7 @@ pub struct Output {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Cluster {
-    /// The cluster's topology file.
+    /// Path of the topology file.
     pub topology: PathBuf,
 }
 
@@ -193,9 +194,9 @@ impl Default for Cluster {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Node {
-    /// Its id in the topology. There is no default: two nodes with one id would be a disaster.
+    /// This node's id in the topology. A node needs this key or `--id`. Two nodes must never share an id.
     pub id: Option<u64>,
-    /// Where it keeps its log and checkpoints.
+    /// Directory for the log and checkpoints.
     pub data_dir: PathBuf,
 }
 
@@ -209,9 +210,9 @@ impl Default for Node {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Log {
-    /// Which events: a `tracing` filter, such as `info` or `info,consensus=debug`.
+    /// Log filter, such as `info` or `info,consensus=debug`.
     pub level: String,
-    /// How they are written.
+    /// Format of the log on standard error. `auto` is `human` on a terminal and `json` elsewhere.
     pub format: LogFormat,
 }
 
@@ -225,9 +226,9 @@ impl Default for Log {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Trace {
-    /// Who collects them, over OTLP's gRPC. Nothing is traced when nobody is named.
+    /// URL of an OTLP/gRPC collector, such as `http://127.0.0.1:4317`. Tracing is off without it.
     pub otlp: Option<String>,
-    /// Which part of the calls is traced of which their callers do not say, from 0 to 1.
+    /// Fraction of calls to trace, 0 to 1, when the caller sends no sampling decision.
     pub sample_ratio: f64,
     /// PEM file with the CAs to trust for an https:// collector. Default: the system's CAs.
     pub ca: Option<PathBuf>,
@@ -258,29 +259,30 @@ impl Settings {
         let Client { endpoint, timeout_ms, cert, key, .. } = &self.client;
         let scheme = scheme_of(endpoint);
         if !matches!(scheme.as_deref(), Some("http" | "https")) {
-            let what = format!("`{endpoint}` is no endpoint; one reads http://127.0.0.1:7100");
+            let what =
+                format!("`{endpoint}` is not an HTTP URL; write it as http://127.0.0.1:7100");
             return Err(("client.endpoint", Problem::new("client.endpoint", what)));
         }
         if cert.is_some() != key.is_some() {
-            let what = "`client.cert` and `client.key` go together";
+            let what = "only one of `client.cert` and `client.key` is set; set both or neither";
             return Err(("client.cert", Problem::new("client.cert", what)));
         }
         if !(1..=TIMEOUT_MAX_MS).contains(timeout_ms) {
-            let what = format!("{timeout_ms} ms; a call may take 1 to {TIMEOUT_MAX_MS} ms");
+            let what = format!("{timeout_ms} ms is out of range; use 1 to {TIMEOUT_MAX_MS} ms");
             return Err(("client.timeout_ms", Problem::new("client.timeout_ms", what)));
         }
         let is_http =
             |address: &String| matches!(scheme_of(address).as_deref(), Some("http" | "https"));
         if let Some(otlp) = self.trace.otlp.as_ref().filter(|otlp| !is_http(otlp)) {
-            let what = format!("`{otlp}` is no collector; one reads http://127.0.0.1:4317");
+            let what = format!("`{otlp}` is not an http:// URL; write it as http://127.0.0.1:4317");
             return Err(("trace.otlp", Problem::new("trace.otlp", what)));
         }
         if !(0.0..=1.0).contains(&self.trace.sample_ratio) {
-            let what = format!("{}; a part lies between 0 and 1", self.trace.sample_ratio);
+            let what = format!("{} is out of range; use 0 to 1", self.trace.sample_ratio);
             return Err(("trace.sample_ratio", Problem::new("trace.sample_ratio", what)));
         }
         if self.node.id == Some(0) {
-            return Err(("node.id", Problem::new("node.id", "nodes are counted from 1")));
+            return Err(("node.id", Problem::new("node.id", "0 is invalid; node ids start at 1")));
         }
         Ok(())
     }

@@ -16,6 +16,7 @@ use wire::limits::{TEST_CLOCK_MS_MAX, TEST_CLOCK_MS_MIN};
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TestClockSpec {
+    /// Start time: a date (midnight UTC) or an RFC 3339 time, as a string. The current time if unset.
     #[serde(default)]
     start: Option<String>,
 }

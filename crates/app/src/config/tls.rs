@@ -30,19 +30,19 @@ use crate::exit::Failure;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Tls {
-    /// Whether there is none.
+    /// Disable TLS. Unless all addresses are on loopback, each process also needs `--plaintext`.
     plaintext: bool,
-    /// The certificate of the authority that everybody trusts.
+    /// PEM file with the certificate of the cluster's CA.
     ca: Option<PathBuf>,
-    /// The certificate of a process.
+    /// PEM file with a process's certificate. `{id}` is replaced with its name, such as `node-1` or `gateway-1`.
     cert: Option<PathBuf>,
-    /// Its key.
+    /// PEM file with a process's private key. `{id}` is replaced as in `cert`.
     key: Option<PathBuf>,
     /// The certificate chain that a gateway's gRPC and HTTP listeners show; `cert` when absent.
     public_cert: Option<PathBuf>,
     /// The private key of `public_cert`.
     public_key: Option<PathBuf>,
-    /// Whether a gateway's callers must show a certificate too.
+    /// Whether a gateway's callers must present a client certificate.
     clients: Clients,
     /// Where the topology's file is.
     #[serde(skip)]
@@ -74,8 +74,13 @@ impl Tls {
         }
         match (self.plaintext, files) {
             (true, 0) | (false, 0 | 3) => None,
-            (true, _) => Some("`tls`: either `plaintext`, or `ca`, `cert` and `key`".to_owned()),
-            (false, _) => Some("`tls`: `ca`, `cert` and `key` go together".to_owned()),
+            (true, _) => Some(
+                "`tls`: `plaintext` conflicts with `ca`, `cert` and `key`; remove it or them"
+                    .to_owned(),
+            ),
+            (false, _) => {
+                Some("`tls`: only some of `ca`, `cert` and `key` are set; set all three".to_owned())
+            }
         }
     }
 
@@ -150,13 +155,13 @@ pub fn files(
         return Ok(None);
     }
     let what = if topology.tls.plaintext {
-        "the topology says plaintext, but not all of its addresses are of this machine alone"
+        "`tls.plaintext` is true, but the topology has addresses outside loopback"
     } else {
-        "the topology says neither which certificates to use nor that plaintext will do"
+        "the topology sets neither certificates nor `plaintext = true` under [tls]"
     };
     Err(Failure::config(what).with_hint(
-        "`paycore config certs` makes certificates for development; --plaintext does without, where the network \
-         itself lets nobody else in",
+        "generate development certificates with `paycore config certs`, or \
+         pass --plaintext on a trusted network",
     ))
 }
 

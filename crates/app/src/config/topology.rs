@@ -43,42 +43,44 @@ pub(super) const NAME_MAX: usize = 63;
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Topology {
-    /// What it is called, in logs and metrics.
+    /// Cluster name, used in logs, metrics and certificates: 1 to 63 lowercase letters, digits or hyphens.
     pub name: String,
-    /// How many shards its accounts are dealt out to. For ever: a cluster keeps the number it was made with.
+    /// Number of shards, 1 to 64. It cannot change after the cluster is created.
     shards: u16,
-    /// How many replicas each shard has, as far as there are nodes.
+    /// Replicas per shard, 1 to 9, capped at the number of nodes.
     #[serde(default = "three")]
     pub replicas: usize,
-    /// Its nodes.
+    /// The nodes, which store the ledger. A cluster has 1 to 9.
     pub nodes: Vec<NodeSpec>,
-    /// Its gateways. They keep nothing, so any number of them will do.
+    /// The stateless gateways, which serve the APIs. A cluster has 1 to 64.
     pub gateways: Vec<GatewaySpec>,
-    /// How its nodes agree.
+    /// Raft timing.
     #[serde(default)]
     pub consensus: Consensus,
-    /// How its nodes keep what they agreed on.
+    /// Log and checkpoint storage.
     #[serde(default)]
     pub store: Store,
-    /// How its processes know one another.
+    /// TLS certificates. Set either `plaintext`, or all of `ca`, `cert` and `key`.
     #[serde(default)]
     pub tls: Tls,
-    /// The banks whose cards it repays.
+    /// Banks for card payments and repayments, up to 1,024.
     #[serde(default)]
     pub banks: Vec<BankSpec>,
-    /// What its merchants agree to.
+    /// Terms for merchant charges, until a published `charges` table takes effect. A charge keeps the terms it was
+    /// created with.
     #[serde(default)]
     charges: Charges,
-    /// How events are sent to endpoints; nowhere, when absent.
+    /// Webhook delivery. No webhooks are sent without this section.
     #[serde(default)]
     callbacks: Option<CallbackSpec>,
-    /// What payment passwords are kept under; nobody has one, when absent.
+    /// Hashing of payment passwords and card fingerprints. Both are unavailable without this section.
     #[serde(default)]
     pub passwords: Option<PasswordSpec>,
-    /// Who judges money before it moves; nobody, when absent.
+    /// An external risk engine that screens payments. Payments are not screened without this section.
     #[serde(default)]
     pub risk: Option<RiskSpec>,
-    /// Its test clock; the real clock when absent. A cluster keeps the kind of clock it was created with.
+    /// Gives a new cluster a clock that `paycore clock advance` can move. For tests only. A cluster keeps the kind of
+    /// clock it was created with.
     #[serde(default)]
     test_clock: Option<TestClockSpec>,
     /// Deliberate changes of settings that stored data depends on, each as the `KEY=VALUE` that the refused start printed.
@@ -92,13 +94,12 @@ pub struct Topology {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeSpec {
-    /// Its id, from 1 on. Never used again for another disk.
+    /// Node id, from 1. Never reuse an id with a different data directory.
     pub id: u64,
-    /// Where peers and gateways reach it, as `host:port`.
+    /// Address that other nodes and gateways connect to, as `host:port`.
     pub grpc: String,
-    /// Where it is asked how it does (`/livez`, `/readyz`, `/metrics`), as `host:port`; nowhere when absent. Always in
-    /// plaintext and without keys, whatever `[tls]` says: probes and scrapers have no certificates, and nothing can be
-    /// changed there. So it belongs on loopback, or where only they reach it.
+    /// Address for `/livez`, `/readyz` and `/metrics`, as `host:port`; disabled if unset. It is read-only and has no
+    /// TLS or authentication, so keep it on loopback or a monitoring network.
     #[serde(default)]
     pub admin: Option<String>,
 }
@@ -107,12 +108,12 @@ pub struct NodeSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GatewaySpec {
-    /// The public gRPC door, as `host:port`.
+    /// Address of the gRPC API, as `host:port`.
     pub grpc: String,
-    /// The public HTTP/JSON door, as `host:port`; none when absent.
+    /// Address of the HTTP/JSON API, as `host:port`; disabled if unset.
     #[serde(default)]
     pub http: Option<String>,
-    /// Where it is asked how it does, as for a node.
+    /// Address for `/livez`, `/readyz` and `/metrics`, as for a node.
     #[serde(default)]
     pub admin: Option<String>,
 }
@@ -121,11 +122,12 @@ pub struct GatewaySpec {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Consensus {
-    /// How often a leader says that it is there, in milliseconds.
+    /// Interval between a leader's heartbeats, in milliseconds.
     pub heartbeat_ms: u64,
-    /// How long a follower hears nothing before it stands for election, at the least, in milliseconds.
+    /// Shortest election timeout, in milliseconds. At least half of `election_max_ms` plus three heartbeats.
     pub election_min_ms: u64,
-    /// The same, at the most. Each election's time-out is drawn between the two, so that rivals seldom meet.
+    /// Longest election timeout, in milliseconds. Must exceed `election_min_ms`: each timeout is drawn between the two
+    /// to avoid split votes.
     pub election_max_ms: u64,
 }
 
@@ -139,22 +141,22 @@ impl Default for Consensus {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Store {
-    /// What checkpoints are kept in.
+    /// Checkpoint store. A node can switch between `sled` and `redb` at any restart. `memory` is for tests only.
     pub kind: StoreKind,
-    /// A checkpoint is made when a shard's log has grown by so many bytes since the last (or twice its image, if that
-    /// is more). After each eighth of it history leaves memory.
+    /// Checkpoint a shard when its log has grown by this many bytes, or by twice the size of its state if that is more.
+    /// History moves from memory to disk after each eighth of this size.
     pub checkpoint_log_bytes: u64,
-    /// A checkpoint is also made when a shard's oldest entry lies so many bytes of the node's log behind.
+    /// Also checkpoint a shard when its oldest entry is this many bytes behind the end of the node's log.
     pub checkpoint_behind_bytes: u64,
-    /// How long a segment of the log is, once the log has grown.
+    /// Full size of a log segment in bytes, from 1 MiB to 1 GiB.
     pub log_segment_bytes: u64,
-    /// With less than so many bytes free a node proposes nothing more (`DISK_FULL`).
+    /// A node refuses writes with `DISK_FULL` when fewer bytes than this are free.
     pub free_bytes_min: u64,
-    /// Nor with less than so many parts in a hundred.
+    /// A node also refuses writes when less than this percentage of the disk is free; 0 to 90.
     pub free_percent_min: u8,
-    /// From the beginning of one reading of everything on the disk to the next, in seconds.
+    /// Seconds between the starts of two scrubs. A scrub reads and verifies all of a node's data.
     pub scrub_every_s: u64,
-    /// How fast it is read at the most, in bytes a second; never, when it is 0.
+    /// Maximum read rate of a scrub; 0 disables scrubbing.
     pub scrub_bytes_per_second: u64,
 }
 
@@ -320,15 +322,15 @@ impl Topology {
             self.name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
         if self.name.is_empty() || self.name.len() > NAME_MAX || !named {
             wrong.push(format!(
-                "`name` is `{}`; a name has 1 to {NAME_MAX} small letters, digits and hyphens",
+                "`name` is `{}`; use 1 to {NAME_MAX} lowercase letters, digits or hyphens",
                 self.name
             ));
         }
         if Shards::new(self.shards).is_none() {
-            wrong.push(format!("`shards` is {}; a cluster has 1 to {SHARDS_MAX}", self.shards));
+            wrong.push(format!("`shards` is {}; use 1 to {SHARDS_MAX}", self.shards));
         }
         if !(1..=NODES_MAX).contains(&self.replicas) {
-            wrong.push(format!("`replicas` is {}; a shard has 1 to {NODES_MAX}", self.replicas));
+            wrong.push(format!("`replicas` is {}; use 1 to {NODES_MAX}", self.replicas));
         }
         wrong.extend(self.risk.as_ref().and_then(RiskSpec::wrong));
         wrong.extend(self.callbacks.as_ref().and_then(CallbackSpec::wrong));
@@ -339,20 +341,23 @@ impl Topology {
         wrong.extend(self.tls.wrong());
         wrong.extend(banks::wrong(&self.banks));
         wrong.extend(self.charges.wrong());
-        if self.store.checkpoint_log_bytes == 0 || self.store.checkpoint_behind_bytes == 0 {
-            wrong.push("`store`: a checkpoint after 0 bytes would never end".to_owned());
+        for (key, bytes) in [
+            ("checkpoint_log_bytes", self.store.checkpoint_log_bytes),
+            ("checkpoint_behind_bytes", self.store.checkpoint_behind_bytes),
+        ] {
+            wrong.extend((bytes == 0).then(|| format!("`store.{key}` is 0; use at least 1")));
         }
         if !(SEGMENT_BYTES_MIN..=SEGMENT_BYTES_MAX).contains(&self.store.log_segment_bytes) {
             wrong.push(format!(
-                "`store.log_segment_bytes` is {}; a segment has {SEGMENT_BYTES_MIN} to {SEGMENT_BYTES_MAX} bytes",
+                "`store.log_segment_bytes` is {}; use {SEGMENT_BYTES_MIN} to {SEGMENT_BYTES_MAX}",
                 self.store.log_segment_bytes
             ));
         }
         if self.store.free_percent_min > 90 {
-            wrong.push(
-                "`store.free_percent_min`: a disk of which so much is kept free is no disk"
-                    .to_owned(),
-            );
+            wrong.push(format!(
+                "`store.free_percent_min` is {}; use 0 to 90",
+                self.store.free_percent_min
+            ));
         }
         wrong
     }
@@ -360,29 +365,31 @@ impl Topology {
     fn wrong_members(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         if !(1..=NODES_MAX).contains(&self.nodes.len()) {
-            wrong.push(format!("{} nodes; a cluster has 1 to {NODES_MAX}", self.nodes.len()));
+            wrong.push(format!("`nodes` has {} entries; list 1 to {NODES_MAX}", self.nodes.len()));
         }
         if !(1..=GATEWAYS_MAX).contains(&self.gateways.len()) {
             wrong.push(format!(
-                "{} gateways; a cluster has 1 to {GATEWAYS_MAX}",
+                "`gateways` has {} entries; list 1 to {GATEWAYS_MAX}",
                 self.gateways.len()
             ));
         }
         let mut ids = BTreeSet::new();
         for NodeSpec { id, .. } in &self.nodes {
             if *id == 0 {
-                wrong.push("node 0: nodes are counted from 1".to_owned());
+                wrong.push("a node's `id` is 0; node ids start at 1".to_owned());
             }
             if !ids.insert(*id) {
-                wrong.push(format!("node {id} is there twice"));
+                wrong.push(format!("two nodes have `id` {id}; give each a unique id"));
             }
         }
         let mut taken = BTreeSet::new();
         for (whose, address) in self.addresses() {
             if !is_address(address) {
-                wrong.push(format!("{whose} is `{address}`; an address reads host:port"));
+                wrong.push(format!("{whose} is `{address}`; write it as host:port"));
             } else if !taken.insert(address) {
-                wrong.push(format!("{whose} is `{address}`, which something else has"));
+                wrong.push(format!(
+                    "{whose} is `{address}`, which is used twice; choose another port"
+                ));
             }
         }
         wrong
@@ -410,16 +417,19 @@ impl Consensus {
         let Self { heartbeat_ms, election_min_ms, election_max_ms } = *self;
         // Half of the time is the leader's lease; in the other, one lost heartbeat must not start an election.
         let earliest_ms = (election_max_ms / 2).saturating_add(heartbeat_ms.saturating_mul(3));
-        if heartbeat_ms == 0 || election_min_ms < earliest_ms {
+        if heartbeat_ms == 0 {
+            return Some("`consensus.heartbeat_ms` is 0; use at least 1".to_owned());
+        }
+        if election_min_ms < earliest_ms {
             return Some(format!(
-                "`consensus`: elections after {election_min_ms} to {election_max_ms} ms, heartbeats every \
-                 {heartbeat_ms} ms; the earliest must be three heartbeats past half of the latest"
+                "`consensus.election_min_ms` is {election_min_ms}; \
+                 use at least {earliest_ms}, which is half of `election_max_ms` plus three heartbeats"
             ));
         }
         (election_max_ms <= election_min_ms).then(|| {
             format!(
-                "`consensus`: elections after {election_min_ms} to {election_max_ms} ms; \
-                 without a spread, rivals meet again and again"
+                "`consensus.election_max_ms` is {election_max_ms}; \
+                 use more than `election_min_ms` ({election_min_ms}) to avoid split votes"
             )
         })
     }

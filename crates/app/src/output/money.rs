@@ -46,7 +46,7 @@ pub fn duration(text: &str) -> Result<Duration, String> {
 }
 
 fn no_duration() -> String {
-    "a duration is a whole number above 0 and a unit: 250ms, 10s, 5m, 1h, 3d".to_owned()
+    "write a whole number above 0 and a unit, such as 250ms, 10s, 5m, 1h or 3d".to_owned()
 }
 
 #[cfg(test)]

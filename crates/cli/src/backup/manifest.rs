@@ -195,7 +195,7 @@ pub(crate) fn read(dir: &Path) -> Result<Manifest, Failure> {
         Ok(_) => {}
     }
     let bytes = fs::read(&path).map_err(|why| Failure::io(path.display(), &why))?;
-    let text = String::from_utf8(bytes).map_err(|_| damaged("it is no text"))?;
+    let text = String::from_utf8(bytes).map_err(|_| damaged("it is not UTF-8 text"))?;
     let (covered, _) = text.rsplit_once(SEAL).ok_or_else(|| damaged("it has no checksum"))?;
     if text != sealed(covered) {
         return Err(damaged("its checksum differs"));
@@ -210,9 +210,9 @@ pub(crate) fn read(dir: &Path) -> Result<Manifest, Failure> {
 
 fn seal(manifest: &Manifest) -> Result<String, Failure> {
     let text = serde_json::to_string_pretty(manifest)
-        .map_err(|why| Failure::internal(format!("the manifest is no JSON: {why}")))?;
+        .map_err(|why| Failure::internal(format!("the manifest is not valid JSON: {why}")))?;
     let covered = text.strip_suffix("\n}");
-    covered.map(sealed).ok_or_else(|| Failure::internal("the manifest is no object"))
+    covered.map(sealed).ok_or_else(|| Failure::internal("the manifest is not a JSON object"))
 }
 
 fn sealed(covered: &str) -> String {

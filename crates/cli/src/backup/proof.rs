@@ -69,11 +69,11 @@ pub(crate) fn prove(dir: &Path, shards: Shards) -> Result<Proven, Failure> {
 /// When the manifest names no cluster that there can be.
 pub(crate) fn check(dir: &Path, manifest: &Manifest) -> Result<Proof, Failure> {
     let shards = Shards::new(manifest.shards)
-        .ok_or_else(|| Failure::coded("BACKUP_DAMAGED", "there is no such number of shards"))?;
+        .ok_or_else(|| Failure::coded("BACKUP_DAMAGED", "its shard count is out of range"))?;
     let mut found = Found::new(dir, shards);
     let is_whole = manifest.groups.iter().map(|group| group.group).eq(shards.groups());
     if !is_whole {
-        found.problem("manifest.json", "it does not name every group once");
+        found.problem("manifest.json", "it does not list every Raft group exactly once");
     }
     found.strangers(manifest);
     for named in &manifest.groups {
@@ -85,13 +85,13 @@ pub(crate) fn check(dir: &Path, manifest: &Manifest) -> Result<Proof, Failure> {
         if let Some(group) = found.group(named.group)
             && group != *named
         {
-            found.problem(&named.folder, "it is not the state that the manifest names");
+            found.problem(&named.folder, "its state does not match the manifest");
         }
     }
     if found.problems.is_empty() {
         let sums = found.compare();
         if sums != manifest.sums {
-            found.problem("manifest.json", "its sums are not those of the books");
+            found.problem("manifest.json", "its totals do not match the ledger");
         }
     }
     Ok(Proof { problems: found.problems })
@@ -156,7 +156,7 @@ impl<'a> Found<'a> {
     fn file(&mut self, file: &File) {
         match digest(&self.dir.join(&file.name)) {
             Ok((bytes, _)) if bytes != file.bytes => {
-                let what = format!("it has {bytes} bytes, and had {}", file.bytes);
+                let what = format!("it has {bytes} bytes instead of {}", file.bytes);
                 self.problem(&file.name, what);
             }
             Ok((_, sha256)) if sha256 != file.sha256 => {

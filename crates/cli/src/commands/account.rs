@@ -211,9 +211,7 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
         let sent = context.send(request, None, &args.key).await?;
         let named = match (&args.alias, sent.posted.account.or(args.id)) {
             (Some(alias), Some(account)) => aliases.add(alias, account),
-            (Some(_), None) => {
-                Err(Failure::internal("the answer does not say which account was opened"))
-            }
+            (Some(_), None) => Err(Failure::internal("the response has no account id")),
             (None, _) => Ok(()),
         };
         let alias = args.alias.as_deref().filter(|_| named.is_ok());
@@ -238,7 +236,11 @@ fn identity(args: &Open) -> Result<Option<Identity>, Failure> {
     let (is_name_checked, is_face_checked) = (args.name_checked, args.face_checked);
     let known = products::customer::Identity { class, is_name_checked, is_face_checked };
     if !known.is_sound() {
-        return Err(Failure::usage("class 2 takes --name-checked, and class 3 --face-checked too"));
+        let needed =
+            if class == 2 { "--name-checked" } else { "--name-checked and --face-checked" };
+        return Err(Failure::usage(format!(
+            "--class {class} needs more verification: pass {needed}"
+        )));
     }
     Ok(Some(Identity { class: class.into(), is_name_checked, is_face_checked }))
 }
@@ -251,7 +253,7 @@ async fn identify(
     context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     let Some(account) = opened.posted.account.or(args.id) else {
-        return Err(Failure::internal("the answer does not say which account was opened"));
+        return Err(Failure::internal("the response has no account id"));
     };
     let owner = args.owner.as_deref().unwrap_or_default();
     let request = CustomerRequest::identity_of(account, identity, owner);
@@ -259,7 +261,8 @@ async fn identify(
         async |client: &Client, key: &str| client.change_customer(&request.with_key(key)).await;
     let key = KeyArg { idempotency_key: Some(opened.key.clone()), ..args.key.clone() };
     context.send_new(None, &key, send).await.map(drop).map_err(|failure| {
-        let message = format!("the account is open; of its class: {}", failure.message());
+        let message =
+            format!("the account was opened, but setting --class failed: {}", failure.message());
         failure.saying(message)
     })
 }

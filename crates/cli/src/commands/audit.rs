@@ -57,7 +57,10 @@ async fn audit(client: &Client, context: &CliContext<'_>) -> Result<(), Failure>
     let shown = context.screen().stream(&Found::new(&audit, began.elapsed()));
     match audit.discrepancies.len() {
         0 => shown,
-        found => Err(Failure::verdict(Verdict::Violated, format!("{found} sums do not add up"))),
+        found => Err(Failure::verdict(
+            Verdict::Violated,
+            format!("the books do not balance; discrepancies: {found}"),
+        )),
     }
 }
 

@@ -138,7 +138,7 @@ fn download(args: &Download, context: &CliContext<'_>) -> Result<(), Failure> {
             end = part.end;
         }
         let Some((rows, sha256)) = end else {
-            return Err(Failure::coded("NO_LEADER", "the file broke off; download it again"));
+            return Err(Failure::coded("NO_LEADER", "the download was interrupted; run it again"));
         };
         if let (Some(partial), Some(out)) = (&partial, &args.out) {
             std::fs::rename(partial, out).map_err(|why| Failure::io(out.display(), &why))?;
@@ -156,7 +156,7 @@ async fn print(screen: Screen, text: String) -> Result<(), Failure> {
 
 fn read_month(text: &str) -> Result<(Time, Time), String> {
     let first = format!("{text}-01").parse::<BusinessDate>();
-    let first = first.map_err(|_| "a month reads 2026-12".to_owned())?;
+    let first = first.map_err(|_| "not a month; write it as 2026-12".to_owned())?;
     Ok((first.start(), first.month().next().day(1).start()))
 }
 

@@ -299,13 +299,13 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
                 if bill.full > 0 && bill.value_date > bill.due_date {
                     let CardBill { value_date, due_date, .. } = &bill;
                     context.screen().warn(format_args!(
-                        "the bank counts what is repaid now on {value_date}, and wants it by {due_date}"
+                        "a repayment made now counts on {value_date}, after the due date of {due_date}"
                     ));
                 }
                 context.screen().show(&BillView::new(card, &bill))
             })
         }
-        Command::TopUp(args) => move_money("asked for", args, CustomerRequest::top_up, &context),
+        Command::TopUp(args) => move_money("requested", args, CustomerRequest::top_up, &context),
         Command::Withdraw(args) => {
             move_money("withdrawn", args, CustomerRequest::withdraw, &context)
         }
@@ -424,11 +424,14 @@ pub(super) async fn find(
     let mut named = customer.cards.iter().filter(|card| card.label == text);
     match (named.next(), named.next()) {
         (Some(card), None) => Ok(card.id),
-        (None, _) => {
-            Err(Failure::coded("CARD_NOT_FOUND", format!("no card of this account is `{text}`")))
-        }
+        (None, _) => Err(Failure::coded(
+            "CARD_NOT_FOUND",
+            format!("this account has no card labelled `{text}`; see `paycore card list`"),
+        )),
         (Some(_), Some(_)) => {
-            let what = format!("several cards are called `{text}`: name one as `card_…`");
+            let what = format!(
+                "several cards are labelled `{text}`; use the `card_…` name from `paycore card list`"
+            );
             Err(Failure::coded("CARD_NOT_FOUND", what))
         }
     }
@@ -476,5 +479,5 @@ fn read_time(text: &str) -> Result<(u32, u32), String> {
         let (hour, minute) = (hour.parse::<u32>().ok()?, minute.parse::<u32>().ok()?);
         (hour < 24 && minute < 60).then_some((hour, minute))
     });
-    read.ok_or_else(|| "a time reads 09:00".to_owned())
+    read.ok_or_else(|| "not a time of day; write it as 09:00".to_owned())
 }

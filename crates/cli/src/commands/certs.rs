@@ -167,7 +167,7 @@ fn begun(name: &str, names: Vec<String>) -> Result<CertificateParams, rcgen::Err
 
 #[expect(clippy::needless_pass_by_value, reason = "it is what `map_err` hands over")]
 fn broken(why: rcgen::Error) -> Failure {
-    Failure::internal(format!("no certificate could be made: {why}"))
+    Failure::internal(format!("cannot generate a certificate: {why}"))
 }
 
 /// Writes a new file: what is there is somebody's, and a new authority beside old certificates would be a riddle.

@@ -329,7 +329,7 @@ fn read_share(
     context: &CliContext<'_>,
 ) -> Result<(client::AccountId, client::Amount), Failure> {
     let (account, amount) = text.split_once('=').ok_or_else(|| {
-        Failure::usage(format!("`{text}` says not who gets how much: write acc_wang=5.00"))
+        Failure::usage(format!("share `{text}` is not ACCOUNT=AMOUNT; write acc_wang=5.00"))
     })?;
     Ok((context.account(account)?, read_money(amount, currency)?.amount))
 }

@@ -98,7 +98,7 @@ impl Show for CodeView {
         let drawn = QrCode::new(&self.code).map(|code| code.render::<Dense1x2>().build());
         let drawn = drawn.unwrap_or_default();
         let drawn: Vec<String> = drawn.lines().map(|line| paint.printed(line)).collect();
-        let until = self.expire_time.as_ref().map(|at| format!("\ngood until {at}"));
+        let until = self.expire_time.as_ref().map(|at| format!("\nvalid until {at}"));
         let code = paint.bold(&self.code);
         format!("{}\n{code}{}", drawn.join("\n"), until.unwrap_or_default())
     }

@@ -112,7 +112,7 @@ fn about(topology: &Topology) -> String {
     let spare = topology.spare_nodes();
     // An even number of nodes survives no more deaths than one node fewer.
     let even =
-        if nodes.is_multiple_of(2) { "; an odd number would do as much with one less" } else { "" };
+        if nodes.is_multiple_of(2) { "; one fewer would tolerate as many failures" } else { "" };
     format!(
         "topology {} of {nodes} nodes ({spare} may die{even}), {} gateways, {} shards",
         topology.name,

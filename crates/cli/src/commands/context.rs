@@ -104,7 +104,7 @@ impl<'a> CliContext<'a> {
     /// # Errors
     /// When there is none to read.
     pub(super) fn read_secret(&self, what: &'static str) -> Result<String, Failure> {
-        let from = format_args!("{what}, from the standard input");
+        let from = format_args!("cannot read {what} from standard input");
         let stdin = std::io::stdin();
         if stdin.is_terminal() {
             // What is typed is not shown.
@@ -116,7 +116,7 @@ impl<'a> CliContext<'a> {
         // Nothing at all is no empty line.
         if read.map_err(|why| Failure::io(from, &why))? == 0 {
             return Err(Failure::usage(format!(
-                "{what} is not there: the standard input has ended"
+                "standard input ended before {what}; supply it on a line of its own"
             )));
         }
         Ok(line.trim_end_matches(['\r', '\n']).to_owned())
@@ -197,7 +197,7 @@ impl<'a> CliContext<'a> {
             sent = sending => sent,
             () = interrupted() => Err(Failure::coded(
                 "OUTCOME_UNKNOWN",
-                "interrupted; it may have been done all the same",
+                "interrupted; the request may still have taken effect",
             )),
         };
         let (posted, elapsed, client) = sent.map_err(|failure| failure.with_key(&made))?;
@@ -227,17 +227,17 @@ const fn way_out(blocker: Blocker) -> &'static str {
             "close unpaid charges, or wait 7 days, and settle paid ones (`paycore charge close`, `settle`)"
         }
         Blocker::Repayments => {
-            "wait until the banks have said what they did: three days where one took nothing from a card"
+            "wait for the banks' final results; a failed card debit takes 3 days"
         }
-        Blocker::Offers => "answer the offers to it (`paycore offer accept`, `return`)",
+        Blocker::Offers => {
+            "accept or return its incoming offers (`paycore offer accept`, `return`)"
+        }
         Blocker::Buckets => {
-            "freeze it instead: one with buckets stays open (`paycore account freeze`)"
+            "freeze it instead, since an account with buckets cannot close (`paycore account freeze`)"
         }
-        Blocker::Sent => {
-            "wait until its envelopes and offers are taken or come back: a day at the most"
-        }
+        Blocker::Sent => "wait up to a day for its envelopes and offers to be claimed or returned",
         Blocker::Unclaimed => {
-            "have it unfrozen, and take within a day what it could not (`paycore account unfreeze`)"
+            "unfreeze it, then wait up to a day for its unclaimed funds (`paycore account unfreeze`)"
         }
     }
 }
@@ -249,7 +249,7 @@ pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure 
     if let Some(Rejection::PasswordLocked { until }) = rejection {
         let until = time(until);
         return failure
-            .saying(format!("after too many wrong ones no password is looked at until {until}"));
+            .saying(format!("too many wrong attempts; the password is locked until {until}"));
     }
     if let Some(Rejection::BankMayStillPay { until }) = rejection {
         return failure.saying(format!("the bank may still pay until {}", time(until)));
@@ -301,7 +301,7 @@ pub(super) fn read_money(amount: &str, currency: &str) -> Result<Money, Failure>
     let currency = read_currency(currency)?;
     Money::parse(amount, currency).map_err(|rejection| {
         let most = currency.display(i128::from(ledger::AMOUNT_MAX));
-        Failure::coded(rejection.code(), format!("`{amount}` is no amount of {currency}"))
+        Failure::coded(rejection.code(), format!("`{amount}` is not a valid {currency} amount"))
             .with_hint(format!(
                 "write it with at most {} decimals, above 0, and up to {most}",
                 currency.exponent()
@@ -314,8 +314,9 @@ pub(super) fn read_money(amount: &str, currency: &str) -> Result<Money, Failure>
 /// # Errors
 /// When ISO 4217 does not know it.
 pub(super) fn read_currency(code: &str) -> Result<Currency, Failure> {
-    Currency::from_code(&code.to_ascii_uppercase())
-        .map_err(|rejection| Failure::coded(rejection.code(), format!("`{code}` is no currency")))
+    Currency::from_code(&code.to_ascii_uppercase()).map_err(|rejection| {
+        Failure::coded(rejection.code(), format!("`{code}` is not a known currency"))
+    })
 }
 
 #[cfg(test)]

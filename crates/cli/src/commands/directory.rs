@@ -190,7 +190,10 @@ impl Show for Known {
         let last = self.shards.iter().map(|shard| shard.shard).max();
         lines.extend(self.nodes.iter().map(|node| {
             let state = if node.retired { " · retired" } else { "" };
-            format!("node {} · {} · knows level {}{state}", node.node, node.address, node.level_max)
+            format!(
+                "node {} · {} · supports level {}{state}",
+                node.node, node.address, node.level_max
+            )
         }));
         lines.extend(self.shards.iter().map(|shard| {
             let name = match shard.heard.as_str() {
@@ -203,8 +206,8 @@ impl Show for Known {
         lines.extend(self.tenants.iter().map(|tenant| {
             let rate = tenant.requests_per_second.zip(tenant.burst);
             let rate = rate.map_or_else(
-                || "any rate".to_owned(),
-                |(rate, burst)| format!("{rate}/s, {burst} at once"),
+                || "no rate limit".to_owned(),
+                |(rate, burst)| format!("{rate}/s, burst {burst}"),
             );
             format!("tenant {} · {} · {rate}", tenant.tenant, tenant.label)
         }));

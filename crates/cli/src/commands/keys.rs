@@ -99,7 +99,8 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 }
 
 fn new(args: &New, around: &Invocation) -> Result<(), Failure> {
-    let whose = || Failure::usage("whose key is it? Say --tenant N; 0 is the operator");
+    let whose =
+        || Failure::usage("--tenant is missing; pass the key's tenant, or 0 for the operator");
     let tenant = args.reach.credentials.tenant.ok_or_else(whose)?;
     let scope = args.scope.parse::<Scope>().map_err(|wrong| Failure::usage(wrong.to_string()))?;
     let key = match &args.file {
@@ -117,7 +118,7 @@ fn new(args: &New, around: &Invocation) -> Result<(), Failure> {
         expires: args.expires.map(|at| at.to_string()),
         key,
     })?;
-    around.screen.say(format_args!("keep it now: it is shown this once"));
+    around.screen.say(format_args!("save this key now: it cannot be shown again"));
     Ok(())
 }
 

@@ -54,7 +54,10 @@ impl Show for Found {
 /// A log may hold millions of records, so each is told as it is found; a JSON document of all of them would not do.
 fn walk(directory: &Path, brief: bool, screen: &Screen) -> Result<(), Failure> {
     if screen.format() == Format::Json {
-        return Err(Failure::usage("a log is told record by record").with_hint("use -o jsonl"));
+        return Err(Failure::usage(
+            "-o json is not supported, because a log is printed as a stream",
+        )
+        .with_hint("use -o jsonl"));
     }
     let disk = RealDisk::look(directory).map_err(|why| Failure::io(directory.display(), &why))?;
     let mut damages = 0_u64;
@@ -75,7 +78,8 @@ fn walk(directory: &Path, brief: bool, screen: &Screen) -> Result<(), Failure> {
     .map_err(|why| Failure::new(app::exit::IO, why.to_string()))?;
     shown?;
     if damages > 0 {
-        let what = format!("{damages} damaged places; a node would refuse to start from here");
+        let what =
+            format!("the log is damaged in {damages} places; a node would refuse to start from it");
         return Err(Failure::new(app::exit::IO, what));
     }
     Ok(())

@@ -71,7 +71,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::Set(args) => {
             let account = context.account(&args.account)?;
-            let old = args.change.then(|| context.read_secret("the password so far"));
+            let old = args.change.then(|| context.read_secret("the current password"));
             let (old, new) = (old.transpose()?, context.read_secret("the new password")?);
             let new = Some(new.as_str()).filter(|new| !new.is_empty());
             send("set", &PasswordRequest::set(account, old.as_deref(), new), &args.key, &context)

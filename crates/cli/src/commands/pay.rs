@@ -66,7 +66,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         };
         let pay = async |client: &Client, key: &str| client.pay(&new.with_key(key)).await;
         let sent = context.send_new(money.currency, &args.key, pay).await?;
-        let what = if args.card.is_some() { "asked for" } else { "paid" };
+        let what = if args.card.is_some() { "requested" } else { "paid" };
         let done = Done::new(what, &sent).with_amount(units(money.amount), money.currency);
         context.screen().show(&done)
     })

@@ -69,14 +69,14 @@ async fn read_all(
                 return match summary.audit.discrepancies.len() {
                     0 => shown,
                     found => {
-                        let message = format!("{found} sums do not add up");
+                        let message = format!("the books do not balance; discrepancies: {found}");
                         Err(Failure::verdict(Verdict::Violated, message))
                     }
                 };
             }
         }
     }
-    Err(Failure::internal("the stream ended without an end"))
+    Err(Failure::internal("the export ended before its summary; run it again"))
 }
 
 /// The lists of a reading, in their order.
@@ -172,7 +172,7 @@ impl Writer<'_> {
 
 fn json(record: &impl Serialize) -> Result<String, Failure> {
     serde_json::to_string(record)
-        .map_err(|why| Failure::internal(format!("the record is no JSON: {why}")))
+        .map_err(|why| Failure::internal(format!("cannot encode the result as JSON: {why}")))
 }
 
 /// A record with where it was found; `type` tells the lines of one stream apart.

@@ -232,7 +232,9 @@ fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
         return bill::repay(args, payer, context);
     }
     let (Some(amount), Some(currency)) = (&args.amount, &args.currency) else {
-        return Err(Failure::usage("say how much: an amount and --currency, --full or --minimum"));
+        return Err(Failure::usage(
+            "the amount is missing; pass AMOUNT with --currency, or --full, or --minimum",
+        ));
     };
     pay(args, (payer, read_money(amount, currency)?, args.portion()), None, context)
 }
@@ -267,7 +269,9 @@ fn pay(
         let done = Done::new("sent", &sent).with_amount(units(money.amount), money.currency);
         context.screen().show(&Repaid { done: Some(done), bill })?;
         if let Some(date) = later_date(&sent).await {
-            let late = format_args!("the card's bank counts it on {date}: today it is too late");
+            let late = format_args!(
+                "today's cut-off has passed; the card's bank counts the repayment on {date}"
+            );
             context.screen().warn(late);
         }
         Ok(())
@@ -433,7 +437,7 @@ impl Show for RepaymentView {
             ),
         ];
         if let Some(since) = &self.manual_time {
-            let next = "somebody has to ask its bank, and `paycore repayment resolve` it";
+            let next = "contact the bank, then run `paycore repayment resolve`";
             lines.push(format!("manual     since {since}: {next}"));
         }
         for (place, stage) in progress.enumerate() {

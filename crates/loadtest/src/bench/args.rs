@@ -232,7 +232,7 @@ pub(super) fn flag(value: &impl ValueEnum) -> String {
 fn percent(text: &str) -> Result<u8, String> {
     let digits = text.strip_suffix('%').unwrap_or(text);
     let percent = digits.parse().ok().filter(|percent| *percent <= 100);
-    percent.ok_or_else(|| format!("`{text}` is no percentage; write it as 80%"))
+    percent.ok_or_else(|| format!("`{text}` is not a percentage; write it as 80%"))
 }
 
 #[cfg(test)]

@@ -74,9 +74,13 @@ impl Baseline {
         let path = files.dir().join("summary.json");
         let bytes = std::fs::read(&path).map_err(|why| Failure::io(path.display(), &why))?;
         let summary = serde_json::from_slice::<Value>(&bytes).ok();
-        let summary = summary
-            .filter(|summary| summary.get("workload").is_some())
-            .ok_or_else(|| Failure::usage(format!("{} is no run's summary", path.display())))?;
+        let summary =
+            summary.filter(|summary| summary.get("workload").is_some()).ok_or_else(|| {
+                Failure::usage(format!(
+                    "--baseline: {} is not a bench summary; name a finished run's directory",
+                    path.display()
+                ))
+            })?;
         Ok(Self { dir: files.dir().display().to_string(), summary })
     }
 

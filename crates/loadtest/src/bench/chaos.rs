@@ -60,7 +60,7 @@ impl FromStr for ScheduledFault {
             "bank-kill" => Fault::BankKill,
             other => {
                 let kinds = "leader-kill, node-kill, gateway-kill, all-kill, bank-kill";
-                return Err(format!("no fault is called `{other}`; there are {kinds}"));
+                return Err(format!("unknown fault `{other}`; use one of {kinds}"));
             }
         };
         Ok(Self { fault, at: duration(at)? })

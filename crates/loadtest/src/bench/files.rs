@@ -34,9 +34,8 @@ impl Files {
         let failed = |why: &std::io::Error| exit::Failure::io(dir.display(), why);
         fs::create_dir_all(&dir).map_err(|why| failed(&why))?;
         if fs::read_dir(&dir).map_err(|why| failed(&why))?.next().is_some() {
-            let used =
-                exit::Failure::usage(format!("{} has something in it already", dir.display()));
-            return Err(used.with_hint("choose another folder with --out, or remove this one"));
+            let used = exit::Failure::usage(format!("{} is not empty", dir.display()));
+            return Err(used.with_hint("choose another directory with --out, or remove this one"));
         }
         let files = Self { dir };
         if out.is_none() {
@@ -102,7 +101,8 @@ impl Files {
         let path = self.dir.join("run.json");
         let text =
             fs::read_to_string(&path).with_context(|| format!("reading {}", path.display()))?;
-        serde_json::from_str(&text).with_context(|| format!("{} is no run", path.display()))
+        serde_json::from_str(&text)
+            .with_context(|| format!("{} is not a bench run", path.display()))
     }
 
     /// Begins the file for all that the run says. It stays open as long as the process lives.

@@ -115,12 +115,12 @@ impl Plan {
         let one_each = single || door != Api::Session;
         if one_each && args.batch.is_some_and(|batch| batch != 1) {
             return Err(exit::Failure::usage(
-                "single requests are not sent in batches: leave --batch out",
+                "--batch must be 1 when each request is its own call; omit --batch",
             ));
         }
         if door == Api::Http && (args.inflight != 1 || args.cluster.is_some()) {
             return Err(exit::Failure::usage(
-                "--door http is for a cluster that the run starts, and its connections carry one call at a time",
+                "--api http supports neither --cluster nor --inflight above 1; omit them",
             ));
         }
         let is_rush = is_rush(args);
@@ -137,7 +137,7 @@ impl Plan {
         let until = args.count.map_or(Until::Time(length), Until::Count);
         if args.workload == Workload::SpringFestival {
             if args.count.is_some() {
-                return Err(exit::Failure::usage("New Year's Eve has a length: say --duration"));
+                return Err(exit::Failure::usage("spring-festival: use --duration, not --count"));
             }
             let midnight = *rate.get_or_insert(FESTIVAL_RATE);
             if chaos.is_empty() && args.cluster.is_none() {
@@ -147,7 +147,9 @@ impl Plan {
         }
         let late = |length| chaos.iter().any(|blow| blow.at >= length);
         if matches!(until, Until::Time(length) if late(length)) {
-            return Err(exit::Failure::usage("a fault after the end of the run would not happen"));
+            return Err(exit::Failure::usage(
+                "--chaos has a fault after the end of the run; move it or raise --duration",
+            ));
         }
         check_bank(args)?;
         if !args.discovers_shards() {
@@ -220,7 +222,7 @@ fn length_and_rate(args: &Args) -> Result<(Duration, Option<u64>), exit::Failure
     }
     if args.cluster.is_some() || args.count.is_some() {
         return Err(exit::Failure::usage(
-            "midnight has a length, and is for a cluster that the run starts",
+            "midnight supports neither --count nor --cluster; use --duration and --spawn",
         ));
     }
     let rate = args.rate.unwrap_or(MIDNIGHT_RATE);
@@ -243,7 +245,8 @@ fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
         Workload::Offer => Some(Flow::Offer),
         Workload::Repayment => Some(Flow::Repayment),
         Workload::Wallet if args.accounts < wallet::ACCOUNTS_MIN => {
-            let why = format!("wallet needs {} --accounts at the least", wallet::ACCOUNTS_MIN);
+            let why =
+                format!("--accounts is too low for wallet; use at least {}", wallet::ACCOUNTS_MIN);
             return Err(exit::Failure::usage(why));
         }
         Workload::Wallet => None,
@@ -256,12 +259,11 @@ fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
     };
     if args.cluster.is_some() || args.door.is_some_and(|door| door != Api::Unary) {
         return Err(exit::Failure::usage(
-            "checkout, offer, repayment and wallet are for a cluster that the run starts, and know no other door than unary",
+            "checkout, offer, repayment and wallet need --api unary and cannot use --cluster",
         ));
     }
     if args.count.is_some_and(|count| count > CALLS_MAX) {
-        let why =
-            format!("checkout, offer, repayment and wallet make {CALLS_MAX} requests at the most");
+        let why = format!("--count is too high for this workload; use at most {CALLS_MAX}");
         return Err(exit::Failure::usage(why));
     }
     Ok(flow)
@@ -278,7 +280,7 @@ fn rush(args: &Args, door: Api) -> Result<Option<Rush>, exit::Failure> {
     }
     if door != Api::Session || args.cross.is_some() {
         return Err(exit::Failure::usage(
-            "red envelopes know neither --cross nor other doors than a session",
+            "envelope workloads need --api session and cannot use --cross",
         ));
     }
     // On New Year's Eve shares are paid out all the time, and not most of them at the beginning.
@@ -292,7 +294,7 @@ fn rush(args: &Args, door: Api) -> Result<Option<Rush>, exit::Failure> {
     };
     if rush.claims_each() >= args.accounts {
         let claims = rush.claims_each();
-        let why = format!("{claims} claim each envelope: there must be more --accounts than that");
+        let why = format!("each envelope gets {claims} claims; set --accounts higher than that");
         return Err(exit::Failure::usage(why));
     }
     Ok(Some(rush))
@@ -300,8 +302,8 @@ fn rush(args: &Args, door: Api) -> Result<Option<Rush>, exit::Failure> {
 
 fn is_traced(args: &Args, door: Api) -> Result<bool, exit::Failure> {
     if args.trace && door != Api::Session {
-        let hint = "single calls are traced by the gateway's `trace.sample_ratio`";
-        return Err(exit::Failure::usage("--trace names the frames of a session").with_hint(hint));
+        let hint = "to trace single calls, set the gateway's `trace.sample_ratio`";
+        return Err(exit::Failure::usage("--trace needs --api session").with_hint(hint));
     }
     Ok(args.trace)
 }
@@ -309,7 +311,9 @@ fn is_traced(args: &Args, door: Api) -> Result<bool, exit::Failure> {
 fn check_bank(args: &Args) -> Result<(), exit::Failure> {
     let has_bank = matches!(args.workload, Workload::Repayment | Workload::Wallet);
     if !has_bank && args.chaos.iter().any(|blow| blow.fault == Fault::BankKill) {
-        return Err(exit::Failure::usage("only repayment and wallet have a bank to kill"));
+        return Err(exit::Failure::usage(
+            "--chaos bank-kill needs the repayment or wallet workload",
+        ));
     }
     Ok(())
 }
@@ -323,7 +327,9 @@ pub(super) fn check_cross(args: &Args, shards: u16) -> Result<(), exit::Failure>
         return Err(exit::Failure::usage(what).with_hint(hint));
     }
     if args.accounts < u32::from(shards).saturating_mul(2) {
-        return Err(exit::Failure::usage("--cross needs two accounts for each shard"));
+        return Err(exit::Failure::usage(
+            "--cross needs two accounts for each shard; raise --accounts",
+        ));
     }
     Ok(())
 }

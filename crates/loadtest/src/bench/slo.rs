@@ -46,7 +46,7 @@ impl Objective {
     /// Whether a run reached it; if not, what it reached instead. One that was steered reaches none: a pause makes any latency.
     pub(super) fn missed(&self, summary: &Summary) -> Option<String> {
         if !summary.steered.is_empty() {
-            return Some(format!("{self} was asked for, of a run that was steered by hand"));
+            return Some(format!("objective {self} cannot be judged: the run was steered by hand"));
         }
         let reached = self.measure.of(summary);
         let met = match self.comparison {
@@ -56,7 +56,7 @@ impl Objective {
             Comparison::Above => reached > self.bound,
         };
         let unit = if self.measure.is_latency() { " µs" } else { "" };
-        (!met).then(|| format!("{self} was asked for, {reached}{unit} reached"))
+        (!met).then(|| format!("objective {self} missed: measured {reached}{unit}"))
     }
 }
 
@@ -70,8 +70,9 @@ impl FromStr for Objective {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let written =
-            || format!("`{text}` is no objective; write it as p99<=100ms or posted_per_s>=150000");
+        let written = || {
+            format!("`{text}` is not an objective; write it as p99<=100ms or posted_per_s>=150000")
+        };
         let at = text.find(['<', '>']).ok_or_else(written)?;
         let (name, rest) = text.split_at_checked(at).ok_or_else(written)?;
         let operators = [
@@ -84,9 +85,8 @@ impl FromStr for Objective {
             rest.strip_prefix(sign).map(|bound| (*comparison, bound.trim()))
         });
         let (comparison, bound) = found.ok_or_else(written)?;
-        let measure = Measure::named(name.trim()).ok_or_else(|| {
-            format!("no measure is called `{}`; there are {MEASURES}", name.trim())
-        })?;
+        let measure = Measure::named(name.trim())
+            .ok_or_else(|| format!("unknown measure `{}`; use one of {MEASURES}", name.trim()))?;
         let bound = if measure.is_latency() {
             micros(bound)?
         } else {
@@ -99,7 +99,9 @@ impl FromStr for Objective {
 /// Latencies are often below a millisecond, so that unit is known here too.
 fn micros(text: &str) -> Result<u64, String> {
     if let Some(micros) = text.strip_suffix("us") {
-        return micros.parse().map_err(|_| format!("`{text}` is no duration"));
+        return micros
+            .parse()
+            .map_err(|_| format!("`{text}` is not a duration; write it as 100ms"));
     }
     Ok(u64::try_from(duration(text)?.as_micros()).unwrap_or(u64::MAX))
 }
@@ -171,7 +173,10 @@ mod tests {
         summary.pause_max_us = 5_000_001;
         let missed = |text: &str| text.parse::<Objective>().unwrap().missed(&summary);
         assert_eq!(missed("p99<=100ms"), None);
-        assert_eq!(missed("p99 < 100ms").unwrap(), "p99 < 100ms was asked for, 100000 µs reached");
+        assert_eq!(
+            missed("p99 < 100ms").unwrap(),
+            "objective p99 < 100ms missed: measured 100000 µs"
+        );
         assert!(missed("posted_per_s>=150000").is_some());
         assert_eq!(missed("p99>=99999us"), None);
         assert!(missed("pause_max<=5s").is_some() && missed("pause_max<=5001ms").is_none());

@@ -47,11 +47,11 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), exit::Failure> {
 /// A verdict as the command's success or failure.
 pub(crate) fn conclude(verdict: &Verdict) -> Result<(), exit::Failure> {
     if verdict.is_violated() {
-        let why = "the run breaks what a ledger must keep";
+        let why = "the run violated a ledger invariant; see the failed checks";
         return Err(exit::Failure::verdict(exit::Verdict::Violated, why));
     }
     if !verdict.ok {
-        let why = "not everything could be decided";
+        let why = "some checks were inconclusive";
         return Err(exit::Failure::verdict(exit::Verdict::Undecided, why));
     }
     Ok(())

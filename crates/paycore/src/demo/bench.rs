@@ -9,9 +9,12 @@ use loadtest::bench::{PARENT, Workload};
 /// Runs a bench that starts its own cluster. The demo's would only take processor and disk from it, and is not started.
 pub(super) fn alone(args: &Args, workload: Workload) -> Result<(), Failure> {
     if args.data.is_some() {
-        let why = format!("{} starts a cluster of its own, in the run's folder", workload.name());
+        let why = format!(
+            "--data does not apply: {} starts its own cluster in the run directory",
+            workload.name()
+        );
         return Err(
-            Failure::usage(why).with_hint("leave --data out; `-- --out DIR` names that folder")
+            Failure::usage(why).with_hint("omit --data; `-- --out DIR` sets the run directory")
         );
     }
     app::block_on(run(args, workload, None))
@@ -23,8 +26,9 @@ pub(super) async fn run(
     workload: Workload,
     gateway: Option<&str>,
 ) -> Result<(), Failure> {
-    let program = std::env::current_exe().map_err(|why| Failure::io("this program", &why))?;
-    let failed = |why: std::io::Error| Failure::io("the bench", &why);
+    let program = std::env::current_exe()
+        .map_err(|why| Failure::io("cannot locate the paycore binary", &why))?;
+    let failed = |why: std::io::Error| Failure::io("cannot run the bench", &why);
     let mut command = Command::new(program);
     command.arg("bench").arg(workload.name());
     if let Some(gateway) = gateway {
@@ -54,5 +58,5 @@ pub(super) async fn run(
         return Ok(());
     }
     let code = ended.code().and_then(|code| u8::try_from(code).ok());
-    Err(Failure::new(code.unwrap_or(INTERNAL), "the bench has not ended well"))
+    Err(Failure::new(code.unwrap_or(INTERNAL), "the bench failed"))
 }

@@ -284,7 +284,7 @@ fn with_tls_a_client_makes_no_backup() {
     assert_eq!(check(&cluster, &dir).0, 3, "nothing was written: {err}");
     let ((code, out, err), dir) = backup("gateway", "");
     assert_eq!(code, 0, "{err}");
-    assert!(out.contains("read back and proven"), "{out}");
+    assert!(out.contains("verified"), "{out}");
     let (code, _, err) = check(&cluster, &dir);
     assert_eq!(code, 0, "{err}");
 }

@@ -206,7 +206,7 @@ fn a_missed_objective_is_not_a_broken_promise() {
     let rest = [&rest[..], &["--out", out.to_str().unwrap()]].concat();
     let output = run(home.path(), &[&load[..], &rest[..]].concat());
     assert_eq!(output.status.code(), Some(99), "{}", errors(&output));
-    assert!(errors(&output).contains("p50<1us was asked for"));
+    assert!(errors(&output).contains("p50<1us missed"));
     let summary = std::fs::read_to_string(out.join("summary.json")).unwrap();
     let summary: Value = serde_json::from_str(&summary).unwrap();
     assert_eq!((&summary["posted"], &summary["history_indexed"]), (&50.into(), &100.into()));

@@ -70,7 +70,7 @@ fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
         (format!("{boss} --shards 2"), 64, "the cluster has 1 shards, and not 2"),
         (String::new(), 77, "UNAUTHENTICATED"),
         (format!("--api-key {}", keys[1]), 77, "PERMISSION_DENIED"),
-        (format!("{boss} --slo pause_max<=1us"), 99, "pause_max<=1us was asked for"),
+        (format!("{boss} --slo pause_max<=1us"), 99, "pause_max<=1us missed"),
     ];
     for (number, (more, exit, said)) in wrong.into_iter().enumerate() {
         let (code, _, err) = bench(&format!("wrong-{number}"), &more);

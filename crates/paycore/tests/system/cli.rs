@@ -195,9 +195,9 @@ fn configuration_files_are_checked_all_of_them() {
     assert!(err.contains("1 of 2 files cannot be used"), "{err}");
 
     for (trace, wrong) in [
-        ("otlp = \"collector:4317\"", "`collector:4317` is no collector"),
-        ("sample_ratio = 1.5", "1.5; a part lies between 0 and 1"),
-        ("sample_ratio = nan", "a part lies between 0 and 1"),
+        ("otlp = \"collector:4317\"", "`collector:4317` is not an http:// URL"),
+        ("sample_ratio = 1.5", "1.5 is out of range; use 0 to 1"),
+        ("sample_ratio = nan", "NaN is out of range"),
     ] {
         let settings = shell.file("trace.toml", &format!("[trace]\n{trace}\n"));
         let (code, out, _) = ran(shell.paycore("config validate").arg(&settings));
@@ -296,5 +296,26 @@ fn what_makes_no_sense_is_refused_before_anything_is_sent() {
         // Port 1 answers nobody: whoever gets so far ends with 75.
         let (code, _, err) = shell.run(&format!("{words} -e 127.0.0.1:1"));
         assert_eq!(code, exit, "{words}: {err}");
+    }
+}
+
+#[test]
+fn a_topology_error_names_the_key_its_value_and_a_valid_one() {
+    let shell = Shell::new();
+    let valid = include_str!("../../../../cluster-config/dev-1.toml");
+    let valid: toml::Table = valid.parse().unwrap();
+    for (setting, expected) in [
+        ("charges.fee_ppm = 1000001", "`charges.fee_ppm` is 1000001, which is over 100%; use 0 to"),
+        ("store.free_percent_min = 91", "`store.free_percent_min` is 91; use 0 to 90"),
+        ("store.checkpoint_behind_bytes = 0", "`store.checkpoint_behind_bytes` is 0; use at least"),
+        ("consensus.heartbeat_ms = 300", "`consensus.election_min_ms` is 1600; use at least 1900"),
+        ("tls.plaintext = 'y'", "`tls.plaintext`: found string \"y\"; write true or false"),
+        ("replicas = -1", "`-1`; write a whole number, 0 or more"),
+    ] {
+        let mut topology = valid.clone();
+        topology.extend(setting.parse::<toml::Table>().unwrap());
+        shell.file("t.toml", &topology.to_string());
+        let (code, out, _) = shell.run("config validate t.toml");
+        assert!(code == 78 && out.contains(expected), "{setting}: {code}: {out}");
     }
 }

@@ -54,7 +54,7 @@ fn a_misspelt_key_is_refused_with_its_line_and_the_key_that_was_meant() {
     );
     assert_eq!(
         read(&GOOD.replace("id = 1", "id = 1\nweb = \"127.0.0.1:7201\"")).unwrap_err(),
-        "t.toml:6: unknown key `nodes.0.web`; keys here: id, grpc, admin"
+        "t.toml:6: unknown key `nodes.0.web`; valid keys: id, grpc, admin"
     );
     let text = format!("{GOOD}\n[store]\nkind = \"sleds\"\n");
     assert_eq!(
@@ -69,7 +69,10 @@ fn what_is_no_toml_is_refused_with_its_line() {
     assert!(wrong.starts_with("t.toml:2: "), "{wrong}");
     assert_eq!(read("name = \"t\"").unwrap_err(), "t.toml: `shards` is missing");
     let wrong = read(&GOOD.replace("shards = 1", "shards = \"one\"")).unwrap_err();
-    assert_eq!(wrong, "t.toml:3: `shards`: invalid type: found string \"one\", expected u16");
+    assert_eq!(
+        wrong,
+        "t.toml:3: `shards`: found string \"one\"; write a whole number from 0 to 65535"
+    );
 }
 
 #[test]
@@ -81,42 +84,42 @@ fn what_cannot_work_is_refused_all_at_once() {
         .replace("127.0.0.1:7100", "127.0.0.1");
     assert_eq!(
         read(&text).unwrap_err(),
-        "t.toml: `name` is `T!`; a name has 1 to 63 small letters, digits and hyphens\n\
-         t.toml: `shards` is 65; a cluster has 1 to 64\n\
-         t.toml: node 0: nodes are counted from 1\n\
-         t.toml: gateway 1's `grpc` is `127.0.0.1`; an address reads host:port"
+        "t.toml: `name` is `T!`; use 1 to 63 lowercase letters, digits or hyphens\n\
+         t.toml: `shards` is 65; use 1 to 64\n\
+         t.toml: a node's `id` is 0; node ids start at 1\n\
+         t.toml: gateway 1's `grpc` is `127.0.0.1`; write it as host:port"
     );
     let twice = GOOD.replace("[[gateways]]", "[[nodes]]\nid = 1\ngrpc = \"a:1\"\n[[gateways]]");
-    assert_eq!(read(&twice).unwrap_err(), "t.toml: node 1 is there twice");
+    assert_eq!(read(&twice).unwrap_err(), "t.toml: two nodes have `id` 1; give each a unique id");
     let taken = GOOD.replace("7100", "7101");
     assert_eq!(
         read(&taken).unwrap_err(),
-        "t.toml: gateway 1's `grpc` is `127.0.0.1:7101`, which something else has"
+        "t.toml: gateway 1's `grpc` is `127.0.0.1:7101`, which is used twice; choose another port"
     );
     let admin = GOOD.replace("7100\"", "7100\"\nadmin = \"127.0.0.1:7101\"");
     assert_eq!(
         read(&admin).unwrap_err(),
-        "t.toml: gateway 1's `admin` is `127.0.0.1:7101`, which something else has"
+        "t.toml: gateway 1's `admin` is `127.0.0.1:7101`, which is used twice; choose another port"
     );
     let nowhere = GOOD.replace("7101\"", "7101\"\nadmin = \"7400\"");
     assert_eq!(
         read(&nowhere).unwrap_err(),
-        "t.toml: node 1's `admin` is `7400`; an address reads host:port"
+        "t.toml: node 1's `admin` is `7400`; write it as host:port"
     );
     let http = |address: &str| format!("{GOOD}http = \"{address}\"\n");
     assert_eq!(
         read(&http("127.0.0.1:7100")).unwrap_err(),
-        "t.toml: gateway 1's `http` is `127.0.0.1:7100`, which something else has"
+        "t.toml: gateway 1's `http` is `127.0.0.1:7100`, which is used twice; choose another port"
     );
     assert_eq!(
         read(&http("7200")).unwrap_err(),
-        "t.toml: gateway 1's `http` is `7200`; an address reads host:port"
+        "t.toml: gateway 1's `http` is `7200`; write it as host:port"
     );
     for (consensus, part) in [
-        ("heartbeat_ms = 0", "three heartbeats"),
+        ("heartbeat_ms = 0", "`consensus.heartbeat_ms` is 0"),
         ("heartbeat_ms = 201", "three heartbeats"),
         ("election_max_ms = 2100", "three heartbeats"),
-        ("election_max_ms = 1600", "without a spread"),
+        ("election_max_ms = 1600", "split votes"),
     ] {
         let wrong = read(&format!("{GOOD}\n[consensus]\n{consensus}\n")).unwrap_err();
         assert!(wrong.contains(part), "{wrong}");
@@ -134,5 +137,5 @@ fn a_shard_has_three_replicas_unless_the_file_says_otherwise() {
     let all = five.replace("shards = 1", "shards = 1\nreplicas = 5");
     assert_eq!(replication(&all), Ok((5, 2)));
     let none = GOOD.replace("shards = 1", "shards = 1\nreplicas = 0");
-    assert_eq!(read(&none).unwrap_err(), "t.toml: `replicas` is 0; a shard has 1 to 9");
+    assert_eq!(read(&none).unwrap_err(), "t.toml: `replicas` is 0; use 1 to 9");
 }

@@ -153,9 +153,9 @@ impl Show for CustomerView {
                 let last = last_end.map(|end| format!(", last: {end}")).unwrap_or_default();
                 let or = or_card.as_ref().map(|card| format!(" or by {card}")).unwrap_or_default();
                 let what = if part == "nothing" {
-                    "what it owes is told".to_owned()
+                    "reminder only".to_owned()
                 } else {
-                    format!("repaid by itself: {part}{or}")
+                    format!("autopay: {part}{or}")
                 };
                 lines.push(format!("  {what}, on day {day} at {at}; next {next_time}{last}"));
             }
@@ -194,7 +194,7 @@ impl Show for BillView {
         [
             format!("card       {}", self.card),
             format!("owes       {}", paint.bold(&self.amount.to_string())),
-            format!("at least   {}", self.minimum),
+            format!("minimum    {}", self.minimum),
             format!("due        {}", self.due_date),
             format!("counted    {}, if it is repaid now", self.value_date),
             format!("as of      {}", self.fetch_time),

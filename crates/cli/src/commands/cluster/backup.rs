@@ -47,7 +47,7 @@ impl Show for Made {
     fn text(&self, paint: Paint) -> String {
         let Self { folder, cut, groups, bytes, took_ms, .. } = self;
         format!(
-            "{} {} · cut {cut} · {groups} groups · {bytes} bytes · read back and proven · {took_ms} ms",
+            "{} {} · cut {cut} · {groups} groups · {bytes} bytes · verified · {took_ms} ms",
             paint.good("backup"),
             folder.display(),
         )
@@ -65,7 +65,7 @@ impl Operator {
             match made.unwrap_or_else(|_late| Err(too_late())) {
                 Ok(manifest) => break manifest,
                 Err(failure) if is_passing(&failure) && attempt < ATTEMPTS_MAX => {
-                    self.screen.say(format_args!("{failure}; it is begun anew"));
+                    self.screen.say(format_args!("{failure}; restarting the backup"));
                 }
                 Err(failure) => return Err(failure),
             }
@@ -110,7 +110,8 @@ impl Operator {
     async fn begin_state_cut(&self, view: &View, shards: Shards, cut: u64) -> Result<(), Failure> {
         let leader = view.shards.get(&0).and_then(|shard| shard.leader);
         let address = leader.and_then(|leader| view.nodes.get(&leader));
-        let address = address.ok_or_else(|| Failure::coded("NO_LEADER", "nobody leads shard 0"))?;
+        let address =
+            address.ok_or_else(|| Failure::coded("NO_LEADER", "shard 0 has no leader"))?;
         self.admin.begin_state_cut(&address.address, shards, cut).await
     }
 
@@ -121,7 +122,10 @@ impl Operator {
         group: u16,
         cut: u64,
     ) -> Result<Streaming<StatePiece>, Failure> {
-        let mut why = Failure::coded("NO_LEADER", format!("nobody keeps group {group}"));
+        let mut why = Failure::coded(
+            "NO_LEADER",
+            format!("no reachable node has a replica of group {group}"),
+        );
         for node in sources(view, group) {
             let Some(seen) = view.nodes.get(&node) else { continue };
             match self.admin.read_state(&seen.address, group, cut).await {
@@ -211,8 +215,8 @@ fn is_passing(failure: &Failure) -> bool {
 }
 
 fn too_late() -> Failure {
-    Failure::new(app::exit::TEMPORARY, "the backup was not made in time")
-        .with_hint("give it longer with --timeout")
+    Failure::new(app::exit::TEMPORARY, "the backup timed out")
+        .with_hint("run it again with a longer --timeout")
 }
 
 /// The cut's number is the time: greater than that of any cut before it.

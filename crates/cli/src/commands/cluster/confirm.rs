@@ -14,13 +14,13 @@ pub(super) fn confirm(screen: &Screen, what: &str, word: &str, yes: bool) -> Res
         return Ok(());
     }
     if !stdin().is_terminal() {
-        return Err(Failure::usage(format!("this will {what}; say --yes to do it")));
+        return Err(Failure::usage(format!("this will {what}; pass --yes to confirm")));
     }
-    screen.warn(format_args!("this will {what}. Type {word} to go on:"));
+    screen.warn(format_args!("this will {what}. Type {word} to continue:"));
     let mut typed = String::new();
     stdin().read_line(&mut typed).map_err(|why| Failure::io("standard input", &why))?;
     if typed.trim() == word {
         return Ok(());
     }
-    Err(Failure::usage("nothing was changed"))
+    Err(Failure::usage("not confirmed; nothing was changed"))
 }

@@ -49,7 +49,7 @@ struct Done {
 impl Show for Done {
     fn text(&self, paint: Paint) -> String {
         match self.steps.len() {
-            0 => paint.good("it is so already"),
+            0 => paint.good("nothing to change"),
             1 => format!("{} 1 step", paint.good("done:")),
             steps => format!("{} {steps} steps", paint.good("done:")),
         }
@@ -103,7 +103,8 @@ impl Operator {
                         .with_hint("start it with `paycore node --join` first"));
                 }
                 Some(status) if status.node_id != node => {
-                    let what = format!("at {address} is node {}", status.node_id);
+                    let what =
+                        format!("{address} belongs to node {}, not node {node}", status.node_id);
                     return Err(Failure::coded("NODE_MISMATCH", what));
                 }
                 Some(status) if !status.is_started && Instant::now() < until => {
@@ -123,10 +124,12 @@ impl Operator {
     ) -> Result<(), Failure> {
         let view = self.once_up(to).await?;
         let Some(at) = view.shards.get(&shard) else {
-            return Err(Failure::usage(format!("there is no shard {shard}")));
+            return Err(Failure::usage(format!(
+                "there is no shard {shard}; see `paycore cluster status`"
+            )));
         };
         if from == to || !view.is_up(to) {
-            let what = format!("node {to} does not answer, or has the replica itself");
+            let what = format!("destination node {to} is unreachable, or is also the source");
             return Err(Failure::coded("NODE_UNREACHABLE", what));
         }
         // What is left of a move that was cut short: the old replica has gone, the new one votes.
@@ -149,7 +152,9 @@ impl Operator {
     ) -> Result<(), Failure> {
         let view = self.look().await?;
         let Some(at) = view.shards.get(&shard) else {
-            return Err(Failure::usage(format!("there is no shard {shard}")));
+            return Err(Failure::usage(format!(
+                "there is no shard {shard}; see `paycore cluster status`"
+            )));
         };
         if !at.voters.contains(&node) {
             let what = format!("node {node} does not vote in shard {shard}");
@@ -161,7 +166,7 @@ impl Operator {
         }
         let is_so = at.leader == Some(node);
         let steps = if is_so { Vec::new() } else { vec![Step::Lead { shard, node }] };
-        self.agree(&steps, "let another node lead", yes)?;
+        self.agree(&steps, "transfer leadership", yes)?;
         self.take(steps).await
     }
 
@@ -231,7 +236,7 @@ impl Operator {
                     return Ok(());
                 }
             }
-            self.pause("the directory still says that the node keeps something").await?;
+            self.pause("the directory still lists replicas on the node").await?;
         }
     }
 
@@ -328,7 +333,7 @@ impl Operator {
                 Next::Done => return Ok(()),
                 Next::Wait => self.pause(&step.to_string()).await?,
                 Next::NoHeir => {
-                    let what = format!("{step}: nobody else may lead");
+                    let what = format!("{step}: no other node is eligible to lead");
                     return Err(Failure::coded("NO_HEIR", what));
                 }
                 Next::Ask(ask) => self.ask(&view, step, &ask, &mut perhaps_until).await?,
@@ -397,9 +402,9 @@ impl Operator {
         if Instant::now() < self.until {
             return Ok(());
         }
-        let what = format!("not done in time: {what}");
+        let what = format!("timed out: {what}");
         Err(Failure::coded("OUTCOME_UNKNOWN", what)
-            .with_hint("give the command again: it goes on where it stopped"))
+            .with_hint("run the command again to resume; --timeout allows more time"))
     }
 }
 
@@ -407,7 +412,7 @@ impl Operator {
 fn somebody(view: View) -> Result<View, Failure> {
     if view.shards.is_empty() {
         return Err(Failure::coded("NODE_UNREACHABLE", "no node of the topology answers")
-            .with_hint("is it running? --topology names another cluster"));
+            .with_hint("check that the cluster is running and that --topology is correct"));
     }
     Ok(view)
 }

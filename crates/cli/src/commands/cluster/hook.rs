@@ -46,10 +46,14 @@ impl Hook {
         let spawned = command.spawn().map_err(|why| failed(format!("cannot be run: {why}")))?;
         let mut running = Running(spawned);
         loop {
-            match running.0.try_wait().map_err(|why| failed(format!("is lost: {why}")))? {
+            match running
+                .0
+                .try_wait()
+                .map_err(|why| failed(format!("cannot be waited for: {why}")))?
+            {
                 Some(status) if status.success() => return Ok(()),
                 Some(status) => return Err(failed(format!("failed: {status}"))),
-                None if Instant::now() >= until => return Err(failed("does not end".to_owned())),
+                None if Instant::now() >= until => return Err(failed("timed out".to_owned())),
                 None => tokio::time::sleep(LOOK_EVERY).await,
             }
         }
@@ -58,7 +62,9 @@ impl Hook {
     fn words(&self, node: u64, address: &str) -> Result<String, Failure> {
         let is_plain = |b: u8| b.is_ascii_alphanumeric() || b"-._:[]".contains(&b);
         if !address.bytes().all(is_plain) {
-            return Err(Failure::usage(format!("node {node} listens on no address: {address:?}")));
+            return Err(Failure::usage(format!(
+                "node {node} has the invalid address {address:?}; use host:port"
+            )));
         }
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
         let host = host.trim_start_matches('[').trim_end_matches(']');
@@ -92,7 +98,7 @@ mod tests {
         assert_eq!(run("test {node} = 1", soon()).await, Ok(()));
         assert!(run("exit 3", soon()).await.unwrap_err().message().contains("failed"));
         let now = Instant::now();
-        assert!(run("sleep 600", now).await.unwrap_err().message().contains("does not end"));
+        assert!(run("sleep 600", now).await.unwrap_err().message().contains("timed out"));
         assert!(now.elapsed() < Duration::from_secs(60), "it was killed");
     }
 }

@@ -22,9 +22,9 @@ impl Operator {
     ) -> Result<(), Failure> {
         let roll = Roll { due: Due::Below(level), ..roll.clone() };
         let what = if stay {
-            "restart these nodes, one after the other".to_owned()
+            "restart these nodes one at a time".to_owned()
         } else {
-            format!("restart these nodes, one after the other, and raise the level to {level}")
+            format!("restart these nodes one at a time, and raise the level to {level}")
         };
         let mut steps = self.roll(&roll, &what, yes).await?;
         if !stay {
@@ -70,7 +70,7 @@ impl Operator {
                 return Ok(());
             }
             if in_force(&view) >= level {
-                self.pause("a node has not heard of the level").await?;
+                self.pause("a node has not applied the new level").await?;
                 continue;
             }
             let leader = view.meta.and_then(|meta| Some((meta, view.shards.get(&meta)?.leader?)));
@@ -105,7 +105,10 @@ fn is_known(view: &View, level: u32) -> Result<(), Failure> {
         let what = match view.status(node) {
             None => format!("node {node} does not answer"),
             Some(status) if status.level_max < level => {
-                format!("node {node} runs a release that knows levels up to {}", status.level_max)
+                format!(
+                    "node {node} runs a release that supports levels up to {}",
+                    status.level_max
+                )
             }
             Some(_) => continue,
         };

@@ -113,7 +113,9 @@ pub(super) fn restore(
     let config = config(order, topology)?;
     if config.shards.count() != manifest.shards {
         let (has, wants) = (manifest.shards, config.shards.count());
-        let what = format!("the backup has {has} shards, and the topology {wants}");
+        let what = format!(
+            "the backup has {has} shards but the topology has {wants}; set `shards = {has}`"
+        );
         return Err(Failure::coded("BACKUP_MISMATCH", what));
     }
     let folders = folders(order.dir, &manifest)?;
@@ -158,12 +160,13 @@ fn settings(manifest: &Manifest, topology: &Topology) -> Result<FixedSettings, F
 
 fn config(order: &RestoreRequest<'_>, topology: &Topology) -> Result<NodeConfig, Failure> {
     if topology.node(order.node).is_none() {
-        let what = format!("the topology has no node {}", order.node);
+        let what =
+            format!("--node: the topology has no node {}; use an id from [[nodes]]", order.node);
         return Err(Failure::config(what));
     }
     if topology.store.kind == StoreKind::Memory {
         return Err(Failure::config(
-            "a node that keeps its checkpoints in memory has nothing to restore to",
+            "`store.kind` is `memory`, which cannot hold a restore; use `sled` or `redb`",
         ));
     }
     let (peers, shards) = (topology.peers(), topology.shards());
@@ -183,7 +186,7 @@ fn folders(dir: &Path, manifest: &Manifest) -> Result<Vec<Folder>, Failure> {
         let digest = backup::hex(&folder.digest().to_be_bytes());
         if (folder.index(), &digest) != (named.index, &named.digest) {
             return Err(damaged(format!(
-                "{}: it is another state than the manifest names",
+                "{}: its state does not match the manifest",
                 named.folder
             )));
         }
@@ -210,5 +213,5 @@ pub(super) fn birth(text: &str) -> Result<RestoreId, String> {
     let number = u128::from_str_radix(text, 16).ok().filter(|_| text.len() == 32);
     number
         .map(|number| RestoreId(number.to_be_bytes()))
-        .ok_or_else(|| "32 hexadecimal digits".to_owned())
+        .ok_or_else(|| "use the 32 hexadecimal digits that the first restore printed".to_owned())
 }

@@ -25,12 +25,12 @@ pub(super) enum Step {
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Add { shard, to } => write!(f, "shard {shard}: a replica on node {to}"),
+            Self::Add { shard, to } => write!(f, "shard {shard}: add a replica on node {to}"),
             Self::Move { shard, from, to } => {
-                write!(f, "shard {shard}: the replica of node {from} to node {to}")
+                write!(f, "shard {shard}: move the replica of node {from} to node {to}")
             }
             Self::Drop { shard, from } => {
-                write!(f, "shard {shard}: the replica of node {from} goes")
+                write!(f, "shard {shard}: remove the replica of node {from}")
             }
             Self::Lead { shard, node } => write!(f, "shard {shard}: led by node {node}"),
         }

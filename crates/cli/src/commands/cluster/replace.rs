@@ -14,14 +14,16 @@ impl Operator {
         yes: bool,
     ) -> Result<(), Failure> {
         if dead == heir {
-            return Err(Failure::usage("a node that died is replaced by one with another id"));
+            return Err(Failure::usage(format!(
+                "DEAD and NEW are both {dead}; give the new node an unused id"
+            )));
         }
         self.meet(heir, address).await?;
         let view = self.is_dead(dead).await?;
         has_majorities(&view, dead)?;
         let steps = plan::without(&view, dead, Some(heir));
         let steps = steps.map_err(|shard| too_few(&view, shard, dead))?;
-        self.agree(&steps, &format!("replace node {dead} for good"), yes)?;
+        self.agree(&steps, &format!("replace node {dead} permanently"), yes)?;
         self.take_all(&steps).await?;
         self.retire(dead).await?;
         self.finish(&steps)
@@ -33,7 +35,7 @@ impl Operator {
         loop {
             let view = self.look().await?;
             if view.status(node).is_some() {
-                return Err(Failure::coded("NODE_ALIVE", format!("node {node} answers")));
+                return Err(Failure::coded("NODE_ALIVE", format!("node {node} is still running")));
             }
             let Some(other) = view.who_hears(node) else { return Ok(view) };
             let what = format!("node {node} does not answer here, but node {other} hears from it");
@@ -54,9 +56,8 @@ fn has_majorities(view: &View, dead: u64) -> Result<(), Failure> {
         let alive = alive.count();
         if is_concerned && alive <= voters / 2 {
             let what = format!("shard {shard}: only {alive} of {voters} voters are alive");
-            return Err(Failure::coded("QUORUM_AT_RISK", what).with_hint(
-                "start the voters that are down; without a majority nobody can be replaced",
-            ));
+            return Err(Failure::coded("QUORUM_AT_RISK", what)
+                .with_hint("start the voters that are down; replacing a node needs a quorum"));
         }
     }
     Ok(())

@@ -67,7 +67,7 @@ impl Roll {
 impl Operator {
     /// Restarts every node that is due.
     pub(super) async fn restart(&mut self, roll: &Roll, yes: bool) -> Result<(), Failure> {
-        let steps = self.roll(roll, "restart these nodes, one after the other", yes).await?;
+        let steps = self.roll(roll, "restart these nodes one at a time", yes).await?;
         self.finish(&steps)
     }
 
@@ -83,7 +83,7 @@ impl Operator {
             nodes.iter().map(|node| format!("restart node {node}")).collect();
         self.agree(&done, what, yes)?;
         if let (Due::Since(since), false) = (roll.due, nodes.is_empty()) {
-            self.screen.say(format_args!("  should this be cut short, go on with --since {since}"));
+            self.screen.say(format_args!("  if interrupted, resume with --since {since}"));
         }
         Operation::CommandPlanned.reached();
         for (node, step) in nodes.iter().zip(&done) {
@@ -148,9 +148,10 @@ impl Operator {
             begun.back_by = None;
             let is_due = roll.is_due(status, asked_at);
             if let (Due::Below(level), true, Some(_)) = (roll.due, is_due, begun.ended) {
-                let what = format!("node {node} is back, and knows no feature level {level}");
+                let what =
+                    format!("node {node} restarted, but does not support feature level {level}");
                 return Err(Failure::coded("LEVEL_NOT_READY", what)
-                    .with_hint("see that its next start is of the next release"));
+                    .with_hint("install the new release on that node"));
             }
             match turn::next(&view, status, is_due && begun.ended.is_none()) {
                 Turn::Done => return Ok(()),
@@ -215,7 +216,7 @@ fn resumable(failure: Failure, due: Due) -> Failure {
     match due {
         Due::Since(since) => {
             let hint = failure.hint().map(|hint| format!("{hint} ")).unwrap_or_default();
-            failure.with_hint(format!("{hint}Go on with --since {since}"))
+            failure.with_hint(format!("{hint}Resume with --since {since}"))
         }
         Due::Below(_) => failure,
     }
@@ -225,10 +226,10 @@ fn resumable(failure: Failure, due: Due) -> Failure {
 fn can_do_without(view: &View, nodes: &[u64]) -> Result<(), Failure> {
     let alone = nodes.iter().find_map(|node| Some((*node, turn::alone(view, *node)?)));
     let Some((node, shard)) = alone else { return Ok(()) };
-    let what = format!("shard {shard} cannot do without node {node}: it has fewer than 3 replicas");
-    Err(Failure::coded("QUORUM_AT_RISK", what).with_hint(
-        "add nodes first, or stop and start the node yourself: the shard is away meanwhile",
-    ))
+    let what =
+        format!("shard {shard} loses quorum without node {node}: it has fewer than 3 replicas");
+    Err(Failure::coded("QUORUM_AT_RISK", what)
+        .with_hint("add nodes first, or restart the node manually and accept the shard's downtime"))
 }
 
 fn not_back(node: u64) -> Failure {

@@ -47,12 +47,14 @@ pub(super) fn repay(
     context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     if args.card.contains('/') {
-        return Err(Failure::usage("only a card that is bound has a bill: `paycore card list`"));
+        return Err(Failure::usage(
+            "BANK/TOKEN has no bill; pass an amount, or a bound card from `paycore card list`",
+        ));
     }
     let again = |(money, portion): (Money, Option<Portion>)| {
-        context
-            .screen()
-            .say(format_args!("this key has repaid {money} before, and repays no more"));
+        context.screen().say(format_args!(
+            "this idempotency key already repaid {money}; nothing more is repaid"
+        ));
         pay(args, (payer, money, portion), None, context)
     };
     if let Some(before) = repaid_before(args, payer, context)? {

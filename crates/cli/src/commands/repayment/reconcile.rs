@@ -45,8 +45,12 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let topology = args.topology.as_ref().unwrap_or(&around.settings.cluster.topology);
     let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
     let bank = topology.banks.iter().find(|bank| bank.name == args.bank);
-    let bank = bank
-        .ok_or_else(|| Failure::usage(format!("the topology has no bank named `{}`", args.bank)))?;
+    let bank = bank.ok_or_else(|| {
+        Failure::usage(format!(
+            "bank `{}` is not configured; use a name from the topology's [[banks]]",
+            args.bank
+        ))
+    })?;
     let found = app::block_on(async {
         let client = context.connect().await?;
         let (directory, shards) = (topology.directory(), topology.shards());
@@ -60,7 +64,8 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         0 if is_settled => Ok(()),
         0 => Err(Failure::verdict(
             Verdict::Violated,
-            "the day was settled with other sums".to_owned(),
+            "the day was already settled with different totals; ask the bank why its file changed"
+                .to_owned(),
         )),
         open => Err(Failure::verdict(Verdict::Violated, format!("{open} payments still differ"))),
     }

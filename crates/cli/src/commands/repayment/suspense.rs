@@ -65,7 +65,7 @@ pub(super) fn run(around: &Invocation) -> Result<(), Failure> {
 impl Show for Listed {
     fn text(&self, _: Paint) -> String {
         if self.suspense.is_empty() {
-            return "no bank's payment is in suspense".to_owned();
+            return "no bank payments are in suspense".to_owned();
         }
         let line = |Case { reference, card, amount, collect, book_time }: &Case| {
             let next = if *collect { "to be collected" } else { "to be paid out" };
