@@ -57,9 +57,9 @@ fn bash_completes_a_flag_of_a_nested_command() {
 #[test]
 fn man_pages_are_written_for_nested_commands() {
     let shell = Shell::new();
-    let file = shell.file("file", "");
+    shell.file("file", "");
     assert_eq!(shell.run("man --out share/man1").0, 0);
-    let page = file.with_file_name("share/man1/paycore-account-open.1");
+    let page = shell.path("share/man1/paycore-account-open.1");
     let page = std::fs::read_to_string(page).unwrap().replace("\\-", "-");
     assert!(page.contains(".TH paycore-account-open 1") && page.contains("--opening"), "{page}");
     let (code, _, err) = shell.run("man --out file");

@@ -30,6 +30,7 @@ mod processes;
 mod read_all;
 mod repayments;
 mod replays;
+mod report;
 mod risk;
 mod stale_read;
 mod storage;
