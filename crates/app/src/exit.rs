@@ -31,6 +31,26 @@ pub const REJECTED: u8 = 3;
 /// A field is wrong.
 pub const BAD_FIELD: u8 = 2;
 
+/// Every exit code and its meaning, for the reference.
+pub const MEANINGS: &[(u8, &str)] = &[
+    (0, "Success, or the reader of a stream closed the pipe."),
+    (Verdict::Violated.exit(), "A check, such as `audit` or `verify`, found a violation."),
+    (BAD_FIELD, "A field is invalid. For `bench` and `verify`: a check was inconclusive."),
+    (REJECTED, "The request was rejected."),
+    (4, "The account or other object was not found."),
+    (5, "The idempotency key was already used for a different request."),
+    (USAGE, "The command line is invalid."),
+    (INTERNAL, "An internal error, or a node stopped because it cannot continue safely."),
+    (IO, "A local file or socket failed."),
+    (TEMPORARY, "A temporary failure; retry with the same key. For a node: restart it."),
+    (UNKNOWN, "The outcome is unknown; retry with the same key."),
+    (77, "The API key is missing, is invalid or lacks permission."),
+    (CONFIG, "A configuration file or environment variable is invalid."),
+    (SLO_MISSED, "`bench` missed an objective given with `--slo`."),
+    (130, "`bench` was interrupted."),
+    (Verdict::Crashed.exit(), "A check could not be run."),
+];
+
 /// How a check of a history ended, when it did not pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {

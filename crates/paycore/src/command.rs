@@ -66,6 +66,7 @@ pub(crate) enum Command {
     Pay(pay::Args),
     Payroll(payroll::Args),
     ReadAll(read_all::Args),
+    Reference(crate::reference::Args),
     Repayment(repayment::Args),
     Reverse(reverse::Args),
     Statement(statement::Args),
@@ -119,6 +120,7 @@ impl Command {
             Self::Cluster(_)
             | Self::Completions(_)
             | Self::Man(_)
+            | Self::Reference(_)
             | Self::Log(_)
             | Self::Demo(_)
             | Self::Gateway(_)
@@ -187,6 +189,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Pay(args) => pay::run(args, around),
         Command::Payroll(args) => payroll::run(args, around),
         Command::ReadAll(args) => read_all::run(args, around),
+        Command::Reference(args) => crate::reference::run(args, Cli::command(), &around.screen),
         Command::Repayment(args) => repayment::run(args, around),
         Command::Reverse(args) => reverse::run(args, around),
         Command::Statement(args) => statement::run(args, around),

@@ -7,6 +7,7 @@ mod command;
 mod completions;
 mod demo;
 mod man;
+mod reference;
 
 /// Requests are many small allocations of short life, made on one thread and dropped on another; mimalloc costs about
 /// a fifth less CPU per request there than the system's allocator.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
+use utoipa::ToSchema;
 use wire::convert::{Banks, KnownBank};
 
 use super::topology::{NAME_MAX, is_address};
@@ -20,7 +21,7 @@ const fn an_hour() -> u32 {
 }
 
 /// One bank.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BankSpec {
     /// Name used in requests: 1 to 63 lowercase letters, digits or hyphens.
@@ -30,18 +31,23 @@ pub struct BankSpec {
     /// `https://HOST[:PORT]`. With `plaintext = true`, also `http://HOST[:PORT]` or `HOST:PORT`.
     pub address: String,
     /// File with the shared secret that signs requests and responses.
+    #[schema(value_type = String)]
     secret: PathBuf,
     /// Seconds after a request during which the bank may still pay, 1 to 86,400.
     #[serde(default = "an_hour")]
+    #[schema(default = an_hour)]
     window_s: u32,
     /// Base URL of a gateway's HTTP API for the bank's callbacks, such as `https://pay.example`. Without it, the bank
     /// is only polled.
     notify: Option<String>,
     /// PEM file with the CAs to trust for it. Default: the system's CAs.
+    #[schema(value_type = Option<String>)]
     ca: Option<PathBuf>,
     /// PEM file with a client certificate, for mutual TLS.
+    #[schema(value_type = Option<String>)]
     cert: Option<PathBuf>,
     /// PEM file with the client certificate's private key.
+    #[schema(value_type = Option<String>)]
     key: Option<PathBuf>,
     /// Allows `address` and `notify` without TLS.
     #[serde(default)]

@@ -9,6 +9,7 @@ use gateway::Callbacks;
 use http::HeaderValue;
 use reqwest::Proxy;
 use serde::Deserialize;
+use utoipa::ToSchema;
 
 use super::secret;
 use crate::exit::Failure;
@@ -22,20 +23,23 @@ const fn fifteen_seconds() -> u64 {
 }
 
 /// Webhook delivery.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CallbackSpec {
     /// File with 64 hexadecimal digits, from which every endpoint's keys are derived.
+    #[schema(value_type = String)]
     pub(super) secret: PathBuf,
     /// Allows receivers at private addresses and without TLS. For tests only.
     #[serde(default)]
     private: bool,
     /// Time-out of one delivery in milliseconds, 1 to 60,000.
     #[serde(default = "fifteen_seconds")]
+    #[schema(default = fifteen_seconds)]
     timeout_ms: u64,
     /// Egress proxy for all deliveries, as `http://HOST:PORT` or `https://HOST:PORT`.
     proxy: Option<String>,
     /// File with `USER:PASSWORD` for the proxy.
+    #[schema(value_type = Option<String>)]
     proxy_credentials: Option<PathBuf>,
 }
 

@@ -9,10 +9,11 @@
 
 use products::Rate;
 use serde::Deserialize;
+use utoipa::ToSchema;
 use wire::convert::ChargeTariff;
 
 /// What merchants agree to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Charges {
     /// Fee on each charge, in parts per million.

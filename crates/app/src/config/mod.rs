@@ -9,6 +9,9 @@
 //!
 //! Both are strict: a key that nobody knows is an error that says which key was probably meant. A misspelt setting
 //! that is silently ignored is the dearest kind.
+//!
+//! A field's doc comment is its description in `docs/reference/configuration.md`, by way of `ToSchema`. A path needs
+//! `#[schema(value_type = String)]`, and `#[serde(default = "f")]` needs `#[schema(default = f)]` beside it.
 
 mod banks;
 mod callbacks;

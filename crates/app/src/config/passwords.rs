@@ -9,15 +9,17 @@ use std::path::{Path, PathBuf};
 
 use gateway::Passwords;
 use serde::Deserialize;
+use utoipa::ToSchema;
 
 use super::secret;
 use crate::exit::Failure;
 
 /// What payment passwords are kept under.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PasswordSpec {
     /// File with a secret of 64 hexadecimal digits. Changing it invalidates every stored password.
+    #[schema(value_type = String)]
     pub(super) secret: PathBuf,
 }
 

@@ -11,6 +11,7 @@ use std::path::PathBuf;
 
 use gateway::Verdict;
 use serde::Deserialize;
+use utoipa::ToSchema;
 
 use crate::outbound::TlsFiles;
 
@@ -26,22 +27,27 @@ const fn hold() -> Verdict {
 }
 
 /// Who judges money before it moves.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RiskSpec {
     /// `http://` or `https://` URL that payments are posted to for screening.
     pub url: String,
     /// Time limit for the engine's response, 1 to 5,000 milliseconds.
     #[serde(default = "short")]
+    #[schema(default = short)]
     pub timeout_ms: u64,
     /// Verdict to use when the engine fails or does not respond in time.
     #[serde(default = "hold")]
+    #[schema(default = hold)]
     pub otherwise: Verdict,
     /// PEM file with the CAs to trust for it. Default: the system's CAs.
+    #[schema(value_type = Option<String>)]
     ca: Option<PathBuf>,
     /// PEM file with a client certificate, for mutual TLS.
+    #[schema(value_type = Option<String>)]
     cert: Option<PathBuf>,
     /// PEM file with the client certificate's private key.
+    #[schema(value_type = Option<String>)]
     key: Option<PathBuf>,
     /// Allows `url` without TLS.
     #[serde(default)]

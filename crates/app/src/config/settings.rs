@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 use super::problem::Problem;
 use crate::exit::Failure;
@@ -16,7 +17,7 @@ const TIMEOUT_DEFAULT_MS: u64 = 10_000;
 const TIMEOUT_MAX_MS: u64 = 60_000;
 
 /// All settings.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Settings {
     /// How commands connect to the cluster.
@@ -29,13 +30,12 @@ pub struct Settings {
     pub node: Node,
     /// Logging of nodes and gateways.
     pub log: Log,
-    /// Trace export. Traces hold call names and timings but no account data. They are always sent without TLS, so keep
-    /// the collector on the same machine or a trusted network.
+    /// Trace export. Traces hold call names and timings but no account data.
     pub trace: Trace,
 }
 
 /// How a command reaches the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Client {
     /// gRPC URL of a gateway.
@@ -47,15 +47,18 @@ pub struct Client {
     /// Tenant to act for (operators only).
     pub tenant: Option<u32>,
     /// A PEM file of the authorities to trust for an `https` endpoint; the system's when absent.
+    #[schema(value_type = Option<String>)]
     pub ca: Option<PathBuf>,
     /// PEM file with a client certificate, for gateways that require one.
+    #[schema(value_type = Option<String>)]
     pub cert: Option<PathBuf>,
     /// PEM file with the client certificate's private key.
+    #[schema(value_type = Option<String>)]
     pub key: Option<PathBuf>,
 }
 
 /// A text that nothing shows.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(transparent)]
 pub struct Secret(String);
 
@@ -167,7 +170,7 @@ impl Client {
 }
 
 /// How output looks.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Output {
     /// Format of results on standard output.
@@ -177,10 +180,11 @@ pub struct Output {
 }
 
 /// Which cluster a node or a gateway belongs to.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Cluster {
     /// Path of the topology file.
+    #[schema(value_type = String)]
     pub topology: PathBuf,
 }
 
@@ -191,12 +195,13 @@ impl Default for Cluster {
 }
 
 /// Which node this is.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Node {
     /// This node's id in the topology. A node needs this key or `--id`. Two nodes must never share an id.
     pub id: Option<u64>,
     /// Directory for the log and checkpoints.
+    #[schema(value_type = String)]
     pub data_dir: PathBuf,
 }
 
@@ -207,7 +212,7 @@ impl Default for Node {
 }
 
 /// What a process writes about itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Log {
     /// Log filter, such as `info` or `info,consensus=debug`.
@@ -223,14 +228,15 @@ impl Default for Log {
 }
 
 /// Trace export. Spans name calls and their durations, never accounts or amounts.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Trace {
-    /// URL of an OTLP/gRPC collector, such as `http://127.0.0.1:4317`. Tracing is off without it.
+    /// `http://` or `https://` URL of an OTLP/gRPC collector. Tracing is off without it.
     pub otlp: Option<String>,
     /// Fraction of calls to trace, 0 to 1, when the caller sends no sampling decision.
     pub sample_ratio: f64,
     /// PEM file with the CAs to trust for an https:// collector. Default: the system's CAs.
+    #[schema(value_type = Option<String>)]
     pub ca: Option<PathBuf>,
 }
 
@@ -241,7 +247,7 @@ impl Default for Trace {
 }
 
 /// How log lines are written, on stderr.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum LogFormat {
     /// For people on a terminal, JSON elsewhere.
@@ -274,7 +280,7 @@ impl Settings {
         let is_http =
             |address: &String| matches!(scheme_of(address).as_deref(), Some("http" | "https"));
         if let Some(otlp) = self.trace.otlp.as_ref().filter(|otlp| !is_http(otlp)) {
-            let what = format!("`{otlp}` is not an http:// URL; write it as http://127.0.0.1:4317");
+            let what = format!("`{otlp}` is not an HTTP URL; write it as http://127.0.0.1:4317");
             return Err(("trace.otlp", Problem::new("trace.otlp", what)));
         }
         if !(0.0..=1.0).contains(&self.trace.sample_ratio) {

@@ -10,10 +10,11 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use ledger::Time;
 use serde::Deserialize;
+use utoipa::ToSchema;
 use wire::limits::{TEST_CLOCK_MS_MAX, TEST_CLOCK_MS_MIN};
 
 /// A cluster's test clock.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TestClockSpec {
     /// Start time: a date (midnight UTC) or an RFC 3339 time, as a string. The current time if unset.

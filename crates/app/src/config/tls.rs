@@ -21,26 +21,32 @@ mod follow;
 use std::path::{Path, PathBuf};
 
 use gateway::tls::{Guests, Identity};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 use super::topology::Topology;
 use crate::exit::Failure;
 
 /// The section as it is written.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Tls {
     /// Disable TLS. Unless all addresses are on loopback, each process also needs `--plaintext`.
     plaintext: bool,
     /// PEM file with the certificate of the cluster's CA.
+    #[schema(value_type = Option<String>)]
     ca: Option<PathBuf>,
     /// PEM file with a process's certificate. `{id}` is replaced with its name, such as `node-1` or `gateway-1`.
+    #[schema(value_type = Option<String>)]
     cert: Option<PathBuf>,
     /// PEM file with a process's private key. `{id}` is replaced as in `cert`.
+    #[schema(value_type = Option<String>)]
     key: Option<PathBuf>,
     /// The certificate chain that a gateway's gRPC and HTTP listeners show; `cert` when absent.
+    #[schema(value_type = Option<String>)]
     public_cert: Option<PathBuf>,
     /// The private key of `public_cert`.
+    #[schema(value_type = Option<String>)]
     public_key: Option<PathBuf>,
     /// Whether a gateway's callers must present a client certificate.
     clients: Clients,
@@ -50,7 +56,7 @@ pub struct Tls {
 }
 
 /// Whether a gateway's callers must show a certificate.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Clients {
     /// They may; their API key says who they are.

@@ -12,7 +12,8 @@ use figment::Figment;
 use figment::providers::{Format as _, Toml};
 use gateway::Callbacks;
 use ledger::{SHARDS_MAX, Shards, Time};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 use wire::convert::{Banks, ChargeTariff};
 
 use super::banks::{self, BankSpec};
@@ -40,7 +41,7 @@ const fn three() -> usize {
 pub(super) const NAME_MAX: usize = 63;
 
 /// A cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Topology {
     /// Cluster name, used in logs, metrics and certificates: 1 to 63 lowercase letters, digits or hyphens.
@@ -49,6 +50,7 @@ pub struct Topology {
     shards: u16,
     /// Replicas per shard, 1 to 9, capped at the number of nodes.
     #[serde(default = "three")]
+    #[schema(default = three)]
     pub replicas: usize,
     /// The nodes, which store the ledger. A cluster has 1 to 9.
     pub nodes: Vec<NodeSpec>,
@@ -91,7 +93,7 @@ pub struct Topology {
 }
 
 /// One node.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NodeSpec {
     /// Node id, from 1. Never reuse an id with a different data directory.
@@ -105,7 +107,7 @@ pub struct NodeSpec {
 }
 
 /// One gateway.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GatewaySpec {
     /// Address of the gRPC API, as `host:port`.
@@ -119,7 +121,7 @@ pub struct GatewaySpec {
 }
 
 /// How nodes agree.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Consensus {
     /// Interval between a leader's heartbeats, in milliseconds.
@@ -138,7 +140,7 @@ impl Default for Consensus {
 }
 
 /// How nodes keep what they agreed on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Store {
     /// Checkpoint store. A node can switch between `sled` and `redb` at any restart. `memory` is for tests only.
@@ -182,7 +184,7 @@ const SEGMENT_BYTES_MIN: u64 = 1 << 20;
 const SEGMENT_BYTES_MAX: u64 = 1 << 30;
 
 /// What checkpoints are kept in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum StoreKind {
     /// sled's files.

@@ -199,7 +199,7 @@ fn configuration_files_are_checked_all_of_them() {
     assert!(err.contains("1 of 2 files cannot be used"), "{err}");
 
     for (trace, wrong) in [
-        ("otlp = \"collector:4317\"", "`collector:4317` is not an http:// URL"),
+        ("otlp = \"collector:4317\"", "`collector:4317` is not an HTTP URL"),
         ("sample_ratio = 1.5", "1.5 is out of range; use 0 to 1"),
         ("sample_ratio = nan", "NaN is out of range"),
     ] {

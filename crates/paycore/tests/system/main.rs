@@ -28,6 +28,7 @@ mod outbound_tls;
 mod payments;
 mod processes;
 mod read_all;
+mod reference;
 mod repayments;
 mod replays;
 mod report;
