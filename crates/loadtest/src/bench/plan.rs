@@ -147,9 +147,7 @@ impl Plan {
         }
         let late = |length| chaos.iter().any(|blow| blow.at >= length);
         if matches!(until, Until::Time(length) if late(length)) {
-            return Err(exit::Failure::usage(
-                "--chaos has a fault after the end of the run; move it or raise --duration",
-            ));
+            return Err(exit::Failure::usage("--chaos: a fault is too late; raise --duration"));
         }
         check_bank(args)?;
         if !args.discovers_shards() {
