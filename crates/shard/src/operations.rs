@@ -13,7 +13,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::sleep;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
-use wire::convert::Refusal;
+use wire::convert::{Refusal, invalid};
 use wire::proto::cluster::cluster_server::{Cluster as ClusterDoor, ClusterServer};
 use wire::proto::cluster::{
     AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, GetNodeRequest,
@@ -136,7 +136,10 @@ impl ClusterDoor for Operations {
         let AddLearnerRequest { shard, node_id, address } = request.into_inner();
         let node = node(node_id)?;
         if address.is_empty() || address.len() > ADDRESS_LEN_MAX || !address.contains(':') {
-            return Err(wrong("address", "host:port"));
+            return Err(wrong(
+                "address",
+                invalid::text(&address, "is not an address", "host:port"),
+            ));
         }
         if self.registrar.is_retired(node) {
             return Err(wire::status::obstacle(Obstacle::NodeRetired { node }));
@@ -152,7 +155,7 @@ impl ClusterDoor for Operations {
         let named = |node: u64| (node != 0).then_some(node);
         let (add, remove) = (named(add), named(remove));
         if add == remove {
-            return Err(wrong("add", "a node, or none; another one than `remove`"));
+            return Err(wrong("add", "equals `remove`; name different nodes, or only one"));
         }
         self.change(shard, Change::Voters { add, remove }).await
     }
@@ -320,7 +323,8 @@ impl Operations {
     async fn change(&self, shard: u32, change: Change) -> Result<Response<ChangeReply>, Status> {
         let number = u16::try_from(shard).ok().filter(|number| *number <= self.shards.meta());
         let number = number.ok_or_else(|| {
-            wrong("shard", "a shard of the cluster, or their number for the meta group")
+            let expected = format!("0 to {}; the last is the meta group", self.shards.meta());
+            wrong("shard", invalid::number(shard, expected))
         })?;
         match self.node.change(number, change).await {
             Ok(Changed { is_new }) => Ok(Response::new(ChangeReply { is_new })),
@@ -355,11 +359,11 @@ impl Operations {
 }
 
 fn node(id: u64) -> Result<u64, Status> {
-    if id == 0 { Err(wrong("node_id", "1 or more")) } else { Ok(id) }
+    if id == 0 { Err(wrong("node_id", invalid::number(id, "1 or more"))) } else { Ok(id) }
 }
 
-fn wrong(field: &'static str, description: &'static str) -> Status {
-    wire::status::refusal(&Refusal::field(field, description))
+fn wrong(field: &'static str, description: impl Into<String>) -> Status {
+    wire::status::refusal(&Refusal::field(field, description.into()))
 }
 
 fn node_status(overview: Overview) -> NodeStatus {

@@ -398,6 +398,8 @@ pub(super) async fn list(call: Call, id: Id, request: HttpRequest) -> Answer {
     call.charge()?;
     let said = |name: &str| request.headers().get(name).and_then(|said| said.to_str().ok());
     if said(ACCEPT.as_str()).is_some_and(|accepted| accepted.contains(EVENT_STREAM)) {
+        // Checked here so that an error names the header and not `cursor`.
+        wire::convert::event_id(LAST_EVENT_ID, said(LAST_EVENT_ID).unwrap_or_default())?;
         let after = said(LAST_EVENT_ID).map_or(asked.after, str::to_owned);
         let asked = v1::WatchEventsRequest { parent: asked.parent, after, without_postings };
         let told = call.doors.watch(call.grant, asked, call.deadline).await?;

@@ -49,6 +49,7 @@ impl Place {
         }
         match field {
             crate::deadline::TIMEOUT => Self::Header("Grpc-Timeout"),
+            "Last-Event-ID" => Self::Header("Last-Event-ID"),
             crate::auth::TENANT => Self::Header("Paycore-Tenant"),
             "idempotency_key" if !is_read => Self::Header("Idempotency-Key"),
             "name" | "parent" => Self::Parameter("id".to_owned()),

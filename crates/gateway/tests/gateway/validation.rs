@@ -91,6 +91,11 @@ async fn an_error_names_the_parameter_that_the_caller_sent() {
         assert_eq!(answer.places(), [place], "{rest}: {}", answer.text());
     }
     assert_eq!(http.get("/v1/accounts/lin/customer", &[]).await.places(), ["id"]);
+    let events = format!("/v1/accounts/{ACCOUNT}/events");
+    for header in ["Last-Event-ID", "Paycore-Tenant"] {
+        let answer = http.get(&events, &[("Accept", "text/event-stream"), (header, "x")]).await;
+        assert_eq!(answer.places(), [header]);
+    }
 
     let amount = json!({ "amount": 1, "currency": "CNY" });
     for (rest, body, place) in [

@@ -64,8 +64,12 @@ pub fn new_endpoint<'a>(
     let account = fields.account("account", &asked.account);
     let is_short = (1..=URL_BYTES_MAX).contains(&asked.url.len())
         && asked.url.bytes().all(|byte| byte.is_ascii_graphic());
-    let checked =
-        if is_short { check(&asked.url) } else { Err("1 to 512 visible characters".to_owned()) };
+    let checked = if is_short {
+        check(&asked.url)
+    } else {
+        Err("missing or malformed; use a URL of at most 512 ASCII characters, without spaces"
+            .to_owned())
+    };
     if let Err(why) = checked {
         fields.wrong("url", why);
     }

@@ -20,7 +20,7 @@ pub enum Refusal {
     #[error("{}", describe(.0))]
     InvalidField(Vec<FieldViolation>),
     /// Give the request an idempotency key.
-    #[error("a mutating request needs an idempotency key")]
+    #[error("the request needs an idempotency key")]
     MissingKey,
     /// Send fewer requests at once, or at least one.
     #[error("the batch has {0} requests; send 1 to 8192, of at most 4 MiB in total")]
