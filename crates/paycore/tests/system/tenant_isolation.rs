@@ -64,12 +64,12 @@ fn tenants_pay_each_other_only_while_the_operator_allows_it() {
     ] {
         tenants.fails(1, &format!("tenants {change}"), "PERMISSION_DENIED");
         tenants.done(OPERATOR, &format!("tenants {change}"));
-        for payee in &payees {
+        for (payee, code) in payees.iter().zip(["ACCOUNT_NOT_FOUND", "RETURNED"]) {
             let transfer = format!("transfer {payer} {payee} 0.01 --currency CNY");
             if is_allowed {
                 tenants.done(1, &transfer);
             } else {
-                tenants.fails(1, &transfer, "ACCOUNT_NOT_FOUND");
+                tenants.fails(1, &transfer, code);
             }
         }
     }
