@@ -21,6 +21,7 @@ const PACKAGES: [(&[&str], &str); 2] = [
             "paycore/v1/admin.proto",
             "paycore/v1/directory.proto",
             "paycore/v1/clock.proto",
+            "paycore/v1/memos.proto",
         ],
         "public.bin",
     ),

@@ -256,6 +256,10 @@ impl Client {
         self.credentials.clock_over(self.channel.clone())
     }
 
+    pub(crate) fn memos_api(&self) -> crate::credentials::MemosApi {
+        self.credentials.memos_over(self.channel.clone())
+    }
+
     pub(crate) fn inner(&self) -> Door {
         self.inner.clone()
     }

@@ -16,6 +16,7 @@ use wire::proto::v1::customers_client::CustomersClient;
 use wire::proto::v1::directory_client::DirectoryClient;
 use wire::proto::v1::envelopes_client::EnvelopesClient;
 use wire::proto::v1::events_client::EventsClient;
+use wire::proto::v1::memos_client::MemosClient;
 use wire::proto::v1::offers_client::OffersClient;
 use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::repayments_client::RepaymentsClient;
@@ -55,6 +56,9 @@ pub(crate) type EventsDoor = EventsClient<InterceptedService<Channel, Credential
 
 /// The clock service.
 pub(crate) type ClockApi = ClockClient<InterceptedService<Channel, Credentials>>;
+
+/// The memo service.
+pub(crate) type MemosApi = MemosClient<InterceptedService<Channel, Credentials>>;
 
 /// What a client shows with every call. The key is marked as sensitive: nothing writes it into a log.
 #[derive(Clone, Debug, Default)]
@@ -133,6 +137,11 @@ impl Credentials {
     /// The clock service there.
     pub(crate) fn clock_over(&self, channel: Channel) -> ClockApi {
         ClockClient::with_interceptor(channel, self.clone())
+    }
+
+    /// The memo service there.
+    pub(crate) fn memos_over(&self, channel: Channel) -> MemosApi {
+        MemosClient::with_interceptor(channel, self.clone())
     }
 
     /// The directory's door there.

@@ -42,6 +42,7 @@ mod envelopes;
 mod error;
 mod events;
 mod key;
+mod memos;
 mod money;
 mod offers;
 mod passwords;

@@ -174,6 +174,20 @@ impl Client {
         .await
     }
 
+    /// Reads the newest statement page of up to 1,000 accounts. At the tenant's rate limit, the answer covers only the first ones.
+    ///
+    /// # Errors
+    /// When the cluster does not answer.
+    pub async fn newest_pages(
+        &self,
+        request: v1::BatchListPostingsRequest,
+    ) -> Result<v1::BatchListPostingsResponse, Error> {
+        let ask = |client: Self, request| async move {
+            client.inner().batch_list_postings(request).await
+        };
+        self.read(request, ask).await
+    }
+
     /// Asks until there is an answer or time is up: a read may always be repeated.
     pub(crate) async fn read<Q: Clone, A, F>(
         &self,

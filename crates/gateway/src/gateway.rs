@@ -25,6 +25,7 @@ use wire::proto::v1::customers_server::CustomersServer;
 use wire::proto::v1::directory_server::DirectoryServer;
 use wire::proto::v1::envelopes_server::EnvelopesServer;
 use wire::proto::v1::events_server::EventsServer;
+use wire::proto::v1::memos_server::MemosServer;
 use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::repayments_server::RepaymentsServer;
 
@@ -300,6 +301,7 @@ impl Gateway {
             .add_service(EventsServer::from_arc(Arc::clone(&doors)))
             .add_service(BillsServer::from_arc(Arc::clone(&doors)))
             .add_service(ClockServer::from_arc(Arc::clone(&doors)))
+            .add_service(MemosServer::from_arc(Arc::clone(&doors)))
             .add_service(directory(doors))
             .add_service(admin(&parts))
             .add_service(health)

@@ -28,7 +28,8 @@ impl Products for Business {
             AccountKind::Repayment => repayment::decide(order, occasion, present),
             AccountKind::Charge => merchant::decide(order, occasion, present),
             AccountKind::Customer => customer::decide(order, occasion, present),
-            AccountKind::Endpoint => endpoint::decide(order, occasion, now),
+            AccountKind::Endpoint => crate::memo::decide(order, occasion)
+                .unwrap_or_else(|| endpoint::decide(order, occasion, now)),
             // No control accounts, or the ledger's own.
             AccountKind::Wallet
             | AccountKind::Opening

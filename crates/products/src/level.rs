@@ -51,6 +51,9 @@ fn product(order: OrderId) -> Option<(LevelOf, LevelOf)> {
 }
 
 pub(crate) fn of_terms(order: OrderId, terms: &[u8]) -> u32 {
+    if order.kind() == Some(AccountKind::Endpoint) && crate::memo::content(terms).is_some() {
+        return ledger::directory::LEVEL_2;
+    }
     product(order).map_or(LEVEL_FIRST, |(level_of, _)| level_of(terms))
 }
 

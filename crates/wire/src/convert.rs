@@ -18,6 +18,7 @@ mod envelopes;
 mod events;
 mod fields;
 pub mod invalid;
+mod memos;
 mod names;
 mod offers;
 mod page;
@@ -59,6 +60,7 @@ pub use directory::{api_key_intent, directory, read_bound, read_time, scope, tab
 pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};
 pub use envelopes::{NewOrder, envelope, envelope_id, new_envelope};
 pub use events::{EventPage, event};
+pub use memos::memo_id;
 pub use names::{
     ChargeId, EnvelopeId, OfferId, RepaymentId, UnclaimedId, account_name, card_name, charge_name,
     counter_name, envelope_name, hold_name, key, offer_name, read_counter, repayment_name,

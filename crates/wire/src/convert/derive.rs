@@ -131,6 +131,12 @@ pub fn endpoint_of(tenant: TenantId, account: AccountId) -> OrderId {
     OrderId::new(AccountKind::Endpoint, hash, account.slot())
 }
 
+/// The order that holds a tenant's memo. It can be on any shard.
+pub(super) fn derived_memo(tenant: TenantId, name: &str) -> OrderId {
+    let hash = hash(b"paycore/memo", tenant, name.as_bytes());
+    OrderId::new(AccountKind::Endpoint, hash, Slot::of(hash))
+}
+
 /// The charge that a `CreateCharge` makes. It lives in a bucket of its merchant.
 #[must_use]
 pub fn derived_charge(tenant: TenantId, key: Key, merchant: AccountId) -> OrderId {
