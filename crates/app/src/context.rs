@@ -202,14 +202,13 @@ fn taken(alias: &str, id: &str) -> Failure {
 }
 
 fn read(path: &Path) -> Result<Kept, Failure> {
-    let text = match fs::read_to_string(path) {
+    let text = match crate::input::read_text(path) {
         Ok(text) => text,
         Err(why) if why.kind() == ErrorKind::NotFound => return Ok(Kept::default()),
         Err(why) => return Err(Failure::io(path.display(), &why)),
     };
-    toml::from_str(&text).map_err(|why| {
-        Failure::config(Problem::new(path.display().to_string(), why.message()).to_string())
-    })
+    toml::from_str(&text)
+        .map_err(|why| Failure::config(Problem::in_toml(path, &text, &why).to_string()))
 }
 
 fn write(path: &Path, kept: &Kept) -> Result<(), Failure> {

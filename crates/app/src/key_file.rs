@@ -128,23 +128,19 @@ pub fn add(path: &Path, new: NewKey) -> Result<ApiKey, Failure> {
 
 /// The file's text; `None` when there is no such file.
 fn read(path: &Path) -> Result<Option<String>, String> {
-    let file = match File::open(path) {
-        Ok(file) => file,
-        Err(why) if why.kind() == ErrorKind::NotFound => return Ok(None),
-        Err(why) => return Err(why.to_string()),
-    };
-    let mut text = String::new();
-    let bytes = file.take(FILE_BYTES_MAX.saturating_add(1)).read_to_string(&mut text);
-    match u64::try_from(bytes.map_err(|why| why.to_string())?) {
-        Ok(bytes) if bytes <= FILE_BYTES_MAX => Ok(Some(text)),
-        Ok(_) | Err(_) => Err(format!("a key file has at most {FILE_BYTES_MAX} bytes")),
+    match crate::input::read_bytes(path, FILE_BYTES_MAX)
+        .and_then(|bytes| crate::input::decode(&bytes))
+    {
+        Ok(text) => Ok(Some(text)),
+        Err(why) if why.kind() == ErrorKind::NotFound => Ok(None),
+        Err(why) => Err(why.to_string()),
     }
 }
 
 fn parse(path: &Path, text: &str) -> Result<Kept, Problem> {
     crate::config::check_toml(path, text)?;
     // The message alone: the text around the place would show what it holds.
-    toml::from_str(text).map_err(|why| Problem::new(path.display().to_string(), why.message()))
+    toml::from_str(text).map_err(|why| Problem::in_toml(path, text, &why))
 }
 
 fn keyring(kept: &Kept) -> Result<Keyring, String> {

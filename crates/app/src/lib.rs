@@ -6,6 +6,7 @@
 pub mod config;
 pub mod context;
 pub mod exit;
+pub mod input;
 mod invocation;
 pub mod key_file;
 pub mod logging;

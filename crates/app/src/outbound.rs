@@ -42,7 +42,7 @@ impl TlsFiles<'_> {
         let invalid = |what: String| Failure::config(format!("{service}: {what}"));
         let read = |key: &str, file: &Path| {
             let path = directory.join(file);
-            std::fs::read(&path).map_err(|why| {
+            crate::input::read_bytes(&path, crate::input::DOCUMENT_BYTES_MAX).map_err(|why| {
                 invalid(format!("cannot read `{key}` file {}: {why}", path.display()))
             })
         };

@@ -14,9 +14,11 @@ use utoipa::ToSchema;
 
 use crate::exit::Failure;
 
+mod escape;
 mod money;
 mod paint;
 
+pub use escape::one_line;
 pub use money::{duration, money, time};
 pub use paint::Paint;
 
@@ -151,7 +153,12 @@ impl Screen {
             self.record(format_args!("{}", record.text(Paint::new(false))));
         }
         match self.format {
-            Format::Table => self.line(&record.text(self.out)),
+            Format::Table => {
+                // A colour sequence in a value would pass for ours, so such a record is shown without colours.
+                let text = record.text(Paint::new(false));
+                let is_painted = self.out.is_on() && !text.contains('\x1b');
+                self.line(&if is_painted { record.text(self.out) } else { escape::plain(&text) })
+            }
             Format::Json => {
                 self.line(&serde_json::to_string_pretty(record).map_err(|why| unwritable(&why))?)
             }
@@ -164,11 +171,12 @@ impl Screen {
         }
     }
 
-    /// Writes one line to stdout, whatever the format.
+    /// Writes one line to stdout, whatever the format, with control characters escaped.
     ///
     /// # Errors
     /// As [`Self::write`].
     pub fn line(&self, line: &str) -> Result<(), Failure> {
+        let line = if self.out.is_on() { escape::coloured(line) } else { escape::plain(line) };
         self.write(format!("{line}\n").as_bytes())
     }
 
@@ -191,7 +199,7 @@ impl Screen {
     pub fn say(&self, words: fmt::Arguments<'_>) {
         self.record(words);
         if !self.quiet {
-            tell(words);
+            tell(format_args!("{}", escape::plain(&words.to_string())));
         }
     }
 
@@ -203,6 +211,7 @@ impl Screen {
 
     /// Says something that must not be missed, `--quiet` or not.
     pub fn warn(&self, words: fmt::Arguments<'_>) {
+        let words = escape::plain(&words.to_string());
         self.record(format_args!("warning: {words}"));
         tell(format_args!("{} {words}", self.err.warn("warning:")));
     }
@@ -210,10 +219,13 @@ impl Screen {
     /// Says how a command failed, in the form that the rest of its output has.
     pub fn fail(&self, failure: &Failure) {
         match (self.format, failure.json()) {
-            (Format::Json | Format::Jsonl, Ok(json)) => tell(format_args!("{json}")),
+            (Format::Json | Format::Jsonl, Ok(json)) => {
+                tell(format_args!("{}", escape::plain(&json)))
+            }
             (Format::Table, _) | (_, Err(_)) => {
-                tell(format_args!("{} {failure}", self.err.bad("error:")));
-                if let Some(hint) = failure.hint() {
+                let message = escape::plain(&failure.to_string());
+                tell(format_args!("{} {message}", self.err.bad("error:")));
+                if let Some(hint) = failure.hint().map(escape::plain) {
                     tell(format_args!("  {} {hint}", self.err.dim("→")));
                 }
             }

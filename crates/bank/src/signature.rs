@@ -43,7 +43,8 @@ impl Secret {
     /// # Errors
     /// When there is none, or it is too short.
     pub fn read(path: &Path) -> Result<Self, Failure> {
-        let text = std::fs::read(path).map_err(|why| Failure::io(path.display(), &why))?;
+        let text = app::input::read_bytes(path, app::input::DOCUMENT_BYTES_MAX)
+            .map_err(|why| Failure::io(path.display(), &why))?;
         let secret = text.trim_ascii().to_vec();
         if secret.len() < SECRET_BYTES_MIN {
             let what = format!(

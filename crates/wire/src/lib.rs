@@ -20,6 +20,7 @@ mod obstacle;
 pub mod proto;
 pub mod reply;
 pub mod session;
+pub mod spreadsheet;
 pub mod status;
 
 pub use failure::Failure;

@@ -87,7 +87,7 @@ impl CallbackSpec {
         let Some(file) = &self.proxy_credentials else { return Ok(proxy) };
         let path = directory.join(file);
         let place = format!("`callbacks.proxy_credentials` file {}", path.display());
-        let text = std::fs::read_to_string(&path).map_err(|why| Failure::io(&place, &why))?;
+        let text = crate::input::read_text(&path).map_err(|why| Failure::io(&place, &why))?;
         let credentials = text.trim();
         if !credentials.contains(':') {
             return Err(Failure::config(format!("{place} has no colon; write USER:PASSWORD")));

@@ -153,7 +153,7 @@ impl Layers {
         let origin = key_of(error).map_or(Origin::Default, |key| self.origin(&key));
         match &origin {
             Origin::File(path) => {
-                let text = std::fs::read_to_string(path).unwrap_or_default();
+                let text = crate::input::read_text(path).unwrap_or_default();
                 Problem::in_file(path, &text, error)
             }
             Origin::Default | Origin::Variable(_) | Origin::Flag(_) => {
@@ -173,11 +173,11 @@ pub fn check_file(path: &Path) -> Result<(), Vec<Problem>> {
     Layers { figment: defaults.merge(layer) }.settings().map(drop)
 }
 
-fn file_layer(path: &Path) -> Result<figment::providers::Data<Toml>, Problem> {
-    let text = std::fs::read_to_string(path)
+fn file_layer(path: &Path) -> Result<Named<figment::providers::Data<Toml>>, Problem> {
+    let text = crate::input::read_text(path)
         .map_err(|why| Problem::new(path.display().to_string(), why.to_string()))?;
     check_toml(path, &text)?;
-    Ok(Toml::file_exact(path))
+    Ok(Named { name: "file", file: Some(path.to_path_buf()), layer: Toml::string(&text) })
 }
 
 /// The user's own settings: `$XDG_CONFIG_HOME/paycore/config.toml`, else under `~/.config`.
@@ -201,10 +201,10 @@ fn named<T: serde::Serialize>(name: &'static str, layer: Serialized<T>) -> impl 
 struct Named<T> {
     name: &'static str,
     file: Option<PathBuf>,
-    layer: Serialized<T>,
+    layer: T,
 }
 
-impl<T: serde::Serialize> figment::Provider for Named<T> {
+impl<T: figment::Provider> figment::Provider for Named<T> {
     fn metadata(&self) -> Metadata {
         let metadata = Metadata::named(self.name);
         match &self.file {

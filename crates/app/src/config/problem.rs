@@ -32,6 +32,16 @@ impl Problem {
         Self::new(place, what(error, key.as_deref()))
     }
 
+    /// What the TOML parser found in a file, with its line and column.
+    pub fn in_toml(file: &Path, text: &str, error: &toml::de::Error) -> Self {
+        let offset = error.span().map_or(0, |span| span.start);
+        let (line, column) = crate::input::position(text, offset);
+        Self::new(
+            format!("{}:{line}", file.display()),
+            format!("column {column}: {}", error.message()),
+        )
+    }
+
     /// What figment found in some layer that is called `place`.
     pub fn in_layer(place: String, error: &Error) -> Self {
         Self::new(place, what(error, key_of(error).as_deref()))
@@ -43,12 +53,7 @@ impl Problem {
 /// # Errors
 /// With the line on which it stops being TOML.
 pub fn check_toml(file: &Path, text: &str) -> Result<(), Problem> {
-    text.parse::<toml::Table>().map(drop).map_err(|why| {
-        let end = why.span().map_or(0, |span| span.start);
-        let before = text.as_bytes().get(..end).unwrap_or(text.as_bytes());
-        let line = before.iter().filter(|byte| **byte == b'\n').count().saturating_add(1);
-        Problem::new(format!("{}:{line}", file.display()), why.message())
-    })
+    text.parse::<toml::Table>().map(drop).map_err(|why| Problem::in_toml(file, text, &why))
 }
 
 /// The name among `known` that was probably meant by `written`.

@@ -11,7 +11,7 @@ use crate::exit::Failure;
 /// # Errors
 /// When it cannot be read, or is none.
 pub(super) fn read(path: &Path) -> Result<MacKey, Failure> {
-    let text = std::fs::read_to_string(path).map_err(|why| Failure::io(path.display(), &why))?;
+    let text = crate::input::read_text(path).map_err(|why| Failure::io(path.display(), &why))?;
     MacKey::read(text.trim()).ok_or_else(|| {
         let what = format!("{}: the secret must be 64 hexadecimal digits", path.display());
         Failure::config(what).with_hint("generate one with `openssl rand -hex 32`")

@@ -107,8 +107,10 @@ impl Client {
     /// # Errors
     /// When a file cannot be read.
     pub fn tls(&self) -> Result<Option<client::Tls>, Failure> {
-        let read =
-            |file: &PathBuf| std::fs::read(file).map_err(|why| Failure::io(file.display(), &why));
+        let read = |file: &PathBuf| {
+            crate::input::read_bytes(file, crate::input::DOCUMENT_BYTES_MAX)
+                .map_err(|why| Failure::io(file.display(), &why))
+        };
         if scheme_of(&self.endpoint).as_deref() != Some("https") {
             return Ok(None);
         }

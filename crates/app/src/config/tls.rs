@@ -129,8 +129,10 @@ impl Files {
     /// When one of them cannot be read, or they are not what they should be.
     pub fn read(&self) -> Result<Identity, Failure> {
         let Self { cluster, ca, cert, key, public } = self;
-        let read =
-            |path: &Path| std::fs::read(path).map_err(|why| Failure::io(path.display(), &why));
+        let read = |path: &Path| {
+            crate::input::read_bytes(path, crate::input::DOCUMENT_BYTES_MAX)
+                .map_err(|why| Failure::io(path.display(), &why))
+        };
         let mut identity = Identity::new(cluster.clone(), read(ca)?, read(cert)?, read(key)?);
         if let Some([cert, key]) = public {
             identity = identity.with_public(read(cert)?, read(key)?);

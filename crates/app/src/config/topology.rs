@@ -201,7 +201,7 @@ impl Topology {
     /// # Errors
     /// With everything that is wrong with it.
     pub fn load(path: &Path) -> Result<Self, Vec<Problem>> {
-        let text = std::fs::read_to_string(path)
+        let text = crate::input::read_text(path)
             .map_err(|why| vec![Problem::new(path.display().to_string(), why.to_string())])?;
         Self::read(path, &text)
     }

@@ -13,7 +13,6 @@ impl Paint {
     }
 
     /// Whether words are painted.
-    #[cfg(test)]
     pub const fn is_on(self) -> bool {
         self.on
     }

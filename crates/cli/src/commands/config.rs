@@ -102,8 +102,7 @@ fn check(file: &Path) -> Checked {
 
 /// Settings have no nodes and no shards, and a topology is nothing without them.
 fn is_topology(file: &Path) -> bool {
-    let table =
-        std::fs::read_to_string(file).ok().and_then(|text| text.parse::<toml::Table>().ok());
+    let table = app::input::read_text(file).ok().and_then(|text| text.parse::<toml::Table>().ok());
     table.is_some_and(|table| table.contains_key("nodes") || table.contains_key("shards"))
 }
 

@@ -1,7 +1,7 @@
 //! Who takes a person's request to the cluster, and brings the answer back.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::IsTerminal;
+use std::io::{BufRead, IsTerminal, Read};
 use std::time::{Duration, Instant};
 
 use client::{Account, AccountId, Client, Freshness, Money, Posted, Request};
@@ -112,7 +112,7 @@ impl<'a> CliContext<'a> {
             return typed.map_err(|why| Failure::io(from, &why));
         }
         let mut line = String::new();
-        let read = stdin.read_line(&mut line);
+        let read = stdin.lock().take(app::input::DOCUMENT_BYTES_MAX).read_line(&mut line);
         // Nothing at all is no empty line.
         if read.map_err(|why| Failure::io(from, &why))? == 0 {
             return Err(Failure::usage(format!(

@@ -209,7 +209,7 @@ impl Show for Known {
                 || "no rate limit".to_owned(),
                 |(rate, burst)| format!("{rate}/s, burst {burst}"),
             );
-            format!("tenant {} · {} · {rate}", tenant.tenant, tenant.label)
+            format!("tenant {} · {} · {rate}", tenant.tenant, app::output::one_line(&tenant.label))
         }));
         lines.extend(self.api_keys.iter().map(|key| {
             format!(

@@ -309,6 +309,7 @@ fn event_row(event: &v1::Event) -> String {
     let time = event.time.map(|time| time.to_string()).unwrap_or_default();
     let what = event.r#type.trim_start_matches("paycore.charge.").trim_end_matches(".v1");
     let v1::Event { id, subject, payer_account: payer, out_trade_no, .. } = event;
+    let out_trade_no = wire::spreadsheet::text_cell(out_trade_no);
     let [paid, refunded, shared, fee] =
         [&event.amount, &event.refunded, &event.shared, &event.fee].map(|sum| amount(sum.as_ref()));
     format!(

@@ -72,7 +72,9 @@ impl Baseline {
     pub(super) fn read(dir: &Path) -> Result<Self, Failure> {
         let files = Files::open(dir)?;
         let path = files.dir().join("summary.json");
-        let bytes = std::fs::read(&path).map_err(|why| Failure::io(path.display(), &why))?;
+        let bytes = app::input::read_generated(&path)
+            .map(String::into_bytes)
+            .map_err(|why| Failure::io(path.display(), &why))?;
         let summary = serde_json::from_slice::<Value>(&bytes).ok();
         let summary =
             summary.filter(|summary| summary.get("workload").is_some()).ok_or_else(|| {

@@ -99,8 +99,8 @@ impl Files {
     /// What the run's requests were made from.
     pub(crate) fn record(&self) -> anyhow::Result<RunRecord> {
         let path = self.dir.join("run.json");
-        let text =
-            fs::read_to_string(&path).with_context(|| format!("reading {}", path.display()))?;
+        let text = app::input::read_generated(&path)
+            .with_context(|| format!("reading {}", path.display()))?;
         serde_json::from_str(&text)
             .with_context(|| format!("{} is not a bench run", path.display()))
     }

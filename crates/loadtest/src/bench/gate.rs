@@ -121,7 +121,9 @@ fn certificates(file: &PathBuf) -> anyhow::Result<Vec<CertificateDer<'static>>> 
 }
 
 fn read(file: &PathBuf) -> anyhow::Result<Vec<u8>> {
-    std::fs::read(file).with_context(|| file.display().to_string())
+    app::input::read_generated(file)
+        .map(String::into_bytes)
+        .with_context(|| file.display().to_string())
 }
 
 #[cfg(test)]

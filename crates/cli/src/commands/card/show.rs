@@ -142,7 +142,7 @@ impl Show for CustomerView {
             let whose = if card.is_others { ", somebody else's" } else { "" };
             lines.push(format!(
                 "{id}  {brand} ·{last_four} of {bank}{whose}  {}",
-                paint.bold(label)
+                paint.bold(&app::output::one_line(label))
             ));
             if card.remind_days > 0 {
                 lines.push(format!("  reminder {} days before its bill is due", card.remind_days));
