@@ -105,6 +105,11 @@ impl Aliases {
         })
     }
 
+    /// Whether a text is one of these aliases.
+    pub fn contains(&self, text: &str) -> bool {
+        self.kept.aliases.contains_key(text.strip_prefix(ACCOUNTS).unwrap_or(text))
+    }
+
     /// The alias of an account, if it has one: what a person calls it.
     pub fn alias_of(&self, account: AccountId) -> Option<&str> {
         let id = account.to_string();

@@ -79,8 +79,8 @@ pub(crate) fn unicode_form(bytes: &[u8]) -> Option<&'static Encoding> {
         return Some(encoding);
     }
     let (units, _) = bytes.get(..HEAD_BYTES).unwrap_or(bytes).as_chunks::<2>();
-    let little = units.iter().filter(|unit| matches!(unit, [1.., 0])).count();
-    let big = units.iter().filter(|unit| matches!(unit, [0, 1..])).count();
+    let little = units.iter().filter(|unit| matches!(unit, [1..=255, 0])).count();
+    let big = units.iter().filter(|unit| matches!(unit, [0, 1..=255])).count();
     (little.max(big) > units.len() / 5).then_some(if little > big { UTF_16LE } else { UTF_16BE })
 }
 

@@ -20,8 +20,7 @@
 //! one. One that cannot be read changes nothing: the gateway goes on with the keys that it has, and says so.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{ErrorKind, Read as _};
+use std::io::ErrorKind;
 use std::path::Path;
 use std::time::SystemTime;
 

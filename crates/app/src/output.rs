@@ -220,7 +220,7 @@ impl Screen {
     pub fn fail(&self, failure: &Failure) {
         match (self.format, failure.json()) {
             (Format::Json | Format::Jsonl, Ok(json)) => {
-                tell(format_args!("{}", escape::plain(&json)))
+                tell(format_args!("{}", escape::plain(&json)));
             }
             (Format::Table, _) | (_, Err(_)) => {
                 let message = escape::plain(&failure.to_string());

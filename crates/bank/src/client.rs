@@ -129,8 +129,9 @@ impl BankClient {
         let path = format!("/files/{date}");
         let (status, body) =
             self.ask((Method::GET, &path), Vec::new(), (FILE_MAX, FILE_BYTES_MAX)).await?;
-        let text = std::str::from_utf8(&body).ok().filter(|_| status == StatusCode::OK)?;
-        let file = Arc::new(DayFile::read(text)?);
+        let read = (status == StatusCode::OK).then(|| DayFile::read(&body))?;
+        let unreadable = |why: &_| tracing::warn!(date, %why, "a bank's file cannot be read");
+        let file = Arc::new(read.inspect_err(unreadable).ok()?);
         files.insert(date.to_owned(), (Instant::now(), Arc::clone(&file)));
         Some(file)
     }

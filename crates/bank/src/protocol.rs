@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use app::exit::Failure;
+use app::table::{Layout, Options, Source, Table};
 use ledger::OrderId;
 use products::repayment::Bank;
 use serde::{Deserialize, Serialize};
@@ -133,29 +135,43 @@ pub(super) struct Listed {
 }
 
 impl DayFile {
-    /// Reads a file; `None` when it is not whole.
-    pub(super) fn read(text: &str) -> Option<Self> {
-        let (lines, last) = text.trim_end().rsplit_once('\n').unwrap_or(("", text.trim_end()));
-        let mut end = last.strip_prefix("end,")?.split(',');
-        let through_ms = end.next()?.parse().ok()?;
-        let count: usize = end.next()?.parse().ok()?;
-        let payment = |line: &str| {
-            let mut fields = line.split(',').map(str::to_owned);
-            let (reference, amount) = (fields.next()?, fields.next()?);
-            let (amount_minor, currency) = (amount.parse().ok()?, fields.next()?);
-            Some((reference, Listed { amount_minor, currency }))
-        };
-        let listed: Vec<_> = lines.lines().map(payment).collect::<Option<_>>()?;
-        if listed.len() != count {
-            return None;
-        }
+    /// Reads a file. A header may come before the payments.
+    ///
+    /// # Errors
+    /// When a row cannot be read, or the file is incomplete.
+    pub(super) fn read(bytes: &[u8]) -> Result<Self, Failure> {
+        const REMEDY: &str = "ask the bank for the file again";
+        let (source, options) = (Source::in_memory("the bank's file", bytes), Options::default());
         let (mut payments, mut repeated) = (BTreeMap::new(), BTreeSet::new());
-        for (reference, payment) in listed {
-            if payments.insert(reference.clone(), payment).is_some() {
-                repeated.insert(reference);
+        let (mut count, mut end) = (0_u64, None);
+        Table::open(&source, &options, &Layout::headless(3))?.rows(|record| {
+            let wrong = |cause| Err(source.error_at(record.row, cause, REMEDY));
+            let number = record.cells.get(1).and_then(|cell| cell.parse::<u64>().ok());
+            match (record.cells.as_slice(), number) {
+                _ if end.is_some() => return wrong("a row follows the `end` row"),
+                ([word, _, rows, ..], Some(through_ms)) if word == "end" => {
+                    if rows.parse() != Ok(count) {
+                        return wrong("column C is not the number of payments above it");
+                    }
+                    end = Some(through_ms);
+                }
+                ([reference, _, currency, ..], Some(amount_minor))
+                    if !reference.contains(char::REPLACEMENT_CHARACTER) =>
+                {
+                    count = count.saturating_add(1);
+                    let listed = Listed { amount_minor, currency: currency.clone() };
+                    if payments.insert(reference.clone(), listed).is_some() {
+                        repeated.insert(reference.clone());
+                    }
+                }
+                // A title or a header. Were it a payment, the count would be wrong.
+                _ if count == 0 => {}
+                _ => return wrong("expected a reference, whole minor units and a currency"),
             }
-        }
-        Some(Self { payments, repeated, through_ms })
+            Ok(())
+        })?;
+        let through_ms = end.ok_or_else(|| source.error("the `end` row is missing", REMEDY))?;
+        Ok(Self { payments, repeated, through_ms })
     }
 }
 
@@ -166,16 +182,19 @@ mod tests {
     #[test]
     fn a_file_that_is_cut_is_none() {
         let whole = "rep_1,500,CNY\nrep_2,600,CNY\nend,1771000000000,2\n";
-        let read = DayFile::read(whole).unwrap();
+        let read = DayFile::read(whole.as_bytes()).unwrap();
+        let saved = format!("\u{feff}reference,amount,currency\n\n{whole}");
+        let saved = saved.replace(',', ";").replace('\n', "\r\n");
+        assert_eq!(DayFile::read(saved.as_bytes()).unwrap(), read);
         let listed = |amount_minor| Listed { amount_minor, currency: "CNY".to_owned() };
         let payments = [("rep_1".to_owned(), listed(500)), ("rep_2".to_owned(), listed(600))];
         assert!(read.payments.into_iter().eq(payments));
         assert_eq!(read.through_ms, 1_771_000_000_000);
-        assert!(DayFile::read("end,5,0\n").unwrap().payments.is_empty());
-        let twice = DayFile::read("rep_1,500,CNY\nrep_1,500,CNY\nend,5,2\n").unwrap();
+        assert!(DayFile::read(b"end,5,0\n").unwrap().payments.is_empty());
+        let twice = DayFile::read(b"rep_1,500,CNY\nrep_1,500,CNY\nend,5,2\n").unwrap();
         assert!(twice.repeated.iter().eq(["rep_1"]));
         for cut in ["", "rep_1,500,CNY\n", "rep_1,500,CNY\nend,5,2\n", "rep_1,500,CNY\nend,5"] {
-            assert_eq!(DayFile::read(cut), None, "{cut}");
+            assert!(DayFile::read(cut.as_bytes()).is_err(), "{cut}");
         }
     }
 }

@@ -2,7 +2,7 @@
 //! use.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
@@ -112,7 +112,7 @@ fn connector(settings: &Client) -> anyhow::Result<TlsConnector> {
     Ok(TlsConnector::from(Arc::new(config)))
 }
 
-fn certificates(file: &PathBuf) -> anyhow::Result<Vec<CertificateDer<'static>>> {
+fn certificates(file: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
     let text = read(file)?;
     let found = CertificateDer::pem_slice_iter(&text).collect::<Result<Vec<_>, _>>();
     let found = found.with_context(|| file.display().to_string())?;
@@ -120,7 +120,7 @@ fn certificates(file: &PathBuf) -> anyhow::Result<Vec<CertificateDer<'static>>> 
     Ok(found)
 }
 
-fn read(file: &PathBuf) -> anyhow::Result<Vec<u8>> {
+fn read(file: &Path) -> anyhow::Result<Vec<u8>> {
     app::input::read_generated(file)
         .map(String::into_bytes)
         .with_context(|| file.display().to_string())

@@ -1,0 +1,28 @@
+//! The one reader for tables: CSV and .xlsx files as people save them.
+//!
+//! [`Table`] detects the encoding, the delimiter or sheet, and the header, and then streams rows. [`Table::payments`] adds what
+//! files of payments share: amounts, the decimal mark and a totals row.
+//!
+//! Invariants:
+//! - Nothing is guessed. Where two readings would pay differently, the reader stops and names the flag that decides.
+//! - Nothing is rounded.
+//! - Rows and columns are numbered as a spreadsheet shows them.
+
+mod amount;
+mod bad_row;
+mod delimited;
+mod encoding;
+mod options;
+mod payments;
+mod reader;
+mod record;
+mod source;
+mod workbook;
+
+pub use bad_row::{BadRow, ColumnName, shown};
+pub use delimited::split;
+pub use options::{DecimalMark, Delimiter, Layout, Options, TotalsRow};
+pub use payments::{Payment, PaymentColumns};
+pub use reader::Table;
+pub use record::{Record, fold};
+pub use source::{LINE_BYTES_MAX, ROW_BYTES_MAX, Source};

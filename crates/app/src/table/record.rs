@@ -1,0 +1,105 @@
+//! One row of a table.
+
+use std::ops::ControlFlow;
+
+use super::bad_row::{BadRow, ColumnName, shown};
+use crate::exit::Failure;
+
+/// Significant digits that a spreadsheet keeps of a number.
+pub(super) const EXACT_DIGITS_MAX: u32 = 15;
+
+/// What a spreadsheet writes in place of a formula's result.
+const FORMULA_ERRORS: [&str; 7] =
+    ["#N/A", "#REF!", "#VALUE!", "#NAME?", "#DIV/0!", "#NUM!", "#NULL!"];
+
+/// Receives each row that is not blank, and says whether to read on.
+pub(super) type Visitor<'a> = &'a mut dyn FnMut(Record) -> Result<ControlFlow<()>, Failure>;
+
+/// One row of a table.
+#[derive(Clone, Debug, Default)]
+pub struct Record {
+    /// The row's number in a spreadsheet.
+    pub row: u64,
+    /// Its cells. The reader removes the spaces around them.
+    pub cells: Vec<String>,
+    /// Why the row could not be split into cells.
+    pub fault: Option<BadRow>,
+    /// Indexes of the cells that a workbook stores as numbers.
+    pub(super) numbers: Vec<usize>,
+}
+
+impl Record {
+    /// A row of text cells.
+    pub const fn new(row: u64, cells: Vec<String>) -> Self {
+        Self { row, cells, fault: None, numbers: Vec::new() }
+    }
+
+    /// A cell that must be filled.
+    ///
+    /// # Errors
+    /// When it is missing or empty, or has bytes that could not be decoded.
+    pub fn text(&self, column: &ColumnName) -> Result<&str, BadRow> {
+        match self.cells.get(column.index()) {
+            None => Err(BadRow::Missing { column: column.clone(), found: self.cells.len() }),
+            Some(text) if text.is_empty() => Err(BadRow::Empty(column.clone())),
+            Some(text) if text.contains(char::REPLACEMENT_CHARACTER) => {
+                Err(BadRow::Undecodable(column.clone()))
+            }
+            Some(text) => Ok(text),
+        }
+    }
+
+    /// Checks a cell that names something. A spreadsheet rounds a long number, which then names something else.
+    pub(super) fn check_name(&self, column: &ColumnName) -> Result<(), BadRow> {
+        let text = self.text(column)?;
+        if FORMULA_ERRORS.contains(&text) {
+            let (column, found) = (column.clone(), shown(text));
+            return Err(BadRow::Shape { column, found, wanted: "a name: its formula has failed" });
+        }
+        let is_numeric = |part: &str| part.chars().all(|c| c.is_ascii_digit() || ".,".contains(c));
+        let is_scientific = text
+            .split_once("E+")
+            .is_some_and(|(a, b)| !a.is_empty() && is_numeric(a) && is_numeric(b));
+        if is_scientific || self.is_number(column) && text.len() > EXACT_DIGITS_MAX as usize {
+            return Err(BadRow::Rounded { column: column.clone(), found: shown(text) });
+        }
+        Ok(())
+    }
+
+    pub(super) fn cell(&self, index: usize) -> &str {
+        self.cells.get(index).map_or("", String::as_str)
+    }
+
+    pub(super) fn is_number(&self, column: &ColumnName) -> bool {
+        self.numbers.contains(&column.index())
+    }
+
+    pub(super) fn filled(&self) -> usize {
+        self.cells.iter().filter(|cell| !cell.is_empty()).count()
+    }
+
+    pub(super) fn is_blank(&self) -> bool {
+        self.fault.is_none() && self.filled() == 0
+    }
+}
+
+/// Removes spaces and invisible marks around a cell. `\x1a` ends the files of some DOS programs.
+pub(super) fn trim(text: &str) -> &str {
+    text.trim_matches(|c: char| {
+        c.is_whitespace()
+            || matches!(c, '\x1a' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{feff}')
+    })
+}
+
+/// Text for comparison: trimmed, in lower case, with full-width forms and all spaces as ASCII.
+pub fn fold(text: &str) -> String {
+    let narrow = |c| match c {
+        '！'..='～' => char::from_u32(u32::from(c).saturating_sub(0xfee0)).unwrap_or(c),
+        '￥' => '¥',
+        '−' => '-',
+        '’' => '\'',
+        _ if c.is_whitespace() => ' ',
+        _ => c,
+    };
+    trim(text).chars().map(narrow).flat_map(char::to_lowercase).collect()
+}
