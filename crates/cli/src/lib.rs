@@ -5,4 +5,5 @@
 
 mod backup;
 pub mod commands;
+mod history;
 mod import;

@@ -3,49 +3,79 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use clap::builder::NonEmptyStringValueParser;
+use rust_decimal::Decimal;
+
 use super::context::{CliContext, interrupted};
-use crate::import::{Job, OnError, PERIODS_MAX, SessionSink};
+use crate::history::ClusterHistory;
+use crate::import::{Job, OnError, OnPaid, PERIODS_MAX, SessionSink};
 use app::Invocation;
 use app::config::Flag;
 use app::exit::Failure;
 use app::options::{Connection, Credentials};
 use app::output::duration;
+use app::table::Options;
 
-/// Pay what a CSV file says, every row exactly once
+/// Pay the rows of a CSV or .xlsx file, each exactly once
 ///
-/// A map says what the file's columns mean. Giving the same command again pays nothing twice: whatever an earlier run
-/// paid is answered from memory, and whatever it did not get to is paid now.
+/// A map says what the file's columns mean. Running the command again pays only what is still unpaid. If the file was re-saved,
+/// sorted or corrected, the command stops before it pays anything and names the rows that an earlier import paid.
+///
+/// A file can have up to 2 GiB and 20,000,000 rows, and a row up to 64 KiB. The map's keys are described in docs/import.md.
 #[derive(Debug, clap::Args)]
-#[command(
-    after_help = "Example:\n  paycore import orders.tsv --map examples/berka.toml --report refused.csv"
-)]
+#[command(after_help = EXAMPLE)]
 pub struct Args {
-    /// The file of payments
+    /// The payments, as CSV or .xlsx
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// What its columns mean
+    /// TOML file that says what the columns mean
     #[arg(long, value_name = "FILE")]
     map: PathBuf,
-    /// What to do when a row is no payment, or a payment is refused
+    /// Pay nothing unless the readable rows add up to this amount in one period
+    #[arg(long, value_name = "AMOUNT", value_parser = total)]
+    total: Option<Decimal>,
+    /// What to do about an unreadable row or a rejected payment
     #[arg(long, value_enum, default_value = "stop")]
     on_error: OnError,
-    /// Where to write down rows and payments that went wrong, as CSV
+    /// Leave out the rows that an earlier import paid, and retry rejected rows
+    #[arg(long, conflicts_with = "pay_again")]
+    skip_paid: bool,
+    /// Also pay the rows that an earlier import paid, once for each label, such as 2027-01
+    #[arg(long, value_name = "LABEL", value_parser = NonEmptyStringValueParser::new())]
+    pay_again: Option<String>,
+    /// Write the problems and the ids of the opened accounts to this CSV file
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
-    /// How often every row is paid [default: as the map says]
+    /// How many times each row is paid [default: `periods` in the map]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(PERIODS_MAX)))]
     periods: Option<u32>,
-    /// Read file and map, say what would be done, and send nothing
+    /// Check the file and the map without contacting the cluster
     #[arg(long)]
     dry_run: bool,
-    /// A gateway's gRPC door [default: client.endpoint of the settings]
-    #[arg(short, long, value_name = "URL")]
+    /// gRPC address of a gateway [default: the client.endpoint setting]
+    #[arg(short, long, value_name = "URL", help_heading = "Cluster")]
     endpoint: Option<String>,
     #[command(flatten)]
     credentials: Credentials,
-    /// How long the whole import may take; what has no outcome by then is told
+    /// Time limit for the whole import
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "1h")]
     timeout: Duration,
+    #[command(flatten)]
+    format: Options,
+}
+
+const EXAMPLE: &str = r#"A map for a file with the columns `payee` and `amount`:
+  namespace = "refunds"
+  currency = "CNY"
+  payment = { amount = "amount" }
+  payer = { account = "acc_lin", existing = true }
+  payee = { account = "{payee}", existing = true }
+
+Example:
+  paycore import refunds.csv --map refunds.toml --total 20.50 --report report.csv"#;
+
+fn total(text: &str) -> Result<Decimal, &'static str> {
+    Decimal::from_str_exact(text).map_err(|_| "write digits and a decimal point, such as 1347.00")
 }
 
 impl Args {
@@ -64,15 +94,28 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         map: args.map.clone(),
         periods: args.periods,
         on_error: args.on_error,
+        on_paid: match &args.pay_again {
+            Some(label) => OnPaid::PayAgain(label.clone()),
+            None if args.skip_paid => OnPaid::Skip,
+            None => OnPaid::Stop,
+        },
         report: args.report.clone(),
+        format: args.format.clone(),
+        total: args.total,
+        aliases: if args.dry_run { None } else { Some(around.aliases()?) },
     };
     let import = job.prepare(around.screen)?;
     let summary = if args.dry_run {
         import.rehearse()?
     } else {
         app::block_on(async {
-            let client = CliContext::new(around)?.connect().await?;
-            import.carry_out(&SessionSink::new(&client), args.timeout, interrupted()).await
+            let client = match CliContext::new(around)?.connect().await {
+                Ok(client) => client,
+                // A fault in the file is reported first.
+                Err(failure) => return import.rehearse().and(Err(failure)),
+            };
+            let cluster = (&SessionSink::new(&client), &ClusterHistory(&client));
+            Box::pin(import.carry_out(cluster, args.timeout, interrupted())).await
         })?
     };
     around.screen.show(&summary)?;

@@ -1,107 +1,149 @@
-//! Keys: functions of what they are for, so that whoever asks again asks the same.
+//! Idempotency keys and memo names. Each is a hash of what it stands for, so every run computes the same ones.
 //!
-//! They are free-form on purpose. A UUIDv7 says when it was made, and the ledger may forget it sooner; these say
-//! nothing, and a row that was paid in January is still known in July.
-//!
-//! What a payment's key is made of decides what counts as the same payment. By default that is the file, the row's
-//! line in it, and the period: a corrected file is another file, and all its rows are paid anew. A map that says what
-//! makes a row itself (`payment.identity`, say an order's number) gives rows keys that outlive the file.
+//! They are stored in the cluster and must never change: a release that computed other keys would pay everything again.
 
+use app::table::ColumnName;
 use ledger::AccountId;
 use sha2::{Digest, Sha256};
+
+use super::row::Row;
+use crate::history::hex;
+
+/// How often a rejected payment can be retried under a further key.
+pub(super) const RETRIES_MAX: usize = 100;
+
+/// What identifies a row when the map has no `identity`.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Scheme {
+    /// Its payer, payee and amount. Rows that are alike are numbered.
+    Content,
+    /// Its line in the file with this digest. Feature level 1 uses this.
+    Line([u8; 32]),
+}
 
 /// Makes the keys of one import.
 #[derive(Clone, Debug)]
 pub(super) struct Keys {
     pub(super) namespace: String,
+    /// The SHA-256 of the file.
     pub(super) digest: [u8; 32],
+    /// The sheet that the user chose, or empty.
+    pub(super) sheet: String,
 }
 
 impl Keys {
     /// The key of one row's payment in one period.
-    pub(super) fn payment(&self, line: u64, identity: Option<&str>, period: u32) -> String {
-        let hash = match identity {
-            None => begin(b"paycore/import/row")
-                .chain_update(self.digest)
-                .chain_update(line.to_be_bytes()),
-            Some(identity) => begin(b"paycore/import/identity")
-                .chain_update(&self.namespace)
-                .chain_update([0])
-                .chain_update(identity)
-                .chain_update([0]),
+    pub(super) fn payment(&self, scheme: Scheme, row: &Row, period: u32) -> String {
+        let hash = match (&row.identity, scheme) {
+            (Some(identity), _) => {
+                self.within(b"paycore/import/identity").chain_update(identity).chain_update([0])
+            }
+            (None, Scheme::Line(digest)) => begin(b"paycore/import/row")
+                .chain_update(digest)
+                .chain_update(row.line.to_be_bytes()),
+            (None, Scheme::Content) => self
+                .within(b"paycore/import/content")
+                .chain_update(row.payer.to_u128().to_be_bytes())
+                .chain_update(row.payee.to_u128().to_be_bytes())
+                .chain_update(row.amount.minor().to_be_bytes())
+                .chain_update(row.occurrence.to_be_bytes()),
         };
         hex(hash.chain_update(period.to_be_bytes()))
     }
 
-    /// The key under which an account is opened: one for ever, whatever file names the account first.
+    /// The key of the next attempt after a rejection.
+    pub(super) fn retry(key: &str) -> String {
+        hex(begin(b"paycore/import/retry").chain_update(key))
+    }
+
+    /// The key under which `--pay-again` repeats a payment.
+    pub(super) fn again(key: &str, label: &str) -> String {
+        hex(begin(b"paycore/import/again").chain_update(key).chain_update(label))
+    }
+
+    /// The digest for line keys where the first release reads the file differently. Its runs can then be told from ours.
+    pub(super) fn table_digest(&self) -> [u8; 32] {
+        self.table().finalize().into()
+    }
+
+    /// Holds the fingerprint of the payments that were first read from this file.
+    pub(super) fn file_memo(&self) -> String {
+        format!("import/file/{}", hex(self.table()))
+    }
+
+    /// Exists if this file retries the rejected key.
+    pub(super) fn retry_memo(&self, key: &str) -> String {
+        format!("{}/retry/{key}", self.file_memo())
+    }
+
+    /// Exists if the payment had not been made when the label first saw it. It is then made under its ordinary key.
+    pub(super) fn new_row_memo(key: &str, label: &str) -> String {
+        format!("import/new/{}", Self::again(key, label))
+    }
+
+    /// Holds the file name of one run.
+    pub(super) fn run_memo(&self, number: u64) -> String {
+        format!("import/run/{}/{number}", self.namespace)
+    }
+
+    /// Holds a value of the column that had leading zeros.
+    pub(super) fn zeros_memo(&self, column: &ColumnName) -> String {
+        let name =
+            column.name.as_deref().map_or_else(|| column.number.to_string(), app::table::fold);
+        format!("import/zeros/{}", hex(self.within(b"paycore/import/zeros").chain_update(name)))
+    }
+
+    fn table(&self) -> Sha256 {
+        self.within(b"paycore/import/table").chain_update(self.digest).chain_update(&self.sheet)
+    }
+
+    fn within(&self, kind: &[u8]) -> Sha256 {
+        begin(kind).chain_update(&self.namespace).chain_update([0])
+    }
+
+    /// The key that opens an account, whichever file names it first.
     pub(super) fn open(&self, account: AccountId) -> String {
-        hex(begin(b"paycore/import/open")
-            .chain_update(&self.namespace)
-            .chain_update([0])
-            .chain_update(account.to_u128().to_be_bytes()))
+        hex(self.within(b"paycore/import/open").chain_update(account.to_u128().to_be_bytes()))
     }
 }
 
-/// Kinds of keys never meet, because none is the beginning of another followed by a zero byte.
+/// The zero byte keeps the kinds of keys apart.
 fn begin(kind: &[u8]) -> Sha256 {
     Sha256::new().chain_update(kind).chain_update([0])
-}
-
-/// 64 digits: too long to be taken for a UUID.
-fn hex(hash: Sha256) -> String {
-    let mut text = String::with_capacity(64);
-    for byte in hash.finalize() {
-        text.push_str(&format!("{byte:02x}"));
-    }
-    text
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn keys() -> Keys {
-        Keys { namespace: "berka".to_owned(), digest: [7; 32] }
-    }
-
     #[test]
-    fn keys_are_the_same_for_ever() {
-        // Golden: a later release that made other keys would pay everything again.
-        assert_eq!(
-            keys().payment(1, None, 1),
-            "cbe1c7dcde6a88cb36417f71f896a7eb890adddca41a6bcc5131ce9d6b10101b"
-        );
-        assert_eq!(
-            keys().payment(1, Some("29401"), 1),
-            "918b10d5b7983e4b75f3f3103f4ea1bf52adafdc2b5016a14796675df6d1f853"
-        );
-        assert_eq!(
-            keys().open(AccountId::from_u128(5)),
-            "24c2d9dbc1b8906778f6d60c76aa29de0db81106d82de27d608c3fdfd0a51cd1"
-        );
-    }
-
-    #[test]
-    fn every_row_and_period_has_a_key_of_its_own_that_has_no_time() {
-        let keys = keys();
-        let mut all: Vec<String> = Vec::new();
-        for line in [1, 2, 256] {
-            for period in [1, 2, 12] {
-                all.push(keys.payment(line, None, period));
-                all.push(keys.payment(line, Some(&line.to_string()), period));
-            }
+    fn keys_never_change() {
+        let keys = Keys { namespace: "berka".to_owned(), digest: [7; 32], sheet: String::new() };
+        let (payer, payee) = (AccountId::from_u128(1), AccountId::from_u128(2));
+        let amount = ledger::Amount::from_minor(5).unwrap();
+        let row =
+            Row { line: 1, payer, payee, amount, identity: None, occurrence: 0, is_padded: false };
+        let named = Row { identity: Some("29401".to_owned()), ..row.clone() };
+        for (key, golden) in [
+            (
+                keys.payment(Scheme::Line(keys.digest), &row, 1),
+                "cbe1c7dcde6a88cb36417f71f896a7eb890adddca41a6bcc5131ce9d6b10101b",
+            ),
+            (
+                keys.payment(Scheme::Content, &row, 1),
+                "f08d8befb16a4e6bbd61c47e0b0fb4323dfe8ec6fcf772d09570fce0f05da6cb",
+            ),
+            (
+                keys.payment(Scheme::Content, &named, 1),
+                "918b10d5b7983e4b75f3f3103f4ea1bf52adafdc2b5016a14796675df6d1f853",
+            ),
+            (
+                keys.open(AccountId::from_u128(5)),
+                "24c2d9dbc1b8906778f6d60c76aa29de0db81106d82de27d608c3fdfd0a51cd1",
+            ),
+        ] {
+            assert_eq!(key, golden);
+            assert_eq!(wire::convert::key(&key).unwrap().time(), None);
         }
-        all.push(Keys { digest: [8; 32], ..keys.clone() }.payment(1, None, 1));
-        all.push(keys.open(AccountId::from_u128(1)));
-        let count = all.len();
-        for key in &all {
-            assert_eq!(wire::convert::key(key).unwrap().time(), None);
-        }
-        all.sort();
-        all.dedup();
-        assert_eq!(all.len(), count);
-        // With an identity, the file and the line do not matter.
-        let other = Keys { digest: [8; 32], ..keys.clone() };
-        assert_eq!(keys.payment(1, Some("a"), 1), other.payment(9, Some("a"), 1));
     }
 }

@@ -1,31 +1,4 @@
-//! The map: what the columns of a file mean, as a person wrote it down.
-//!
-//! ```toml
-//! namespace = "berka"                 # ids and keys of different namespaces never meet
-//! currency = "CZK"
-//! periods = 12                        # every row is paid so many times
-//!
-//! [file]
-//! delimiter = "tab"                   # comma, tab, semicolon, pipe
-//! header = false                      # whether the first line has titles
-//! quotes = false                      # whether "…" may enclose a field
-//!
-//! [columns]                           # names for columns, and what must stand in them
-//! account = { at = 2, shape = "digits" }
-//! amount = { at = 5 }
-//!
-//! [payment]
-//! amount = "amount"                   # a column, by name or number
-//! decimals = 2
-//!
-//! [payer]
-//! account = "acc:{account}"           # names the account; columns by name or number
-//! owner = "acc:{account}"             # accounts of one owner live together; as `account` when absent
-//! opening = "covers-all"              # or an amount, or "nothing"
-//!
-//! [payee]
-//! account = "payee:{3}:{4}"
-//! ```
+//! The map: a TOML file that says what the columns mean. `docs/import.md` describes every key.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -35,10 +8,10 @@ use figment::providers::{Format as _, Toml};
 use ledger::{Amount, Currency};
 use serde::Deserialize;
 
-use super::error::ColumnName;
-use super::row::Reading;
+use super::row::{Party, Reading};
 use super::template::Template;
 use app::config::{Problem, nearest};
+use app::table::{BadRow, ColumnName, Delimiter, Layout, Record, fold, shown};
 
 /// Columns of a file at the most.
 const COLUMNS_MAX: usize = 1_000;
@@ -60,6 +33,9 @@ pub(crate) struct Map {
     /// How often every row is paid.
     #[serde(default = "once")]
     pub(super) periods: u32,
+    /// Whether names that differ only in case or leading zeros are meant to differ.
+    #[serde(default)]
+    pub(super) exact_names: bool,
     /// How the file is written.
     #[serde(default)]
     pub(super) file: Dialect,
@@ -75,42 +51,17 @@ pub(crate) struct Map {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Dialect {
-    /// What stands between two fields.
+    /// The delimiter to use if several fit.
     pub(super) delimiter: Delimiter,
-    /// Whether the first line has titles.
+    /// Whether a header comes before the rows.
     pub(super) header: bool,
-    /// Whether double quotes may enclose a field. A quoted field may contain the delimiter, but no line break.
+    /// Whether double quotes may enclose a field.
     pub(super) quotes: bool,
 }
 
 impl Default for Dialect {
     fn default() -> Self {
         Self { delimiter: Delimiter::Comma, header: true, quotes: true }
-    }
-}
-
-/// What stands between two fields.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum Delimiter {
-    /// `,`
-    Comma,
-    /// A tabulator.
-    Tab,
-    /// `;`
-    Semicolon,
-    /// `|`
-    Pipe,
-}
-
-impl Delimiter {
-    pub(super) const fn byte(self) -> u8 {
-        match self {
-            Self::Comma => b',',
-            Self::Tab => b'\t',
-            Self::Semicolon => b';',
-            Self::Pipe => b'|',
-        }
     }
 }
 
@@ -162,7 +113,7 @@ struct ColumnSpec {
 #[serde(deny_unknown_fields)]
 struct PaymentSpec {
     amount: String,
-    decimals: Option<usize>,
+    decimals: Option<u32>,
     identity: Option<String>,
 }
 
@@ -171,6 +122,7 @@ struct PaymentSpec {
 struct PartySpec {
     account: String,
     owner: Option<String>,
+    existing: Option<bool>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -178,7 +130,8 @@ struct PartySpec {
 struct PayerSpec {
     account: String,
     owner: Option<String>,
-    opening: String,
+    existing: Option<bool>,
+    opening: Option<String>,
 }
 
 /// What a payer's account begins with.
@@ -202,7 +155,7 @@ impl Map {
     /// # Errors
     /// With everything that is wrong with it.
     pub(crate) fn load(path: &Path) -> Result<Self, Vec<Problem>> {
-        let text = std::fs::read_to_string(path)
+        let text = app::input::read_text(path)
             .map_err(|why| vec![Problem::new(path.display().to_string(), why.to_string())])?;
         Self::read(path, &text)
     }
@@ -224,10 +177,12 @@ impl Map {
             || namespace.len() > NAMESPACE_BYTES_MAX
             || namespace.chars().any(char::is_control)
         {
-            return Err(format!("`namespace` has 1 to {NAMESPACE_BYTES_MAX} bytes of plain text"));
+            return Err(format!(
+                "`namespace` must have 1 to {NAMESPACE_BYTES_MAX} bytes of plain text"
+            ));
         }
         if !(1..=PERIODS_MAX).contains(&self.periods) {
-            return Err(format!("`periods` is {}; it is 1 to {PERIODS_MAX}", self.periods));
+            return Err(format!("`periods` is {}; use 1 to {PERIODS_MAX}", self.periods));
         }
         let currency = self.currency()?;
         self.opening(currency)?;
@@ -236,7 +191,7 @@ impl Map {
             match (spec.at, &spec.title) {
                 (Some(at), None) if (1..=COLUMNS_MAX).contains(&at) => {}
                 (Some(_), None) => {
-                    return Err(format!("`columns.{name}.at` is 1 to {COLUMNS_MAX}"));
+                    return Err(format!("`columns.{name}.at` must be 1 to {COLUMNS_MAX}"));
                 }
                 (None, Some(_)) if self.file.header => {}
                 (None, Some(_)) => {
@@ -258,9 +213,8 @@ impl Map {
             .map_err(|_| format!("`currency` is `{}`, which ISO 4217 does not know", self.currency))
     }
 
-    fn decimals(&self, currency: Currency) -> Result<usize, String> {
-        let most =
-            usize::try_from(currency.exponent()).map_err(|_| "too many digits".to_owned())?;
+    fn decimals(&self, currency: Currency) -> Result<u32, String> {
+        let most = currency.exponent();
         match self.payment.decimals {
             Some(decimals) if decimals > most => {
                 Err(format!("`payment.decimals` is {decimals}; {currency} has {most}"))
@@ -271,7 +225,11 @@ impl Map {
     }
 
     fn opening(&self, currency: Currency) -> Result<Opening, String> {
-        match self.payer.opening.as_str() {
+        if self.payer.existing == Some(true) {
+            return Ok(Opening::Nothing);
+        }
+        let missing = "`payer.opening` is missing; write covers-all, nothing or an amount, or set `existing = true`";
+        match self.payer.opening.as_deref().ok_or(missing)? {
             "covers-all" => Ok(Opening::CoversAll),
             "nothing" => Ok(Opening::Nothing),
             written => written
@@ -287,36 +245,74 @@ impl Map {
         }
     }
 
-    /// Puts the map and a file's titles together: now every column has a number.
+    pub(super) const fn has_identity(&self) -> bool {
+        self.payment.identity.is_some()
+    }
+
+    /// The titles and the number of columns that a file needs for this map.
+    pub(super) fn layout(&self) -> Layout {
+        let optional = [&self.payer.owner, &self.payee.owner, &self.payment.identity];
+        let templates =
+            optional.into_iter().flatten().chain([&self.payer.account, &self.payee.account]);
+        let braces = templates.flat_map(|text| text.split('{').skip(1));
+        let used = braces.filter_map(|text| Some(text.split_once('}')?.0));
+        let mut titles: Vec<String> =
+            self.columns.values().filter_map(|spec| spec.title.clone()).collect();
+        let mut columns_min = 1;
+        for name in used.chain([self.payment.amount.as_str()]) {
+            match (self.columns.get(name), name.parse::<usize>()) {
+                (Some(spec), _) => columns_min = spec.at.unwrap_or(0).max(columns_min),
+                (None, Ok(number)) => columns_min = number.max(columns_min),
+                (None, Err(_)) => titles.extend(self.file.header.then(|| name.to_owned())),
+            }
+        }
+        let Dialect { delimiter, header: has_header, quotes: has_quotes } = self.file;
+        Layout { has_header, titles, columns_min, delimiter, has_quotes }
+    }
+
+    /// Finds the map's columns among a file's titles.
     ///
     /// # Errors
-    /// When the map names a column that the file has not.
-    pub(super) fn bind(&self, titles: Option<&csv::ByteRecord>) -> Result<Reading, String> {
+    /// When the file lacks a column, or a template is wrong.
+    pub(super) fn bind(&self, titles: &[String]) -> Result<Reading, String> {
         let columns = Columns::bind(&self.columns, titles)?;
-        let template = |what: &str, text: &str| {
-            Template::read(text, &columns).map_err(|why| format!("`{what}`: {why}"))
+        let template = |key: &str, text: &str, may_be_constant: bool| {
+            let template =
+                Template::read(text, &columns).map_err(|why| format!("`{key}`: {why}"))?;
+            if template.columns().next().is_none() && !may_be_constant {
+                return Err(format!(
+                    "`{key}`: `{text}` names no column; put a column in braces, or set `existing = true` for one fixed account"
+                ));
+            }
+            Ok(template)
         };
-        let currency = self.currency()?;
-        let owner =
-            |owner: &Option<String>, account: &str| owner.clone().unwrap_or_else(|| account.into());
+        let party = |section, account: &str, owner: Option<&str>, existing| {
+            let is_existing = existing == Some(true);
+            Ok::<_, String>(Party {
+                section,
+                account: template(&format!("{section}.account"), account, is_existing)?,
+                owner: template(
+                    &format!("{section}.owner"),
+                    owner.unwrap_or(account),
+                    is_existing,
+                )?,
+                existing,
+            })
+        };
+        let (Self { payment, payer, payee, .. }, currency) = (self, self.currency()?);
+        let amount =
+            columns.find(&payment.amount).map_err(|why| format!("`payment.amount`: {why}"))?;
+        let identity =
+            payment.identity.as_deref().map(|text| template("payment.identity", text, false));
         Ok(Reading {
             namespace: self.namespace.clone(),
             currency,
             decimals: self.decimals(currency)?,
             opening: self.opening(currency)?,
-            amount: columns
-                .find(&self.payment.amount)
-                .map_err(|why| format!("`payment.amount`: {why}"))?,
-            identity: self
-                .payment
-                .identity
-                .as_deref()
-                .map(|text| template("payment.identity", text))
-                .transpose()?,
-            payer: template("payer.account", &self.payer.account)?,
-            payer_owner: template("payer.owner", &owner(&self.payer.owner, &self.payer.account))?,
-            payee: template("payee.account", &self.payee.account)?,
-            payee_owner: template("payee.owner", &owner(&self.payee.owner, &self.payee.account))?,
+            amount: amount.name,
+            identity: identity.transpose()?,
+            payer: party("payer", &payer.account, payer.owner.as_deref(), payer.existing)?,
+            payee: party("payee", &payee.account, payee.owner.as_deref(), payee.existing)?,
         })
     }
 }
@@ -333,9 +329,14 @@ impl Column {
         Self { name: ColumnName { number, name: Some(name.to_owned()) }, shape }
     }
 
-    /// Its place in a record, counted from 0.
-    pub(super) const fn index(&self) -> usize {
-        self.name.number.saturating_sub(1)
+    /// The column's cell in a row, if it is filled and has the right shape.
+    pub(super) fn text<'a>(&self, record: &'a Record) -> Result<&'a str, BadRow> {
+        let text = record.text(&self.name)?;
+        if !self.shape.fits(text) {
+            let (column, found) = (self.name.clone(), shown(text));
+            return Err(BadRow::Shape { column, found, wanted: self.shape.wanted() });
+        }
+        Ok(text)
     }
 }
 
@@ -351,28 +352,19 @@ impl Columns {
         Self { named: columns.map(|(name, column)| (name.to_owned(), column)).into() }
     }
 
-    fn bind(
-        specs: &BTreeMap<String, ColumnSpec>,
-        titles: Option<&csv::ByteRecord>,
-    ) -> Result<Self, String> {
-        let titles: Vec<String> = titles
-            .into_iter()
-            .flatten()
-            .map(|title| String::from_utf8_lossy(title).trim().to_owned())
-            .collect();
+    fn bind(specs: &BTreeMap<String, ColumnSpec>, titles: &[String]) -> Result<Self, String> {
+        let titles: Vec<String> =
+            titles.iter().take(COLUMNS_MAX).map(|title| title.trim().to_owned()).collect();
         let numbered = |wanted: &str| {
-            let mut found = titles.iter().zip(1_usize..).filter(|(title, _)| *title == wanted);
+            let is_exact = titles.iter().any(|title| title == wanted);
+            let matches =
+                |title: &str| if is_exact { title == wanted } else { fold(title) == fold(wanted) };
+            let mut found = titles.iter().zip(1_usize..).filter(|(title, _)| matches(title));
             match (found.next(), found.next()) {
                 (Some((_, number)), None) => Ok(number),
-                (Some(_), Some(_)) => {
-                    Err(format!("the file has two columns with the title `{wanted}`"))
-                }
-                (None, _) => Err(match nearest(wanted, titles.iter().map(String::as_str)) {
-                    Some(title) => {
-                        format!("no column has the title `{wanted}`; did you mean `{title}`?")
-                    }
-                    None => format!("no column has the title `{wanted}`"),
-                }),
+                _ => Err(format!(
+                    "exactly one of the first {COLUMNS_MAX} columns must have the title `{wanted}`"
+                )),
             }
         };
         let mut named = Vec::new();
@@ -411,6 +403,10 @@ impl Columns {
                 || Column { name: ColumnName { number, name: None }, shape: Shape::Text },
                 |(_, column)| column.clone(),
             ));
+        }
+        let mut alike = self.named.iter().filter(|(name, _)| fold(name) == fold(text));
+        if let (Some((_, column)), None) = (alike.next(), alike.next()) {
+            return Ok(column.clone());
         }
         Err(match nearest(text, self.named.iter().map(|(name, _)| name.as_str())) {
             Some(name) => format!("there is no column `{text}`; did you mean `{name}`?"),

@@ -1,42 +1,44 @@
-//! `paycore import`: a file of payments, paid exactly once, however often it is imported.
+//! `paycore import`: a file of payments, each paid once however the file is saved, sorted or corrected.
 //!
-//! The idea: **a row's key is a function of the row.** It is the hash of the file's digest, the row's line and the
-//! period; so whoever runs the command again, after a crash or for no reason, sends the same keys, and the ledger
-//! answers what it answered before. The importer keeps no journal of its own that could disagree with the ledger's.
+//! A payment's idempotency key is a function of what the row says ([`keys`]). Any run that contains the row sends the same key,
+//! so the ledger pays it once, even if two importers run at the same time.
 //!
-//! The way of a file:
-//!
-//! 1. [`map`] says what its columns mean, [`template`] how account ids are made of them.
-//! 2. [`plan`] reads it once: digest, bad rows, and what each payer needs. With `--on-error stop`, a bad row ends it
-//!    here, before anything was sent.
-//! 3. [`run`] opens the accounts, then reads the file again, once for each period ([`payments`]), and keeps a bounded
-//!    number of batches in flight ([`settle`]), each of which is sent again, under the same [`keys`], until every
-//!    outcome is known.
-//! 4. [`tally`] adds up, [`report`] keeps what went wrong, [`progress`] tells how it goes.
+//! 1. [`job`] reads the [`map`] and the file into a [`plan`], whose rows wait in a [`spool`] on disk.
+//! 2. [`resume`] recognises a run that began under the [`released`] rules, and keeps them for it.
+//! 3. [`accounts`] finds the accounts that the rows mean, and [`overlap`] stops if an earlier import ([`run_log`]) paid some rows.
+//! 4. [`run`] opens the accounts and makes the [`payments`], in batches that [`settle`] repeats until every outcome is known.
+//! 5. [`tally`], [`report`] and [`progress`] say what happened.
 //!
 //! Invariants:
-//! - Nothing is in memory for each row: only for each account, and for what is in flight.
-//! - A row that cannot be read is never guessed at, and costs no other row its payment.
-//! - What had an unknown outcome once is unknown until the ledger says what became of it.
+//! - No account is opened and nothing is paid before the whole file has been read and checked.
+//! - An account that the map derives is paid only if it belongs to the importing tenant.
+//! - Memory grows with the number of accounts, and with the number of rows only up to a fixed limit.
+//! - An unknown outcome stays unknown until the ledger answers.
 
-mod error;
+mod accounts;
+mod job;
 mod keys;
 mod map;
+mod overlap;
 mod payments;
 mod plan;
 mod progress;
+mod released;
 mod report;
+mod resume;
 mod row;
 mod run;
+mod run_log;
 mod session;
 mod settle;
 mod sink;
-mod source;
+mod spelling;
+mod spool;
 mod tally;
 mod template;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use job::{Job, OnError, OnPaid};
 pub(crate) use map::PERIODS_MAX;
-pub(crate) use run::{Job, OnError};
 pub(crate) use session::SessionSink;

@@ -1,77 +1,86 @@
-//! The later readings: row after row, period after period, in batches.
+//! Pays one batch of rows, each under the key that applies to it.
 
-use super::keys::Keys;
-use super::row::{Fields, Reading};
-use super::sink::{Task, TaskKind};
-use super::source::{Pass, Source};
+use std::collections::BTreeMap;
+
 use app::exit::Failure;
+use ledger::{AccountId, Currency};
 
-/// Everything that is to be paid, in batches.
-#[derive(Debug)]
-pub(super) struct Payments<'a> {
-    source: &'a mut Source,
-    reading: &'a Reading,
-    keys: &'a Keys,
-    periods: u32,
-    period: u32,
-    pass: Option<Pass>,
+use super::accounts::Accounts;
+use super::job::OnPaid;
+use super::keys::{Keys, RETRIES_MAX, Scheme};
+use super::row::Row;
+use super::settle::{RetryDeadline, settle};
+use super::sink::{PaymentSink, Task, TaskKind, Verdict};
+use crate::history::{History, all};
+
+pub(super) struct Payments<'a, S, H> {
+    pub(super) sink: &'a S,
+    pub(super) history: &'a H,
+    pub(super) patience: &'a RetryDeadline,
+    pub(super) accounts: &'a Accounts,
+    pub(super) keys: &'a Keys,
+    pub(super) scheme: Scheme,
+    pub(super) on_paid: &'a OnPaid,
+    pub(super) currency: Currency,
 }
 
-impl<'a> Payments<'a> {
-    /// Payments of every row for `periods` periods, the first period first.
-    pub(super) const fn of(
-        source: &'a mut Source,
-        reading: &'a Reading,
-        keys: &'a Keys,
-        periods: u32,
-    ) -> Self {
-        Self { source, reading, keys, periods, period: 0, pass: None }
-    }
-
-    /// The next payments, `len` at the most; none when all are out.
-    ///
-    /// # Errors
-    /// When the file cannot be read, or is not what it was when it was read first: its keys would name other rows.
-    pub(super) fn batch(&mut self, len: usize) -> Result<Vec<Task>, Failure> {
-        let mut batch = Vec::with_capacity(len);
-        while batch.len() < len {
-            let Some(pass) = &mut self.pass else {
-                if self.period == self.periods {
-                    break;
+impl<S: PaymentSink, H: History> Payments<'_, S, H> {
+    /// Pays rows, each for one period. A row whose account could not be opened is left out.
+    pub(super) async fn pay(&self, rows: Vec<(Row, u32)>) -> Result<Vec<(Task, Verdict)>, Failure> {
+        let tasks = all(rows.iter().map(|(row, period)| self.task(row, *period))).await?;
+        let mut tasks: Vec<Task> = tasks.into_iter().flatten().collect();
+        let payees = rows.iter().map(|(row, _)| (row.line, row.payee)).collect();
+        let mut done = Vec::with_capacity(tasks.len());
+        for attempt in 0..=RETRIES_MAX {
+            let settled = settle(self.sink, std::mem::take(&mut tasks), self.patience).await;
+            let next = all(settled.iter().map(|result| self.next_attempt(result, &payees))).await?;
+            for (result, next) in settled.into_iter().zip(next) {
+                match next.filter(|_| attempt < RETRIES_MAX) {
+                    Some(task) => tasks.push(task),
+                    None => done.push(result),
                 }
-                self.period = self.period.saturating_add(1);
-                self.pass = Some(self.source.pass()?);
-                continue;
-            };
-            let Some((line, fields)) = pass.next()? else {
-                self.end_pass()?;
-                continue;
-            };
-            // Bad rows were reported at the first reading.
-            let Ok(row) = fields.and_then(|record| self.reading.row(Fields::of(record))) else {
-                continue;
-            };
-            batch.push(Task {
-                key: self.keys.payment(line, row.identity.as_deref(), self.period),
-                what: TaskKind::Pay {
-                    debit: row.payer,
-                    credit: row.payee,
-                    amount: row.amount,
-                    currency: self.reading.currency,
-                    line,
-                    period: self.period,
-                },
-            });
+            }
+            if tasks.is_empty() {
+                break;
+            }
         }
-        Ok(batch)
+        Ok(done)
     }
 
-    fn end_pass(&mut self) -> Result<(), Failure> {
-        let Some(pass) = self.pass.take() else { return Ok(()) };
-        if pass.digest()? == self.keys.digest {
-            return Ok(());
+    async fn task(&self, row: &Row, period: u32) -> Result<Option<Task>, Failure> {
+        let (Some(&debit), Some(&credit)) =
+            (self.accounts.get(&row.payer), self.accounts.get(&row.payee))
+        else {
+            return Ok(None);
+        };
+        let mut key = self.keys.payment(self.scheme, row, period);
+        if let OnPaid::PayAgain(label) = self.on_paid
+            && self.history.memo(&Keys::new_row_memo(&key, label)).await?.is_none()
+        {
+            key = Keys::again(&key, label);
         }
-        Err(Failure::coded("INVALID_FIELD", "the file was changed while it was imported")
-            .with_hint("some of what was paid may be of neither the old nor the new file: compare before going on"))
+        let (amount, currency, line) = (row.amount, self.currency, row.line);
+        Ok(Some(Task {
+            key,
+            what: TaskKind::Pay { debit, credit, amount, currency, line, period },
+        }))
+    }
+
+    async fn next_attempt(
+        &self,
+        (task, verdict): &(Task, Verdict),
+        payees: &BTreeMap<u64, AccountId>,
+    ) -> Result<Option<Task>, Failure> {
+        let Verdict::Rejected { code, .. } = verdict else { return Ok(None) };
+        let mut next = task.clone();
+        if code == "KEY_REUSED" {
+            // The first release paid the derived id even if it was another tenant's. The key is used, so this can only replay.
+            if let TaskKind::Pay { credit, line, .. } = &mut next.what {
+                *credit = payees.get(line).copied().unwrap_or(*credit);
+            }
+        } else if self.history.memo(&self.keys.retry_memo(&task.key)).await?.is_some() {
+            next.key = Keys::retry(&task.key);
+        }
+        Ok((next != *task).then_some(next))
     }
 }

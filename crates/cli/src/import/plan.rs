@@ -1,96 +1,176 @@
-//! The first reading: what the file is, what is wrong with it, and what its payers need.
+//! What a file asks for: its payments, its bad rows and its accounts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
+use std::hash::{BuildHasher, RandomState};
 
-use ledger::{AMOUNT_MAX, AccountId, Amount, Currency};
-
-use super::error::BadRow;
-use super::map::Opening;
-use super::row::{Fields, Reading};
-use super::source::Source;
+use app::context::Aliases;
 use app::exit::Failure;
+use app::table::{BadRow, Payment, Record};
+use ledger::{AMOUNT_MAX, AccountId, Amount, Currency};
+use sha2::{Digest, Sha256};
 
-/// Accounts of one import at the most: what they need is the one thing that is kept in memory for a whole file.
+use super::map::Opening;
+use super::report::Entry;
+use super::row::{Party, Reading, Row};
+use super::spelling::LeadingZeros;
+use super::spool::Spool;
+use crate::history::hex;
+
+/// Maximum accounts of one import. They are all held in memory.
 const ACCOUNTS_MAX: usize = 5_000_000;
 
-/// What the first reading found.
+/// Maximum rows of one import.
+const ROWS_MAX: u64 = 20_000_000;
+
+/// Rows that are compared in memory at once, in about 100 MB. A longer file takes several passes.
+const ROWS_PER_PASS: u64 = if cfg!(test) { 128 } else { 800_000 };
+
+/// One reading of a file.
 #[derive(Debug)]
 pub(super) struct Plan {
-    /// What the whole file hashes to.
-    pub(super) digest: [u8; 32],
-    /// Rows, good and bad.
-    pub(super) rows: u64,
-    /// Rows that are no payments.
-    pub(super) bad: u64,
-    /// Every account that is named, and what it begins with.
-    pub(super) accounts: BTreeMap<AccountId, Option<Amount>>,
-    /// Accounts whose need is more than one account may begin with: they begin with the most there is.
-    pub(super) too_needy: usize,
-    /// What all good rows pay in all periods, in minor units.
+    pub(super) reading: Reading,
+    pub(super) rows: Spool<Row>,
+    pub(super) bad_rows: Spool<Entry>,
+    pub(super) accounts: BTreeMap<AccountId, NamedAccount>,
+    pub(super) zeros: LeadingZeros,
+    /// The sum of the good rows in one period, in minor units.
     pub(super) sum: u128,
-    /// How often every good row is paid.
-    pub(super) periods: u32,
+    /// How the file was read, for the summary.
+    pub(super) detected: String,
+}
+
+/// An account as the file names it.
+#[derive(Debug)]
+pub(super) struct NamedAccount {
+    pub(super) name: String,
+    /// The first row that names it, and the map's section there.
+    pub(super) row: u64,
+    pub(super) section: &'static str,
+    pub(super) origin: Origin,
+    /// What it pays in one period, in minor units.
+    pub(super) pays: u128,
+}
+
+/// Where an account's id comes from.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// The name is an id or an alias.
+    Existing,
+    /// The id is a hash of the name.
+    Derived,
+    /// The same, but this cell looks like an id or an alias.
+    Suspect(String),
 }
 
 impl Plan {
-    /// Reads the file once. `see` hears of every bad row.
-    ///
-    /// # Errors
-    /// When the file cannot be read, names too many accounts, or `see` has had enough.
-    pub(super) fn make(
-        source: &mut Source,
-        reading: &Reading,
-        periods: u32,
-        mut see: impl FnMut(u64, &BadRow) -> Result<(), Failure>,
-    ) -> Result<Self, Failure> {
-        let mut pass = source.pass()?;
-        let mut needs: BTreeMap<AccountId, u128> = BTreeMap::new();
-        let (mut rows, mut bad, mut sum) = (0_u64, 0_u64, 0_u128);
-        while let Some((line, fields)) = pass.next()? {
-            rows = rows.saturating_add(1);
-            match fields.and_then(|record| reading.row(Fields::of(record))) {
-                Ok(row) => {
-                    let need = u128::from(row.amount.minor()).saturating_mul(u128::from(periods));
-                    sum = sum.saturating_add(need);
-                    let before = needs.entry(row.payer).or_default();
-                    *before = before.saturating_add(need);
-                    needs.entry(row.payee).or_default();
-                }
-                Err(why) => {
-                    bad = bad.saturating_add(1);
-                    see(line, &why)?;
-                }
-            }
-            if needs.len() > ACCOUNTS_MAX {
-                return Err(Failure::coded(
-                    "INVALID_FIELD",
-                    format!("more than {ACCOUNTS_MAX} accounts"),
-                )
-                .with_hint("split the file"));
-            }
-        }
-        let digest = pass.digest()?;
-        let too_needy = match reading.opening {
-            Opening::CoversAll => {
-                needs.values().filter(|need| **need > u128::from(AMOUNT_MAX)).count()
-            }
-            Opening::Fixed(_) | Opening::Nothing => 0,
-        };
-        let accounts = needs
-            .into_iter()
-            .map(|(account, need)| (account, opening(reading.opening, need, reading.currency)))
-            .collect();
-        Ok(Self { digest, rows, bad, accounts, too_needy, sum, periods })
+    pub(super) fn new(reading: Reading) -> Result<Self, Failure> {
+        let (rows, bad_rows) = (Spool::new()?, Spool::new()?);
+        Ok(Self {
+            reading,
+            rows,
+            bad_rows,
+            accounts: BTreeMap::new(),
+            zeros: LeadingZeros::default(),
+            sum: 0,
+            detected: String::new(),
+        })
     }
 
-    /// Payments to be made.
-    pub(super) const fn payments(&self) -> u64 {
-        self.rows.saturating_sub(self.bad).saturating_mul(self.periods as u64)
+    pub(super) const fn row_count(&self) -> u64 {
+        self.rows.count().saturating_add(self.bad_rows.count())
+    }
+
+    pub(super) fn add(
+        &mut self,
+        record: &Record,
+        payment: Result<Payment, BadRow>,
+        aliases: Option<&Aliases>,
+    ) -> Result<(), Failure> {
+        if self.accounts.len() > ACCOUNTS_MAX || self.row_count() == ROWS_MAX {
+            let cause =
+                format!("the file has more than {ROWS_MAX} rows or {ACCOUNTS_MAX} accounts");
+            return Err(Failure::coded("INVALID_FIELD", cause).with_hint("split the file"));
+        }
+        let row = match payment.and_then(|payment| self.reading.row(record, payment)) {
+            Ok(row) => row,
+            Err(why) => return self.bad_rows.push(&Entry::bad_row(record.row, &why)),
+        };
+        let amount = u128::from(row.amount.minor());
+        self.sum = self.sum.saturating_add(amount);
+        for (id, party, pays) in
+            [(row.payer, &self.reading.payer, amount), (row.payee, &self.reading.payee, 0)]
+        {
+            let account = self
+                .accounts
+                .entry(id)
+                .or_insert_with(|| NamedAccount::new(party, record, aliases));
+            account.pays = account.pays.saturating_add(pays);
+        }
+        self.reading.names().for_each(|column| self.zeros.observe(record, column));
+        self.rows.push(&row)
+    }
+
+    /// Replaces the placeholders of existing accounts with their ids, and numbers the rows that are alike.
+    pub(super) fn resolve(
+        &mut self,
+        existing: &BTreeMap<AccountId, AccountId>,
+    ) -> Result<(), Failure> {
+        let passes = self.rows.count().div_ceil(ROWS_PER_PASS);
+        let partitioner = RandomState::new();
+        for pass in 0..passes {
+            let (mut resolved, mut counts) = (Spool::new()?, HashMap::new());
+            for row in self.rows.read()? {
+                let mut row = row?;
+                [row.payer, row.payee] =
+                    [row.payer, row.payee].map(|id| existing.get(&id).copied().unwrap_or(id));
+                let content = (row.payer, row.payee, row.amount);
+                if partitioner.hash_one(content).checked_rem(passes) == Some(pass) {
+                    let count = counts.entry(content).or_insert(0_u32);
+                    (row.occurrence, *count) = (*count, count.saturating_add(1));
+                }
+                resolved.push(&row)?;
+            }
+            self.rows = resolved;
+        }
+        Ok(())
+    }
+
+    /// A hash of the payments, to compare two readings of one file. It is stored in the cluster.
+    pub(super) fn fingerprint(&mut self) -> Result<String, Failure> {
+        let mut hash = Sha256::new();
+        for row in self.rows.read()? {
+            let Row { line, payer, payee, amount, identity, .. } = row?;
+            let identity = identity.unwrap_or_default();
+            hash.update(format!("{line} {payer} {payee} {} {identity}\n", amount.minor()));
+        }
+        Ok(hex(hash))
     }
 }
 
-/// What an account begins with that needs so much. Payees need nothing, and get nothing.
-fn opening(rule: Opening, need: u128, currency: Currency) -> Option<Amount> {
+impl NamedAccount {
+    fn new(party: &Party, record: &Record, aliases: Option<&Aliases>) -> Self {
+        let is_account = |text: &&str| {
+            text.trim_start_matches("accounts/").starts_with("acc_")
+                || aliases.is_some_and(|aliases| aliases.contains(text))
+        };
+        let mut cells = party.account.columns().flat_map(|column| record.text(column));
+        let origin = match (party.existing, cells.find(is_account)) {
+            (Some(true), _) => Origin::Existing,
+            (None, Some(cell)) => Origin::Suspect(cell.to_owned()),
+            _ => Origin::Derived,
+        };
+        Self {
+            name: party.account.name(record),
+            row: record.row,
+            section: party.section,
+            origin,
+            pays: 0,
+        }
+    }
+}
+
+/// The opening balance of an account that pays `need` minor units over all periods.
+pub(super) fn opening(rule: Opening, need: u128, currency: Currency) -> Option<Amount> {
     match rule {
         Opening::Nothing => None,
         Opening::Fixed(amount) => (need > 0).then_some(amount),

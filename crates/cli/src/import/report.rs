@@ -1,150 +1,132 @@
-//! What went wrong, one line for each row or payment: for whoever has to put it right.
+//! The report of an import: a CSV line for each problem, and for each account that the map derives.
 
 use std::fs::File;
-use std::io::BufWriter;
 use std::path::{Path, PathBuf};
 
-use super::error::BadRow;
-use super::sink::{Task, TaskKind, Verdict};
-use super::tally::is_there;
 use app::exit::Failure;
 use app::output::Screen;
+use app::table::BadRow;
+use bincode::{Decode, Encode};
+use ledger::AccountId;
+use wire::spreadsheet::text_cell;
 
-/// Lines that are also said on the terminal; the report has them all.
-const SAID_MAX: u64 = 10;
+use super::sink::{Task, TaskKind, Verdict};
+use super::tally::is_there;
 
-/// Where mishaps are written down.
+/// Problems that are also shown on the terminal.
+const SHOWN_MAX: u64 = 10;
+
 pub(super) struct Report {
-    file: Option<(csv::Writer<BufWriter<File>>, PathBuf)>,
+    file: Option<(csv::Writer<File>, PathBuf)>,
+    input: PathBuf,
     screen: Screen,
-    count: u64,
+    problems: u64,
 }
 
-/// One mishap.
-struct Incident<'a> {
-    line: Option<u64>,
+/// One problem.
+#[derive(Debug, Default, Encode, Decode)]
+pub(super) struct Entry {
+    row: Option<u64>,
     period: Option<u32>,
-    kind: &'a str,
-    code: &'a str,
-    column: String,
+    kind: String,
+    code: String,
+    column: Option<usize>,
     message: String,
-    key: &'a str,
+    key: String,
+}
+
+impl Entry {
+    pub(super) fn new(row: Option<u64>, kind: &str, code: &str, message: String) -> Self {
+        Self { row, kind: kind.to_owned(), code: code.to_owned(), message, ..Self::default() }
+    }
+
+    pub(super) fn bad_row(row: u64, why: &BadRow) -> Self {
+        let column = why.column().map(|column| column.number);
+        Self { column, ..Self::new(Some(row), "bad", why.code(), why.to_string()) }
+    }
 }
 
 impl Report {
-    /// Begins a report; with `path` absent, mishaps are only said.
-    ///
-    /// # Errors
-    /// When the file cannot be written, or is the input itself.
+    /// Without a `path`, problems go only to the terminal.
     pub(super) fn begin(
         path: Option<&Path>,
         input: &Path,
+        map: &Path,
         screen: Screen,
     ) -> Result<Self, Failure> {
-        let Some(path) = path else {
-            return Ok(Self { file: None, screen, count: 0 });
-        };
-        let same =
-            path.canonicalize().is_ok_and(|report| input.canonicalize().is_ok_and(|i| i == report));
-        if same {
-            return Err(Failure::usage("the report would overwrite the file that is imported"));
+        let mut report = Self { file: None, input: input.to_path_buf(), screen, problems: 0 };
+        let Some(path) = path else { return Ok(report) };
+        if let Ok(path) = path.canonicalize()
+            && [input, map].into_iter().flat_map(Path::canonicalize).any(|read| read == path)
+        {
+            return Err(Failure::usage("the report would overwrite the imported file or its map"));
         }
         let file = File::create(path).map_err(|why| Failure::io(path.display(), &why))?;
-        let mut report = Self {
-            file: Some((csv::Writer::from_writer(BufWriter::new(file)), path.to_path_buf())),
-            screen,
-            count: 0,
-        };
-        report.write(&["row", "period", "kind", "code", "column", "message", "key"])?;
+        report.file = Some((csv::Writer::from_writer(file), path.to_path_buf()));
+        report.write(["row", "period", "kind", "code", "column", "message", "key", "account"])?;
         Ok(report)
     }
 
-    /// A row that is no payment.
-    ///
-    /// # Errors
-    /// When the report cannot be written.
-    pub(super) fn bad_row(&mut self, line: u64, why: &BadRow) -> Result<(), Failure> {
-        self.add(&Incident {
-            line: Some(line),
-            period: None,
-            kind: "bad",
-            code: why.code(),
-            column: why.column().map(|column| column.number.to_string()).unwrap_or_default(),
-            message: why.to_string(),
-            key: "",
-        })
+    pub(super) fn account(
+        &mut self,
+        row: u64,
+        code: &str,
+        name: &str,
+        id: AccountId,
+    ) -> Result<(), Failure> {
+        self.write([&row.to_string(), "", "account", code, "", name, "", &id.to_string()])
     }
 
-    /// A verdict, if it is one to write down.
-    ///
-    /// # Errors
-    /// When the report cannot be written.
-    pub(super) fn verdict(&mut self, order: &Task, verdict: &Verdict) -> Result<(), Failure> {
+    /// Reports a verdict, unless it is a success.
+    pub(super) fn verdict(&mut self, task: &Task, verdict: &Verdict) -> Result<(), Failure> {
         let (kind, code, message) = match verdict {
             Verdict::Posted { .. } => return Ok(()),
             Verdict::Rejected { code, message } => ("rejected", code, message),
-            Verdict::NoOutcome(unheard) if unheard.maybe_done => {
-                ("unknown", &unheard.code, &unheard.message)
-            }
-            Verdict::NoOutcome(unheard) => ("not_made", &unheard.code, &unheard.message),
+            Verdict::NoOutcome(why) if why.maybe_done => ("unknown", &why.code, &why.message),
+            Verdict::NoOutcome(why) => ("not_made", &why.code, &why.message),
         };
-        let (line, period, message) = match order.what {
+        let (row, period, message) = match task.what {
             TaskKind::Open { .. } if is_there(code) => return Ok(()),
             TaskKind::Open { account, .. } => (None, None, format!("opening {account}: {message}")),
             TaskKind::Pay { line, period, .. } => (Some(line), Some(period), message.clone()),
         };
-        self.add(&Incident {
-            line,
+        self.problem(&Entry {
             period,
-            kind,
-            code,
-            column: String::new(),
-            message,
-            key: &order.key,
+            key: task.key.clone(),
+            ..Entry::new(row, kind, code, message)
         })
     }
 
-    /// Writes out what is still in memory.
-    ///
-    /// # Errors
-    /// When that fails.
+    pub(super) fn problem(&mut self, entry: &Entry) -> Result<(), Failure> {
+        let Entry { row, period, kind, code, column, message, key } = entry;
+        self.problems = self.problems.saturating_add(1);
+        if self.problems <= SHOWN_MAX {
+            let row = cell(row.map(|row| format!(", row {row}")));
+            let period = cell(period.map(|period| format!(", period {period}")));
+            self.screen
+                .warn(format_args!("{}{row}{period}: {code}: {message}", self.input.display()));
+        }
+        self.write([&cell(*row), &cell(*period), kind, code, &cell(*column), message, key, ""])
+    }
+
+    /// Says how many problems were not shown, and flushes the file.
     pub(super) fn end(&mut self) -> Result<(), Failure> {
-        let unsaid = self.count.saturating_sub(SAID_MAX);
-        if unsaid > 0 {
-            match &self.file {
-                Some((_, path)) => {
-                    self.screen
-                        .warn(format_args!("and {unsaid} more; all are in {}", path.display()));
-                }
-                None => self
-                    .screen
-                    .warn(format_args!("and {unsaid} more; --report FILE keeps them all")),
-            }
+        let more = self.problems.saturating_sub(SHOWN_MAX);
+        if more > 0 {
+            let list = self.file.as_ref().map_or(Path::new("--report FILE"), |(_, path)| path);
+            self.screen.warn(format_args!("and {more} more; {} lists them all", list.display()));
         }
-        match &mut self.file {
-            Some((file, path)) => file.flush().map_err(|why| Failure::io(path.display(), &why)),
-            None => Ok(()),
-        }
-    }
-
-    fn add(&mut self, mishap: &Incident<'_>) -> Result<(), Failure> {
-        let Incident { line, period, kind, code, column, message, key } = mishap;
-        self.count = self.count.saturating_add(1);
-        if self.count <= SAID_MAX {
-            let place = match (line, period) {
-                (Some(line), Some(period)) => format!("row {line}, period {period}: "),
-                (Some(line), None) => format!("row {line}: "),
-                (None, _) => String::new(),
-            };
-            self.screen.warn(format_args!("{place}{code}: {message}"));
-        }
-        let line = line.map(|line| line.to_string()).unwrap_or_default();
-        let period = period.map(|period| period.to_string()).unwrap_or_default();
-        self.write(&[&line, &period, kind, code, column, message, key])
-    }
-
-    fn write(&mut self, fields: &[&str; 7]) -> Result<(), Failure> {
         let Some((file, path)) = &mut self.file else { return Ok(()) };
-        file.write_record(fields).map_err(|why| Failure::io(path.display(), &why.into()))
+        file.flush().map_err(|why| Failure::io(path.display(), &why))
     }
+
+    fn write(&mut self, cells: [&str; 8]) -> Result<(), Failure> {
+        let Some((file, path)) = &mut self.file else { return Ok(()) };
+        let cells = cells.map(|cell| text_cell(cell).into_owned());
+        file.write_record(cells).map_err(|why| Failure::io(path.display(), &why.into()))
+    }
+}
+
+fn cell(value: Option<impl ToString>) -> String {
+    value.map(|value| value.to_string()).unwrap_or_default()
 }

@@ -37,7 +37,7 @@ impl PaymentSink for SessionSink {
 
 fn request(order: &Task) -> Request {
     let request = match order.what {
-        TaskKind::Open { account, currency, opening } => {
+        TaskKind::Open { account, currency, opening, .. } => {
             let open = Request::open_account(currency).with_account(account);
             match opening {
                 Some(amount) => open.with_opening(amount),
@@ -87,7 +87,7 @@ mod tests {
         let pay = TaskKind::Pay { debit, credit, amount, currency, line: 1, period: 1 };
         let wanted = Request::transfer(debit, credit, Money { amount, currency }).with_key("k");
         assert_eq!(request(&Task { key: "k".to_owned(), what: pay }), wanted);
-        let open = TaskKind::Open { account: debit, currency, opening: Some(amount) };
+        let open = TaskKind::Open { named: debit, account: debit, currency, opening: Some(amount) };
         let wanted =
             Request::open_account(currency).with_account(debit).with_opening(amount).with_key("k");
         assert_eq!(request(&Task { key: "k".to_owned(), what: open }), wanted);

@@ -18,7 +18,9 @@ pub(crate) struct Task {
 pub(crate) enum TaskKind {
     /// Open an account.
     Open {
-        /// The account.
+        /// The id by which rows name it.
+        named: AccountId,
+        /// Its id in the ledger.
         account: AccountId,
         /// Its currency.
         currency: Currency,

@@ -5,8 +5,8 @@ use std::time::Duration;
 use ledger::Currency;
 use serde::Serialize;
 
+use super::job::OnError;
 use super::plan::Plan;
-use super::run::OnError;
 use super::sink::{Task, TaskKind, Verdict};
 use app::exit::{self, Failure};
 use app::output::{Paint, Show, money};
@@ -45,8 +45,14 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    pub(super) fn of(plan: &Plan) -> Self {
-        Self { rows: plan.rows, bad_rows: plan.bad, payments: plan.payments(), ..Self::default() }
+    pub(super) fn of(plan: &Plan, periods: u32) -> Self {
+        let payments = plan.rows.count().saturating_mul(periods.into());
+        Self {
+            rows: plan.row_count(),
+            bad_rows: plan.bad_rows.count(),
+            payments,
+            ..Self::default()
+        }
     }
 
     /// Counts one verdict.
@@ -122,6 +128,10 @@ pub(crate) struct Summary {
     pub(super) currency: &'static str,
     /// Whether nothing was sent, because only a rehearsal was asked for.
     pub(super) dry_run: bool,
+    /// How the file was read.
+    pub(super) detected: String,
+    /// What earlier runs paid of this file, in minor units.
+    pub(super) paid_before_minor: u128,
     /// All counts.
     #[serde(flatten)]
     pub(super) tally: Tally,
@@ -146,12 +156,11 @@ impl Summary {
     /// As said.
     pub(crate) fn verdict(&self) -> Result<(), Failure> {
         let tally = &self.tally;
-        let again = "give the same command again: nothing is paid twice";
+        let again = "run the same command again; it pays nothing twice";
         let left = if self.dry_run { 0 } else { tally.left() };
         let unfinished = tally.not_made.saturating_add(left);
         if tally.unknown > 0 {
-            let what =
-                format!("of {} payments it is not known whether they were made", tally.unknown);
+            let what = format!("the outcome of {} payments is unknown", tally.unknown);
             return Err(Failure::new(exit::UNKNOWN, what).with_hint(again));
         }
         let stopped = self.on_error == OnError::Stop && tally.is_refused();
@@ -161,17 +170,17 @@ impl Summary {
         }
         if tally.is_refused() {
             let what = format!(
-                "the ledger refused {} payments and {} accounts; {unfinished} payments were not made",
+                "the ledger rejected {} payments and {} accounts; {unfinished} payments were not made",
                 tally.rejected, tally.accounts_refused
             );
             return Err(Failure::new(exit::REJECTED, what).with_hint(
-                "a refusal is final under its key: such a payment has to be made in another file, or by hand",
+                "remove the cause and retry with --skip-paid; with an `identity`, give the row a new one, unless KEY_REUSED says that it was sent with other values",
             ));
         }
         if tally.bad_rows > 0 {
             return Err(Failure::new(
                 exit::BAD_FIELD,
-                format!("{} rows are no payments", tally.bad_rows),
+                format!("{} rows cannot be read and were left out", tally.bad_rows),
             ));
         }
         Ok(())
@@ -183,12 +192,15 @@ impl Show for Summary {
         let Tally { rows, bad_rows, payments, .. } = self.tally;
         let amount = |minor: u128| money(i128::try_from(minor).unwrap_or(i128::MAX), self.money);
         let mut lines = vec![
+            format!("read as    {}", self.detected),
             format!("rows       {rows} ({bad_rows} bad)"),
             format!("payments   {payments}, {} in all", amount(self.wanted_minor)),
         ];
         if self.dry_run {
             lines.push(format!("accounts   {} named", self.accounts));
-            lines.push(paint.bold("nothing was sent: this was a dry run"));
+            lines.push(
+                paint.bold("dry run: nothing was sent, and earlier imports were not checked"),
+            );
             return lines.join("\n");
         }
         let tally = &self.tally;
@@ -199,14 +211,22 @@ impl Show for Summary {
             tally.accounts_refused,
             tally.accounts_failed
         ));
-        lines.push(format!("posted     {}, {}", tally.posted, amount(tally.paid_now_minor)));
-        lines.push(format!("replayed   {}", tally.replayed));
+        lines.push(format!(
+            "posted     {}, {} paid by this run",
+            tally.posted,
+            amount(tally.paid_now_minor)
+        ));
+        lines.push(format!(
+            "replayed   {}, {} paid before",
+            tally.replayed,
+            amount(self.paid_before_minor)
+        ));
         lines.push(format!("rejected   {}", tally.rejected));
         let open = tally.not_made.saturating_add(tally.left());
         if open > 0 || tally.unknown > 0 {
             lines.push(format!("open       {open} not made, {} unknown", tally.unknown));
         }
-        let paid = format!("paid       {}", amount(tally.paid_minor));
+        let paid = format!("paid       {} over all runs", amount(tally.paid_minor));
         lines.push(if tally.is_whole() { paint.good(&paid) } else { paint.bold(&paid) });
         lines.push(format!("elapsed    {}", seconds(Duration::from_millis(self.elapsed_ms))));
         lines.join("\n")

@@ -5,12 +5,11 @@
 //! is written with every byte escaped that is not plain, and a template must keep two values apart by a byte that is
 //! not plain either.
 
+use app::table::{BadRow, ColumnName, Record};
 use ledger::{AccountId, Slot};
 use sha2::{Digest, Sha256};
 
-use super::error::BadRow;
 use super::map::{Column, Columns};
-use super::row::Fields;
 
 /// Bytes of a template at the most.
 const TEMPLATE_BYTES_MAX: usize = 256;
@@ -55,11 +54,6 @@ impl Template {
         if !rest.is_empty() {
             parts.push(Part::Text(rest.to_owned()));
         }
-        if !parts.iter().any(|part| matches!(part, Part::Value(_))) {
-            return Err(format!(
-                "`{text}` names no column, so every row would name the same account"
-            ));
-        }
         let template = Self { parts };
         if template.runs_together() {
             return Err(format!(
@@ -73,15 +67,31 @@ impl Template {
     ///
     /// # Errors
     /// When a column is missing or has not the shape that the map asks for.
-    pub(super) fn fill(&self, fields: Fields<'_>) -> Result<String, BadRow> {
+    pub(super) fn fill(&self, record: &Record) -> Result<String, BadRow> {
         let mut text = String::new();
         for part in &self.parts {
             match part {
                 Part::Text(literal) => text.push_str(literal),
-                Part::Value(column) => escape(fields.shaped(column)?, &mut text),
+                Part::Value(column) => escape(column.text(record)?, &mut text),
             }
         }
         Ok(text)
+    }
+
+    /// The text of a row that [`Self::fill`] accepts, without escapes.
+    pub(super) fn name(&self, record: &Record) -> String {
+        let texts = self.parts.iter().map(|part| match part {
+            Part::Text(literal) => literal.as_str(),
+            Part::Value(column) => column.text(record).unwrap_or_default(),
+        });
+        texts.collect()
+    }
+
+    pub(super) fn columns(&self) -> impl Iterator<Item = &ColumnName> {
+        self.parts.iter().filter_map(|part| match part {
+            Part::Text(_) => None,
+            Part::Value(column) => Some(&column.name),
+        })
     }
 
     /// Whether two values stand side by side with nothing between them that a value cannot contain.
@@ -126,6 +136,12 @@ pub(super) fn account_id(namespace: &str, account: &str, owner: &str) -> Account
     AccountId::in_slot(bits | VERSION_7 | VARIANT, slot)
 }
 
+/// A tenant's own id for a derived account that another tenant opened first. It keeps the slot.
+pub(super) fn tenant_account_id(derived: AccountId, tenant: u32) -> AccountId {
+    let hash = hash(b"paycore/import/tenant", &tenant.to_string(), &derived.to_string());
+    AccountId::in_slot(hash & !VERSION_MASK & !VARIANT_MASK | VERSION_7 | VARIANT, derived.slot())
+}
+
 /// The namespace cannot contain the zero byte that ends it, so no other pair has the same bytes.
 fn hash(purpose: &[u8], namespace: &str, text: &str) -> u128 {
     let digest = Sha256::new()
@@ -152,9 +168,9 @@ mod tests {
     }
 
     fn fill(template: &str, fields: &[&str]) -> String {
-        let record = csv::ByteRecord::from(fields.to_vec());
+        let record = Record::new(1, fields.iter().map(ToString::to_string).collect());
         let template = Template::read(template, &columns()).unwrap();
-        template.fill(Fields::of(&record)).unwrap()
+        template.fill(&record).unwrap()
     }
 
     #[test]
@@ -169,7 +185,7 @@ mod tests {
         let one = fill("a:{1}:{4}", &["x:y", "0", "a", "z"]);
         let other = fill("a:{1}:{4}", &["x", "0", "a", "y:z"]);
         assert_ne!(one, other);
-        for bad in ["{1}{2}", "{1}-{2}", "{1}a%{2}", "plain", "", "{1", "{1}:{nobody}", "{0}"] {
+        for bad in ["{1}{2}", "{1}-{2}", "{1}a%{2}", "{1", "{1}:{nobody}", "{0}"] {
             assert!(Template::read(bad, &columns()).is_err(), "{bad}");
         }
         assert!(Template::read("{1}:{2}", &columns()).is_ok());

@@ -5,7 +5,7 @@ use std::time::Duration;
 use ledger::{AccountId, Currency};
 use sha2::Digest;
 
-use super::run::{Job, OnError};
+use super::job::{Job, OnError, OnPaid};
 use super::tally::{Summary, Tally};
 use super::template::account_id;
 use app::exit::Failure;
@@ -65,6 +65,10 @@ impl Fixture {
             file: self.path("file.csv"),
             map: self.path("map.toml"),
             periods: None,
+            format: app::table::Options::default(),
+            total: None,
+            on_paid: OnPaid::Stop,
+            aliases: None,
             on_error: self.on_error,
             report: Some(self.path("report.csv")),
         }
@@ -72,11 +76,13 @@ impl Fixture {
 
     async fn import(&self, bank: &Bank) -> Result<Summary, Failure> {
         let import = self.job().prepare(quiet())?;
-        import.carry_out(bank, Duration::from_secs(600), std::future::pending()).await
+        import.carry_out((bank, bank), Duration::from_secs(600), std::future::pending()).await
     }
 
+    /// The report without its list of accounts.
     fn report(&self) -> String {
-        std::fs::read_to_string(self.path("report.csv")).unwrap()
+        let report = std::fs::read_to_string(self.path("report.csv")).unwrap();
+        report.split_inclusive('\n').filter(|line| !line.contains(",account,OPENED")).collect()
     }
 }
 
@@ -245,7 +251,8 @@ async fn an_interrupted_import_finishes_what_is_under_way_and_no_more() {
     let file = rows();
     let (fixture, bank) = (Fixture::with(MAP, file.as_bytes()), Bank::reliable());
     let import = fixture.job().prepare(quiet()).unwrap();
-    let summary = import.carry_out(&bank, Duration::from_secs(600), async {}).await.unwrap();
+    let summary =
+        import.carry_out((&bank, &bank), Duration::from_secs(600), async {}).await.unwrap();
     assert_eq!(summary.tally.unknown, 0);
     assert!(summary.tally.left() > 0);
     assert_eq!(summary.verdict().unwrap_err().exit(), 75);
@@ -312,15 +319,37 @@ async fn accounts_that_are_there_already_are_used_as_they_are() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_that_changes_meanwhile_is_noticed() {
+async fn an_edit_during_the_run_changes_no_payment() {
     let file = rows();
     let fixture = Fixture::with(MAP, file.as_bytes());
-    let import = fixture.job().prepare(quiet()).unwrap();
-    std::fs::write(fixture.path("file.csv"), file.replace(",s1,", ",s2,")).unwrap();
-    let bank = Bank::reliable();
-    let result = import.carry_out(&bank, Duration::from_secs(60), std::future::pending()).await;
-    let failure = result.unwrap_err();
-    assert!(failure.message().contains("changed"), "{failure}");
+    let (path, edited) = (fixture.path("file.csv"), file.replace(",s1,", ",s2,"));
+    let bank = Bank::new(move |_| {
+        std::fs::write(&path, &edited).unwrap();
+        Mood::Answers
+    });
+    fixture.import(&bank).await.unwrap();
+    check_exactly_once(&bank, &file, 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_killed_import_is_finished_from_a_sorted_copy() {
+    // Every row comes twice, and both are payments.
+    let file = rows().repeat(2);
+    let sorted: String = file.split_inclusive('\n').rev().collect();
+    let bank = Bank::new(|call| if call < 9 { Mood::Answers } else { Mood::Hangs });
+    let (first, copy) =
+        (Fixture::with(MAP, file.as_bytes()), Fixture::with(MAP, sorted.as_bytes()));
+    assert!(tokio::time::timeout(Duration::from_secs(60), first.import(&bank)).await.is_err());
+    let bank = bank.with_mood(|_| Mood::Answers);
+    let stopped = copy.import(&bank).await.unwrap_err();
+    assert!(stopped.message().contains("earlier import") && bank.calls() == 0, "{stopped}");
+    let import = Job { on_paid: OnPaid::Skip, ..copy.job() }.prepare(quiet()).unwrap();
+    import
+        .carry_out((&bank, &bank), Duration::from_secs(60), std::future::pending())
+        .await
+        .unwrap();
+    assert_eq!(first.import(&bank).await.unwrap().tally.posted, 0);
+    check_exactly_once(&bank, &file, 3);
 }
 
 #[test]
@@ -333,7 +362,8 @@ fn a_rehearsal_tells_what_would_be_done() {
 
 #[test]
 fn what_cannot_be_imported_is_refused_before_anything_is_sent() {
-    let refused = |job: Job| job.prepare(quiet()).err().expect("refused");
+    let refused =
+        |job: Job| job.prepare(quiet()).and_then(super::job::Import::rehearse).unwrap_err();
     let fixture = Fixture::with(MAP, b"1,1,s1,5.00\n");
     let report = Job { report: Some(fixture.path("file.csv")), ..fixture.job() };
     assert_eq!(refused(report).exit(), 64);

@@ -257,7 +257,7 @@ fn an_import_is_rehearsed_without_a_cluster() {
     shell.file("orders.tsv", "1\t1\tYZ\t870\t245.205\tHH\n2\t2\tST\t895\t-0.37\t\n");
     let (code, _, err) = shell.run("import orders.tsv --map map.toml --report bad.csv --dry-run");
     assert_eq!(code, 2);
-    assert!(err.contains("row 1: TOO_MANY_DECIMALS: column 5 (`amount`) has 3 decimals"), "{err}");
+    assert!(err.contains("row 1: TOO_MANY_DECIMALS: column E (`amount`) has 3 decimals"), "{err}");
     assert!(err.contains("row 2: NEGATIVE_AMOUNT"), "{err}");
     let report = std::fs::read_to_string(shell.home.path().join("bad.csv")).unwrap();
     assert_eq!(report.lines().count(), 3, "{report}");

@@ -6,48 +6,60 @@ const GOOD: &[u8] = b"1,1,s1,5.00\n";
 
 /// Rows, each with what the report says about it: code, column and message.
 const BAD: &[(&[u8], &str, &str, &str)] = &[
-    (b"2,2,s1", "MISSING_COLUMN", "4", "column 4 (`amount`) is missing: the row has 3"),
-    (b"   ", "MISSING_COLUMN", "2", "column 2 (`payer`) is missing: the row has 1"),
-    (b"2,,s1,5.00", "EMPTY_COLUMN", "2", "column 2 (`payer`) is empty"),
-    (b"2,2,s1,", "EMPTY_COLUMN", "4", "column 4 (`amount`) is empty"),
-    (b"2,x2,s1,5.00", "ACCOUNT_SHAPE", "2", "column 2 (`payer`) is `x2`, not digits"),
-    (b"2,2,s 1,5.00", "ACCOUNT_SHAPE", "3", "column 3 (`payee`) is `s 1`, not letters and digits"),
-    (b"2,2\r3,s1,5.00", "ACCOUNT_SHAPE", "2", "column 2 (`payer`) is `2\\r3`, not digits"),
-    (b"2,\xff2,s1,5.00", "NOT_UTF8", "2", "column 2 (`payer`) is not UTF-8"),
-    (b"2,2,s1,\xc3", "NOT_UTF8", "4", "column 4 (`amount`) is not UTF-8"),
-    (b"2,2,s1,-5.00", "NEGATIVE_AMOUNT", "4", "column 4 (`amount`) is negative"),
+    (
+        b"2,2,s1",
+        "MISSING_COLUMN",
+        "4",
+        "column D (`amount`) is missing: the row ends after column C",
+    ),
+    (b"2,,s1,5.00", "EMPTY_COLUMN", "2", "column B (`payer`) is empty"),
+    (b"2,2,s1,", "EMPTY_COLUMN", "4", "column D (`amount`) is empty"),
+    (b"2,x2,s1,5.00", "ACCOUNT_SHAPE", "2", "column B (`payer`) is `x2`, not digits"),
+    (b"2,2,s 1,5.00", "ACCOUNT_SHAPE", "3", "column C (`payee`) is `s 1`, not letters and digits"),
+    (b"2,2\x1b3,s1,5.00", "ACCOUNT_SHAPE", "2", "column B (`payer`) is `2\\u001b3`, not digits"),
+    (
+        b"2,\xff2,s1,5.00",
+        "NOT_UTF8",
+        "2",
+        "column B (`payer`) has invalid bytes; name the file's encoding with --encoding",
+    ),
+    (
+        b"2,2,s1,\xc3",
+        "NOT_UTF8",
+        "4",
+        "column D (`amount`) has invalid bytes; name the file's encoding with --encoding",
+    ),
+    (b"2,2,s1,-5.00", "NEGATIVE_AMOUNT", "4", "column D (`amount`) is negative"),
     (
         b"2,2,s1,5.000",
         "TOO_MANY_DECIMALS",
         "4",
-        "column 4 (`amount`) has 3 decimals, the map allows 2",
+        "column D (`amount`) has 3 decimals; round it to 2",
     ),
-    (b"2,2,s1,0.00", "ZERO_AMOUNT", "4", "column 4 (`amount`) is zero"),
+    (b"2,2,s1,0.00", "ZERO_AMOUNT", "4", "column D (`amount`) is zero"),
     (
         b"2,2,s1,10000000000000.01",
         "AMOUNT_TOO_LARGE",
         "4",
-        "column 4 (`amount`) is more than 10^15 minor units",
+        "column D (`amount`) is more than 10^15 minor units",
     ),
     (
         b"2,2,s1,99999999999999999999999999999999",
         "AMOUNT_TOO_LARGE",
         "4",
-        "column 4 (`amount`) is more than 10^15 minor units",
+        "column D (`amount`) is more than 10^15 minor units",
     ),
-    (b"2,2,s1,5e3", "NO_AMOUNT", "4", "column 4 (`amount`) is `5e3`, not an amount"),
-    (b"2,2,s1,+5", "NO_AMOUNT", "4", "column 4 (`amount`) is `+5`, not an amount"),
-    (b"2,2,s1, 5", "NO_AMOUNT", "4", "column 4 (`amount`) is ` 5`, not an amount"),
-    (b"2,2,s1,5.", "NO_AMOUNT", "4", "column 4 (`amount`) is `5.`, not an amount"),
-    (b"2,2,s1,.", "NO_AMOUNT", "4", "column 4 (`amount`) is `.`, not an amount"),
-    (b"2,2,s1,1.2.3", "NO_AMOUNT", "4", "column 4 (`amount`) is `1.2.3`, not an amount"),
-    (b"2,2,s1,\"5.00", "OPEN_QUOTE", "", "a quote is not closed on its line"),
+    (b"2,2,s1,5e3", "NO_AMOUNT", "4", "column D (`amount`) is `5e3`, not an amount in CNY"),
+    (b"2,2,s1,.", "NO_AMOUNT", "4", "column D (`amount`) is `.`, not an amount in CNY"),
+    (b"2,2,s1,1.2.3", "NO_AMOUNT", "4", "column D (`amount`) is `1.2.3`, not an amount in CNY"),
+    (b"2,2,s1,\"5.00", "OPEN_QUOTE", "", "a quote is not closed"),
 ];
 
 /// What is unusual and still right, with the minor units that it pays.
 const ODD: &[(&[u8], u64)] = &[
     (b"2,2,s1,.80", 80),
     (b"2,2,s1,7", 700),
+    (b"2,2,s1, +5.", 500),
     (b"2,2,s1,0007.5", 750),
     (b"2,2,s1,10000000000000.00", 1_000_000_000_000_000),
     (b"2,2,s1,5.00,more,columns", 500),
@@ -58,20 +70,20 @@ const ODD: &[(&[u8], u64)] = &[
 #[tokio::test(start_paused = true)]
 async fn each_is_told_by_row_and_column_and_costs_no_other_row_its_payment() {
     let mut file = GOOD.to_vec();
-    let mut wanted = vec!["row,period,kind,code,column,message,key".to_owned()];
+    let mut wanted = vec!["row,period,kind,code,column,message,key,account".to_owned()];
     for (row, code, column, message) in BAD {
         let line = file.iter().filter(|byte| **byte == b'\n').count() + 1;
         file.extend_from_slice(row);
         file.push(b'\n');
         let message =
             if message.contains(',') { format!("\"{message}\"") } else { (*message).to_owned() };
-        wanted.push(format!("{line},,bad,{code},{column},{message},"));
+        wanted.push(format!("{line},,bad,{code},{column},{message},,"));
     }
     // Too long for a row, on one line.
     let line = file.iter().filter(|byte| **byte == b'\n').count() + 1;
     file.extend_from_slice(&vec![b'9'; 200_000]);
     file.extend_from_slice(b"\n\n1,1,s1,5.00");
-    wanted.push(format!("{line},,bad,ROW_TOO_LONG,,the row is longer than 65536 bytes,"));
+    wanted.push(format!("{line},,bad,ROW_TOO_LONG,,the row is longer than 65536 bytes,,"));
 
     let mut fixture = Fixture::with(MAP, &file);
     let bank = Bank::reliable();
@@ -136,7 +148,7 @@ async fn columns_are_found_by_their_titles() {
             "To,amount,From acount\n",
             "no column has the title `From account`; did you mean `From acount`?",
         ),
-        ("To,amont,From account\n", "there is no column `amount`; did you mean `amont`?"),
+        ("To,amont,From account\n", "no column has the title `amount`; did you mean `amont`?"),
         ("To,amount,From account,To\n", "two columns with the title `To`"),
         ("", "is empty"),
     ] {

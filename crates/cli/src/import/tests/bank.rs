@@ -3,6 +3,7 @@
 #![allow(clippy::arithmetic_side_effects, reason = "a test that overflows has failed")]
 
 use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ledger::{
@@ -10,7 +11,9 @@ use ledger::{
     TenantId, Time,
 };
 
+use crate::history::{History, Memo, Outcome, Written};
 use crate::import::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
+use app::exit::Failure;
 
 /// How one call goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,6 +36,7 @@ pub(super) enum Mood {
 
 pub(super) struct Bank {
     ledger: RefCell<Ledger>,
+    memos: RefCell<BTreeMap<String, Memo>>,
     calls: Cell<usize>,
     mood: Box<dyn Fn(usize) -> Mood>,
 }
@@ -40,7 +44,12 @@ pub(super) struct Bank {
 impl Bank {
     pub(super) fn new(mood: impl Fn(usize) -> Mood + 'static) -> Self {
         let books = Books { shard: 0, shards: Shards::new(1).unwrap() };
-        Self { ledger: RefCell::new(Ledger::new(books)), calls: Cell::new(0), mood: Box::new(mood) }
+        Self {
+            ledger: RefCell::new(Ledger::new(books)),
+            memos: RefCell::default(),
+            calls: Cell::new(0),
+            mood: Box::new(mood),
+        }
     }
 
     pub(super) fn reliable() -> Self {
@@ -125,9 +134,45 @@ impl PaymentSink for Bank {
     }
 }
 
+impl History for Bank {
+    async fn outcome(&self, payer: AccountId, key: &str) -> Result<Outcome, Failure> {
+        let (key, operation) = (wire::convert::key(key).unwrap(), ledger::Operation::Transfer);
+        let scoped =
+            ledger::ScopedKey { key, subject: payer.to_u128(), tenant: TenantId(0), operation };
+        Ok(match self.ledger.borrow().outcome(&scoped) {
+            Some(Ok(posted)) => Outcome::Paid(posted.transfer, posted.at),
+            Some(Err(_)) => Outcome::Rejected,
+            None => Outcome::Unused,
+        })
+    }
+
+    async fn owned(&self, accounts: &[AccountId]) -> Result<BTreeSet<AccountId>, Failure> {
+        Ok(accounts.iter().copied().filter(|id| self.posted(*id).is_some()).collect())
+    }
+
+    async fn alias(&self, _: &str) -> Result<Option<AccountId>, Failure> {
+        Ok(None)
+    }
+
+    async fn memo(&self, name: &str) -> Result<Option<Memo>, Failure> {
+        Ok(self.memos.borrow().get(name).cloned())
+    }
+
+    async fn write(&self, name: &str, content: &str) -> Result<Written, Failure> {
+        let memo = Memo { content: content.to_owned(), at: self.ledger.borrow().now() };
+        let is_same =
+            self.memos.borrow_mut().entry(name.to_owned()).or_insert(memo).content == content;
+        Ok(if is_same { Written::Stored } else { Written::Conflict })
+    }
+
+    async fn tenant(&self) -> Result<Option<u32>, Failure> {
+        Ok(Some(0))
+    }
+}
+
 fn request(order: &Task) -> Request {
     let command = match order.what {
-        TaskKind::Open { account, currency, opening } => {
+        TaskKind::Open { account, currency, opening, .. } => {
             Command::Open { account, currency, kind: AccountKind::Wallet, opening }
         }
         TaskKind::Pay { debit, credit, amount, currency, .. } => {

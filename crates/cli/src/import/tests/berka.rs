@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn the_shipped_map_can_be_read() {
     let map = super::super::map::Map::load(&examples("berka.toml")).unwrap();
-    assert!(map.bind(None).is_ok());
+    assert!(map.bind(&[]).is_ok());
 }
 
 #[tokio::test(start_paused = true)]
@@ -19,19 +19,13 @@ async fn a_year_of_standing_orders_is_paid_to_the_cent() {
         |line: &str| line.split('\t').nth(4).unwrap().replace('.', "").parse::<u128>().unwrap();
     let year = text.lines().map(cents).sum::<u128>() * 12;
 
-    let home = tempfile::tempdir().unwrap();
-    let job = Job {
-        file,
-        map: examples("berka.toml"),
-        periods: None,
-        on_error: OnError::Stop,
-        report: Some(home.path().join("report.csv")),
-    };
+    let fixture = Fixture::with("", b"");
+    let job = Job { file, map: examples("berka.toml"), ..fixture.job() };
     let bank = Bank::reliable();
     for again in [false, true] {
         let import = job.clone().prepare(quiet()).unwrap();
         let summary = import
-            .carry_out(&bank, Duration::from_secs(600), std::future::pending())
+            .carry_out((&bank, &bank), Duration::from_secs(600), std::future::pending())
             .await
             .unwrap();
         assert_eq!(summary.verdict(), Ok(()));

@@ -1,0 +1,149 @@
+//! What the cluster knows about earlier runs of an import or a payroll. Neither command keeps state on its own disk.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use app::exit::Failure;
+use client::{AccountId, Client, Error, Operation, Subject, Time, TransferId};
+use futures::{StreamExt, TryStreamExt, stream};
+use sha2::{Digest, Sha256};
+use tokio::time::{Instant, sleep};
+use wire::limits::BATCH_ACCOUNTS_MAX;
+use wire::proto::v1;
+
+/// Calls in flight at once: enough to hide the round trips, and within a gateway's streams per connection.
+const CALLS_MAX: usize = 64;
+
+/// How long a call is retried. It covers an election, and a transfer that is pending between shards.
+const RETRY_MAX: Duration = Duration::from_secs(30);
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+
+/// What became of a transfer's idempotency key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Unused,
+    Rejected,
+    Paid(TransferId, Time),
+}
+
+/// A record that is written once.
+#[derive(Clone, Debug)]
+pub(crate) struct Memo {
+    pub(crate) content: String,
+    pub(crate) at: Time,
+}
+
+/// The result of writing a memo.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Written {
+    /// The memo has this content, whether it is new or not.
+    Stored,
+    /// The memo already has other content.
+    Conflict,
+    /// The cluster is at feature level 1, which has no memos.
+    Unsupported,
+}
+
+/// The calling tenant's view of the cluster.
+pub(crate) trait History {
+    async fn outcome(&self, payer: AccountId, key: &str) -> Result<Outcome, Failure>;
+
+    /// Those of the accounts that exist and belong to the tenant.
+    async fn owned(&self, accounts: &[AccountId]) -> Result<BTreeSet<AccountId>, Failure>;
+
+    async fn alias(&self, alias: &str) -> Result<Option<AccountId>, Failure>;
+
+    async fn memo(&self, name: &str) -> Result<Option<Memo>, Failure>;
+
+    async fn write(&self, name: &str, content: &str) -> Result<Written, Failure>;
+
+    /// The tenant's number. A gateway of the first release does not tell it.
+    async fn tenant(&self) -> Result<Option<u32>, Failure>;
+}
+
+/// The history of a real cluster.
+pub(crate) struct ClusterHistory<'a>(pub(crate) &'a Client);
+
+impl History for ClusterHistory<'_> {
+    async fn outcome(&self, payer: AccountId, key: &str) -> Result<Outcome, Failure> {
+        match retry(|| self.0.outcome(Subject::Account(payer), Operation::Transfer, key)).await {
+            Ok(posted) => Ok(Outcome::Paid(posted.transfer, posted.at)),
+            Err(why) if why.code() == Some("OUTCOME_NOT_FOUND") => Ok(Outcome::Unused),
+            Err(Error::Rejected { .. }) => Ok(Outcome::Rejected),
+            Err(why) => Err(why.into()),
+        }
+    }
+
+    async fn owned(&self, mut accounts: &[AccountId]) -> Result<BTreeSet<AccountId>, Failure> {
+        let mut owned = BTreeSet::new();
+        while !accounts.is_empty() {
+            let parents =
+                accounts.iter().take(BATCH_ACCOUNTS_MAX).map(ToString::to_string).collect();
+            let request = v1::BatchListPostingsRequest { parents, page_size: 1, stale_ok: false };
+            let pages = retry(|| self.0.newest_pages(request.clone())).await?.statements;
+            let found = accounts.iter().zip(&pages).filter(|(_, answer)| answer.page.is_some());
+            owned.extend(found.map(|(account, _)| *account));
+            let rest = accounts.get(pages.len()..).filter(|_| !pages.is_empty());
+            accounts = rest.ok_or(Error::Unreadable("list of statements"))?;
+        }
+        Ok(owned)
+    }
+
+    async fn alias(&self, alias: &str) -> Result<Option<AccountId>, Failure> {
+        if wire::convert::read_alias(alias).is_none() {
+            return Ok(None);
+        }
+        unless("ALIAS_NOT_FOUND", retry(|| self.0.alias(alias)).await)
+    }
+
+    async fn memo(&self, name: &str) -> Result<Option<Memo>, Failure> {
+        Ok(unless("LEVEL_TOO_LOW", retry(|| self.0.memo(name)).await)?.and_then(|memo| {
+            Some(Memo { content: memo.content?, at: wire::convert::read_time(&memo.create_time?)? })
+        }))
+    }
+
+    async fn write(&self, name: &str, content: &str) -> Result<Written, Failure> {
+        match retry(|| self.0.create_memo(name, content)).await {
+            Ok(_) => Ok(Written::Stored),
+            Err(why) if why.code() == Some("KEY_REUSED") => Ok(Written::Conflict),
+            Err(why) if why.code() == Some("LEVEL_TOO_LOW") => Ok(Written::Unsupported),
+            Err(why) => Err(why.into()),
+        }
+    }
+
+    async fn tenant(&self) -> Result<Option<u32>, Failure> {
+        Ok(unless("LEVEL_TOO_LOW", retry(|| self.0.memo("import/")).await)?.map(|memo| memo.tenant))
+    }
+}
+
+fn unless<T>(code: &str, result: Result<T, Error>) -> Result<Option<T>, Failure> {
+    match result {
+        Err(why) if why.code() == Some(code) => Ok(None),
+        other => Ok(Some(other?)),
+    }
+}
+
+async fn retry<T, F: Future<Output = Result<T, Error>>>(call: impl Fn() -> F) -> Result<T, Error> {
+    let began = Instant::now();
+    loop {
+        match Box::pin(call()).await {
+            Err(why) if why.is_retryable() && began.elapsed() < RETRY_MAX => {
+                sleep(RETRY_PAUSE).await;
+            }
+            result => return result,
+        }
+    }
+}
+
+/// Runs a bounded number of calls at a time, and returns their results in order.
+pub(crate) async fn all<T>(
+    calls: impl IntoIterator<Item = impl Future<Output = Result<T, Failure>>>,
+) -> Result<Vec<T>, Failure> {
+    stream::iter(calls).buffered(CALLS_MAX).try_collect().await
+}
+
+/// A hash as 64 digits, for keys and memo names. It is too long to be taken for a UUID.
+pub(crate) fn hex(hash: Sha256) -> String {
+    let digits = hash.finalize().into_iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
+    digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
+}

@@ -1,0 +1,157 @@
+//! Finds and opens the accounts that a file means.
+//!
+//! A derived id depends only on the namespace and the name, so two tenants can derive the same one. The first to open it keeps
+//! it. Every other tenant gets an id that also depends on its number.
+
+use std::collections::BTreeMap;
+
+use app::exit::Failure;
+use app::table::shown;
+use ledger::AccountId;
+
+use super::job::Import;
+use super::keys::Keys;
+use super::plan::{NamedAccount, Origin, Plan};
+use super::settle::{RetryDeadline, settle};
+use super::sink::{PaymentSink, Task, TaskKind, Verdict};
+use super::tally::is_there;
+use super::template::tenant_account_id;
+use crate::history::{History, all};
+
+/// The accounts that may be used: from the id in a row to the id in the ledger.
+pub(super) type Accounts = BTreeMap<AccountId, AccountId>;
+
+/// The plan's derived accounts that the tenant already has.
+pub(super) async fn find_derived(history: &impl History, plan: &Plan) -> Result<Accounts, Failure> {
+    let derived = plan.accounts.iter().filter(|(_, account)| account.origin != Origin::Existing);
+    let derived: Vec<AccountId> = derived.map(|(id, _)| *id).collect();
+    let mut found: Accounts =
+        history.owned(&derived).await?.into_iter().map(|id| (id, id)).collect();
+    if let Some(tenant) = history.tenant().await? {
+        let missing = derived.into_iter().filter(|id| !found.contains_key(id));
+        let (named, own): (Vec<_>, Vec<_>) =
+            missing.map(|id| (id, tenant_account_id(id, tenant))).unzip();
+        let owned = history.owned(&own).await?;
+        found.extend(named.into_iter().zip(own).filter(|(_, id)| owned.contains(id)));
+    }
+    Ok(found)
+}
+
+impl Import {
+    /// Resolves the ids and aliases of existing accounts. Returns their ids by placeholder.
+    pub(super) async fn find_existing(
+        &self,
+        history: &impl History,
+        plan: &Plan,
+    ) -> Result<Accounts, Failure> {
+        let existing =
+            plan.accounts.iter().filter(|(_, account)| account.origin == Origin::Existing);
+        let found =
+            all(existing.map(async |(placeholder, NamedAccount { name, row, section, .. })| {
+                let id = self.resolve(history, name).await?.ok_or_else(|| {
+                    let cause = format!(
+                        "the {section} `{}` is neither an account id nor an alias",
+                        shown(name)
+                    );
+                    self.source.error_at(
+                        *row,
+                        cause,
+                        "correct it, or create the alias with `paycore alias put`",
+                    )
+                })?;
+                Ok((*placeholder, id))
+            }));
+        Ok(found.await?.into_iter().collect())
+    }
+
+    /// Stops if a cell names an existing account, but the map would derive another one from it.
+    pub(super) async fn check_suspects(
+        &self,
+        history: &impl History,
+        plan: &Plan,
+        exempt: &Accounts,
+    ) -> Result<(), Failure> {
+        let accounts = plan.accounts.iter().filter(|(id, _)| !exempt.contains_key(id));
+        let suspects = accounts.filter_map(|(_, account)| {
+            let Origin::Suspect(cell) = &account.origin else { return None };
+            Some((account.row, account.section, cell))
+        });
+        let found = all(suspects
+            .map(async |suspect| Ok(self.resolve(history, suspect.2).await?.map(|_| suspect))))
+        .await?;
+        let Some((row, _, cell)) = found.iter().flatten().min() else { return Ok(()) };
+        let sections = ["payer", "payee"]
+            .into_iter()
+            .filter(|section| found.iter().flatten().any(|one| one.1 == *section));
+        let sections = sections.collect::<Vec<_>>().join("] and [");
+        let cause = format!(
+            "`{}` is the id or alias of an account, but the map would open a new account for it; nothing was paid",
+            shown(cell)
+        );
+        let remedy = format!(
+            "to use existing accounts, set `existing = true` under [{sections}] in the map; to open new ones, set `existing = false`"
+        );
+        Err(self.source.error_at(*row, cause, remedy))
+    }
+
+    async fn resolve(
+        &self,
+        history: &impl History,
+        name: &str,
+    ) -> Result<Option<AccountId>, Failure> {
+        if let Some(aliases) = self.job.aliases.as_ref().filter(|aliases| aliases.contains(name)) {
+            return aliases.resolve(name).map(Some);
+        }
+        match name.trim_start_matches("accounts/").parse() {
+            Ok(id) => Ok(Some(id)),
+            Err(_) => history.alias(name).await,
+        }
+    }
+}
+
+/// Opens a batch of accounts. An account that is reported as opened, or as there before, belongs to the tenant.
+pub(super) async fn open(
+    (sink, history): (&impl PaymentSink, &impl History),
+    keys: &Keys,
+    mut tasks: Vec<Task>,
+    patience: &RetryDeadline,
+) -> Result<Vec<(Task, Verdict)>, Failure> {
+    let mut done = Vec::new();
+    while !tasks.is_empty() {
+        let settled = settle(sink, std::mem::take(&mut tasks), patience).await;
+        let taken: Vec<_> = settled.iter().filter_map(taken_id).collect();
+        let owned = history.owned(&taken).await?;
+        let tenant = if owned.len() < taken.len() { history.tenant().await? } else { None };
+        for result in settled {
+            let is_foreign = taken_id(&result).is_some_and(|id| !owned.contains(&id));
+            let (TaskKind::Open { named, account, currency, opening }, true) =
+                (result.0.what, is_foreign)
+            else {
+                done.push(result);
+                continue;
+            };
+            let tenant = tenant.filter(|_| account == named).ok_or_else(|| {
+                Failure::coded(
+                    "ACCOUNT_EXISTS",
+                    format!("{account} belongs to another tenant; nothing was paid"),
+                )
+                .with_hint("upgrade the gateway, or choose another namespace in the map")
+            })?;
+            let account = tenant_account_id(named, tenant);
+            tasks.push(Task {
+                key: keys.open(account),
+                what: TaskKind::Open { named, account, currency, opening },
+            });
+        }
+    }
+    Ok(done)
+}
+
+fn taken_id((task, verdict): &(Task, Verdict)) -> Option<AccountId> {
+    match (task.what, verdict) {
+        (TaskKind::Open { account, .. }, Verdict::Rejected { code, .. }) if is_there(code) => {
+            Some(account)
+        }
+        _ => None,
+    }
+}

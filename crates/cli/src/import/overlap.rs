@@ -1,0 +1,128 @@
+//! Finds the rows that an earlier import paid, before this one pays anything.
+//!
+//! Content keys alone prevent a second payment. This check exists because a matching row may also be a new payment, such as next
+//! month's rent, which must not be skipped silently. It also stores two decisions as memos, so that a resumed run repeats them:
+//! which rejected keys this file retries, and which rows were new when `--pay-again` first saw them.
+
+use app::exit::Failure;
+use app::output::{money, time};
+use ledger::AccountId;
+
+use super::accounts::Accounts;
+use super::job::{Import, OnPaid};
+use super::keys::{Keys, RETRIES_MAX, Scheme};
+use super::progress::Progress;
+use super::report::Entry;
+use super::resume::Admitted;
+use super::row::Row;
+use super::run_log::RunLog;
+use super::spool::chunk;
+use super::tally::Tally;
+use crate::history::{History, Outcome, all};
+
+/// Rows that are looked up between two updates of the progress.
+const CHUNK_ROWS: usize = 1_024;
+
+const WAYS_ON: &str = "use --skip-paid to pay only the other rows, or --pay-again LABEL to pay all rows on purpose; \
+                       a row whose amount or account was edited counts as another row";
+
+impl Import {
+    /// `was_read_differently` says that this very file was imported before, and gave other payments.
+    pub(super) async fn check_overlap(
+        &mut self,
+        history: &impl History,
+        run: &mut Admitted,
+        was_read_differently: bool,
+    ) -> Result<(), Failure> {
+        let Admitted { plan, accounts, keys, .. } = run;
+        let (count, currency) = (plan.rows.count(), plan.reading.currency);
+        let lookup =
+            Lookup { history, accounts, keys, on_paid: &self.job.on_paid, periods: self.periods };
+        let mut progress = Progress::begin(self.screen, "checking", count);
+        let (mut checked, mut paid, mut unpaid_sum, mut first) = (0_u64, 0_u64, 0_i128, None);
+        let mut rows = plan.rows.read()?;
+        while let Some(chunk) = chunk(&mut rows, CHUNK_ROWS)? {
+            let outcomes = all(chunk.iter().map(|row| lookup.row(row))).await?;
+            for (row, outcome) in chunk.iter().zip(outcomes) {
+                checked = checked.saturating_add(1);
+                if let Outcome::Paid(transfer, at) = outcome {
+                    paid = paid.saturating_add(1);
+                    first.get_or_insert(at);
+                    let message = format!("paid at {} by {transfer}", time(at));
+                    self.report.problem(&Entry::new(
+                        Some(row.line),
+                        "paid_before",
+                        "PAID_BEFORE",
+                        message,
+                    ))?;
+                } else {
+                    unpaid_sum = unpaid_sum.saturating_add(row.amount.minor().into());
+                }
+            }
+            progress.at(checked, &Tally::default());
+        }
+        progress.end();
+        let cause = if let Some(at) = first {
+            let earlier = RunLog { history, keys }.describe(at).await?;
+            let (namespace, rest) = (&keys.namespace, money(unpaid_sum, currency));
+            format!(
+                "{paid} of {count} rows were paid by an earlier import of `{namespace}` ({earlier}); the others add up to {rest}"
+            )
+        } else if was_read_differently && self.job.on_paid == OnPaid::Stop {
+            "an earlier import read other payments from this file, so the map, a flag or an alias has changed".to_owned()
+        } else {
+            return Ok(());
+        };
+        self.report.end()?;
+        Err(self.source.error(format!("{cause}; nothing was paid now"), WAYS_ON))
+    }
+}
+
+struct Lookup<'a, H> {
+    history: &'a H,
+    accounts: &'a Accounts,
+    keys: &'a Keys,
+    on_paid: &'a OnPaid,
+    periods: u32,
+}
+
+impl<H: History> Lookup<'_, H> {
+    /// Returns the earlier payment of the row if that must stop the run.
+    async fn row(&self, row: &Row) -> Result<Outcome, Failure> {
+        // A row cannot have been paid before both its accounts exist.
+        let payer = self
+            .accounts
+            .get(&row.payer)
+            .copied()
+            .filter(|_| self.accounts.contains_key(&row.payee));
+        for period in 1..=self.periods {
+            let key = self.keys.payment(Scheme::Content, row, period);
+            match (self.on_paid, self.follow(payer, key.clone()).await?) {
+                (OnPaid::Stop, paid @ Outcome::Paid(..)) => return Ok(paid),
+                (OnPaid::PayAgain(label), Outcome::Paid(..)) => {
+                    self.follow(payer, Keys::again(&key, label)).await?;
+                }
+                (OnPaid::PayAgain(label), _) => {
+                    self.history.write(&Keys::new_row_memo(&key, label), "").await?;
+                }
+                (_, Outcome::Unused) => break,
+                _ => {}
+            }
+        }
+        Ok(Outcome::Unused)
+    }
+
+    /// Follows a payment through its rejected attempts, and lets this file make the next one.
+    async fn follow(&self, payer: Option<AccountId>, mut key: String) -> Result<Outcome, Failure> {
+        let Some(payer) = payer else { return Ok(Outcome::Unused) };
+        for attempt in 0..=RETRIES_MAX {
+            match self.history.outcome(payer, &key).await? {
+                Outcome::Rejected => self.history.write(&self.keys.retry_memo(&key), "").await?,
+                Outcome::Unused if attempt > 0 => break,
+                outcome @ (Outcome::Unused | Outcome::Paid(..)) => return Ok(outcome),
+            };
+            key = Keys::retry(&key);
+        }
+        Ok(Outcome::Rejected)
+    }
+}
