@@ -1,7 +1,8 @@
-//! `paycore tables`: fees and limits, each in force from a time of its own.
+//! `paycore tables`: fees and limits, each with the time at which it takes effect.
 
-use std::fs;
-use std::path::PathBuf;
+mod changes;
+mod publish;
+
 use std::time::SystemTime;
 
 use clap::Subcommand;
@@ -16,34 +17,17 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show};
 
-/// Publish fees and limits, and see what was in force when
+/// Publish and show fees and limits
 ///
-/// An operator's command. A table is published an hour before it takes effect at the least, and is
-/// never changed. `cards` has what money between accounts and cards costs, and how much may move;
-/// what it leaves out stays as it is without it:
+/// Operators only. A table is published at least an hour before it takes effect.
 ///
-///   {"order_max_minor": 5000000, "others_order_max_minor": 1000000,
-///    "others_month_max_minor": 1000000,
-///    "day_max_minor": [1000000, 2000000, 5000000, 10000000, 20000000],
-///    "repayment": {"fee_ppm": 1000, "fee_min_minor": 10, "month_free_minor": 500000},
-///    "withdrawal": {"fee_ppm": 1000, "fee_min_minor": 10}}
+///   cards      Fees and limits for card repayments and withdrawals
+///   payments   Limits for payments by code and from a balance
+///   charges    The merchant fee and the cap on profit sharing
+///   bank_days  The banks' cut-off time and holidays
 ///
-/// `payments` has what customers may pay by codes and out of their accounts, in the same way:
-///
-///   {"static_code_day_max_minor": 50000, "code_day_max_minor": 100000,
-///    "confirmed_code_day_max_minor": 500000, "class_1_ever_max_minor": 100000,
-///    "class_2_year_max_minor": 10000000, "class_3_year_max_minor": 20000000}
-///
-/// `bank_days` has when banks count what their cards are repaid, for a bank that does so until
-/// 22:00, and not on holidays:
-///
-///   {"cut_off_minute": 1320, "closed": ["2027-02-06", "2027-02-07"]}
-///
-/// `charges` has what merchants agree to, in parts of a million:
-///
-///   {"fee_ppm": 6000, "share_cap_ppm": 300000}
-///
-/// Tables of other names are kept for programs of your own.
+/// `paycore tables show NAME` prints a table with all its values.
+/// Tables with other names are stored for your own programs.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub struct Args {
@@ -53,34 +37,20 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Publish a table
+    /// Publish a table, and show every value that changes
     #[command(
-        after_help = "Example:\n  paycore tables publish cards --effective 2027-01-01T00:00:00+08:00 --file cards.json"
+        after_help = "Example:\n  paycore tables publish cards --effective 2027-01-01T00:00:00+08:00 --set withdrawal.fee_ppm=2000"
     )]
-    Publish {
-        /// Its name
-        #[arg(value_name = "NAME")]
-        name: String,
-        /// From when on it is in force
-        #[arg(long, value_name = "TIME")]
-        effective: Timestamp,
-        /// A file with its content: a JSON document of at most 3,072 bytes
-        #[arg(long, value_name = "FILE")]
-        file: PathBuf,
-        #[command(flatten)]
-        key: KeyArg,
-        #[command(flatten)]
-        reach: Connection,
-    },
-    /// Withdraw a table that takes effect an hour from now at the earliest
+    Publish(publish::Args),
+    /// Withdraw a table, up to an hour before it takes effect
     #[command(
         after_help = "Example:\n  paycore tables withdraw cards --effective 2027-01-01T00:00:00+08:00"
     )]
     Withdraw {
-        /// Its name
+        /// Table name
         #[arg(value_name = "NAME")]
         name: String,
-        /// From when on it would be in force
+        /// Effective time that it was published with
         #[arg(long, value_name = "TIME")]
         effective: Timestamp,
         #[command(flatten)]
@@ -88,15 +58,15 @@ enum Command {
         #[command(flatten)]
         reach: Connection,
     },
-    /// Show the table that is in force now, or was or will be at a time
+    /// Show the table in force now, or at another time
     ///
-    /// With every value that applies then: what no published table names is built in.
+    /// Values that the published table leaves out are shown with their built-in defaults.
     #[command(after_help = "Example:\n  paycore tables show cards --at 2026-12-31T23:59:59+08:00")]
     Show {
-        /// Its name
+        /// Table name
         #[arg(value_name = "NAME")]
         name: String,
-        /// When
+        /// Time to show, with a time zone [default: now]
         #[arg(long, value_name = "TIME")]
         at: Option<Timestamp>,
         #[command(flatten)]
@@ -108,7 +78,7 @@ impl Args {
     /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
-            Command::Publish { reach, .. }
+            Command::Publish(publish::Args { reach, .. })
             | Command::Withdraw { reach, .. }
             | Command::Show { reach, .. } => reach,
         }
@@ -119,21 +89,7 @@ impl Args {
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
-        Command::Publish { name, effective, file, key, .. } => {
-            let content = fs::read_to_string(file);
-            let content = content.map_err(|why| Failure::io(file.display(), &why))?;
-            let table = v1::Table {
-                name: name.clone(),
-                effective_time: Some(SystemTime::from(*effective).into()),
-                content,
-                ..v1::Table::default()
-            };
-            let ask = |client: Client, idempotency_key| async move {
-                let table = Some(table);
-                client.publish_table(v1::PublishTableRequest { idempotency_key, table }).await
-            };
-            context.change(key, ask)
-        }
+        Command::Publish(args) => app::block_on(publish::run(args, &context)),
         Command::Withdraw { name, effective, key, .. } => {
             let (name, at) = (name.clone(), SystemTime::from(*effective).into());
             let ask = |client: Client, idempotency_key| async move {
@@ -146,7 +102,13 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::Show { name, at, .. } => app::block_on(async {
             let at_time = at.map(|at| SystemTime::from(at).into());
             let request = v1::GetTableRequest { name: name.clone(), at_time };
-            let table = context.connect().await?.table(request).await?;
+            let table = context.connect().await?.table(request).await;
+            let table = table.map_err(|why| match publish::near_miss(name) {
+                Some(near) if why.code() == Some("TABLE_NOT_FOUND") => {
+                    Failure::from(why).with_hint(format!("did you mean `{near}`?"))
+                }
+                _ => why.into(),
+            })?;
             let found = Found::new(table);
             context.screen().say(format_args!("{}", found.origin()));
             context.screen().show(&found)
@@ -179,7 +141,7 @@ impl Found {
             return "built in: no published table is in force at that time".to_owned();
         }
         let is_whole = self.applied_content.is_empty();
-        let rest = if is_whole { "" } else { "; what it does not name is built in" };
+        let rest = if is_whole { "" } else { "; values that it leaves out are built in" };
         format!("published, and in force from {}{rest}", self.effective_time)
     }
 }
