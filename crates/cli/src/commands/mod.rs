@@ -29,6 +29,7 @@ pub mod multi_transfer;
 pub mod offer;
 pub mod password;
 pub mod pay;
+mod payment_file;
 pub mod payroll;
 pub mod read_all;
 pub mod repayment;

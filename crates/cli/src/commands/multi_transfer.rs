@@ -2,23 +2,24 @@
 
 use std::path::{Path, PathBuf};
 
-use client::{Leg, Request};
+use client::{Currency, Leg, Request};
 use ledger::batch::LEGS_MAX;
-use serde::Deserialize;
 
 use super::context::{CliContext, read_currency, read_money};
+use super::payment_file::{Expected, FileRow, PaymentFile};
 use super::views::{Done, Line, units};
 use app::Invocation;
 use app::exit::Failure;
 use app::options::{Connection, KeyArg};
+use app::table::Options;
 
-/// Move money by several legs, all or nothing
+/// Make several transfers at once, all or nothing
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore multi-transfer --currency CNY --leg acc_lin:acc_wang:8.88 --leg acc_lin:acc_shop:0.12"
 )]
 pub struct Args {
-    /// A leg, as DEBIT:CREDIT:AMOUNT; once for each leg
+    /// One transfer, as DEBIT:CREDIT:AMOUNT. Repeat for up to 64 legs
     #[arg(
         long = "leg",
         value_name = "LEG",
@@ -26,25 +27,26 @@ pub struct Args {
         conflicts_with = "legs"
     )]
     leg: Vec<String>,
-    /// A CSV file of legs, with the titles debit, credit, amount
+    /// CSV or .xlsx file with the columns debit, credit and amount; up to 64 rows and 16 MiB
     #[arg(long, value_name = "FILE")]
     legs: Option<PathBuf>,
-    /// In what, by ISO 4217
+    /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
-    /// On whose behalf, one of those who pay [default: who pays the first leg]
+    /// Debited account that the idempotency key belongs to [default: that of the first leg]
     #[arg(long, value_name = "ACCOUNT")]
     initiator: Option<String>,
     #[command(flatten)]
     key: KeyArg,
+    #[command(flatten)]
+    format: Options,
     /// How to connect to the cluster.
     #[command(flatten)]
     pub reach: Connection,
 }
 
 /// A leg as it is written.
-#[derive(Debug, PartialEq, Eq, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, PartialEq, Eq)]
 struct Written {
     debit: String,
     credit: String,
@@ -55,21 +57,19 @@ struct Written {
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let currency = read_currency(&args.currency)?;
-    let written = match &args.legs {
-        Some(file) => from_file(file)?,
-        None => args.leg.iter().map(|leg| from_flag(leg)).collect::<Result<Vec<_>, _>>()?,
+    let leg = |flag: &String| {
+        let Written { debit, credit, amount } = from_flag(flag)?;
+        let amount = read_money(&amount, currency.code())?.amount;
+        Ok(Leg { debit: context.account(&debit)?, credit: context.account(&credit)?, amount })
     };
-    let legs = written
-        .iter()
-        .map(|Written { debit, credit, amount }| {
-            let amount = read_money(amount, currency.code())?.amount;
-            Ok(Leg { debit: context.account(debit)?, credit: context.account(credit)?, amount })
-        })
-        .collect::<Result<Vec<Leg>, Failure>>()?;
+    let legs = match &args.legs {
+        Some(file) => from_file(file, &args.format, currency, &context)?,
+        None => args.leg.iter().map(leg).collect::<Result<_, Failure>>()?,
+    };
     let initiator = match (&args.initiator, legs.first()) {
         (Some(initiator), Some(_)) => context.account(initiator)?,
         (None, Some(first)) => first.debit,
-        (_, None) => return Err(Failure::usage("there are no legs")),
+        (_, None) => return Err(Failure::usage("the file has no legs below its header")),
     };
     app::block_on(async {
         let request = Request::multi_transfer(initiator, currency, &legs);
@@ -84,19 +84,38 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 fn from_flag(leg: &str) -> Result<Written, Failure> {
     let parts: Vec<&str> = leg.split(':').collect();
     let [debit, credit, amount] = parts[..] else {
-        return Err(Failure::usage(format!("`{leg}` is no leg; one reads DEBIT:CREDIT:AMOUNT")));
+        return Err(Failure::usage(format!(
+            "--leg `{leg}` does not have three parts; write DEBIT:CREDIT:AMOUNT"
+        )));
     };
     Ok(Written { debit: debit.into(), credit: credit.into(), amount: amount.into() })
 }
 
-fn from_file(path: &Path) -> Result<Vec<Written>, Failure> {
-    let wrong =
-        |why: csv::Error| Failure::coded("INVALID_FIELD", format!("{}: {why}", path.display()));
-    let bytes = std::fs::read(path).map_err(|why| Failure::io(path.display(), &why))?;
-    let mut reader = csv::ReaderBuilder::new().trim(csv::Trim::All).from_reader(bytes.as_slice());
-    // One more than there may be: the ledger, not this file, says how many that is.
-    let most = LEGS_MAX.saturating_add(1);
-    reader.deserialize().take(most).map(|leg| leg.map_err(wrong)).collect()
+fn from_file(
+    path: &Path,
+    format: &Options,
+    currency: Currency,
+    context: &CliContext<'_>,
+) -> Result<Vec<Leg>, Failure> {
+    let expected = Expected {
+        titles: ["debit", "credit"],
+        currency,
+        rows_max: LEGS_MAX,
+        is_sum_checked: false,
+    };
+    let file = PaymentFile::read(path, format, &expected)?;
+    context.screen().say(format_args!("read as {}", file.detected));
+    let leg = |FileRow { number, names: [debit, credit], amount }: &FileRow| {
+        let account = |name: &str, column| {
+            context.account(name).map_err(|why| file.locate(*number, column, why))
+        };
+        Ok(Leg {
+            debit: account(debit, &file.columns[0])?,
+            credit: account(credit, &file.columns[1])?,
+            amount: *amount,
+        })
+    };
+    file.rows.iter().map(leg).collect()
 }
 
 #[cfg(test)]
@@ -113,31 +132,5 @@ mod tests {
         for bad in ["", "a:b", "a:b:1:2", "a b 1"] {
             assert_eq!(from_flag(bad).unwrap_err().exit(), 64, "{bad}");
         }
-    }
-
-    #[test]
-    fn legs_are_read_from_a_file_by_their_titles() {
-        let home = tempfile::tempdir().unwrap();
-        let file = home.path().join("legs.csv");
-        std::fs::write(
-            &file,
-            "credit, debit, amount\nacc_wang, acc_lin, 8.88\nacc_shop,acc_lin,0.12\n",
-        )
-        .unwrap();
-        let legs = from_file(&file).unwrap();
-        assert_eq!(
-            legs[1],
-            Written { debit: "acc_lin".into(), credit: "acc_shop".into(), amount: "0.12".into() }
-        );
-        for bad in [
-            "debit,credit\na,b\n",
-            "debit,credit,amount,note\na,b,1,x\n",
-            "debit,credit,amount\na,b\n",
-        ] {
-            std::fs::write(&file, bad).unwrap();
-            assert_eq!(from_file(&file).unwrap_err().exit(), 2, "{bad}");
-        }
-        assert_eq!(from_file(home.path()).unwrap_err().exit(), 74, "a directory");
-        assert_eq!(from_file(&home.path().join("none")).unwrap_err().exit(), 74);
     }
 }

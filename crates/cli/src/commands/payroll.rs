@@ -1,212 +1,229 @@
 //! `paycore payroll`: a named batch of transfers from one account to many wallets 商家转账到零钱.
 //!
-//! A row's idempotency key is the batch's name and the row's id. So, unlike an import, the file may be sorted, extended or corrected
-//! between two runs, and nobody is paid twice.
+//! A row's idempotency key is the batch's name and the row's id. Spreadsheets change ids, so the batch also has a `journal` in
+//! the cluster, and each run first matches its rows with the earlier ones (`plan`).
 
-use std::collections::BTreeSet;
+mod journal;
+mod plan;
+mod report;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use client::{AccountId, Client, Error, Freshness, Money, Operation, Posted, Request, Subject};
-use serde::{Deserialize, Serialize};
+use client::{AccountId, Client, Freshness, Money, Request};
 use wire::convert::{payroll_key, payroll_name};
 use wire::limits::BATCH_REQUESTS_MAX;
 
+use self::journal::{Journal, Row};
+use self::plan::{PaidAgain, Plan, Step};
+use self::report::Report;
 use super::context::{CliContext, read_money};
+use super::payment_file::{Expected, FileRow, PaymentFile};
 use super::views::{Amount, units};
+use crate::history::{ClusterHistory, History, all};
 use app::Invocation;
-use app::exit::Failure;
+use app::exit::{self, Failure};
 use app::options::Connection;
-use app::output::{Paint, Show};
+use app::table::{Options, shown};
 
 /// Pay many wallets from one account, as a named batch
 ///
-/// Nothing is sent unless every row can be read, the rows add up to --total, and the payer has enough. Then each row is paid or rejected
-/// by itself. Running a batch again pays only rows that have no outcome yet; to pay a rejected row, correct it and give it a new id.
+/// Nothing is sent unless every row can be read, the rows add up to --total, and the payer has enough money. Each row is then
+/// paid or rejected on its own. Running a batch again pays only its unpaid rows, even if their order or ids have changed, and
+/// all runs together never pay more than the total. To pay a rejected row, correct it and give it a new id.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore payroll acc_shop wages.csv --batch 2026-12 --total 9000.00 --currency CNY"
 )]
 pub struct Args {
-    /// Who pays: an alias, or an id
+    /// Paying account, by id or alias
     #[arg(value_name = "PAYER")]
     payer: String,
-    /// A CSV file with the header id,account,amount and up to 8,192 rows; the id, such as an employee's number, names a row in its batch
+    /// CSV or .xlsx file with the columns id, account and amount; up to 8,192 rows and 16 MiB
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// The batch's name: under it the payer pays each id once
+    /// Name of the batch, such as 2026-12
     #[arg(long, value_name = "NAME", value_parser = payroll_name)]
     batch: String,
-    /// What all rows must add up to
+    /// Amount that the rows must add up to
     #[arg(long, value_name = "AMOUNT")]
     total: String,
-    /// The currency, by its code in ISO 4217
+    /// ISO 4217 currency code, such as CNY
     #[arg(long, value_name = "CODE")]
     currency: String,
+    /// Run all checks and show what would be paid, without paying
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    format: Options,
     /// How to connect to the cluster.
     #[command(flatten)]
     pub reach: Connection,
 }
 
-/// A row as it is written.
-#[derive(Debug, Deserialize)]
-struct Written {
-    id: String,
-    account: String,
-    amount: String,
-}
-
-#[derive(Debug)]
-struct Row {
-    id: String,
-    account: AccountId,
-    money: Money,
-    key: String,
-}
-
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
-    let (payer, total) = (context.account(&args.payer)?, read_money(&args.total, &args.currency)?);
-    let rows = read(args, &context)?;
-    let shown = |minor| Amount::new(minor, total.currency);
-    if sum(&rows) != units(total.amount) {
-        let (sum, total) = (shown(sum(&rows)), shown(units(total.amount)));
-        return Err(Failure::usage(format!("the rows add up to {sum}, not to {total}")));
-    }
-    let outcomes = app::block_on(async {
-        let client = context.connect().await?;
-        check_payer(&client, (payer, total), &rows).await?;
-        let request =
-            |row: &Row| Request::transfer(payer, row.account, row.money).with_key(&row.key);
-        Ok(client.send_batch(&rows.iter().map(request).collect::<Vec<_>>()).await)
-    })?;
-    let both = || rows.iter().zip(&outcomes);
-    context.screen().show(&Report {
-        batch: args.batch.clone(),
-        total: shown(units(total.amount)),
-        paid: shown(sum(both().filter(|(_, outcome)| outcome.is_ok()).map(|(row, _)| row))),
-        rows: both().map(RowView::new).collect(),
-    })?;
-    // The exit code says first whether another run is needed.
-    let errors = || outcomes.iter().filter_map(|outcome| outcome.as_ref().err());
-    // Only the ledger's own no is final: a row that was turned away before it may have been paid by an earlier run.
-    let is_open = |why: &Error| !matches!(why, Error::Rejected { .. });
-    let Some(worst) =
-        errors().max_by_key(|why| (why.is_unknown(), why.is_retryable(), is_open(why)))
-    else {
-        return Ok(());
+    let total = read_money(&args.total, &args.currency)?;
+    let file = read(args, total)?;
+    let payer = context.account(&args.payer)?;
+    app::block_on(Batch { args, context, payer, total, file }.pay())
+}
+
+fn read(args: &Args, total: Money) -> Result<PaymentFile, Failure> {
+    let Money { amount, currency } = total;
+    let expected = Expected {
+        titles: ["id", "account"],
+        currency,
+        rows_max: BATCH_REQUESTS_MAX,
+        is_sum_checked: true,
     };
-    let hint = if is_open(worst) {
-        "run the same command again, with the same ids: no row is paid twice"
-    } else {
-        "give a corrected row a new id; but KEY_REUSED means that a row was changed after it was sent, and it may have been paid"
-    };
-    let message = format!("{} of {} rows are not confirmed as paid", errors().count(), rows.len());
-    Err(Failure::from(worst.clone()).saying(message).with_hint(hint))
-}
-
-fn read(args: &Args, context: &CliContext<'_>) -> Result<Vec<Row>, Failure> {
-    let path = args.file.display();
-    let file = std::fs::File::open(&args.file).map_err(|why| Failure::io(&path, &why))?;
-    let mut reader = csv::ReaderBuilder::new().trim(csv::Trim::All).from_reader(file);
-    let (mut rows, mut ids) = (Vec::new(), BTreeSet::new());
-    for (number, written) in (1_usize..).zip(reader.deserialize::<Written>()) {
-        let wrong = |why: &str| Failure::usage(format!("{path}, row {number}: {why}"));
-        if number > BATCH_REQUESTS_MAX {
-            return Err(wrong("too many rows for one file"));
-        }
-        let Written { id, account, amount } = written.map_err(|why| wrong(&why.to_string()))?;
-        if !ids.insert(payroll_name(&id).map_err(wrong)?) {
-            return Err(wrong("its id is used twice"));
-        }
-        let money = read_money(&amount, &args.currency).map_err(|why| wrong(why.message()))?;
-        let key = payroll_key(&args.batch, &id);
-        rows.push(Row { id, account: context.account(&account)?, money, key });
+    // Scripts rely on exit code 64 for a wrong file.
+    let file =
+        PaymentFile::read(&args.file, &args.format, &expected).map_err(|why| match why.hint() {
+            Some(hint) if why.exit() == exit::BAD_FIELD => {
+                Failure::usage(why.message()).with_hint(hint)
+            }
+            _ => why,
+        })?;
+    let mut ids = BTreeMap::new();
+    for FileRow { number, names: [id, _], .. } in &file.rows {
+        let cause = match (payroll_name(id), ids.insert(id, number)) {
+            (Err(_), _) => "is not an id; use 1 to 64 bytes without spaces".to_owned(),
+            (_, Some(first)) => format!("is also the id of row {first}; give each row its own"),
+            (Ok(_), None) => continue,
+        };
+        return Err(file.locate(
+            *number,
+            &file.columns[0],
+            Failure::usage(format!("`{}` {cause}", shown(id))),
+        ));
     }
-    Ok(rows)
-}
-
-fn sum<'a>(rows: impl IntoIterator<Item = &'a Row>) -> i64 {
-    rows.into_iter().map(|row| units(row.money.amount)).fold(0, i64::saturating_add)
-}
-
-/// A rejection is final, so a batch that the payer plainly cannot pay is not begun. Rows that an earlier run has sent need no money.
-async fn check_payer(
-    client: &Client,
-    (payer, total): (AccountId, Money),
-    rows: &[Row],
-) -> Result<(), Failure> {
-    let account = client.account(payer, Freshness::Linearizable).await?;
-    if account.currency != total.currency {
-        return Err(Failure::usage(format!("the payer's account is in {}", account.currency)));
+    let sum = file.rows.iter().map(|row| units(row.amount)).fold(0, i64::saturating_add);
+    if sum != units(amount) {
+        let [sum, total] = [sum, units(amount)].map(|minor| Amount::new(minor, currency));
+        let message =
+            format!("{}: the rows add up to {sum}, but --total is {total}", args.file.display());
+        return Err(Failure::usage(message)
+            .with_hint(format!("correct the file or --total; it was read as {}", file.detected)));
     }
-    let (available, mut needed) = (account.posted.saturating_sub(account.held), sum(rows));
-    let mut rows = rows.iter();
-    while needed > available {
-        let Some(row) = rows.next() else {
-            let [available, needed] =
-                [available, needed].map(|minor| Amount::new(minor, total.currency));
-            let message = format!("{available} available, {needed} needed; nothing was sent");
+    Ok(file)
+}
+
+/// One run of a batch, whose file has been read.
+struct Batch<'a> {
+    args: &'a Args,
+    context: CliContext<'a>,
+    payer: AccountId,
+    total: Money,
+    file: PaymentFile,
+}
+
+impl Batch<'_> {
+    async fn pay(self) -> Result<(), Failure> {
+        let (client, batch) = (self.context.connect().await?, &self.args.batch);
+        let history = ClusterHistory(&client);
+        let rows = all(self.file.rows.iter().map(|row| self.resolve(&history, row))).await?;
+        let journal = Journal::read(&history, self.payer, batch).await?;
+        let ids: BTreeSet<&str> =
+            rows.iter().chain(&journal.rows).map(|row| row.id.as_str()).collect();
+        let outcome =
+            async |id| Ok((id, history.outcome(self.payer, &payroll_key(batch, id)).await?));
+        let outcomes = all(ids.into_iter().map(outcome)).await?.into_iter().collect();
+        let plan =
+            Plan::new(&rows, &journal.rows, &outcomes).map_err(|again| self.paid_again(&again))?;
+        self.check_total(&plan, &journal)?;
+        self.check_payer(&client, plan.to_pay()).await?;
+
+        let mut results = Vec::new();
+        if !self.args.dry_run {
+            if !plan.new_rows.is_empty()
+                && !journal.append(&history, units(self.total.amount), &plan.new_rows).await?
+            {
+                self.context.screen().warn(format_args!(
+                    "the cluster is at feature level 1: a row whose id changes would be paid again"
+                ));
+            }
+            let request = |Step { row, id, .. }: &Step<'_>| {
+                let money = Money { amount: row.amount, ..self.total };
+                Request::transfer(self.payer, row.account, money).with_key(payroll_key(batch, id))
+            };
+            results = client.send_batch(&plan.steps.iter().map(request).collect::<Vec<_>>()).await;
+        }
+        self.context.screen().show(&Report::new(
+            batch,
+            &self.file.detected,
+            self.total,
+            &plan.steps,
+            &results,
+        ))?;
+        report::verdict(&results)
+    }
+
+    async fn resolve(&self, history: &impl History, row: &FileRow) -> Result<Row, Failure> {
+        let [id, name] = &row.names;
+        let account = match self.context.aliases().resolve(name) {
+            Ok(account) => account,
+            Err(unknown) => history
+                .alias(name)
+                .await?
+                .ok_or_else(|| self.file.locate(row.number, &self.file.columns[1], unknown))?,
+        };
+        Ok(Row { id: id.clone(), account, amount: row.amount })
+    }
+
+    fn paid_again(&self, PaidAgain { index, earlier }: &PaidAgain<'_>) -> Failure {
+        let (account, amount) =
+            (self.context.name(earlier.account), self.amount(units(earlier.amount)));
+        let message = format!(
+            "this batch has already sent {amount} to {account}, under the id `{}`; nothing was paid now",
+            earlier.id
+        );
+        let failure = Failure::usage(message).with_hint(
+            "restore the row's amount; to pay more, add a second row for the difference",
+        );
+        self.file.locate(
+            self.file.rows.get(*index).map_or(0, |row| row.number),
+            &self.file.columns[1],
+            failure,
+        )
+    }
+
+    fn check_total(&self, plan: &Plan<'_>, journal: &Journal) -> Result<(), Failure> {
+        let total = journal.total.max(units(self.total.amount));
+        if plan.committed <= total || plan.to_pay() == 0 {
+            return Ok(());
+        }
+        let (batch, committed, total) =
+            (&self.args.batch, self.amount(plan.committed), self.amount(total));
+        Err(Failure::usage(format!("with its earlier runs, batch {batch} would pay {committed}, more than its total of {total}; nothing was paid now"))
+            .with_hint("to extend the batch, keep its earlier rows in the file and raise --total; for other payments, use another --batch"))
+    }
+
+    /// A rejection is final, so a batch that the payer cannot afford is not begun.
+    async fn check_payer(&self, client: &Client, needed: i64) -> Result<(), Failure> {
+        let account = client.account(self.payer, Freshness::Linearizable).await?;
+        if account.currency != self.total.currency {
+            let message = format!(
+                "--currency is {}, but the payer's account is in {}",
+                self.total.currency, account.currency
+            );
+            return Err(Failure::usage(message));
+        }
+        let available = account.posted.saturating_sub(account.held);
+        if needed > available {
+            let message = format!(
+                "{} available, {} needed; nothing was sent",
+                self.amount(available),
+                self.amount(needed)
+            );
             return Err(Failure::coded("INSUFFICIENT", message)
-                .with_hint("pay in, and run the same command again"));
-        };
-        match client.outcome(Subject::Account(payer), Operation::Transfer, &row.key).await {
-            Err(why) if why.code() == Some("OUTCOME_NOT_FOUND") => {}
-            Ok(_) | Err(Error::Rejected { .. }) => needed = needed.saturating_sub(sum([row])),
-            Err(why) => return Err(why.into()),
+                .with_hint("add funds, and run the same command again"));
         }
-    }
-    Ok(())
-}
-
-#[derive(Debug, Serialize)]
-struct Report {
-    batch: String,
-    total: Amount,
-    paid: Amount,
-    rows: Vec<RowView>,
-}
-
-#[derive(Debug, Serialize)]
-struct RowView {
-    id: String,
-    account: String,
-    amount: Amount,
-    /// `paid`, `paid before`, `not sent`, or a code of the catalogue.
-    outcome: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    transfer: Option<String>,
-}
-
-impl RowView {
-    fn new((row, outcome): (&Row, &Result<Posted, Error>)) -> Self {
-        let word = match outcome {
-            Ok(posted) if posted.replayed => "paid before",
-            Ok(_) => "paid",
-            Err(Error::Unreadable(_)) => "OUTCOME_UNKNOWN",
-            Err(why) => why.code().unwrap_or("not sent"),
-        };
-        Self {
-            id: row.id.clone(),
-            account: row.account.to_string(),
-            amount: Amount::new(units(row.money.amount), row.money.currency),
-            outcome: word.to_owned(),
-            transfer: outcome.as_ref().ok().map(|posted| posted.transfer.to_string()),
-        }
-    }
-}
-
-impl Show for Report {
-    fn text(&self, paint: Paint) -> String {
-        let line = |RowView { id, account, amount, outcome, .. }: &RowView| {
-            format!("{id}  {account}  {amount}  {outcome}")
-        };
-        let last =
-            format!("batch {}: {} of {} paid", paint.bold(&self.batch), self.paid, self.total);
-        self.rows.iter().map(line).chain([last]).collect::<Vec<_>>().join("\n")
+        Ok(())
     }
 
-    fn lines(&self) -> serde_json::Result<Vec<String>> {
-        self.rows.iter().map(serde_json::to_string).collect()
+    fn amount(&self, minor: i64) -> Amount {
+        Amount::new(minor, self.total.currency)
     }
 }

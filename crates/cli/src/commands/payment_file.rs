@@ -1,0 +1,79 @@
+//! The small tables of `payroll` and `multi-transfer`: two columns of names and a column of amounts.
+
+use std::path::{Path, PathBuf};
+
+use app::exit::Failure;
+use app::table::{ColumnName, Layout, Options, PaymentColumns, Source, Table};
+use ledger::{Amount, Currency};
+
+/// Maximum size of such a file: 2 KiB for each row of the largest payroll.
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
+/// What a command expects of its file.
+pub(super) struct Expected {
+    /// The titles beside `amount`.
+    pub(super) titles: [&'static str; 2],
+    pub(super) currency: Currency,
+    pub(super) rows_max: usize,
+    pub(super) is_sum_checked: bool,
+}
+
+pub(super) struct PaymentFile {
+    path: PathBuf,
+    pub(super) columns: [ColumnName; 2],
+    pub(super) rows: Vec<FileRow>,
+    /// How the file was read.
+    pub(super) detected: String,
+}
+
+pub(super) struct FileRow {
+    pub(super) number: u64,
+    pub(super) names: [String; 2],
+    pub(super) amount: Amount,
+}
+
+impl PaymentFile {
+    /// Reads the whole file, and stops at the first bad row.
+    pub(super) fn read(
+        path: &Path,
+        options: &Options,
+        expected: &Expected,
+    ) -> Result<Self, Failure> {
+        let Expected { titles: [first, second], currency, rows_max, is_sum_checked } = *expected;
+        let source = Source::open(path, FILE_BYTES_MAX)?;
+        let table = Table::open(&source, options, &Layout::titled(&[first, second, "amount"]))?;
+        let (columns, amount) =
+            ([table.column(first)?, table.column(second)?], table.column("amount")?);
+        let wanted = PaymentColumns { amount, names: columns.to_vec(), currency, is_sum_checked };
+        let mut rows = Vec::new();
+        let detected = table.payments(&wanted, |record, payment| {
+            let number = record.row;
+            if rows.len() == rows_max {
+                return Err(source.error_at(
+                    number,
+                    format!("the file has more than {rows_max} payments"),
+                    "split the file",
+                ));
+            }
+            let payment = payment.map_err(|why| {
+                source.error_at(
+                    number,
+                    why,
+                    format!("correct the row; the file was read as {table}"),
+                )
+            })?;
+            let names =
+                columns.each_ref().map(|column| record.text(column).unwrap_or_default().to_owned());
+            rows.push(FileRow { number, names, amount: payment.amount });
+            Ok(())
+        })?;
+        Ok(Self { path: path.to_path_buf(), columns, rows, detected })
+    }
+
+    /// Adds the file, the row and the column to an error about a cell.
+    pub(super) fn locate(&self, row: u64, column: &ColumnName, failure: Failure) -> Failure {
+        let message =
+            format!("{}, row {row}, {column}: {}", self.path.display(), failure.message());
+        failure.saying(message)
+    }
+}

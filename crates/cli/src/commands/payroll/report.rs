@@ -1,0 +1,143 @@
+//! What a payroll run shows, and its exit code.
+
+use app::exit::Failure;
+use app::output::{Paint, Show};
+use client::{Error, Money, Posted};
+use serde::Serialize;
+
+use super::plan::Step;
+use crate::commands::views::{Amount, units};
+use crate::history::Outcome;
+
+const PAID: &str = "paid";
+const PAID_BEFORE: &str = "paid before";
+const TO_PAY: &str = "to pay";
+
+#[derive(Debug, Serialize)]
+pub(super) struct Report {
+    batch: String,
+    detected: String,
+    dry_run: bool,
+    total: Amount,
+    /// `paid_now` and `paid_before` together.
+    paid: Amount,
+    paid_now: Amount,
+    paid_before: Amount,
+    /// What a dry run would pay.
+    to_pay: Amount,
+    rows: Vec<RowView>,
+}
+
+#[derive(Debug, Serialize)]
+struct RowView {
+    id: String,
+    account: String,
+    amount: Amount,
+    /// `paid`, `paid before`, `not sent` or an error code. A dry run also has `to pay` and `rejected before`.
+    outcome: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    transfer: Option<String>,
+    /// The row's id in an earlier run, if it has changed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    earlier_id: Option<String>,
+}
+
+impl Report {
+    /// A dry run has no `results`.
+    pub(super) fn new(
+        batch: &str,
+        detected: &str,
+        total: Money,
+        steps: &[Step<'_>],
+        results: &[Result<Posted, Error>],
+    ) -> Self {
+        let view = |(index, step): (usize, &Step<'_>)| {
+            let (outcome, transfer) = match (results.get(index), step.outcome) {
+                (Some(Ok(posted)), _) => {
+                    (if posted.replayed { PAID_BEFORE } else { PAID }, Some(posted.transfer))
+                }
+                (Some(Err(Error::Unreadable(_))), _) => ("OUTCOME_UNKNOWN", None),
+                (Some(Err(why)), _) => (why.code().unwrap_or("not sent"), None),
+                (None, _) if step.is_changed => ("KEY_REUSED", None),
+                (None, Outcome::Paid(transfer, _)) => (PAID_BEFORE, Some(transfer)),
+                (None, Outcome::Rejected) => ("rejected before", None),
+                (None, Outcome::Unused) => (TO_PAY, None),
+            };
+            RowView {
+                id: step.row.id.clone(),
+                account: step.row.account.to_string(),
+                amount: Amount::new(units(step.row.amount), total.currency),
+                outcome: outcome.to_owned(),
+                transfer: transfer.map(|transfer| transfer.to_string()),
+                earlier_id: (step.id != step.row.id).then(|| step.id.to_owned()),
+            }
+        };
+        let rows: Vec<RowView> = steps.iter().enumerate().map(view).collect();
+        let sum = |outcomes: &[&str]| {
+            let chosen = steps
+                .iter()
+                .zip(&rows)
+                .filter(|(_, view)| outcomes.contains(&view.outcome.as_str()));
+            Amount::new(
+                chosen.map(|(step, _)| units(step.row.amount)).fold(0, i64::saturating_add),
+                total.currency,
+            )
+        };
+        Self {
+            batch: batch.to_owned(),
+            detected: detected.to_owned(),
+            dry_run: results.is_empty(),
+            total: Amount::new(units(total.amount), total.currency),
+            paid: sum(&[PAID, PAID_BEFORE]),
+            paid_now: sum(&[PAID]),
+            paid_before: sum(&[PAID_BEFORE]),
+            to_pay: sum(&[TO_PAY]),
+            rows,
+        }
+    }
+}
+
+impl Show for Report {
+    fn text(&self, paint: Paint) -> String {
+        let Self { total, paid, paid_now, paid_before, to_pay, .. } = self;
+        let mut text = format!("read as {}\n", self.detected);
+        for RowView { id, account, amount, outcome, earlier_id, .. } in &self.rows {
+            let earlier =
+                earlier_id.as_ref().map(|id| format!(" (as id {id})")).unwrap_or_default();
+            text.push_str(&format!("{id}  {account}  {amount}  {outcome}{earlier}\n"));
+        }
+        let batch = paint.bold(&self.batch);
+        if self.dry_run {
+            return format!(
+                "{text}batch {batch}: {to_pay} to pay, {paid_before} paid before; dry run, nothing was sent"
+            );
+        }
+        format!(
+            "{text}batch {batch}: {paid_now} paid by this run, {paid_before} paid before; {paid} of {total} in all"
+        )
+    }
+
+    fn lines(&self) -> serde_json::Result<Vec<String>> {
+        self.rows.iter().map(serde_json::to_string).collect()
+    }
+}
+
+/// Fails unless every row is paid. An error that needs another run comes before a final one.
+pub(super) fn verdict(results: &[Result<Posted, Error>]) -> Result<(), Failure> {
+    let errors = || results.iter().filter_map(|result| result.as_ref().err());
+    // Only a rejection is final: a row that did not reach the ledger may have been paid by an earlier run.
+    let is_open = |why: &Error| !matches!(why, Error::Rejected { .. });
+    let Some(worst) =
+        errors().max_by_key(|why| (why.is_unknown(), why.is_retryable(), is_open(why)))
+    else {
+        return Ok(());
+    };
+    let hint = if is_open(worst) {
+        "run the same command again; it pays no row twice"
+    } else {
+        "to pay a rejected row, correct it and give it a new id; KEY_REUSED means that its id was already sent with another account or amount"
+    };
+    let message =
+        format!("{} of {} rows are not confirmed as paid", errors().count(), results.len());
+    Err(Failure::from(worst.clone()).saying(message).with_hint(hint))
+}
