@@ -7,6 +7,7 @@
 
 pub(crate) mod api;
 pub(crate) mod deployment;
+mod files;
 mod fixture;
 pub(crate) mod products;
 mod record;

@@ -1,5 +1,6 @@
 //! A cluster that the released binary (commit 314703a) filled is upgraded node by node under load.
 
+mod imports;
 mod load;
 
 use std::time::Instant;

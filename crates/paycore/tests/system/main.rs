@@ -18,6 +18,7 @@ mod disks;
 mod envelopes;
 mod failpoints;
 mod file_permissions;
+mod files;
 mod first_contact;
 mod http;
 mod listeners;

@@ -1,0 +1,52 @@
+//! An import that the released binary began goes on with the same rows and accounts.
+
+use std::process::Command;
+
+use crate::stored::deployment::released_binary;
+use crate::support::Cluster;
+
+const MAP: &str = r#"
+currency = "CNY"
+payer = { account = "{from}", opening = "1000" }
+payee = { account = "{to}" }
+[payment]
+amount = "amount"
+"#;
+
+/// The first is clean. A new import would refuse each of the others, or read it differently.
+const FILES: [&str; 6] = [
+    "1,till,ann,5\n\n2,till,ann,.5",
+    "1 ,till ,ann,5\n2,till,Ann ,5",
+    "1,till ,ann,5\n2,till,bo,5",
+    "1,till,ann,2,500.75\n2,till,bo,5",
+    "1,till,ann,5\n2,till,Total,5",
+    "1,till,acc_019200000000700080000000deadb123,5\n2,till,bo,5",
+];
+
+#[test]
+#[ignore = "needs PAYCORE_RELEASED, a binary built from commit 314703a; run by make upgrade"]
+fn an_import_of_the_released_binary_is_replayed_and_continued() {
+    let cluster = Cluster::start_of("dev-1.toml", 2, "");
+    cluster.introduced();
+    let home = cluster.home.path();
+    let continue_released = |rows: &str, tenant: u32| {
+        std::fs::write(home.join("in.csv"), format!("no,from,to,amount\n{rows}\n")).unwrap();
+        let words =
+            format!("import in.csv --map map.toml -e {} --tenant {tenant}", cluster.endpoint);
+        let mut released = Command::new(released_binary());
+        released.env_clear().env("HOME", home).current_dir(home).args(words.split(' '));
+        assert!(released.output().unwrap().status.success(), "{rows}");
+        let summary = cluster.json(&format!("{words} --periods 2"));
+        ["replayed", "posted", "accounts_opened"].map(|field| summary[field].as_u64().unwrap())
+    };
+    cluster.json("tenants put 8 --label other");
+    for identity in ["", "identity = \"{no}\""] {
+        for (number, rows) in FILES.into_iter().enumerate() {
+            let map = format!("namespace = \"{number}-{}\"{MAP}{identity}", identity.len());
+            std::fs::write(home.join("map.toml"), map).unwrap();
+            assert_eq!(continue_released(rows, 0), [2, 2, 0], "{identity} {rows}");
+        }
+        // The released binary paid tenant 0's `bo`. That is replayed, and the next period goes to tenant 8's own.
+        assert_eq!(continue_released("1,kiosk,bo,5", 8), [1, 1, 1]);
+    }
+}

@@ -1,0 +1,87 @@
+//! Files as people save them, through the commands that read them.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    clippy::arithmetic_side_effects,
+    reason = "a test that cannot go on has failed"
+)]
+
+mod forms;
+mod import;
+mod limits;
+mod payroll;
+mod saved;
+mod tables;
+
+use serde_json::Value;
+
+use crate::support::Cluster;
+
+const MAP: &str = r#"
+namespace = "refunds"
+currency = "CNY"
+[payment]
+amount = "amount"
+[payer]
+account = "{from}"
+opening = "90000000.00"
+[payee]
+account = "{to}"
+"#;
+
+const IMPORT: &str = "import in.csv --map map.toml";
+
+/// A cluster of two shards, and the directory in which commands run.
+struct Workspace(Cluster);
+
+impl Workspace {
+    fn start() -> Self {
+        let workspace = Self(Cluster::start_of("dev-1.toml", 2, ""));
+        workspace.0.introduced();
+        workspace.write("map.toml", MAP);
+        workspace
+    }
+
+    fn write(&self, name: &str, content: impl AsRef<[u8]>) {
+        std::fs::write(self.0.home.path().join(name), content).unwrap();
+    }
+
+    fn read(&self, name: &str) -> String {
+        std::fs::read_to_string(self.0.home.path().join(name)).unwrap()
+    }
+
+    fn json(&self, words: &str) -> Value {
+        self.0.json(words)
+    }
+
+    #[track_caller]
+    fn fails(&self, words: &str, exit: i32, parts: &[&str]) {
+        let (code, out, err) = self.0.run(words);
+        assert!(
+            code == exit && parts.iter().all(|part| err.contains(part)),
+            "{words}: expected {parts:?}: {code}: {out}{err}"
+        );
+    }
+
+    /// Opens `acc_firm` with 1,000.00, and the empty `acc_a`, `acc_b` and `acc_c`.
+    fn open_accounts(&self) {
+        for flags in ["acc_firm --opening 1000", "acc_a", "acc_b", "acc_c"] {
+            self.json(&format!("account open --currency CNY --alias {flags}"));
+        }
+    }
+
+    fn balance(&self, account: &str) -> i64 {
+        self.json(&format!("balance {account}"))["balance"]["amount"].as_i64().unwrap()
+    }
+
+    fn balances(&self) -> [i64; 3] {
+        ["acc_a", "acc_b", "acc_c"].map(|account| self.balance(account))
+    }
+
+    /// Imports `in.csv`. Returns what this run paid and what was paid before, in minor units.
+    fn import(&self, flags: &str) -> [u64; 2] {
+        let summary = self.json(&format!("{IMPORT} {flags}"));
+        ["paid_now_minor", "paid_before_minor"].map(|field| summary[field].as_u64().unwrap())
+    }
+}

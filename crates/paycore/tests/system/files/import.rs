@@ -1,0 +1,113 @@
+//! An import pays each row once, to the account that the user means.
+
+use super::saved::{gb18030, workbook};
+use super::{IMPORT, MAP, Workspace};
+
+#[test]
+fn a_corrected_or_sorted_file_pays_no_row_twice() {
+    let home = Workspace::start();
+    home.write("first.csv", "from,to,amount\ntill,ann,5.00\ntill,bo,7.00\ntill,cy,2O\n");
+    home.fails("import first.csv --map map.toml --on-error continue", 2, &["row 4"]);
+    let corrected = "from,to,amount\r\ntill,cy,20\r\ntill,bo,7\r\ntill,ann,5\r\n";
+    home.write("in.csv", corrected);
+    home.fails(IMPORT, 2, &["2 of 3 rows", "first.csv", "--skip-paid", "--pay-again"]);
+    home.fails(&format!("{IMPORT} --skip-paid --total 31"), 2, &["add up to ¥32.00"]);
+    assert_eq!(home.import("--skip-paid --total 32"), [2_000, 1_200]);
+    assert_eq!(home.import(""), [0, 3_200]);
+
+    let next_month = format!("{corrected}till,di,1\r\n");
+    home.write("in.csv", &next_month);
+    assert_eq!(home.import("--pay-again april"), [3_300, 0]);
+    home.write("in.csv", next_month.replace(',', ";"));
+    assert_eq!(home.import("--pay-again april"), [0, 3_300]);
+    assert_eq!(home.import("--skip-paid"), [0, 3_300]);
+    assert_eq!(home.import("--pay-again may"), [3_300, 0]);
+}
+
+#[test]
+fn existing_accounts_are_paid_and_a_rejected_row_is_retried_only_on_request() {
+    let home = Workspace::start();
+    home.open_accounts();
+    home.write("in.csv", "from,to,amount\nacc_firm,acc_a,5\nacc_b,acc_c,7\n");
+    home.fails(IMPORT, 2, &["row 2", "`existing = true` under [payer] and [payee]"]);
+    home.write("map.toml", MAP.replace("account =", "existing = true\naccount ="));
+    home.fails(IMPORT, 3, &["row 3", "INSUFFICIENT"]);
+    home.json("transfer acc_firm acc_b 20 --currency CNY");
+    home.fails(IMPORT, 3, &["INSUFFICIENT"]);
+    assert_eq!(home.import("--skip-paid"), [700, 500]);
+    assert_eq!(home.import(""), [0, 1_200]);
+    let id = home.json("account show acc_c")["account"].clone();
+    home.write("in.csv", format!("from,to,amount\nacc_b,{id},7\n"));
+    home.fails(IMPORT, 2, &["1 of 1 rows were paid"]);
+    home.write("in.csv", "from,to,amount\nacc_b,acc_a,1\nacc_b,acc_nobody,7\n");
+    home.fails(IMPORT, 2, &["row 3", "acc_nobody"]);
+    assert_eq!(home.balances(), [500, 1_300, 700]);
+}
+
+#[test]
+fn each_tenant_gets_its_own_accounts_and_the_report_lists_them() {
+    let home = Workspace::start();
+    for tenant in [7, 8, 9, 8] {
+        home.json(&format!("tenants put {tenant} --label t{tenant}"));
+        home.write("in.csv", format!("from,to,amount\n=till{tenant},1001,{tenant}\n"));
+        home.json(&format!("{IMPORT} --tenant {tenant} --report report.csv"));
+        let report = home.read("report.csv");
+        let (_, id) = report.lines().find_map(|line| line.split_once(",1001,,")).unwrap();
+        assert_eq!(home.balance(&format!("{id} --tenant {tenant}")), tenant * 100);
+        assert!(report.contains(",'=till"), "a name is never a formula: {report}");
+    }
+}
+
+#[test]
+fn a_doubtful_file_stops_with_its_row_and_the_remedy() {
+    let home = Workspace::start();
+    for (rows, parts) in [
+        ("t,a,2,500.75", ["row 2", "4 fields under a header of 3"]),
+        ("t,a,\"2,500\"", ["row 2: column C", "--decimal"]),
+        ("t,a,1.50\nt,b,\"2,50\"", ["row 3", "decimal mark is a point"]),
+        ("t,a,$5", ["row 2", "not an amount in CNY"]),
+        ("t,a,(5.00)", ["row 2", "negative"]),
+        ("t,谢强,5", ["row 2", "--encoding"]),
+        ("t,ann,1\n\nt,Ann,2", ["row 4", "`ann` in row 2"]),
+        ("t,a,1\nt,b,2\nt,总计,3", ["the sum of the others", "--totals-row"]),
+        ("t,a,1\nt,b,2\nt,c,4\nt,all,7", ["row 5", "the sum of the others"]),
+        ("t,a,1\nt,b,2\nTotal,,4", ["row 4", "add up to 3"]),
+        ("t,Total,3\nt,b,2\nt,a,1", ["row 2", "SUBTOTAL"]),
+        ("t,6.22202E+18,1", ["column B", "rounded"]),
+        ("t,#N/A,1", ["column B", "formula"]),
+        ("t,\",1\nt,\",2", ["row 2", "quote"]),
+    ] {
+        home.write("in.csv", gb18030(&format!("from,to,amount\n{rows}\n")));
+        home.fails(IMPORT, 2, &parts);
+    }
+    home.write("in.csv", gb18030("from;to;amount\nt;谢强;2,500\n"));
+    assert_eq!(home.import("--encoding gbk --decimal point"), [250_000, 0]);
+    home.fails(&format!("{IMPORT} --encoding utf-8 --decimal point"), 2, &["read other payments"]);
+}
+
+#[test]
+fn lost_leading_zeros_pay_nothing_again() {
+    let home = Workspace::start();
+    home.write("map.toml", MAP.replace("[payment]", "[payment]\nidentity = \"{no}\""));
+    home.write("in.csv", "no,from,to,amount\n001,till,ann,5\n");
+    home.json(IMPORT);
+    home.write("in.csv", "no,from,to,amount\n1,till,ann,5\n");
+    home.fails(IMPORT, 2, &["column A", "leading zeros", "exact_names"]);
+}
+
+#[test]
+fn a_workbook_is_read_exactly() {
+    let home = Workspace::start();
+    let write = |amount, sheets| {
+        let rows = [["from", "to", "amount"], ["till", "ann", amount]];
+        home.write("in.csv", workbook(&rows.map(|row| row.map(str::to_owned).to_vec()), sheets));
+    };
+    write("#9999999999999.9902", 2);
+    home.fails(IMPORT, 2, &["--sheet 'S1' or --sheet 'S2'"]);
+    assert_eq!(
+        home.json(&format!("{IMPORT} --sheet s2 --dry-run"))["wanted_minor"],
+        999_999_999_999_999_u64
+    );
+    write("#1.005", 1);
+    home.fails(IMPORT, 2, &["row 2", "3 decimals"]);
+}

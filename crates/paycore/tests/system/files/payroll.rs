@@ -1,0 +1,67 @@
+//! A payroll batch over several runs, and the legs of a multi-transfer.
+
+use std::process::Stdio;
+
+use super::Workspace;
+use super::saved::{gb18030, utf16};
+
+fn payroll(home: &Workspace, rows: &str, total: u32) -> String {
+    home.write("wages.csv", format!("id,account,amount\n{rows}\n"));
+    format!("payroll acc_firm wages.csv --batch march --total {total} --currency CNY")
+}
+
+#[test]
+fn a_batch_pays_no_account_again_and_never_more_than_its_total() {
+    let home = Workspace::start();
+    home.open_accounts();
+    home.json(&payroll(&home, "01,acc_a,30\n02,acc_b,20", 50));
+    for rows in ["1,acc_a,30\n2,acc_b,20", "01,acc_b,20\n02,acc_a,30"] {
+        let report = home.json(&payroll(&home, rows, 50));
+        assert_eq!(home.balances(), [3_000, 2_000, 0]);
+        assert_eq!([&report["paid_now"]["amount"], &report["paid_before"]["amount"]], [0, 5_000]);
+    }
+    home.fails(&payroll(&home, "1,acc_a,30\n2,acc_b,25", 55), 64, &["row 3", "id `02`"]);
+    home.fails(&payroll(&home, "1,acc_a,30\n3,acc_c,20", 50), 64, &["¥70.00", "total of ¥50.00"]);
+
+    let dry_run =
+        home.json(&(payroll(&home, "1,acc_a,30\n2,acc_b,20\n9,acc_c,9", 59) + " --dry-run"));
+    assert_eq!(dry_run["to_pay"]["amount"], 900);
+    home.json(&payroll(&home, "1,acc_a,30\n2,acc_b,20\n3,acc_c,4\n4,acc_b,5", 59));
+    assert_eq!(home.balances(), [3_000, 2_500, 400]);
+}
+
+#[test]
+fn runs_at_the_same_time_pay_a_batch_once() {
+    let home = Workspace::start();
+    home.open_accounts();
+    let start = |run: u8| {
+        // The longest ids, in more rows than one memo holds.
+        let rows: String = (0..60).map(|row| format!("{run}{row:063},acc_a,1\n")).collect();
+        home.write(&format!("{run}.csv"), format!("id,account,amount\n{rows}"));
+        let words = format!("payroll acc_firm {run}.csv --batch march --total 60 --currency CNY");
+        home.0.command(&words).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
+    };
+    let codes = [1, 2, 3, 4].map(start).map(|mut run| run.wait().unwrap().code().unwrap());
+    assert!(codes.iter().all(|code| [0, 75, 76].contains(code)), "{codes:?}");
+    assert!(start(5).wait().unwrap().success());
+    assert_eq!(home.balance("acc_a"), 6_000);
+}
+
+#[test]
+fn payroll_and_multi_transfer_read_what_spreadsheets_save() {
+    let home = Workspace::start();
+    home.open_accounts();
+    let words = payroll(&home, "1,acc_a,30\n\n2,acc_nobody,20", 50);
+    home.fails(&words, 2, &["wages.csv, row 4, column B"]);
+    home.write("wages.csv", gb18030("三月工资\r\nID,姓名,Account,Amount\r\n1,陈静,acc_a,￥30\r\n2,谢强,acc_b,20元\r\n合计,,,50\r\n"));
+    assert_eq!(
+        home.json(&words)["detected"],
+        "GB18030, comma-separated, header in row 2, totals in row 5"
+    );
+    home.write(
+        "legs.csv",
+        utf16("\u{feff}Credit\tDebit\tAmount\tNote\r\nacc_c\tacc_firm\t0,50\tfee\r\n"),
+    );
+    home.json("multi-transfer --currency CNY --legs legs.csv");
+    assert_eq!(home.balances(), [3_000, 2_000, 50]);
+}
