@@ -12,13 +12,15 @@ use super::demo::Demo;
 use super::page::{self, Page, assert_none};
 
 /// The pages that run before those of `docs/products`.
-const PAGES: [&str; 6] = [
+const PAGES: [&str; 8] = [
     "README.md",
     "docs/accounts.md",
     "docs/idempotency.md",
     "docs/consistency.md",
     "docs/http.md",
     "docs/payroll.md",
+    "docs/import.md",
+    "docs/tables.md",
 ];
 
 /// Makes an HTTP error fail its example.
