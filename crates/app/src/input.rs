@@ -15,6 +15,9 @@ pub const DOCUMENT_BYTES_MAX: u64 = 4 << 20;
 /// Maximum size of a JSON file that `paycore` wrote, such as a benchmark report.
 pub const GENERATED_BYTES_MAX: u64 = 256 << 20;
 
+/// Maximum size of a data file that a benchmark keeps for `verify`: two billion outcomes.
+pub const RUN_DATA_BYTES_MAX: u64 = 16 << 30;
+
 /// Bytes at the start of a file that are examined to recognise UTF-16.
 pub(crate) const HEAD_BYTES: usize = 4 << 10;
 
@@ -34,7 +37,11 @@ pub(crate) fn read_all(file: File, bytes_max: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-pub(crate) fn check_size(bytes: u64, bytes_max: u64) -> io::Result<()> {
+/// Checks the size of a file that is read as a stream.
+///
+/// # Errors
+/// When it is above the limit.
+pub fn check_size(bytes: u64, bytes_max: u64) -> io::Result<()> {
     if bytes <= bytes_max {
         return Ok(());
     }

@@ -75,6 +75,8 @@ impl Show for Report<'_> {
 pub(crate) fn check(files: &Files) -> anyhow::Result<Verdict> {
     if files.history().exists() {
         let file = File::open(files.history()).context("opening the history")?;
+        app::input::check_size(file.metadata()?.len(), app::input::RUN_DATA_BYTES_MAX)
+            .context("opening the history")?;
         return Ok(check_history(History::read(BufReader::new(file))?));
     }
     let record = files.record()?;

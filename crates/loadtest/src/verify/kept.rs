@@ -13,10 +13,11 @@
 //! `statements.bin` are protobuf's varints; those that may be negative are zigzagged.
 
 use std::fs::File;
-use std::io::{BufWriter, Read, Write};
+use std::io::{BufWriter, Write};
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use app::input::{RUN_DATA_BYTES_MAX, read_bytes};
 use prost::encoding::{decode_varint, encode_varint};
 
 use super::facts::{Ending, Line, Requests, TransferNumber, Wanted};
@@ -52,7 +53,8 @@ impl Kept {
 
     /// Reads `told.bin`.
     pub(crate) fn read(intents: Intents, path: &Path) -> anyhow::Result<Self> {
-        let bytes = std::fs::read(path).with_context(|| format!("reading {}", path.display()))?;
+        let bytes = read_bytes(path, RUN_DATA_BYTES_MAX)
+            .with_context(|| format!("reading {}", path.display()))?;
         let (endings, rest) = bytes.as_chunks::<8>();
         ensure!(rest.is_empty(), "{} is cut off", path.display());
         Ok(Self {
@@ -85,7 +87,8 @@ pub(crate) fn write_shares(path: &Path, shares: &[u16]) -> anyhow::Result<()> {
 
 /// Reads `shares.bin`.
 pub(super) fn read_shares(path: &Path) -> anyhow::Result<Vec<u16>> {
-    let bytes = std::fs::read(path).with_context(|| format!("reading {}", path.display()))?;
+    let bytes = read_bytes(path, RUN_DATA_BYTES_MAX)
+        .with_context(|| format!("reading {}", path.display()))?;
     let (shares, rest) = bytes.as_chunks::<2>();
     ensure!(rest.is_empty(), "{} is cut off", path.display());
     Ok(shares.iter().map(|share| u16::from_le_bytes(*share)).collect())
@@ -125,7 +128,8 @@ const AN_ENVELOPE: u8 = 1;
 
 /// Reads `envelopes.bin`.
 pub(super) fn read_envelopes(path: &Path) -> anyhow::Result<RushRecord> {
-    let bytes = std::fs::read(path).with_context(|| format!("reading {}", path.display()))?;
+    let bytes = read_bytes(path, RUN_DATA_BYTES_MAX)
+        .with_context(|| format!("reading {}", path.display()))?;
     let mut record = RushRecord::default();
     let mut rest = bytes.as_slice();
     while let Some((kind, after)) = rest.split_first() {
@@ -193,9 +197,7 @@ pub(super) fn read_statements(
     mut line: impl FnMut(TransferNumber, &Line),
     mut stands: impl FnMut(u32, i64),
 ) -> anyhow::Result<()> {
-    let mut bytes = Vec::new();
-    File::open(path)
-        .and_then(|mut file| file.read_to_end(&mut bytes))
+    let bytes = read_bytes(path, RUN_DATA_BYTES_MAX)
         .with_context(|| format!("reading {}", path.display()))?;
     let mut rest = bytes.as_slice();
     while !rest.is_empty() {

@@ -40,6 +40,7 @@ fn an_import_of_the_released_binary_is_replayed_and_continued() {
         ["replayed", "posted", "accounts_opened"].map(|field| summary[field].as_u64().unwrap())
     };
     cluster.json("tenants put 8 --label other");
+    cluster.json("tenants allow 0 8");
     for identity in ["", "identity = \"{no}\""] {
         for (number, rows) in FILES.into_iter().enumerate() {
             let map = format!("namespace = \"{number}-{}\"{MAP}{identity}", identity.len());
