@@ -30,7 +30,7 @@ enum Command {
 /// Open an account
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Example:\n  paycore account open --currency CNY --opening 100.00 --alias acc_lin"
+    after_help = "Example:\n  paycore account open --currency CNY --opening 100.00 --alias acc_chen"
 )]
 struct Open {
     /// ISO 4217 currency code; cannot be changed later

@@ -26,9 +26,7 @@ pub struct Args {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Create an alias for an account
-    #[command(
-        after_help = "Example:\n  paycore alias put acc_shop acc_0199a1b2c3d47e5f8a9b0c1d2e3f4a5b"
-    )]
+    #[command(after_help = "Example:\n  paycore alias put acc_till acc_wang")]
     Put {
         /// New alias, such as acc_lin
         #[arg(value_name = "NAME")]
@@ -42,7 +40,7 @@ enum Command {
         reach: Connection,
     },
     /// Delete an alias
-    #[command(after_help = "Example:\n  paycore alias drop acc_shop")]
+    #[command(after_help = "Example:\n  paycore alias drop acc_till")]
     Drop {
         /// Alias to delete
         #[arg(value_name = "NAME")]
@@ -53,7 +51,7 @@ enum Command {
         reach: Connection,
     },
     /// Print the account id of an alias
-    #[command(after_help = "Example:\n  paycore alias show acc_shop")]
+    #[command(after_help = "Example:\n  paycore alias show acc_lin")]
     Show {
         /// Alias to look up
         #[arg(value_name = "NAME")]

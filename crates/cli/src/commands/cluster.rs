@@ -192,7 +192,9 @@ enum Command {
     ///
     /// Each node is drained, restarted, and undrained once it has caught up. The command stops if a node does not come
     /// back.
-    #[command(after_help = "Example:\n  paycore cluster restart --hook ./restart-{node}.sh --yes")]
+    #[command(
+        after_help = "Example:\n  paycore cluster restart --topology cluster-config/dev-3.toml --yes"
+    )]
     Restart {
         /// Ids of the nodes to restart [default: all]
         #[arg(value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]

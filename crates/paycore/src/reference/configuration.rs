@@ -64,6 +64,7 @@ fn add_section(page: &mut Page, prefix: &str, section: &Schema, named: &Schema) 
         }
         let default = match field.get("default") {
             _ if list(section, "required").any(|name| name == key) => "required".to_owned(),
+            None if type_name(&field) == "boolean" => "`false`".to_owned(),
             None | Some(Value::Null) => "unset".to_owned(),
             Some(value) => format!("`{value}`"),
         };

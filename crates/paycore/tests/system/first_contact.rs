@@ -137,7 +137,7 @@ fn a_closed_pipe_ends_output_quietly_and_hides_no_failure() {
         (status.code(), err)
     };
     for words in [
-        "bill download acc_lin 2026-01-01",
+        "bill download acc_lin 2025-01-01",
         "help",
         "completions bash",
         "man",
