@@ -24,13 +24,24 @@ impl Host {
         leader: &Vote,
         ids: impl IntoIterator<Item = LogId>,
     ) -> Result<(), Refusal> {
-        let Ok(Some(committed)) = self.log.committed() else { return Ok(()) };
-        if ids.into_iter().all(|id| can_share_a_log(id, committed)) {
+        let (Ok(Some(committed)), Ok(Some(own))) = (self.log.committed(), self.log.vote()) else {
             return Ok(());
-        }
+        };
         let term = leader.leader_id.term;
-        // A deposed leader may have other entries. Raft refuses its request.
-        if self.log.vote().ok().flatten().is_some_and(|own| own.leader_id.term > term) {
+        let is_possible = match term.cmp(&own.leader_id.term) {
+            // A deposed leader may have other entries. Raft refuses its request.
+            Ordering::Less => true,
+            // A second leader of one term reuses the first one's log ids for other entries.
+            Ordering::Equal
+                if own.committed && own.leader_id.voted_for != leader.leader_id.voted_for =>
+            {
+                false
+            }
+            Ordering::Equal | Ordering::Greater => {
+                ids.into_iter().all(|id| can_share_a_log(id, committed))
+            }
+        };
+        if is_possible {
             return Ok(());
         }
         let (shard, committed) = (self.shard.number, committed.index);
