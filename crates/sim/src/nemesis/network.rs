@@ -8,6 +8,10 @@ use super::Nemesis;
 use crate::faults::Fault;
 use crate::weather::Season;
 
+/// The pause between two reads at a leader behind slow links, and how long one may take.
+const READ_EVERY: Duration = Duration::from_millis(20);
+const READ_MAX: Duration = Duration::from_millis(1_100);
+
 impl Nemesis {
     pub(super) async fn harm_way(&mut self, fault: Fault) {
         match fault {
@@ -95,9 +99,29 @@ impl Nemesis {
         for other in &others {
             self.cluster.sky.cut(leader, *other);
         }
-        simulated::sleep(Duration::from_millis(delay_ms)).await;
+        let until = simulated::elapsed().saturating_add(Duration::from_millis(delay_ms));
+        while simulated::elapsed() < until {
+            simulated::timeout(READ_MAX, self.read_at(leader)).await;
+            simulated::sleep(READ_EVERY).await;
+        }
         self.cluster.sky.clear_up();
         self.bites.bit(Fault::SlowLink);
+    }
+
+    /// Reads at a node that clients have given up on. If it confirms the read, it must show all that any replica had applied.
+    async fn read_at(&self, id: u64) {
+        let Some(replica) = self.cluster.host(id).and_then(|host| host.node.replica(0)) else {
+            return;
+        };
+        let newest =
+            self.cluster.replicas(0).iter().map(|(_, any)| any.status().applied).max().unwrap_or(0);
+        let is_confirmed = replica.read_index().await.is_ok();
+        let shown = replica.status().applied;
+        if is_confirmed && shown < newest {
+            self.oracle.accuses(format!(
+                "stale read: node {id} confirmed entry {shown} after entry {newest} was applied"
+            ));
+        }
     }
 
     /// Cuts all ways for which this holds, both directions, for a while.
