@@ -62,6 +62,37 @@ pub(super) fn check_names(table: &Value, built_in: &Value) -> Result<(), String>
     })
 }
 
+/// Checks that a table has a whole number wherever the built-in table has one.
+pub(super) fn check_numbers(table: &Value, built_in: &Value) -> Result<(), String> {
+    let known = leaves(built_in);
+    let is_whole = |value: &Value| {
+        value.is_u64()
+            || value
+                .as_array()
+                .is_some_and(|list| !list.is_empty() && list.iter().all(Value::is_u64))
+    };
+    for (name, value) in leaves(table) {
+        if let Some(example) = known.get(&name).filter(|known| is_whole(known) && !is_whole(value))
+        {
+            return Err(format!(
+                "`{name}` is {value}; write whole numbers without quotes, such as {example}"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Writes out the zeros that apply where a fee of the `cards` table leaves a value out.
+pub(super) fn complete_fees(cards: &mut Value) {
+    for fee in
+        cards.as_object_mut().into_iter().flat_map(Map::values_mut).filter_map(Value::as_object_mut)
+    {
+        for name in ["fee_min_minor", "month_free_minor"] {
+            fee.entry(name).or_insert(0.into());
+        }
+    }
+}
+
 /// Sets one value, and creates the objects on its path. `None` if the path leads through a number or past the end of a list.
 pub(super) fn set(mut table: &mut Value, path: &str, value: &Value) -> Option<()> {
     for name in path.split('.') {

@@ -56,12 +56,17 @@ pub(super) async fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Fai
     let from_file = args.file.as_deref().map(read).transpose()?;
     let key = args.key.idempotency_key.clone().unwrap_or_else(client::new_key);
     let client = context.connect().await.map_err(|failure| failure.with_key(&key))?;
-    let before = args.applied_before(&client).await?;
+    let mut before = args.applied_before(&client).await?;
     let (content, written) = match from_file {
         Some(file) => file,
         None => args.edited(before.clone())?,
     };
-    let changes = changes::between(&before, &args.applied_after(&content, &written)?, &written);
+    let mut after = args.applied_after(&content, &written)?;
+    if args.name == CARDS {
+        changes::complete_fees(&mut before);
+        changes::complete_fees(&mut after);
+    }
+    let changes = changes::between(&before, &after, &written);
     if changes.iter().any(|change| change.is_omitted) {
         context.screen().warn(format_args!("published values that the file leaves out are not kept; --set NAME=VALUE changes one value alone"));
     }
@@ -161,6 +166,7 @@ impl Args {
         };
         if let Some(built_in) = applied(None) {
             changes::check_names(written, &built_in)
+                .and_then(|()| changes::check_numbers(written, &built_in))
                 .and_then(|()| tables::check(&self.name, content))
                 .map_err(|why| self.invalid(&why))?;
         }

@@ -43,6 +43,7 @@ fn every_change_is_shown_and_one_value_can_change_alone() {
         2,
         &["did you mean `withdrawal.fee_ppm`?"],
     );
+    home.fails(&publish("cards", 3, "--set order_max_minor=1.5"), 2, &["`order_max_minor` is 1.5"]);
     home.write("t.json", "{\n  \"order_max_minor\": 7,\n}");
     home.fails(
         &publish("cards", 3, "--file t.json"),
