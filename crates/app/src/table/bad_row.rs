@@ -30,7 +30,7 @@ pub enum BadRow {
     #[error("{column} is `{found}`, not {wanted}")]
     Shape { column: ColumnName, found: String, wanted: &'static str },
     #[error(
-        "{column} is `{found}`, a number that a spreadsheet has rounded; format the column as text and enter it again"
+        "{column} is `{found}`, a number that a spreadsheet may have rounded; format the column as text and enter it again"
     )]
     Rounded { column: ColumnName, found: String },
     #[error("{column} is `{found}`, not an amount in {currency}")]

@@ -12,7 +12,7 @@ use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use super::bad_row::BadRow;
 use super::options::Delimiter;
-use super::record::{Record, Visitor, trim};
+use super::record::{Record, Visitor, clean};
 use super::source::{ROW_BYTES_MAX, Source, read_line};
 use crate::exit::Failure;
 
@@ -128,7 +128,7 @@ impl Rows<'_> {
             return Ok(Some(Err(BadRow::OpenQuote)));
         }
         self.ahead.drain(..breaks);
-        Ok(Some(Ok(cells.iter().map(|cell| unwrapped(trim(cell)).to_owned()).collect())))
+        Ok(Some(Ok(cells.iter().map(|cell| clean(cell)).collect())))
     }
 
     /// Adds a line to a row, without the spaces before a field: they would hide its opening quote.
@@ -171,9 +171,4 @@ pub fn split(parser: &mut csv_core::Reader, mut row: &[u8]) -> Vec<String> {
             End => return cells,
         }
     }
-}
-
-/// Exports write `="007"` to make a spreadsheet keep the zeros.
-fn unwrapped(cell: &str) -> &str {
-    cell.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"')).unwrap_or(cell)
 }

@@ -28,7 +28,11 @@ pub(super) fn detect(mut reader: impl BufRead) -> io::Result<(&'static Encoding,
             && GB18030.decode_without_bom_handling_and_without_replacement(&line).is_some();
         let mut bytes = line.iter();
         while let Some(lead) = bytes.find(|byte| **byte > 0x80) {
-            let is_common = bytes.next().is_some_and(|trail| *lead.min(trail) >= COMMON_BYTE_MIN);
+            // The halves of a four-byte character end with a digit, and count for neither side.
+            let Some(trail) = bytes.next().filter(|trail| !trail.is_ascii_digit()) else {
+                continue;
+            };
+            let is_common = *lead.min(trail) >= COMMON_BYTE_MIN;
             let count = if is_common { &mut common } else { &mut rare };
             *count = count.saturating_add(1);
         }

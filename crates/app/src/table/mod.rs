@@ -24,5 +24,5 @@ pub use delimited::split;
 pub use options::{DecimalMark, Delimiter, Layout, Options, TotalsRow};
 pub use payments::{Payment, PaymentColumns};
 pub use reader::Table;
-pub use record::{Record, fold};
+pub use record::{Record, clean, fold};
 pub use source::{LINE_BYTES_MAX, ROW_BYTES_MAX, Source};

@@ -9,7 +9,7 @@ use super::amount::{AmountReader, Readings, is_digits};
 use super::bad_row::{BadRow, ColumnName, shown};
 use super::options::{DecimalMark, Delimiter, TotalsRow};
 use super::reader::{Format, NAME_THE_ENCODING, Table};
-use super::record::{EXACT_DIGITS_MAX, Record, fold};
+use super::record::{EXACT_DIGITS_MAX, Record, fold, is_scientific};
 use crate::exit::Failure;
 
 /// Words that mark a totals row, folded and without spaces.
@@ -214,6 +214,7 @@ impl<'a> Survey<'a> {
             let (column, found) = (self.columns.amount.clone(), shown(text));
             match point.or(comma) {
                 Some(_) => BadRow::OtherMark { column, found, mark: mark.name() },
+                None if is_scientific(text) => BadRow::Rounded { column, found },
                 None => BadRow::NoAmount { column, found, currency: self.columns.currency.code() },
             }
         })

@@ -77,7 +77,10 @@ impl Fit {
             let wide = rows.iter().filter(is_wide).count();
             // A sheet is not preferred for being longer.
             let score = if matches!(format, Format::Sheet(_)) { wide.min(1) } else { wide };
-            let header = rows.iter().find(is_wide).or(rows.first()).cloned();
+            // Below a header that is too short, the first wide row is a payment. Titles have no digits.
+            let is_text =
+                |row: &&Record| !row.cells.concat().contains(|c: char| c.is_ascii_digit());
+            let header = rows.iter().find(is_wide).filter(is_text).or(rows.first()).cloned();
             return Ok(Self { format, header, score });
         }
         let found =

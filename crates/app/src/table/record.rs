@@ -2,6 +2,8 @@
 
 use std::ops::ControlFlow;
 
+use icu_normalizer::ComposingNormalizerBorrowed;
+
 use super::bad_row::{BadRow, ColumnName, shown};
 use crate::exit::Failure;
 
@@ -56,11 +58,15 @@ impl Record {
             let (column, found) = (column.clone(), shown(text));
             return Err(BadRow::Shape { column, found, wanted: "a name: its formula has failed" });
         }
-        let is_numeric = |part: &str| part.chars().all(|c| c.is_ascii_digit() || ".,".contains(c));
-        let is_scientific = text
-            .split_once("E+")
-            .is_some_and(|(a, b)| !a.is_empty() && is_numeric(a) && is_numeric(b));
-        if is_scientific || self.is_number(column) && text.len() > EXACT_DIGITS_MAX as usize {
+        if text.contains("??") {
+            let (column, found) = (column.clone(), shown(text));
+            return Err(BadRow::Shape {
+                column,
+                found,
+                wanted: "a name: characters were lost; save the file as UTF-8",
+            });
+        }
+        if is_scientific(text) || self.is_number(column) && text.len() > EXACT_DIGITS_MAX as usize {
             return Err(BadRow::Rounded { column: column.clone(), found: shown(text) });
         }
         Ok(())
@@ -83,8 +89,26 @@ impl Record {
     }
 }
 
+/// A cell as the reader gives it: trimmed, and with composed accents (NFC), so that text that looks the same is the same.
+pub fn clean(cell: &str) -> String {
+    let cell = trim(cell);
+    // Exports write `="007"` to make a spreadsheet keep the zeros.
+    let cell = cell.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"')).unwrap_or(cell);
+    if cell.is_ascii() {
+        cell.to_owned()
+    } else {
+        ComposingNormalizerBorrowed::new_nfc().normalize(cell).into_owned()
+    }
+}
+
+/// Whether a cell is like `1.23E+11`, which a spreadsheet saves with only the digits that it shows.
+pub(super) fn is_scientific(cell: &str) -> bool {
+    let is_numeric = |part: &str| part.chars().all(|c| c.is_ascii_digit() || ".,".contains(c));
+    cell.split_once("E+").is_some_and(|(a, b)| !a.is_empty() && is_numeric(a) && is_numeric(b))
+}
+
 /// Removes spaces and invisible marks around a cell. `\x1a` ends the files of some DOS programs.
-pub(super) fn trim(text: &str) -> &str {
+fn trim(text: &str) -> &str {
     text.trim_matches(|c: char| {
         c.is_whitespace()
             || matches!(c, '\x1a' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{feff}')
@@ -101,5 +125,5 @@ pub fn fold(text: &str) -> String {
         _ if c.is_whitespace() => ' ',
         _ => c,
     };
-    trim(text).chars().map(narrow).flat_map(char::to_lowercase).collect()
+    clean(text).chars().map(narrow).flat_map(char::to_lowercase).collect()
 }

@@ -8,7 +8,7 @@ use std::io::{self, Read};
 use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx};
 
 use super::bad_row::BadRow;
-use super::record::{Record, Visitor, trim};
+use super::record::{Record, Visitor, clean};
 use super::source::{ROW_BYTES_MAX, Source};
 use crate::exit::Failure;
 
@@ -91,9 +91,9 @@ fn text(value: &DataRef<'_>) -> String {
         DataRef::Int(number) => number.to_string(),
         DataRef::Float(number) => number.to_string(),
         DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => {
-            trim(text).to_owned()
+            clean(text)
         }
-        DataRef::SharedString(text) => trim(text).to_owned(),
+        DataRef::SharedString(text) => clean(text),
         DataRef::Bool(truth) => truth.to_string().to_uppercase(),
         DataRef::DateTime(time) => {
             let (year, month, day, hour, minute, second, _) = time.to_ymd_hms_milli();

@@ -1,6 +1,6 @@
 //! The small tables of `payroll` and `multi-transfer`: two columns of names and a column of amounts.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use app::exit::Failure;
 use app::table::{ColumnName, Layout, Options, PaymentColumns, Source, Table};
@@ -19,7 +19,7 @@ pub(super) struct Expected {
 }
 
 pub(super) struct PaymentFile {
-    path: PathBuf,
+    pub(super) source: Source<'static>,
     pub(super) columns: [ColumnName; 2],
     pub(super) rows: Vec<FileRow>,
     /// How the file was read.
@@ -67,13 +67,12 @@ impl PaymentFile {
             rows.push(FileRow { number, names, amount: payment.amount });
             Ok(())
         })?;
-        Ok(Self { path: path.to_path_buf(), columns, rows, detected })
+        Ok(Self { source, columns, rows, detected })
     }
 
     /// Adds the file, the row and the column to an error about a cell.
     pub(super) fn locate(&self, row: u64, column: &ColumnName, failure: Failure) -> Failure {
-        let message =
-            format!("{}, row {row}, {column}: {}", self.path.display(), failure.message());
+        let message = format!("{}, row {row}, {column}: {}", self.source, failure.message());
         failure.saying(message)
     }
 }

@@ -79,13 +79,14 @@ fn read(args: &Args, total: Money) -> Result<PaymentFile, Failure> {
         is_sum_checked: true,
     };
     // Scripts rely on exit code 64 for a wrong file.
-    let file =
+    let mut file =
         PaymentFile::read(&args.file, &args.format, &expected).map_err(|why| match why.hint() {
             Some(hint) if why.exit() == exit::BAD_FIELD => {
                 Failure::usage(why.message()).with_hint(hint)
             }
             _ => why,
         })?;
+    keep_released_ids(&mut file)?;
     let mut ids = BTreeMap::new();
     for FileRow { number, names: [id, _], .. } in &file.rows {
         let cause = match (payroll_name(id), ids.insert(id, number)) {
@@ -108,6 +109,22 @@ fn read(args: &Args, total: Money) -> Result<PaymentFile, Failure> {
             .with_hint(format!("correct the file or --total; it was read as {}", file.detected)));
     }
     Ok(file)
+}
+
+/// The first release took an id such as `="001"` literally. Its batches have no journal, so their keys must stay the same.
+fn keep_released_ids(file: &mut PaymentFile) -> Result<(), Failure> {
+    #[derive(serde::Deserialize)]
+    struct Released {
+        id: String,
+    }
+    let reader = csv::ReaderBuilder::new().trim(csv::Trim::All).from_reader(file.source.read()?);
+    let released = reader.into_deserialize().map_while(Result::ok);
+    for (row, Released { id }) in file.rows.iter_mut().zip(released) {
+        if [id.as_str(), id.trim_matches('"')].map(app::table::clean).contains(&row.names[0]) {
+            row.names[0] = id;
+        }
+    }
+    Ok(())
 }
 
 /// One run of a batch, whose file has been read.

@@ -1,6 +1,6 @@
 //! Turns one row of the file into one payment.
 
-use app::table::{BadRow, ColumnName, Payment, Record};
+use app::table::{BadRow, ColumnName, Payment, Record, clean};
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Currency};
 
@@ -41,7 +41,7 @@ pub(super) struct Row {
     pub(super) identity: Option<String>,
     /// How many rows above it have the same payer, payee and amount.
     pub(super) occurrence: u32,
-    /// Whether a name has spaces around it. Only the released rules keep them.
+    /// Whether a name has spaces around it, or anything else that only the released rules keep.
     pub(super) is_padded: bool,
 }
 
@@ -58,7 +58,7 @@ impl Reading {
             return Err(BadRow::SameAccount);
         }
         let is_padded =
-            self.names().flat_map(|column| record.text(column)).any(|text| text != text.trim());
+            self.names().flat_map(|column| record.text(column)).any(|text| text != clean(text));
         Ok(Row {
             line: record.row,
             payer,

@@ -180,7 +180,10 @@ impl Summary {
         if tally.bad_rows > 0 {
             return Err(Failure::new(
                 exit::BAD_FIELD,
-                format!("{} rows cannot be read and were left out", tally.bad_rows),
+                format!(
+                    "{} of {} rows could not be read and were left out",
+                    tally.bad_rows, tally.rows
+                ),
             ));
         }
         Ok(())

@@ -10,6 +10,7 @@
 mod forms;
 mod import;
 mod limits;
+mod memos;
 mod payroll;
 mod saved;
 mod tables;

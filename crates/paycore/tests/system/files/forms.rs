@@ -12,7 +12,7 @@ use super::{IMPORT, Workspace};
 
 /// On its own, the first row is ambiguous twice: its name in GB18030 is valid UTF-8, and its amount can be `2,500`.
 const ROWS: [(&str, u64); 5] =
-    [("谢强", 250_000), ("陈静", 123_456_789), ("O'Neil, Pat", 7), ("mei", 1_990), ("mei", 1_990)];
+    [("谢强", 250_000), ("陈静", 123_456_789), ("O'Neil, Zoé", 7), ("mei", 1_990), ("mei", 1_990)];
 
 #[test]
 fn every_form_of_a_table_gives_the_clean_result_or_names_the_cause() {
@@ -86,6 +86,7 @@ impl Form {
     fn table(&mut self, payments: &[(&str, u64)]) -> Vec<Vec<String>> {
         let mut rows = Vec::new();
         for (to, minor) in payments {
+            let to = &to.replace('é', self.pick(&["é", "e\u{301}"]));
             let note = self.pick(&["", "ok", "5\" disk", "a;b", "two\nlines"]);
             rows.push(
                 [self.pick(&["till", " till "]), to, &self.amount(*minor), note].map(str::to_owned),

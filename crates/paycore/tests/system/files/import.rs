@@ -74,6 +74,7 @@ fn a_doubtful_file_stops_with_its_row_and_the_remedy() {
         ("t,a,1\nt,b,2\nTotal,,4", ["row 4", "add up to 3"]),
         ("t,Total,3\nt,b,2\nt,a,1", ["row 2", "SUBTOTAL"]),
         ("t,6.22202E+18,1", ["column B", "rounded"]),
+        ("t,??,1", ["column B", "characters were lost"]),
         ("t,#N/A,1", ["column B", "formula"]),
         ("t,\",1\nt,\",2", ["row 2", "quote"]),
     ] {

@@ -41,7 +41,7 @@ fn control_characters_never_reach_the_terminal() {
     home.write("account.csv", format!("id,account,amount\n1,{raw}a,1\n"));
     home.json(&format!("tenants put 7 --label {raw}"));
     let payroll = |file| format!("payroll acc_firm {file} --batch b --total 1 --currency CNY");
-    for words in [payroll("id.csv"), payroll("account.csv"), "directory".to_owned()] {
+    for words in [payroll("id.csv"), payroll("account.csv"), "directory show".to_owned()] {
         for format in ["table", "json"] {
             let (_, out, err) = home.0.run(&format!("{words} -o {format}"));
             let text = out + &err;

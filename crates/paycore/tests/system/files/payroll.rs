@@ -31,6 +31,19 @@ fn a_batch_pays_no_account_again_and_never_more_than_its_total() {
 }
 
 #[test]
+fn a_row_that_was_paid_without_a_journal_keeps_its_key() {
+    let home = Workspace::start();
+    home.open_accounts();
+    let mut transfer =
+        home.0.command("transfer acc_firm acc_a 30 --currency CNY --idempotency-key");
+    assert!(transfer.arg("payroll march =\"01\"").output().unwrap().status.success());
+    for rows in ["=\"01\",acc_a,30", "1,acc_a,30"] {
+        home.json(&payroll(&home, rows, 30));
+        assert_eq!(home.balance("acc_a"), 3_000, "{rows}");
+    }
+}
+
+#[test]
 fn runs_at_the_same_time_pay_a_batch_once() {
     let home = Workspace::start();
     home.open_accounts();
