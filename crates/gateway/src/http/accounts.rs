@@ -26,7 +26,7 @@ pub(super) async fn open(call: Call, key: IdempotencyKey, body: Body<OpenAccount
 
 /// Read an account
 #[utoipa::path(
-    get, path = "/v1/accounts/{id}", tag = "Accounts",
+    get, path = "/v1/accounts/{id}", tag = "Accounts", operation_id = "show_account",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`"),
         ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),
@@ -83,7 +83,7 @@ pub(super) async fn unfreeze(
 /// it. `ACCOUNT_IN_USE` lists every blocker in `metadata.blockers`. Envelopes and offers sent from the account are
 /// listed as `sent` until they are claimed or refunded. The body is optional.
 #[utoipa::path(
-    post, path = "/v1/accounts/{id}:close", tag = "Accounts",
+    post, path = "/v1/accounts/{id}:close", tag = "Accounts", operation_id = "close_account",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`")),
     request_body = CloseAccount,
     responses((status = 200, description = "Closed", body = Posted)),

@@ -238,7 +238,7 @@ impl From<v1::Charge> for Charge {
 ///
 /// The charge expires if it is not paid within 7 days. `out_trade_no` is unique per merchant.
 #[utoipa::path(
-    post, path = "/v1/charges", tag = "Charges",
+    post, path = "/v1/charges", tag = "Charges", operation_id = "create_charge",
     request_body = CreateCharge,
     responses((
         status = 201, description = "Created", body = Posted,
@@ -261,7 +261,7 @@ pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateCha
 
 /// Pay a charge
 #[utoipa::path(
-    post, path = "/v1/charges/{id}:pay", tag = "Charges",
+    post, path = "/v1/charges/{id}:pay", tag = "Charges", operation_id = "pay_charge",
     params(("id" = String, Path, pattern = "^chg_[0-9a-fA-F]{32}$", description = "The charge, `chg_…`")),
     request_body = PayCharge,
     responses((status = 200, description = "Paid", body = Posted)),
@@ -274,7 +274,7 @@ pub(super) async fn pay(call: Call, key: IdempotencyKey, id: Id, body: Body<PayC
 ///
 /// Closes an unpaid charge so that it can no longer be paid. To cancel a paid charge, refund it. The body is optional.
 #[utoipa::path(
-    post, path = "/v1/charges/{id}:close", tag = "Charges",
+    post, path = "/v1/charges/{id}:close", tag = "Charges", operation_id = "close_charge",
     params(("id" = String, Path, pattern = "^chg_[0-9a-fA-F]{32}$", description = "The charge, `chg_…`")),
     request_body = CloseCharge,
     responses((status = 200, description = "Closed", body = Posted)),
@@ -369,7 +369,7 @@ pub(super) async fn settle(
 
 /// Read a charge
 #[utoipa::path(
-    get, path = "/v1/charges/{id}", tag = "Charges",
+    get, path = "/v1/charges/{id}", tag = "Charges", operation_id = "show_charge",
     params(
         ("id" = String, Path, pattern = "^chg_[0-9a-fA-F]{32}$", description = "The charge, `chg_…`"),
         ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),

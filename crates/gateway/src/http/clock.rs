@@ -31,7 +31,7 @@ impl From<v1::ClockReading> for ClockReading {
 
 /// How far to advance a test clock. Give exactly one of the two fields.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
-#[serde(default, deny_unknown_fields, expecting = "an object")]
+#[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct AdvanceClock {
     /// Advance to this time. Has no effect if the clock is already past it, so it is safe to retry.
     #[schema(format = DateTime, nullable = false)]

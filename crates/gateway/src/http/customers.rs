@@ -623,7 +623,7 @@ pub(super) async fn set_identity(
 
 /// Read a customer
 #[utoipa::path(
-    get, path = "/v1/accounts/{id}/customer", tag = "Customers",
+    get, path = "/v1/accounts/{id}/customer", tag = "Customers", operation_id = "show_customer",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
         ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),

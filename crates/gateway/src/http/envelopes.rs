@@ -195,7 +195,7 @@ impl From<v1::Envelope> for Envelope {
 /// Creates an envelope and funds it from the sender's account. Each receiver can claim one share within `ttl_ms`, by
 /// default 24 hours. The remainder is then refunded to the sender.
 #[utoipa::path(
-    post, path = "/v1/envelopes", tag = "Envelopes",
+    post, path = "/v1/envelopes", tag = "Envelopes", operation_id = "create_envelope",
     request_body = CreateEnvelope,
     responses((
         status = 201, description = "Created and paid", body = Posted,
@@ -230,7 +230,7 @@ pub(super) async fn claim(
 
 /// Read an envelope
 #[utoipa::path(
-    get, path = "/v1/envelopes/{id}", tag = "Envelopes",
+    get, path = "/v1/envelopes/{id}", tag = "Envelopes", operation_id = "show_envelope",
     params(
         ("id" = String, Path, pattern = "^env_[0-9a-fA-F]{32}$", description = "The envelope, `env_…`"),
         ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),

@@ -457,7 +457,7 @@ fn written(event: v1::Event) -> Bytes {
 /// about a day until the receiver returns 2xx. A new endpoint receives events from now on. A stopped one also
 /// receives those that it missed.
 #[utoipa::path(
-    post, path = "/v1/accounts/{id}/endpoint:set", tag = "Events",
+    post, path = "/v1/accounts/{id}/endpoint:set", tag = "Events", operation_id = "set_endpoint",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = SetEndpoint,
     responses((status = 200, description = "The endpoint is set", body = Posted)),
@@ -531,7 +531,7 @@ pub(super) async fn replay(
 
 /// Get the webhook endpoint
 #[utoipa::path(
-    get, path = "/v1/accounts/{id}/endpoint", tag = "Events",
+    get, path = "/v1/accounts/{id}/endpoint", tag = "Events", operation_id = "show_endpoint",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
         ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the result includes every write acknowledged before the call"),

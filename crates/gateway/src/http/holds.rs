@@ -26,7 +26,7 @@ pub(super) async fn place(call: Call, key: IdempotencyKey, body: Body<PlaceHold>
 
 /// Read a hold
 #[utoipa::path(
-    get, path = "/v1/holds/{id}", tag = "Holds",
+    get, path = "/v1/holds/{id}", tag = "Holds", operation_id = "show_hold",
     params(
         ("id" = String, Path, pattern = "^hold_[0-9a-fA-F]{32}$", description = "The hold, `hold_…`"),
         ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),

@@ -88,7 +88,7 @@ impl From<v1::Offer> for Offer {
 /// The sender pays immediately. The receiver has 24 hours to accept or return the offer; after that, the sender is
 /// refunded.
 #[utoipa::path(
-    post, path = "/v1/offers", tag = "Offers",
+    post, path = "/v1/offers", tag = "Offers", operation_id = "create_offer",
     request_body = CreateOffer,
     responses((
         status = 201, description = "Created and paid", body = Posted,
@@ -147,7 +147,7 @@ pub(super) async fn give_back(
 
 /// Read an offer
 #[utoipa::path(
-    get, path = "/v1/offers/{id}", tag = "Offers",
+    get, path = "/v1/offers/{id}", tag = "Offers", operation_id = "show_offer",
     params(
         ("id" = String, Path, pattern = "^off_[0-9a-fA-F]{32}$", description = "The offer, `off_…`"),
         ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),

@@ -40,7 +40,7 @@ impl Document for CheckPassword {}
 ///
 /// Callers other than operators must send the current password. The password never reaches the cluster's nodes.
 #[utoipa::path(
-    post, path = "/v1/accounts/{id}/password:set", tag = "Customers",
+    post, path = "/v1/accounts/{id}/password:set", tag = "Customers", operation_id = "set_password",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account")),
     request_body = SetPassword,
     responses((status = 200, description = "Updated", body = Posted)),

@@ -89,7 +89,7 @@ pub(super) struct PaymentCode {
 /// Pays an account, a charge or a scanned QR code. It counts against the payer's limits and can be funded by a bound
 /// card.
 #[utoipa::path(
-    post, path = "/v1/accounts/{id}:pay", tag = "Customers",
+    post, path = "/v1/accounts/{id}:pay", tag = "Customers", operation_id = "pay_from_account",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The payer")),
     request_body = Pay,
     responses(

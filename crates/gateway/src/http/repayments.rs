@@ -293,7 +293,7 @@ pub(super) struct RepaymentList {
 /// The payer is debited immediately. The card's bank is then polled until it gives a definite result. Either the card
 /// is repaid or the payer is refunded.
 #[utoipa::path(
-    post, path = "/v1/repayments", tag = "Repayments",
+    post, path = "/v1/repayments", tag = "Repayments", operation_id = "create_repayment",
     request_body = CreateRepayment,
     responses((
         status = 201, description = "Started. Read the repayment for the bank's result", body = Posted,
@@ -354,7 +354,7 @@ pub(super) async fn withdraw(
 
 /// Read a repayment
 #[utoipa::path(
-    get, path = "/v1/repayments/{id}", tag = "Repayments",
+    get, path = "/v1/repayments/{id}", tag = "Repayments", operation_id = "show_repayment",
     params(
         ("id" = String, Path, pattern = "^rep_[0-9a-fA-F]{32}$", description = "The repayment, `rep_…`"),
         ("stale_ok" = Option<bool>, Query, description = "Allow a stale read. By default the response reflects every write acknowledged before the request"),

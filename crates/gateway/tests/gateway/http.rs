@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::openapi::resolve;
 use crate::support::Cluster;
 use crate::support::http::{Answer, Http};
 use serde_json::{Value, json};
@@ -246,10 +247,6 @@ async fn the_door_describes_itself_without_a_network() {
         (&json!("3.1.0"), &json!("Apache-2.0"))
     );
     assert!(api["paths"].as_object().unwrap().len() >= 15);
-    let text = api.to_string();
-    for name in text.split("\"#/components/schemas/").skip(1).map(|rest| rest.split('"').next()) {
-        assert!(api["components"]["schemas"].get(name.unwrap()).is_some(), "{name:?} is missing");
-    }
     for (path, methods) in api["paths"].as_object().unwrap() {
         for (method, operation) in methods.as_object().unwrap() {
             // Whatever becomes of it, somebody serves it.
@@ -261,10 +258,11 @@ async fn the_door_describes_itself_without_a_network() {
                 !["ROUTE_NOT_FOUND", "METHOD_NOT_ALLOWED"].contains(&code.as_str()),
                 "{method} {path}: {code}"
             );
-            let examples =
-                &operation["responses"]["503"]["content"]["application/problem+json"]["examples"];
+            let examples = &resolve(&api, &operation["responses"]["503"])["content"]["application/problem+json"]
+                ["examples"];
             assert_eq!(examples["NO_LEADER"]["value"]["code"], "NO_LEADER", "{method} {path}");
-            let named = operation["parameters"].as_array().unwrap().iter();
+            let named =
+                operation["parameters"].as_array().unwrap().iter().map(|one| resolve(&api, one));
             let is_keyed = named.filter(|named| named["name"] == "Idempotency-Key").count() == 1;
             let has_none = ["/v1/batches", "/v1/payrolls", "/v1/postings:batch-list"]
                 .contains(&path.as_str())

@@ -23,6 +23,7 @@ mod keys;
 mod late;
 #[path = "../../../ledger/tests/mutants/mod.rs"]
 mod mutants;
+mod openapi;
 mod payroll;
 mod pools;
 mod readiness;

@@ -91,7 +91,9 @@ impl<'a> Api<'a> {
     fn operation(&mut self, route: &str, operation: &'a Value) {
         let statuses = entries(&operation["responses"]).map(|(status, _)| status);
         self.surface.add(route, statuses);
-        for parameter in items(&operation["parameters"]).filter(|one| one["in"] != "path") {
+        let document = self.document;
+        let parameters = items(&operation["parameters"]).map(|one| resolve(document, one));
+        for parameter in parameters.filter(|one| one["in"] != "path") {
             let name = format!("{} {}", text(&parameter["in"]), text(&parameter["name"]));
             if parameter["required"] == true {
                 self.surface.add(route, [format!("requires {name}")]);
@@ -106,6 +108,7 @@ impl<'a> Api<'a> {
             self.schema(&format!("{route} body {media}"), &content["schema"], Direction::Request);
         }
         for (status, response) in entries(&operation["responses"]) {
+            let response = resolve(document, response);
             // All errors of a route have one shape, which is pinned once.
             let status = if status.starts_with(['4', '5']) { "error" } else { status };
             let subject = format!("{route} {status}");
@@ -183,6 +186,12 @@ fn is_nullable(schema: &Value) -> bool {
 
 fn choices(schema: &Value) -> impl Iterator<Item = &Value> {
     items(&schema["oneOf"]).chain(items(&schema["anyOf"]))
+}
+
+/// A parameter or a response, which may be declared under `components`.
+fn resolve<'a>(document: &'a Value, value: &'a Value) -> &'a Value {
+    let pointer = value["$ref"].as_str().and_then(|target| target.strip_prefix('#'));
+    pointer.map_or(value, |pointer| document.pointer(pointer).unwrap())
 }
 
 fn reference(schema: &Value) -> Option<&str> {

@@ -7,6 +7,8 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod generators;
+
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
 use std::path::Path;

@@ -1,0 +1,221 @@
+//! What all operations share: authentication, headers, and errors with an example for each code.
+//!
+//! They are declared once under `components` and referenced. A copy in each operation would take several megabytes.
+
+use utoipa::Modify;
+use utoipa::openapi::header::HeaderBuilder;
+use utoipa::openapi::path::{Operation, Parameter, ParameterBuilder, ParameterIn};
+use utoipa::openapi::schema::{ObjectBuilder, Type};
+use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityRequirement, SecurityScheme};
+use utoipa::openapi::{
+    ContentBuilder, OpenApi, PathItem, Ref, RefOr, Required, Response, ResponseBuilder,
+};
+use wire::catalogue::{CATALOGUE, Entry, Kind};
+
+use crate::http::problem::{self, PROBLEM_JSON};
+
+/// The error statuses of every operation, with their component names.
+const ERRORS: [(u16, &str); 8] = [
+    (400, "BadRequest"),
+    (401, "Unauthenticated"),
+    (403, "PermissionDenied"),
+    (404, "NotFound"),
+    (422, "Unprocessable"),
+    (429, "RateLimited"),
+    (503, "Unavailable"),
+    (504, "OutcomeUnknown"),
+];
+
+/// The further error statuses of an operation with a body.
+const BODY_ERRORS: [(u16, &str); 2] = [(413, "BodyTooLarge"), (415, "MediaTypeUnsupported")];
+
+/// Adds the shared parts to the document.
+pub(super) struct Conventions;
+
+impl Modify for Conventions {
+    fn modify(&self, api: &mut OpenApi) {
+        let (headers, proof, key) = (common_headers(), proof(), idempotency_key());
+        for (path, PathItem { get, post, .. }) in &mut api.paths.paths {
+            for operation in get.iter_mut().chain(post.iter_mut()) {
+                add_errors(operation, &ERRORS);
+                for header in &headers {
+                    add_header(operation, header);
+                }
+            }
+            let Some(operation) = post else { continue };
+            add_errors(operation, &BODY_ERRORS);
+            add_header(operation, &proof);
+            if let Some(RefOr::T(body)) = &mut operation.request_body
+                && is_body_optional(path)
+            {
+                body.required = Some(Required::False);
+            }
+            if needs_key(path) {
+                add_header(operation, &key);
+                for response in operation.responses.responses.values_mut() {
+                    if let RefOr::T(response) = response {
+                        add_replayed_header(response);
+                    }
+                }
+            }
+        }
+        let components = api.components.get_or_insert_default();
+        for header in headers.into_iter().chain([proof, key]) {
+            components.parameters.insert(header.name.clone(), header.into());
+        }
+        for (status, name) in ERRORS.into_iter().chain(BODY_ERRORS) {
+            components.responses.insert(name.to_owned(), problem_of(status).into());
+        }
+        add_authentication(api);
+    }
+}
+
+fn add_authentication(api: &mut OpenApi) {
+    let bearer = HttpBuilder::new().scheme(HttpAuthScheme::Bearer).description(Some(
+        "An API key, `pk_…`, from `paycore keys new`. Required unless the gateway runs without `--keys`, as in the demo.",
+    ));
+    let components = api.components.get_or_insert_default();
+    components.add_security_scheme("ApiKey", SecurityScheme::Http(bearer.build()));
+    // The empty alternative stands for a gateway without keys.
+    api.security = Some(vec![
+        SecurityRequirement::new("ApiKey", Vec::<String>::new()),
+        SecurityRequirement::default(),
+    ]);
+}
+
+/// A batch has a key for each request, a payment code is new each time, and reads and the test clock need none.
+fn needs_key(path: &str) -> bool {
+    !["/v1/batches", "/v1/payrolls", "/v1/postings:batch-list", "/v1/clock:advance"].contains(&path)
+        && !path.ends_with(":create-payment-code")
+}
+
+fn is_body_optional(path: &str) -> bool {
+    let verbs = [
+        "close",
+        "post",
+        "void",
+        "return",
+        "settle",
+        "unbind",
+        "stop-autopay",
+        "remind",
+        "stop",
+        "rotate",
+        "replay",
+        "create-payment-code",
+    ];
+    verbs.iter().any(|verb| path.rsplit(':').next() == Some(verb))
+}
+
+const TIMEOUT: &str = "The request timeout: one to eight digits and a unit, which is H, M, S, m (milliseconds), \
+    u or n. Defaults to 10S and is capped at one minute";
+
+const REQUEST_ID: &str = "A request id, echoed in the response. Generated if absent";
+
+const TRACEPARENT: &str = "The caller's W3C Trace Context. If the call is traced, the response carries the \
+    `traceparent` of the call's own span";
+
+const TENANT: &str =
+    "The tenant to act for. Defaults to the API key's own. Only an operator key may name another";
+
+fn common_headers() -> [Parameter; 4] {
+    let tenant =
+        ObjectBuilder::new().schema_type(Type::Integer).minimum(Some(0)).maximum(Some(u32::MAX));
+    [
+        header("Grpc-Timeout", TIMEOUT)
+            .schema(Some(text().pattern(Some("^[0-9]{1,8}[HMSmun]$"))))
+            .example(Some("2S".into())),
+        header("X-Request-Id", REQUEST_ID).schema(Some(text())),
+        header("traceparent", TRACEPARENT).schema(Some(text())),
+        header("Paycore-Tenant", TENANT).schema(Some(tenant)),
+    ]
+    .map(ParameterBuilder::build)
+}
+
+fn proof() -> Parameter {
+    let description =
+        "For the retry of a payment after `RISK_CHALLENGED`: the proof to pass to the risk engine";
+    header("Paycore-Proof", description).schema(Some(text())).build()
+}
+
+fn add_header(operation: &mut Operation, header: &Parameter) {
+    let reference = Ref::new(format!("#/components/parameters/{}", header.name));
+    operation.parameters.get_or_insert_default().push(RefOr::Ref(reference));
+}
+
+fn add_errors(operation: &mut Operation, errors: &[(u16, &str)]) {
+    for (status, name) in errors {
+        operation
+            .responses
+            .responses
+            .insert(status.to_string(), Ref::from_response_name(*name).into());
+    }
+}
+
+pub(super) fn text() -> ObjectBuilder {
+    ObjectBuilder::new().schema_type(Type::String)
+}
+
+pub(super) fn header(name: &str, description: &str) -> ParameterBuilder {
+    ParameterBuilder::new()
+        .name(name)
+        .parameter_in(ParameterIn::Header)
+        .required(Required::False)
+        .description(Some(description))
+}
+
+/// A bare token, or a quoted string: what `key.rs` reads, as far as ASCII goes.
+const KEY_PATTERN: &str = r#"^([A-Za-z0-9!#$%&'*+./:=@^_`|~-]+|"([ !#-\[\]-~]|\\["\\])+")$"#;
+
+fn idempotency_key() -> Parameter {
+    header(
+        "Idempotency-Key",
+        "Makes retries safe. Generate it once and send it with every retry. Prefer a UUIDv7; any string of 1 to 255 bytes \
+        works. Send it as a quoted string (IETF draft 07) or a bare token",
+    )
+    .required(Required::True)
+    .schema(Some(text().min_length(Some(1)).max_length(Some(255)).pattern(Some(KEY_PATTERN))))
+    .example(Some("019b8f2e-7c00-7a51-9d3e-4b5c6d7e8f90".into()))
+    .build()
+}
+
+fn add_replayed_header(response: &mut Response) {
+    let header = HeaderBuilder::new()
+        .description(Some("`true` if this is the stored outcome of an earlier request"))
+        .schema(Some(text()));
+    response.headers.insert("Idempotent-Replayed".to_owned(), header.build().into());
+}
+
+/// A status, with one example for each code that has it.
+fn problem_of(status: u16) -> Response {
+    let entries = || CATALOGUE.iter().filter(move |entry| entry.http == status);
+    let examples = entries().map(|entry| {
+        let example = utoipa::openapi::example::ExampleBuilder::new()
+            .summary(entry.action)
+            .value(serde_json::to_value(problem::Document::example(entry)).ok());
+        (entry.code, example.build())
+    });
+    let content = ContentBuilder::new()
+        .schema(Some(Ref::from_schema_name("Problem")))
+        .examples_from_iter(examples);
+    let codes: Vec<_> = entries().map(|entry| entry.code).collect();
+    let mut response =
+        ResponseBuilder::new().description(codes.join(", ")).content(PROBLEM_JSON, content.build());
+    if entries().any(|Entry { retry_after_ms, .. }| retry_after_ms.is_some()) {
+        let seconds = ObjectBuilder::new().schema_type(Type::Integer).minimum(Some(1));
+        let header = HeaderBuilder::new()
+            .description(Some("Seconds to wait before retrying"))
+            .schema(Some(seconds));
+        response = response.header("Retry-After", header.build());
+    }
+    if status == 401 {
+        let text = ObjectBuilder::new().schema_type(Type::String);
+        let header = HeaderBuilder::new().description(Some("`Bearer realm=\"paycore\"`"));
+        response = response.header("WWW-Authenticate", header.schema(Some(text)).build());
+    }
+    let mut response = response.build();
+    if entries().any(|entry| entry.kind == Kind::Rejection) {
+        add_replayed_header(&mut response);
+    }
+    response
+}
