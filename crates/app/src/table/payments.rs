@@ -131,6 +131,10 @@ impl<'a> Survey<'a> {
             if record.cells.len() >= columns.amount.number {
                 survey.fields_min = survey.fields_min.min(record.cells.len());
             }
+            // In a row with shifted fields, the amount's column holds something else.
+            if survey.check_fields(&record).is_err() {
+                return Ok(ControlFlow::Continue(()));
+            }
             let Readings { point, comma } = survey.readings(&record);
             survey.check_encoding(&record, point.or(comma).is_some())?;
             match (point, comma) {

@@ -28,8 +28,8 @@ fn every_form_of_a_table_gives_the_clean_result_or_names_the_cause() {
         home.write("in.csv", form.file(rows));
         let (code, out, err) = home.0.run(&format!("{IMPORT} --skip-paid -o json"));
         if code != 0 {
-            let is_ambiguous =
-                rows.len() == 1 && (err.contains("--decimal") || err.contains("--encoding"));
+            let is_ambiguous = (rows.len() == 1 || form.is_damaged)
+                && (err.contains("--decimal") || err.contains("--encoding"));
             let is_named = is_ambiguous || form.is_damaged && err.contains("EXTRA_FIELDS");
             assert!(code == 2 && is_named && err.contains("in.csv, row "), "seed {seed}: {err}");
             continue;
