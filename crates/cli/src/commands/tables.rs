@@ -21,10 +21,10 @@ use app::output::{Paint, Show};
 ///
 /// Operators only. A table is published at least an hour before it takes effect.
 ///
-///   cards      Fees and limits for card repayments and withdrawals
-///   payments   Limits for payments by code and from a balance
-///   charges    The merchant fee and the cap on profit sharing
-///   bank_days  The banks' cut-off time and holidays
+/// - cards: fees and limits for card repayments and withdrawals
+/// - payments: limits for payments by code and from a balance
+/// - charges: the merchant fee and the cap on profit sharing
+/// - bank_days: the banks' cut-off time and holidays
 ///
 /// `paycore tables show NAME` prints a table with all its values.
 /// Tables with other names are stored for your own programs.
