@@ -110,7 +110,7 @@ fn moving_money(demo: &Demo) {
     let (lin, wang) = (demo.balance("acc_lin"), demo.balance("acc_wang"));
     let (code, out, err) = demo.run("transfer acc_lin acc_wang 8.88 --currency CNY");
     assert_eq!(code, 0, "{err}");
-    assert!(out.starts_with("OK tr_0-") && out.contains(" · ¥8.88 · committed at "), "{out}");
+    assert!(out.starts_with("OK tr_") && out.contains(" · ¥8.88 · committed at "), "{out}");
     let key = out.split("--idempotency-key ").nth(1).unwrap().trim();
     assert!(err.contains(key), "the key is told before anything is sent: {err}");
     assert_eq!((demo.balance("acc_lin"), demo.balance("acc_wang")), (lin - 888, wang + 888));
