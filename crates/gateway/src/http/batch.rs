@@ -3,20 +3,24 @@
 //! A request of a batch says in its body what a single call says by its header, its path and its body: `idempotency_key`,
 //! `name` where the path would have an id, and the single call's body under the name of the method.
 
+use std::collections::BTreeMap;
 use std::future::{Ready, ready};
 use std::sync::Arc;
 
 use actix_web::dev::Payload;
 use actix_web::web::Data;
 use actix_web::{FromRequest, HttpRequest, HttpResponse};
+use futures::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wire::Failure;
-use wire::convert::Refusal;
+use wire::convert::{Refusal, invalid};
 use wire::limits::{BATCH_REQUESTS_MAX, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
+use wire::status::Said;
 
+use super::amounts::AmountError;
 use super::extract::{Body, Call, Document, grant_of};
 use super::json::{Bounded, object};
 use super::outcome::{Answer, Outcome};
@@ -32,6 +36,9 @@ use crate::router::Halt;
 
 /// Batches and payrolls in progress at once. One tenant gets half: as many full ones as the budget of requests holds.
 const BATCHES_MAX: usize = 32;
+
+/// How many holds one batch reads at once to check currencies, so that it cannot fill a shard's queue of reads.
+const READS_MAX: usize = 32;
 
 /// A batch of independent requests.
 #[derive(Debug, Default, Deserialize, ToSchema)]
@@ -103,6 +110,33 @@ pub(super) struct Item {
 }
 
 impl Item {
+    const fn has_amounts(&self) -> bool {
+        self.multi_transfer.is_some() || self.post_hold.is_some()
+    }
+
+    async fn resolve_amounts(&mut self, call: &Call) -> Result<(), Halt> {
+        let resolved = match (&mut self.multi_transfer, &mut self.post_hold) {
+            (Some(body), None) => call.resolve_amounts(body, "").await,
+            (None, Some(body)) => call.resolve_amounts(body, &self.name).await,
+            // An item with two operations is refused later.
+            (Some(_), Some(_)) | (None, None) => Ok(()),
+        };
+        resolved.map_err(|error| match error {
+            AmountError::Invalid(refusal) => Halt::Refused(refusal),
+            AmountError::Unread(status) => match Said::read(&status).failure() {
+                Some(failure) => Halt::Failed(failure),
+                None => {
+                    let why = invalid::text(
+                        &self.name,
+                        "is not a known hold",
+                        "one placed before this batch",
+                    );
+                    Halt::Refused(Refusal::field("name", why))
+                }
+            },
+        })
+    }
+
     /// The method that it asks for and the message that it becomes; without exactly one method, neither.
     fn message(self) -> (&'static str, Result<v1::Request, Refusal>) {
         let Self { idempotency_key: key, name, .. } = self;
@@ -126,6 +160,19 @@ impl Item {
             (_, _) => ("", Ok(v1::Request { command: None })),
         }
     }
+}
+
+/// Resolves the amounts of the first `admitted` items, and returns the failures by index.
+async fn resolve_amounts(
+    call: &Call,
+    items: &mut [Item],
+    admitted: usize,
+) -> BTreeMap<usize, Halt> {
+    let items = items.iter_mut().take(admitted).enumerate().filter(|(_, item)| item.has_amounts());
+    let checks = items.map(|(index, item)| async move {
+        item.resolve_amounts(call).await.err().map(|halt| (index, halt))
+    });
+    stream::iter(checks).buffer_unordered(READS_MAX).filter_map(ready).collect().await
 }
 
 /// Where a field of a request stands in the batch.
@@ -187,16 +234,20 @@ fn take_room(request: &HttpRequest) -> Result<Room, Problem> {
     responses((status = 200, description = "One outcome for each request, in order", body = Outcomes)),
 )]
 pub(super) async fn submit(call: Call, room: Room, body: Body<Batch>) -> Answer {
-    let Bounded { kept, count } = body.0.requests;
+    let Bounded { mut kept, count } = body.0.requests;
     check_batch(count).map_err(Problem::from)?;
     call.moves()?;
     let mut methods = Vec::with_capacity(count);
     let admitted = call.grant.charge(count);
+    let mut unresolved = resolve_amounts(&call, &mut kept, admitted).await;
     let intents = kept.into_iter().enumerate().map(|(place, item)| {
         let (method, message) = item.message();
         methods.push(method);
         if place >= admitted {
             return Err(Halt::Failed(Failure::RateLimited));
+        }
+        if let Some(halt) = unresolved.remove(&place).filter(|_| !method.is_empty()) {
+            return Err(halt);
         }
         message.and_then(|message| call.grant.read(&message)).map_err(Halt::Refused)
     });

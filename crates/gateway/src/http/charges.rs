@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wire::proto::v1;
 
+use super::amounts::{AmountFields, Amounts, CurrencyOf};
 use super::extract::{Body, Call, Document, Id, Parameters};
-use super::json::{Bounded, minor, object};
+use super::json::{Bounded, object, optional_minor};
 use super::key::IdempotencyKey;
 use super::outcome::{Answer, done};
 use super::requests::{Money, Wanted};
@@ -85,9 +86,22 @@ impl Wanted for CloseCharge {
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct RefundCharge {
     /// 1 to 10^15 whole minor units of the charge's currency.
-    #[serde(default, deserialize_with = "minor")]
-    #[schema(required = true, minimum = 1, maximum = 1_000_000_000_000_000_i64)]
-    units_minor: i64,
+    #[serde(default, deserialize_with = "optional_minor")]
+    #[schema(minimum = 1, maximum = 1_000_000_000_000_000_i64)]
+    units_minor: Option<i64>,
+    /// The amount with its currency, which must match. Send exactly one of `amount` and `units_minor`.
+    #[serde(default, deserialize_with = "object")]
+    amount: Option<Money>,
+}
+
+impl Amounts for RefundCharge {
+    fn currency(&self) -> CurrencyOf {
+        CurrencyOf::Charge
+    }
+
+    fn fields(&mut self) -> impl Iterator<Item = AmountFields<'_>> {
+        std::iter::once((&mut self.units_minor, &mut self.amount))
+    }
 }
 
 impl Document for RefundCharge {}
@@ -101,9 +115,12 @@ pub(super) struct ChargeShare {
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     account: String,
     /// 1 to 10^15 whole minor units of the charge's currency.
-    #[serde(default, deserialize_with = "minor")]
-    #[schema(required = true, minimum = 1, maximum = 1_000_000_000_000_000_i64)]
-    units_minor: i64,
+    #[serde(default, deserialize_with = "optional_minor")]
+    #[schema(minimum = 1, maximum = 1_000_000_000_000_000_i64)]
+    units_minor: Option<i64>,
+    /// The amount with its currency, which must match. Send exactly one of `amount` and `units_minor`.
+    #[serde(default, deserialize_with = "object")]
+    amount: Option<Money>,
 }
 
 /// Pays profit shares from a charge.
@@ -116,6 +133,18 @@ pub(super) struct ShareCharge {
     shares: Bounded<ChargeShare, RECEIVERS_MAX>,
 }
 
+impl Amounts for ShareCharge {
+    const LIST: Option<&'static str> = Some("shares");
+
+    fn currency(&self) -> CurrencyOf {
+        CurrencyOf::Charge
+    }
+
+    fn fields(&mut self) -> impl Iterator<Item = AmountFields<'_>> {
+        self.shares.kept.iter_mut().map(|share| (&mut share.units_minor, &mut share.amount))
+    }
+}
+
 impl Document for ShareCharge {}
 
 impl Wanted for ShareCharge {
@@ -123,8 +152,10 @@ impl Wanted for ShareCharge {
 
     fn message(self, key: String, name: String) -> Self::Message {
         let shares = self.shares.kept.into_iter();
-        let shares = shares
-            .map(|ChargeShare { account, units_minor }| v1::ChargeShare { account, units_minor });
+        let shares = shares.map(|ChargeShare { account, units_minor, .. }| v1::ChargeShare {
+            account,
+            units_minor: units_minor.unwrap_or_default(),
+        });
         v1::ShareChargeRequest { idempotency_key: key, name, shares: shares.collect() }
     }
 }
@@ -302,11 +333,12 @@ pub(super) async fn refund(
     call: Call,
     key: IdempotencyKey,
     id: Id,
-    body: Body<RefundCharge>,
+    mut body: Body<RefundCharge>,
 ) -> Answer {
     call.moves()?;
     call.charge()?;
-    let RefundCharge { units_minor } = body.0;
+    call.resolve_amounts(&mut body.0, &id.0).await?;
+    let units_minor = body.0.units_minor.unwrap_or_default();
     let asked = v1::RefundChargeRequest { idempotency_key: key.0, name: id.0, units_minor };
     Ok(done(call.doors.refund_charge(&call.grant, &asked, call.caller()).await?))
 }
@@ -327,7 +359,7 @@ pub(super) async fn share(
     id: Id,
     body: Body<ShareCharge>,
 ) -> Answer {
-    call.carry_out(key, id.0, body.0).await
+    call.carry_out_with_amounts(key, id.0, body.0).await
 }
 
 /// Return a profit share

@@ -4,15 +4,16 @@ use actix_web::{HttpRequest, HttpResponse};
 use ledger::Rejection;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use wire::convert::{account_name, card_name, named_card};
+use wire::convert::{Refusal, account_name, card_name, named_card};
 use wire::proto::v1;
 use wire::status;
 
+use super::amounts::{AmountFields, Amounts, CurrencyOf};
 use super::extract::{Body, Call, Document, Id, Parameters};
-use super::json::{minor, quiet};
+use super::json::{object, optional_minor, quiet};
 use super::key::IdempotencyKey;
 use super::outcome::{Answer, done};
-use super::requests::Wanted;
+use super::requests::{Money, Wanted};
 use super::views::{Balance, Position, Posted, shown, time};
 
 /// Binds a card to an account.
@@ -108,14 +109,29 @@ pub(super) struct SetAutopay {
     #[serde(default)]
     part: Part,
     /// The monthly amount, in minor units of the account's currency. Only when `part` is `fixed`.
-    #[serde(default, deserialize_with = "minor")]
+    #[serde(default, deserialize_with = "optional_minor")]
     #[schema(minimum = 1, maximum = 1_000_000_000_000_000_i64)]
-    units_minor: i64,
+    units_minor: Option<i64>,
+    /// The amount with its currency, which must match. Cannot be combined with `units_minor`.
+    #[serde(default, deserialize_with = "object")]
+    amount: Option<Money>,
     /// Optional fallback card, bound to the same account. It is debited if the account cannot pay, with the fee in
     /// effect on that day.
     #[serde(default, deserialize_with = "quiet")]
     #[schema(pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}/cards/card_[0-9a-fA-F]{16}$")]
     or_card: String,
+}
+
+impl Amounts for SetAutopay {
+    const IS_REQUIRED: bool = false;
+
+    fn currency(&self) -> CurrencyOf {
+        CurrencyOf::Card
+    }
+
+    fn fields(&mut self) -> impl Iterator<Item = AmountFields<'_>> {
+        std::iter::once((&mut self.units_minor, &mut self.amount))
+    }
 }
 
 impl Document for SetAutopay {}
@@ -124,7 +140,7 @@ impl Wanted for SetAutopay {
     type Message = v1::SetAutopayRequest;
 
     fn message(self, key: String, name: String) -> Self::Message {
-        let Self { day, hour, minute, part, units_minor, or_card } = self;
+        let Self { day, hour, minute, part, units_minor, or_card, amount: _ } = self;
         let part = match part {
             Part::Full => v1::AutopayPart::Full,
             Part::Minimum => v1::AutopayPart::Minimum,
@@ -140,7 +156,7 @@ impl Wanted for SetAutopay {
             hour,
             minute,
             part,
-            units_minor,
+            units_minor: units_minor.unwrap_or_default(),
             or_card,
         }
     }
@@ -491,7 +507,11 @@ pub(super) async fn autopay(
     id: Id,
     body: Body<SetAutopay>,
 ) -> Answer {
-    call.carry_out(key, id.0, body.0).await
+    if body.0.amount.is_some() && !matches!(body.0.part, Part::Fixed) {
+        let why = "is allowed only when part is fixed; omit it or change part";
+        return Err(Refusal::field("amount", why).into());
+    }
+    call.carry_out_with_amounts(key, id.0, body.0).await
 }
 
 /// Cancel autopay

@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wire::proto::v1;
 
+use super::amounts::{AmountFields, Amounts, CurrencyOf};
 use super::extract::{Body, Call, Document, Id, Parameters};
-use super::json::{Bounded, minor, object, quiet};
+use super::json::{Bounded, object, optional_minor, quiet};
 use super::key::IdempotencyKey;
 use super::outcome::{Answer, done};
 use super::requests::{ClaimEnvelope, Money};
@@ -34,9 +35,12 @@ pub(super) struct DirectedShare {
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     account: String,
     /// 1 to 20,000 whole minor units of the envelope's currency.
-    #[serde(default, deserialize_with = "minor")]
-    #[schema(required = true, minimum = 1, maximum = 20_000)]
-    units_minor: i64,
+    #[serde(default, deserialize_with = "optional_minor")]
+    #[schema(minimum = 1, maximum = 20_000)]
+    units_minor: Option<i64>,
+    /// The amount with its currency, which must match. Send exactly one of `amount` and `units_minor`.
+    #[serde(default, deserialize_with = "object")]
+    amount: Option<Money>,
 }
 
 /// Creates an envelope and funds it from the sender's account.
@@ -77,6 +81,21 @@ pub(super) struct CreateEnvelope {
     ttl_ms: Option<u64>,
 }
 
+impl Amounts for CreateEnvelope {
+    const LIST: Option<&'static str> = Some("receivers");
+
+    fn currency(&self) -> CurrencyOf {
+        CurrencyOf::total(self.amount.as_ref())
+    }
+
+    fn fields(&mut self) -> impl Iterator<Item = AmountFields<'_>> {
+        self.receivers
+            .kept
+            .iter_mut()
+            .map(|receiver| (&mut receiver.units_minor, &mut receiver.amount))
+    }
+}
+
 impl Document for CreateEnvelope {}
 
 impl CreateEnvelope {
@@ -88,9 +107,8 @@ impl CreateEnvelope {
             None => v1::EnvelopeSplit::Unspecified,
         };
         let receivers = self.receivers.kept.into_iter();
-        let receivers = receivers.map(|DirectedShare { account, units_minor }| v1::DirectedShare {
-            account,
-            units_minor,
+        let receivers = receivers.map(|DirectedShare { account, units_minor, .. }| {
+            v1::DirectedShare { account, units_minor: units_minor.unwrap_or_default() }
         });
         let ttl = self.ttl_ms.map(|ms| std::time::Duration::from_millis(ms).try_into());
         v1::CreateEnvelopeRequest {
@@ -202,9 +220,14 @@ impl From<v1::Envelope> for Envelope {
         headers(("Location" = String, description = "The path of the new envelope")),
     )),
 )]
-pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateEnvelope>) -> Answer {
+pub(super) async fn create(
+    call: Call,
+    key: IdempotencyKey,
+    mut body: Body<CreateEnvelope>,
+) -> Answer {
     call.moves()?;
     call.charge()?;
+    call.resolve_amounts(&mut body.0, "").await?;
     let asked = body.0.message(key.0);
     Ok(done(call.doors.create_envelope(&call.grant, &asked, call.caller()).await?))
 }

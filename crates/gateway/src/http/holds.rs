@@ -51,7 +51,7 @@ pub(super) async fn show(call: Call, id: Id, request: HttpRequest) -> Answer {
     responses((status = 200, description = "Posted", body = Posted)),
 )]
 pub(super) async fn post(call: Call, key: IdempotencyKey, id: Id, body: Body<PostHold>) -> Answer {
-    call.carry_out(key, id.0, body.0).await
+    call.carry_out_with_amounts(key, id.0, body.0).await
 }
 
 /// Void a hold

@@ -6,9 +6,10 @@ use utoipa::ToSchema;
 use wire::limits::{BATCH_REQUESTS_MAX, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
 
+use super::amounts::{AmountFields, Amounts, CurrencyOf};
 use super::batch::{Outcomes, Room};
 use super::extract::{Body, Call, Document};
-use super::json::{Bounded, minor, object};
+use super::json::{Bounded, object, optional_minor};
 use super::outcome::{Answer, Outcome};
 use super::place::Place;
 use super::requests::Money;
@@ -35,6 +36,18 @@ pub(super) struct Payroll {
     rows: Bounded<PayrollRow, BATCH_REQUESTS_MAX>,
 }
 
+impl Amounts for Payroll {
+    const LIST: Option<&'static str> = Some("rows");
+
+    fn currency(&self) -> CurrencyOf {
+        CurrencyOf::total(self.amount.as_ref())
+    }
+
+    fn fields(&mut self) -> impl Iterator<Item = AmountFields<'_>> {
+        self.rows.kept.iter_mut().map(|row| (&mut row.units_minor, &mut row.amount))
+    }
+}
+
 impl Document for Payroll {
     const BYTES_MAX: usize = MESSAGE_BYTES_MAX;
 }
@@ -52,9 +65,12 @@ pub(super) struct PayrollRow {
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     account: String,
     /// 1 to 10^15 whole minor units of the batch's currency.
-    #[serde(default, deserialize_with = "minor")]
-    #[schema(required = true, minimum = 1, maximum = 1_000_000_000_000_000_i64)]
-    units_minor: i64,
+    #[serde(default, deserialize_with = "optional_minor")]
+    #[schema(minimum = 1, maximum = 1_000_000_000_000_000_i64)]
+    units_minor: Option<i64>,
+    /// The amount with its currency, which must match. Send exactly one of `amount` and `units_minor`.
+    #[serde(default, deserialize_with = "object")]
+    amount: Option<Money>,
 }
 
 /// Submit a payroll
@@ -71,10 +87,15 @@ pub(super) struct PayrollRow {
     request_body = Payroll,
     responses((status = 200, description = "One outcome for each row, in order", body = Outcomes)),
 )]
-pub(super) async fn pay_all(call: Call, _room: Room, body: Body<Payroll>) -> Answer {
+pub(super) async fn pay_all(call: Call, _room: Room, mut body: Body<Payroll>) -> Answer {
     call.moves()?;
+    call.resolve_amounts(&mut body.0, "").await?;
     let Payroll { payer_account, batch, amount, rows } = body.0;
-    let row = |PayrollRow { id, account, units_minor }| v1::PayrollRow { id, account, units_minor };
+    let row = |PayrollRow { id, account, units_minor, .. }| v1::PayrollRow {
+        id,
+        account,
+        units_minor: units_minor.unwrap_or_default(),
+    };
     let (amount, rows) = (amount.map(v1::Money::from), rows.kept.into_iter().map(row).collect());
     let asked = v1::SubmitPayrollRequest { payer_account, batch, amount, rows };
     let outcomes = call.doors.payroll(&call.grant, &asked, call.caller()).await?;

@@ -9,6 +9,7 @@ use wire::convert::ToIntent;
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
 
+use super::amounts::{AmountFields, Amounts, CurrencyOf};
 use super::extract::Document;
 use super::json::{Bounded, minor, object, optional_minor};
 
@@ -33,11 +34,11 @@ pub(super) struct Money {
     /// even in `1.0`.
     #[serde(default, deserialize_with = "minor")]
     #[schema(required = true, minimum = 1, maximum = 1_000_000_000_000_000_i64, example = 888)]
-    amount: i64,
+    pub(super) amount: i64,
     /// ISO 4217 currency code in upper case.
     #[serde(default)]
     #[schema(required = true, pattern = "^[A-Z]{3}$", example = "CNY")]
-    currency: String,
+    pub(super) currency: String,
 }
 
 impl From<Money> for v1::Money {
@@ -240,9 +241,12 @@ pub(super) struct TransferLeg {
     #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     credit_account: String,
     /// 1 to 10^15 whole minor units of the request's currency.
-    #[serde(default, deserialize_with = "minor")]
-    #[schema(required = true, minimum = 1, maximum = 1_000_000_000_000_000_i64)]
-    units_minor: i64,
+    #[serde(default, deserialize_with = "optional_minor")]
+    #[schema(minimum = 1, maximum = 1_000_000_000_000_000_i64)]
+    units_minor: Option<i64>,
+    /// The amount with its currency, which must match. Send exactly one of `amount` and `units_minor`.
+    #[serde(default, deserialize_with = "object")]
+    amount: Option<Money>,
 }
 
 /// Posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded
@@ -264,6 +268,18 @@ pub(super) struct MultiTransfer {
     legs: Bounded<TransferLeg, LEGS_MAX>,
 }
 
+impl Amounts for MultiTransfer {
+    const LIST: Option<&'static str> = Some("legs");
+
+    fn currency(&self) -> CurrencyOf {
+        CurrencyOf::Request(self.currency_code.clone())
+    }
+
+    fn fields(&mut self) -> impl Iterator<Item = AmountFields<'_>> {
+        self.legs.kept.iter_mut().map(|leg| (&mut leg.units_minor, &mut leg.amount))
+    }
+}
+
 impl Wanted for MultiTransfer {
     type Message = v1::MultiTransferRequest;
 
@@ -271,7 +287,7 @@ impl Wanted for MultiTransfer {
         let legs = self.legs.kept.into_iter().map(|leg| v1::TransferLeg {
             debit_account: leg.debit_account,
             credit_account: leg.credit_account,
-            units_minor: leg.units_minor,
+            units_minor: leg.units_minor.unwrap_or_default(),
         });
         v1::MultiTransferRequest {
             idempotency_key: key,
@@ -360,16 +376,31 @@ pub(super) struct PostHold {
     #[serde(default, deserialize_with = "optional_minor")]
     #[schema(minimum = 1, maximum = 1_000_000_000_000_000_i64)]
     units_minor: Option<i64>,
+    /// The amount with its currency, which must match. Cannot be combined with `units_minor`.
+    #[serde(default, deserialize_with = "object")]
+    amount: Option<Money>,
     /// Release the remainder after posting. By default it stays held.
     #[serde(default)]
     release_rest: bool,
+}
+
+impl Amounts for PostHold {
+    const IS_REQUIRED: bool = false;
+
+    fn currency(&self) -> CurrencyOf {
+        CurrencyOf::Hold
+    }
+
+    fn fields(&mut self) -> impl Iterator<Item = AmountFields<'_>> {
+        std::iter::once((&mut self.units_minor, &mut self.amount))
+    }
 }
 
 impl Wanted for PostHold {
     type Message = v1::PostHoldRequest;
 
     fn message(self, key: String, name: String) -> Self::Message {
-        let Self { units_minor, release_rest } = self;
+        let Self { units_minor, release_rest, amount: _ } = self;
         v1::PostHoldRequest { idempotency_key: key, name, units_minor, release_rest }
     }
 }

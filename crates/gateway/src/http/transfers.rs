@@ -31,7 +31,7 @@ pub(super) async fn multi_transfer(
     key: IdempotencyKey,
     body: Body<MultiTransfer>,
 ) -> Answer {
-    call.carry_out(key, String::new(), body.0).await
+    call.carry_out_with_amounts(key, String::new(), body.0).await
 }
 
 /// Reverse a transfer

@@ -7,6 +7,7 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod amounts;
 mod generators;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -43,6 +44,24 @@ impl Demo {
         Self { _home: home, child, http }
     }
 
+    /// A write to `/v1/PATH` that succeeds.
+    fn write(&self, path: &str, key: &str, body: &Value) -> Value {
+        let (status, answer) = self.send("POST", &format!("/v1/{path}"), key, body);
+        assert!(status < 300, "{path}: {answer}");
+        answer
+    }
+
+    /// Creates a resource, and returns its name.
+    fn create(&self, path: &str, body: &Value) -> String {
+        self.write(path, path, body)["resource"].as_str().unwrap().to_owned()
+    }
+
+    fn read(&self, path: &str) -> Value {
+        let (status, answer) = self.send("GET", &format!("/v1/{path}"), "none", &Value::Null);
+        assert_eq!(status, 200, "{path}: {answer}");
+        answer
+    }
+
     /// Sends a request and gives its status and its JSON.
     fn send(&self, method: &str, path: &str, key: &str, body: &Value) -> (u16, Value) {
         let body = if body.is_null() { String::new() } else { body.to_string() };
@@ -60,6 +79,10 @@ impl Demo {
         let status = head.split(' ').nth(1).unwrap().parse().unwrap();
         (status, serde_json::from_str(body).unwrap())
     }
+}
+
+fn cny(amount: i64) -> Value {
+    json!({ "amount": amount, "currency": "CNY" })
 }
 
 impl Drop for Demo {
