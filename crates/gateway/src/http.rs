@@ -23,6 +23,7 @@
 //! - Whose request it is, is decided in one place: `extract::tenant_of`.
 
 mod accounts;
+mod aliases;
 mod amounts;
 mod app;
 mod around;

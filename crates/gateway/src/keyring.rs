@@ -68,6 +68,12 @@ impl FromStr for Scope {
 pub struct Scopes(BTreeSet<Scope>);
 
 impl Scopes {
+    /// The scope that includes the others.
+    #[must_use]
+    pub fn widest(&self) -> Option<Scope> {
+        self.0.last().copied()
+    }
+
     /// Whether they allow what a scope stands for.
     #[must_use]
     pub fn allow(&self, scope: Scope) -> bool {
@@ -192,6 +198,11 @@ impl Keyring {
         }
         buckets.extend(self.buckets.iter().map(|(tenant, own)| (*tenant, Arc::clone(own))));
         Self { mac_key: self.mac_key.clone(), keys, buckets }
+    }
+
+    /// The keys, in no particular order.
+    pub fn entries(&self) -> impl Iterator<Item = &KeyEntry> {
+        self.keys.values()
     }
 
     /// How many keys there are.

@@ -172,7 +172,7 @@ impl Known {
     }
 }
 
-const fn scope(scope: v1::ApiKeyScope) -> &'static str {
+pub(super) const fn scope(scope: v1::ApiKeyScope) -> &'static str {
     match scope {
         v1::ApiKeyScope::Unspecified => "none",
         v1::ApiKeyScope::Read => "read",

@@ -1,5 +1,7 @@
 //! `paycore keys`: API keys for the callers of a gateway.
 
+mod list;
+
 use std::path::PathBuf;
 
 use clap::Subcommand;
@@ -16,7 +18,7 @@ use app::key_file::{NewKey, add};
 use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show};
 
-/// Create and revoke API keys
+/// Create, list and revoke API keys
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -34,6 +36,7 @@ enum Command {
         after_help = "Example:\n  paycore keys new --tenant 0 --scope admin --name root --file keys.toml"
     )]
     New(New),
+    List(list::Args),
     /// Revoke an API key stored in the cluster
     ///
     /// Every gateway rejects the key within 2 seconds.
@@ -79,6 +82,7 @@ impl Args {
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::New(args) => &args.reach,
+            Command::List(args) => &args.reach,
             Command::Revoke { reach, .. } => reach,
         }
     }
@@ -88,6 +92,7 @@ impl Args {
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::New(args) => new(args, around),
+        Command::List(args) => list::run(args, around),
         Command::Revoke { name, key, .. } => {
             let name = name.clone();
             let ask = |client: Client, idempotency_key| async move {

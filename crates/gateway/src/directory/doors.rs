@@ -6,13 +6,16 @@ use std::time::Duration;
 use ledger::TenantId;
 use ledger::directory::Name;
 use tonic::{Request, Response, Status};
-use wire::convert::{Behalf, Refusal, ToIntent, account_name, invalid, named_account, read_alias};
+use wire::convert::{
+    Behalf, Intent, Refusal, ToIntent, account_name, invalid, named_account, read_alias,
+};
 use wire::proto::v1;
 use wire::proto::v1::directory_server::Directory;
 use wire::status;
 
 use crate::api_key::ApiKey;
 use crate::auth::Grant;
+use crate::call::Caller;
 use crate::deadline;
 use crate::directory::Follower;
 use crate::grpc::Doors;
@@ -37,6 +40,50 @@ impl Doors {
         let now = self.now(deadline).await?;
         wire::convert::table(&self.follower.known(), asked, now, self.tariff).map_err(refused)
     }
+
+    /// Changes the directory, and refreshes this gateway's copy before it returns.
+    pub(crate) async fn change_directory(
+        &self,
+        intent: Result<Intent, Refusal>,
+        caller: impl Into<Caller>,
+    ) -> Result<v1::Posted, Status> {
+        let caller: Caller = caller.into();
+        let deadline = caller.deadline;
+        let posted = self.carry_out(intent, caller).await?;
+        self.see(deadline).await;
+        Ok(posted)
+    }
+
+    /// Resolves one of the caller's aliases.
+    pub(crate) async fn alias(&self, grant: &Grant, alias: String) -> Result<v1::Alias, Status> {
+        if read_alias(&alias).is_none() {
+            return Err(refused(Refusal::field("alias", invalid::alias(&alias))));
+        }
+        // An unknown alias may just have been created through another gateway.
+        let known = |grant: &Grant, follower: &Follower| {
+            if !*follower.is_read.borrow() {
+                return Err(Refusal::DirectoryUnread);
+            }
+            let directory = follower.known();
+            named_account("alias", &alias, Behalf::new(grant.tenant, &directory))
+        };
+        let mut account = known(grant, &self.follower);
+        if account.is_err() {
+            let now = runtime::Instant::now();
+            let soon = now.checked_add(super::LOOK_MAX).unwrap_or(now);
+            self.see(soon).await;
+            account = known(grant, &self.follower);
+        }
+        let account = account_name(account.map_err(refused)?);
+        Ok(v1::Alias { alias, account })
+    }
+
+    /// Refreshes this gateway's copy. A failure is only logged, because it undoes no change.
+    async fn see(&self, deadline: runtime::Instant) {
+        if let Err(why) = self.follower.look(deadline).await {
+            tracing::warn!(%why, "a change was made, but could not be read yet");
+        }
+    }
 }
 
 impl DirectoryDoors {
@@ -59,10 +106,7 @@ impl DirectoryDoors {
         call: &Request<T>,
     ) -> Result<Response<v1::Posted>, Status> {
         let deadline = deadline::of_call(call.metadata());
-        let intent = grant.read(call.get_ref());
-        let posted = self.doors.carry_out(intent, deadline).await?;
-        self.see(deadline).await;
-        Ok(Response::new(posted))
+        self.doors.change_directory(grant.read(call.get_ref()), deadline).await.map(Response::new)
     }
 
     /// Changes a record, and waits within the call's deadline until every shard has applied it.
@@ -85,13 +129,6 @@ impl DirectoryDoors {
             tokio::time::sleep(SHARDS_POLL).await;
         }
         Err(status::failure(wire::Failure::OutcomeUnknown, None))
-    }
-
-    /// What was decided is decided, even when it cannot be seen here yet.
-    async fn see(&self, deadline: runtime::Instant) {
-        if let Err(why) = self.doors.follower.look(deadline).await {
-            tracing::warn!(%why, "a change was made, but could not be read yet");
-        }
     }
 }
 
@@ -145,7 +182,7 @@ impl Directory for DirectoryDoors {
         let wanted = call.into_inner().api_key.unwrap_or_default();
         let intent = wire::convert::api_key_intent(&wanted, *mac.bytes(), key);
         self.doors.carry_out(intent, deadline).await?;
-        self.see(deadline).await;
+        self.doors.see(deadline).await;
         Ok(Response::new(v1::CreateApiKeyResponse { secret: secret.reveal() }))
     }
 
@@ -179,27 +216,7 @@ impl Directory for DirectoryDoors {
         call: Request<v1::GetAliasRequest>,
     ) -> Result<Response<v1::Alias>, Status> {
         let grant = self.grant(&call)?;
-        let alias = call.into_inner().alias;
-        if read_alias(&alias).is_none() {
-            return Err(refused(Refusal::field("alias", invalid::alias(&alias))));
-        }
-        // What was just named elsewhere is worth another look.
-        let known = |grant: &Grant, follower: &Follower| {
-            if !*follower.is_read.borrow() {
-                return Err(Refusal::DirectoryUnread);
-            }
-            let directory = follower.known();
-            named_account("alias", &alias, Behalf::new(grant.tenant, &directory))
-        };
-        let mut account = known(&grant, &self.doors.follower);
-        if account.is_err() {
-            let now = runtime::Instant::now();
-            let soon = now.checked_add(super::LOOK_MAX).unwrap_or(now);
-            self.see(soon).await;
-            account = known(&grant, &self.doors.follower);
-        }
-        let account = account_name(account.map_err(refused)?);
-        Ok(Response::new(v1::Alias { alias, account }))
+        self.doors.alias(&grant, call.into_inner().alias).await.map(Response::new)
     }
 
     async fn publish_table(

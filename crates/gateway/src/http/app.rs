@@ -15,9 +15,9 @@ use super::batch::Batches;
 use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
-    accounts, banks, batch, bills, charges, clock, customers, envelopes, events, holds, offers,
-    openapi, outcome, pages, passwords, payments, payroll, pending, reconciliation, repayments,
-    statement, suspense, tables, transfers, unclaimed,
+    accounts, aliases, banks, batch, bills, charges, clock, customers, envelopes, events, holds,
+    offers, openapi, outcome, pages, passwords, payments, payroll, pending, reconciliation,
+    repayments, statement, suspense, tables, transfers, unclaimed,
 };
 use crate::grpc::Doors;
 
@@ -110,7 +110,10 @@ fn resources(config: &mut ServiceConfig) {
         .service(post("/v1/accounts/{id:[^/:]+}/endpoint:set", events::set))
         .service(post("/v1/accounts/{id:[^/:]+}/endpoint:stop", events::stop))
         .service(post("/v1/accounts/{id:[^/:]+}/endpoint:rotate", events::rotate))
-        .service(post("/v1/accounts/{id:[^/:]+}/endpoint:replay", events::replay));
+        .service(post("/v1/accounts/{id:[^/:]+}/endpoint:replay", events::replay))
+        .service(post("/v1/aliases", aliases::create_alias))
+        .service(get("/v1/aliases/{id:[^/:]+}", aliases::show_alias))
+        .service(post("/v1/aliases/{id:[^/:]+}:delete", aliases::delete_alias));
 }
 
 /// The part of it that merchants and banks call.

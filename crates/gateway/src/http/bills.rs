@@ -85,20 +85,20 @@ pub(super) struct Bill {
     sha256: String,
 }
 
-/// Read a historical balance
+/// Read a current or historical balance
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/balance", tag = "Accounts",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
-        ("at" = String, Query, format = DateTime, description = "The log time, inclusive to the millisecond"),
+        ("at" = Option<String>, Query, format = DateTime, description = "The log time, inclusive to the millisecond. Omit it for the current balance"),
     ),
     responses((status = 200, description = "The balance at that time", body = BalanceAt)),
 )]
 pub(super) async fn balance(call: Call, id: Id, request: HttpRequest) -> Answer {
     let mut parameters = Parameters::read(&request, &["at"])?;
-    let at = moment("at", parameters.time("at")?.as_ref())?;
+    let at = parameters.time("at")?.map(|at| moment("at", Some(&at))).transpose()?;
     call.charge()?;
-    let asked = (id.0.as_str(), at.plus_ms(1));
+    let asked = (id.0.as_str(), at.map(|at| at.plus_ms(1)));
     let found = call.doors.balance_before(&call.grant, asked, call.deadline).await?;
     let v1::Balance { account, balance, post_time } = found;
     let balance = balance.into();

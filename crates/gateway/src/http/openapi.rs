@@ -16,9 +16,9 @@ use self::conventions::Conventions;
 use self::webhook::Webhook;
 use super::problem;
 use super::{
-    accounts, batch, bills, charges, clock, customers, envelopes, events, holds, offers, outcome,
-    passwords, payments, payroll, pending, reconciliation, repayments, statement, suspense, tables,
-    transfers, unclaimed,
+    accounts, aliases, batch, bills, charges, clock, customers, envelopes, events, holds, offers,
+    outcome, passwords, payments, payroll, pending, reconciliation, repayments, statement,
+    suspense, tables, transfers, unclaimed,
 };
 
 #[derive(OpenApi)]
@@ -36,6 +36,7 @@ use super::{
     paths(
         accounts::open, accounts::show, accounts::freeze, accounts::unfreeze, accounts::close, statement::postings,
         statement::batch_list,
+        aliases::create_alias, aliases::show_alias, aliases::delete_alias,
         transfers::transfer, transfers::multi_transfer, transfers::reverse,
         holds::place, holds::show, holds::post, holds::void,
         envelopes::create, envelopes::claim, envelopes::show,

@@ -33,7 +33,7 @@ pub(super) struct Posted {
     /// Whether this is the stored outcome of an earlier request with the same key. If so, this attempt changed nothing.
     pub(super) replayed: bool,
     /// The created resource, if any: `accounts/acc_…`, `holds/hold_…`, `envelopes/env_…`, `offers/off_…`,
-    /// `repayments/rep_…`, `charges/chg_…` or `accounts/acc_…/cards/card_…`.
+    /// `repayments/rep_…`, `charges/chg_…`, `aliases/acc_…` or `accounts/acc_…/cards/card_…`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub(super) resource: Option<String>,

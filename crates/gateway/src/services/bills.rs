@@ -65,21 +65,22 @@ impl Doors {
         Pages { reads, grant, asked: Some(asked) }
     }
 
-    /// What an account had before a time, and when it had come to that.
+    /// An account's posted balance just before a time, or its current one.
     pub(crate) async fn balance_before(
         &self,
         grant: &Grant,
-        (account, until): (&str, Time),
+        (account, until): (&str, Option<Time>),
         deadline: Instant,
     ) -> Result<v1::Balance, Status> {
         let asked = v1::ListPostingsRequest {
             parent: account.to_owned(),
             page_size: 1,
-            until_time: Some(timestamp(until)),
+            until_time: until.map(timestamp),
             ..v1::ListPostingsRequest::default()
         };
         let page = self.reads.postings(grant.behalf(), &asked, deadline).await?;
-        let asked = v1::GetAccountRequest { name: account.to_owned(), stale_ok: true };
+        // Not a stale read: a follower may not know an account that was just opened.
+        let asked = v1::GetAccountRequest { name: account.to_owned(), stale_ok: false };
         let known = self.reads.account(grant.behalf(), &asked, deadline).await?;
         let nothing = known.posted.map(|posted| v1::Money { units_minor: 0, ..posted });
         let last = page.postings.into_iter().next();
@@ -109,7 +110,7 @@ impl Doors {
             return Err(refused(Refusal::field("until_time", why)));
         }
         let account = asked.account.as_str();
-        let before = self.balance_before(grant, (account, since), deadline).await?;
+        let before = self.balance_before(grant, (account, Some(since)), deadline).await?;
         let (account, none) = (before.account, before.balance.unwrap_or_default());
         // What it has in the end comes from the same lines, so all of it adds up while money moves.
         let (opening, mut closing) = (none.units_minor, None);
@@ -340,7 +341,8 @@ impl Bills for Doors {
     ) -> Result<Response<v1::Balance>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
         let v1::GetBalanceRequest { account, at_time } = call.get_ref();
-        let until = moment("at_time", at_time.as_ref())?.plus_ms(1);
+        let until =
+            at_time.map(|at| moment("at_time", Some(&at))).transpose()?.map(|at| at.plus_ms(1));
         self.balance_before(&grant, (account, until), deadline).await.map(Response::new)
     }
 

@@ -9,6 +9,7 @@
     reason = "a test stops at the first surprise, and a script is as long as its story"
 )]
 
+mod aliases;
 mod bad_calls;
 mod both_doors;
 mod buckets;

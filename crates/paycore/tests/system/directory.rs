@@ -189,3 +189,21 @@ fn a_gateway_that_knows_one_node_finds_what_is_kept_elsewhere() {
     let (code, out, err) = cluster.run("audit");
     assert_eq!(code, 0, "{out}{err}");
 }
+
+#[test]
+fn keys_are_listed_without_secrets() {
+    let guarded = Guarded::start("dev-1.toml");
+    let done = |words: &str| guarded.done(words, &guarded.root);
+    assert_eq!(done("keys list"), "no keys");
+    let secret = done("keys new --tenant 7 --scope tenant --name shop");
+    done("keys new --tenant 8 --scope read --name books --expires 2099-01-01T00:00:00Z");
+    let shop = r#"{"name":"shop","tenant":7,"scope":"tenant"}"#;
+    let books = r#"{"name":"books","tenant":8,"scope":"read","expires":"2099-01-01T00:00:00Z"}"#;
+    assert_eq!(done("keys list -o jsonl"), format!("{books}\n{shop}"));
+    assert_eq!(done("keys list --tenant 7 -o jsonl"), shop);
+    assert_eq!(guarded.run("keys list", &secret).0, 77, "only the operator lists keys");
+    done("keys revoke shop");
+    assert_eq!(done("keys list -o jsonl"), books);
+    let table = "name  tenant      scope   expires\nroot  0           admin   never";
+    assert_eq!(done("keys list --file keys.toml"), table);
+}

@@ -120,6 +120,20 @@ fn money_moves_over_http_once() {
     assert_eq!((status, &reused["code"]), (422, &"KEY_REUSED".into()));
 }
 
+#[test]
+fn a_balance_without_a_time_is_the_current_one() {
+    let demo = Demo::start();
+    let account = demo.create("accounts", &json!({ "currency_code": "CNY" }));
+    assert_eq!(
+        demo.read(&format!("{account}/balance")),
+        json!({ "account": account, "balance": cny(0) })
+    );
+    let body = json!({ "debit_account": "acc_lin", "credit_account": account, "amount": cny(300) });
+    demo.write("transfers", "pay", &body);
+    assert_eq!(demo.read("accounts/acc_lin/balance")["balance"], cny(9_999_700));
+    assert_eq!(demo.read("accounts/acc_lin/balance?at=2020-01-01T00:00:00Z")["balance"], cny(0));
+}
+
 /// `PAYCORE_TEST_PYTHON` names a Python that has `outside/requirements.txt`.
 #[test]
 #[ignore = "needs PAYCORE_TEST_PYTHON; run by `make ignored`"]

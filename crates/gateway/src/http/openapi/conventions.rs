@@ -92,6 +92,7 @@ fn needs_key(path: &str) -> bool {
 fn is_body_optional(path: &str) -> bool {
     let verbs = [
         "close",
+        "delete",
         "post",
         "void",
         "return",

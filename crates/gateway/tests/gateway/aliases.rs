@@ -1,0 +1,58 @@
+//! Aliases over HTTP.
+
+use serde_json::json;
+
+use crate::support::http::Http;
+use crate::support::{Cluster, tenants};
+
+#[tokio::test]
+async fn an_alias_works_from_its_creation_to_its_deletion() {
+    let mut cluster = Cluster::start().await;
+    let (lin, wang) = (cluster.wallet("lin", 1).await, cluster.wallet("wang", 1).await);
+    let mut http = Http::connect(&cluster.http).await;
+    let alias = json!({ "alias": "acc_till", "account": lin });
+    for is_replay in [false, true] {
+        let created = http.post("/v1/aliases", "create", &alias).await;
+        assert_eq!(
+            (created.status, created.header("location")),
+            (201, Some("/v1/aliases/acc_till"))
+        );
+        assert_eq!(created.json()["replayed"], is_replay);
+        assert_eq!(http.get("/v1/accounts/acc_till", &[]).await.json()["name"], lin);
+    }
+    assert_eq!(http.get("/v1/aliases/acc_till", &[]).await.json(), alias);
+    let other = json!({ "alias": "acc_till", "account": wang });
+    assert_eq!(http.post("/v1/aliases", "other", &other).await.code(), "NAME_TAKEN");
+    assert_eq!(http.post("/v1/aliases/acc_till:delete", "delete", &json!({})).await.status, 200);
+    assert_eq!(http.get("/v1/aliases/acc_till", &[]).await.code(), "ALIAS_NOT_FOUND");
+
+    assert_eq!(http.post("/v1/aliases", "k", &json!({})).await.places(), ["/alias", "/account"]);
+    assert_eq!(http.post("/v1/aliases/till:delete", "k", &json!({})).await.places(), ["id"]);
+    assert_eq!(http.get("/v1/aliases/till", &[]).await.places(), ["id"]);
+}
+
+#[tokio::test]
+async fn an_alias_belongs_to_its_tenant_and_a_read_key_cannot_change_it() {
+    let (cluster, [owner, stranger, reader]) = tenants::start(|_| ()).await;
+    let mut http = Http::connect(&cluster.http).await;
+    let mut post = async |bearer: &str, path: &str, body: serde_json::Value| {
+        let headers = [
+            ("Authorization", bearer),
+            ("Idempotency-Key", path),
+            ("Content-Type", "application/json"),
+        ];
+        http.send("POST", path, &headers, Some(body.to_string().as_bytes())).await
+    };
+    let opened = post(&owner, "/v1/accounts", json!({ "currency_code": "CNY" })).await.json();
+    let alias = json!({ "alias": "acc_till", "account": opened["resource"] });
+    assert_eq!(post(&reader, "/v1/aliases", alias.clone()).await.status, 403);
+    assert_eq!(post(&owner, "/v1/aliases", alias).await.status, 201);
+    assert_eq!(post(&reader, "/v1/aliases/acc_till:delete", json!({})).await.status, 403);
+    post(&stranger, "/v1/aliases/acc_till:delete", json!({})).await;
+    for (bearer, status) in [(&reader, 200), (&stranger, 404)] {
+        assert_eq!(
+            http.get("/v1/aliases/acc_till", &[("Authorization", bearer)]).await.status,
+            status
+        );
+    }
+}
