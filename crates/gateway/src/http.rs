@@ -32,6 +32,7 @@ mod batch;
 mod bills;
 mod charges;
 mod clock;
+mod created;
 mod customers;
 mod envelopes;
 mod events;

@@ -8,7 +8,7 @@ use wire::proto::v1;
 
 use super::extract::{Body, Call, Document, Id, Parameters};
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
 use super::views::Posted;
 
 /// Creates an alias.
@@ -72,7 +72,7 @@ pub(super) async fn create_alias(
     let request =
         v1::PutAliasRequest { idempotency_key: key.0, alias: Some(v1::Alias { alias, account }) };
     let posted = call.doors.change_directory(call.grant.read(&request), call.caller()).await?;
-    Ok(done(v1::Posted { resource, ..posted }))
+    call.respond(v1::Posted { resource, ..posted }).await
 }
 
 /// Resolve an alias
@@ -105,5 +105,5 @@ pub(super) async fn delete_alias(
     call.moves()?;
     call.charge()?;
     let request = v1::DeleteAliasRequest { idempotency_key: key.0, alias: id.0 };
-    Ok(done(call.doors.change_directory(call.grant.read(&request), call.caller()).await?))
+    call.respond(call.doors.change_directory(call.grant.read(&request), call.caller()).await?).await
 }

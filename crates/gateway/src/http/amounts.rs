@@ -11,7 +11,7 @@ use wire::proto::v1;
 
 use super::extract::Call;
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
 use super::problem::Problem;
 use super::requests::{Money, Wanted};
 use crate::reads::refused;
@@ -82,7 +82,7 @@ impl Call {
         self.charge()?;
         self.resolve_amounts(&mut body, &name).await?;
         let intent = self.grant.read(&body.message(key.0, name));
-        Ok(done(self.doors.carry_out(intent, self.caller()).await?))
+        self.respond(self.doors.carry_out(intent, self.caller()).await?).await
     }
 
     /// Checks each `amount` and moves it to `units_minor`. The resource `name` is read only if there is an `amount`.

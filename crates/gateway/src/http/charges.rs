@@ -10,7 +10,7 @@ use super::amounts::{AmountFields, Amounts, CurrencyOf};
 use super::extract::{Body, Call, Document, Id, Parameters};
 use super::json::{Bounded, object, optional_minor};
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
 use super::requests::{Money, Wanted};
 use super::views::{Balance, Position, Posted, shown, time};
 
@@ -287,7 +287,7 @@ pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateCha
         is_shared,
         out_trade_no,
     };
-    Ok(done(call.doors.create_charge(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.create_charge(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// Pay a charge
@@ -340,7 +340,7 @@ pub(super) async fn refund(
     call.resolve_amounts(&mut body.0, &id.0).await?;
     let units_minor = body.0.units_minor.unwrap_or_default();
     let asked = v1::RefundChargeRequest { idempotency_key: key.0, name: id.0, units_minor };
-    Ok(done(call.doors.refund_charge(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.refund_charge(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// Pay profit shares

@@ -12,7 +12,8 @@ use super::amounts::{AmountFields, Amounts, CurrencyOf};
 use super::extract::{Body, Call, Document, Id, Parameters};
 use super::json::{object, optional_minor, quiet};
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
+use super::problem::Problem;
 use super::requests::{Money, Wanted};
 use super::views::{Balance, Position, Posted, shown, time};
 
@@ -445,7 +446,7 @@ pub(super) async fn bind(call: Call, key: IdempotencyKey, id: Id, body: Body<Bin
     let BindCard { bank, number, label, is_others } = body.0;
     let (idempotency_key, account) = (key.0, id.0);
     let asked = v1::BindCardRequest { idempotency_key, account, bank, number, label, is_others };
-    Ok(done(call.doors.bind_card(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.bind_card(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// Change a card's label
@@ -580,7 +581,7 @@ pub(super) async fn set_level(
         level,
     };
     let about = (&asked, key.as_str(), account.as_str());
-    Ok(done(call.doors.change_customer(&call.grant, about, call.caller()).await?))
+    call.respond(call.doors.change_customer(&call.grant, about, call.caller()).await?).await
 }
 
 /// Set a customer's own daily limit
@@ -607,7 +608,7 @@ pub(super) async fn set_limit(
         day_max_minor,
     };
     let about = (&asked, key.as_str(), account.as_str());
-    Ok(done(call.doors.change_customer(&call.grant, about, call.caller()).await?))
+    call.respond(call.doors.change_customer(&call.grant, about, call.caller()).await?).await
 }
 
 /// Set a customer's identity verification class
@@ -638,7 +639,7 @@ pub(super) async fn set_identity(
         owner,
     };
     let about = (&asked, key.as_str(), account.as_str());
-    Ok(done(call.doors.change_customer(&call.grant, about, call.caller()).await?))
+    call.respond(call.doors.change_customer(&call.grant, about, call.caller()).await?).await
 }
 
 /// Read a customer
@@ -670,14 +671,18 @@ pub(super) async fn show(call: Call, id: Id, request: HttpRequest) -> Answer {
 )]
 pub(super) async fn card(call: Call, id: Id) -> Answer {
     call.charge()?;
+    Ok(HttpResponse::Ok().json(read_card(&call, &id.0).await?))
+}
+
+pub(super) async fn read_card(call: &Call, name: &str) -> Result<Card, Problem> {
     let (doors, deadline, behalf) = (&call.doors, call.deadline, call.grant.behalf());
-    let (account, card) = named_card("name", &id.0, behalf)?;
+    let (account, card) = named_card("name", name, behalf)?;
     let asked = v1::GetCustomerRequest { account: account_name(account), stale_ok: false };
     let found = doors.reads.customer(behalf, &asked, &doors.banks, deadline).await?;
     let name = card_name(account, card);
     let card = found.cards.into_iter().find(|card| card.name == name);
     let card = card.ok_or_else(|| status::rejection(&Rejection::CardNotFound, false))?;
-    Ok(HttpResponse::Ok().json(Card::from(card)))
+    Ok(card.into())
 }
 
 /// Fetch a card's bill

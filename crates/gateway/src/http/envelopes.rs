@@ -10,7 +10,7 @@ use super::amounts::{AmountFields, Amounts, CurrencyOf};
 use super::extract::{Body, Call, Document, Id, Parameters};
 use super::json::{Bounded, object, optional_minor, quiet};
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
 use super::requests::{ClaimEnvelope, Money};
 use super::views::{Balance, Position, Posted, shown, time};
 
@@ -229,7 +229,7 @@ pub(super) async fn create(
     call.charge()?;
     call.resolve_amounts(&mut body.0, "").await?;
     let asked = body.0.message(key.0);
-    Ok(done(call.doors.create_envelope(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.create_envelope(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// Claim a share

@@ -12,7 +12,7 @@ use wire::proto::v1;
 
 use super::extract::{Body, Call, Document, Id, Parameters};
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
 use super::requests::Wanted;
 use super::views::{Balance, JournalKind, Position, Posted, shown, time};
 use crate::services::events::{self, Told};
@@ -474,7 +474,7 @@ pub(super) async fn set(
         (key.0, id.0, body.0);
     let header = header.map(|EndpointHeader { name, value }| v1::EndpointHeader { name, value });
     let asked = v1::SetEndpointRequest { idempotency_key, account, url, without_postings, header };
-    Ok(done(call.doors.set_endpoint(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.set_endpoint(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// Stop webhooks

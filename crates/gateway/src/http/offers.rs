@@ -8,7 +8,7 @@ use wire::proto::v1;
 use super::extract::{Body, Call, Document, Id, Parameters};
 use super::json::object;
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
 use super::requests::{AcceptOffer, Money, ReturnOffer};
 use super::views::{Balance, Position, Posted, shown, time};
 
@@ -106,7 +106,7 @@ pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateOff
         amount: amount.map(v1::Money::from),
         is_within_limits,
     };
-    Ok(done(call.doors.create_offer(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.create_offer(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// Accept an offer

@@ -31,26 +31,30 @@ impl Call {
         self.moves()?;
         self.charge()?;
         let intent = self.grant.read(&wanted.message(key.0, name));
-        Ok(done(self.doors.carry_out(intent, self.caller()).await?))
+        self.respond(self.doors.carry_out(intent, self.caller()).await?).await
     }
-}
 
-/// The answer to a call that did something.
-pub(super) fn done(posted: v1::Posted) -> HttpResponse {
-    let posted = Posted::from(posted);
-    // A replay is the same answer again: it has the same status.
-    let mut response = match &posted.resource {
-        Some(made) => {
-            let mut response = HttpResponse::Created();
-            response.insert_header((LOCATION, format!("/v1/{made}")));
-            response
+    /// The response to a write that was applied, with the object that it created.
+    pub(super) async fn respond(&self, posted: v1::Posted) -> Answer {
+        let mut posted = Posted::from(posted);
+        if let Some(name) = posted.resource.clone() {
+            // Boxed, so that transfers do not carry the state of a read.
+            Box::pin(self.attach_created(&name, &mut posted)).await;
         }
-        None => HttpResponse::Ok(),
-    };
-    if posted.replayed {
-        response.insert_header((REPLAYED_HEADER, "true"));
+        // A replay is the same answer again: it has the same status.
+        let mut response = match &posted.resource {
+            Some(made) => {
+                let mut response = HttpResponse::Created();
+                response.insert_header((LOCATION, format!("/v1/{made}")));
+                response
+            }
+            None => HttpResponse::Ok(),
+        };
+        if posted.replayed {
+            response.insert_header((REPLAYED_HEADER, "true"));
+        }
+        Ok(response.json(posted))
     }
-    response.json(posted)
 }
 
 /// The result of one request.

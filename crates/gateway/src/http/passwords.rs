@@ -7,7 +7,7 @@ use wire::proto::v1;
 use super::extract::{Body, Call, Document, Id};
 use super::json::quiet;
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
 use super::views::Posted;
 
 /// Sets, changes or removes a payment password.
@@ -56,7 +56,7 @@ pub(super) async fn set(
     let SetPassword { old_password, new_password } = body.0;
     let (idempotency_key, account) = (key.0, id.0);
     let asked = v1::SetPasswordRequest { idempotency_key, account, old_password, new_password };
-    Ok(done(call.doors.set_password(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.set_password(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// Verify a payment password
@@ -79,5 +79,5 @@ pub(super) async fn check(
     call.charge()?;
     let (idempotency_key, account, password) = (key.0, id.0, body.0.password);
     let asked = v1::CheckPasswordRequest { idempotency_key, account, password };
-    Ok(done(call.doors.check_password(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.check_password(&call.grant, &asked, call.caller()).await?).await
 }

@@ -8,7 +8,7 @@ use wire::proto::v1;
 use super::extract::{Body, Call, Document, Id};
 use super::json::{object, quiet};
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
 use super::requests::Money;
 use super::views::{Posted, time};
 
@@ -109,7 +109,7 @@ pub(super) async fn pay(call: Call, key: IdempotencyKey, id: Id, body: Body<Pay>
         from_card,
         is_confirmed,
     };
-    Ok(done(call.doors.pay(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.pay(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// Create a payment code
@@ -150,5 +150,5 @@ pub(super) async fn collect(call: Call, key: IdempotencyKey, body: Body<CollectC
         payment_code,
         out_trade_no,
     };
-    Ok(done(call.doors.collect_charge(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.collect_charge(&call.grant, &asked, call.caller()).await?).await
 }

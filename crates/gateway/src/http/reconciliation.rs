@@ -8,7 +8,7 @@ use wire::proto::v1;
 use super::extract::{Body, Call, Document, Id};
 use super::json::{object, optional_minor};
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
 use super::requests::Money;
 use super::views::Posted;
 
@@ -99,7 +99,7 @@ pub(super) async fn write_down_payment(
     let amount = amount.map(v1::Money::from);
     let asked =
         v1::WriteDownPaymentRequest { idempotency_key: key.0, bank, reference, amount, is_funding };
-    Ok(done(call.doors.write_down_payment(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.write_down_payment(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// Book a reconciliation difference
@@ -139,7 +139,7 @@ pub(super) async fn correct_repayment(
         is_funding,
         listed_minor,
     };
-    Ok(done(call.doors.correct_repayment(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.correct_repayment(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// Book a bank settlement
@@ -163,5 +163,5 @@ pub(super) async fn settle_bank_day(
     let SettleBankDay { bank, date, amount, is_funding } = body.0;
     let amount = amount.map(v1::Money::from);
     let asked = v1::SettleBankDayRequest { idempotency_key: key.0, bank, date, amount, is_funding };
-    Ok(done(call.doors.settle_bank_day(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.settle_bank_day(&call.grant, &asked, call.caller()).await?).await
 }

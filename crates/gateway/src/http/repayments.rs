@@ -9,7 +9,7 @@ use wire::proto::v1;
 use super::extract::{Body, Call, Document, Id, Parameters};
 use super::json::{object, quiet};
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
 use super::requests::{Money, Wanted};
 use super::views::{Balance, Position, Posted, shown, time};
 
@@ -312,7 +312,7 @@ pub(super) async fn create(call: Call, key: IdempotencyKey, body: Body<CreateRep
         from_card,
         portion: Portion::message(portion).into(),
     };
-    Ok(done(call.doors.create_repayment(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.create_repayment(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// Top up an account

@@ -7,7 +7,7 @@ use wire::proto::v1;
 
 use super::extract::{Body, Call, Document, Id, Parameters};
 use super::key::IdempotencyKey;
-use super::outcome::{Answer, done};
+use super::outcome::Answer;
 use super::views::{Balance, Posted, time};
 
 /// A bank's definite result for a payment.
@@ -135,7 +135,7 @@ pub(super) async fn resolve_repayment(
         verdict: verdict.into(),
         is_funding,
     };
-    Ok(done(call.doors.resolve_repayment(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.resolve_repayment(&call.grant, &asked, call.caller()).await?).await
 }
 
 /// List suspense items
@@ -187,5 +187,5 @@ pub(super) async fn clear_suspense(
     let ClearSuspense { bank, reference, account, is_collected } = body.0;
     let asked =
         v1::ClearSuspenseRequest { idempotency_key: key.0, bank, reference, account, is_collected };
-    Ok(done(call.doors.clear_suspense(&call.grant, &asked, call.caller()).await?))
+    call.respond(call.doors.clear_suspense(&call.grant, &asked, call.caller()).await?).await
 }

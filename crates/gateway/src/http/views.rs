@@ -4,7 +4,12 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use wire::proto::v1;
 
-use super::repayments::RepaymentKind;
+use super::aliases::Alias;
+use super::charges::Charge;
+use super::customers::Card;
+use super::envelopes::Envelope;
+use super::offers::Offer;
+use super::repayments::{Repayment, RepaymentKind};
 
 /// An amount or a balance. Balances can be 0, and those of system accounts can be negative.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -23,7 +28,10 @@ impl From<Option<v1::Money>> for Balance {
 }
 
 /// The outcome of a request that the ledger applied.
-#[derive(Clone, Debug, Serialize, ToSchema)]
+///
+/// A call that creates a resource also returns its current state, in the field named after its type. That field is
+/// absent in batches and outcome lookups, and if the resource could not be read in time.
+#[derive(Clone, Debug, Default, Serialize, ToSchema)]
 pub(super) struct Posted {
     /// The request's position in the log, which is also the transfer's name if it moved money: `transfers/tr_…`.
     transfer: String,
@@ -41,6 +49,38 @@ pub(super) struct Posted {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, minimum = 1)]
     share_minor: Option<i64>,
+    /// The created account.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(super) account: Option<Box<Account>>,
+    /// The created alias.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(super) alias: Option<Box<Alias>>,
+    /// The created card.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(super) card: Option<Box<Card>>,
+    /// The created charge.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(super) charge: Option<Box<Charge>>,
+    /// The created envelope.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(super) envelope: Option<Box<Envelope>>,
+    /// The created hold.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(super) hold: Option<Box<Hold>>,
+    /// The created offer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(super) offer: Option<Box<Offer>>,
+    /// The created repayment, top-up, withdrawal or other bank payment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(super) repayment: Option<Box<Repayment>>,
 }
 
 impl From<v1::Posted> for Posted {
@@ -48,7 +88,14 @@ impl From<v1::Posted> for Posted {
         let v1::Posted { transfer, post_time, replayed, resource, share_minor } = posted;
         let resource = Some(resource).filter(|resource| !resource.is_empty());
         let share_minor = Some(share_minor).filter(|share| *share > 0);
-        Self { transfer, post_time: time(post_time), replayed, resource, share_minor }
+        Self {
+            transfer,
+            post_time: time(post_time),
+            replayed,
+            resource,
+            share_minor,
+            ..Self::default()
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! What only the HTTP door has: paths, methods, media types, JSON, headers, pages, and connections.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use crate::openapi::resolve;
@@ -327,4 +328,16 @@ async fn a_draining_gateway_answers_what_is_under_way_and_closes_what_is_idle() 
     cluster.stop_gateway().await;
     assert_eq!(cluster.balance(&wang), 7);
     assert!(tokio::net::TcpStream::connect(address).await.is_err());
+}
+
+#[tokio::test]
+async fn a_create_succeeds_although_its_object_cannot_be_read() {
+    let cluster = Cluster::start().await;
+    let mut http = Http::connect(&cluster.http).await;
+    for is_readable in [false, true] {
+        cluster.shared.account_reads_fail.store(!is_readable, Ordering::SeqCst);
+        let answer = http.post("/v1/accounts", "open", &json!({ "currency_code": "CNY" })).await;
+        assert_eq!(answer.status, 201, "{}", answer.text());
+        assert_eq!(answer.json()["account"]["name"] == answer.json()["resource"], is_readable);
+    }
 }

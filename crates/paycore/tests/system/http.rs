@@ -8,6 +8,7 @@
 )]
 
 mod amounts;
+mod created;
 mod generators;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};

@@ -424,7 +424,9 @@ async fn send(http: &mut Http, Single { target, key, body }: Single) -> Result<V
     if answer.status >= 300 {
         return Err(answer);
     }
-    let posted = answer.json();
+    let mut posted = answer.json();
+    // Only HTTP returns the created object.
+    posted.as_object_mut().unwrap().retain(|_, field| field.get("name").is_none());
     let made = posted.get("resource").and_then(Value::as_str);
     assert_eq!(answer.status, if made.is_some() { 201 } else { 200 });
     let location = made.map(|made| format!("/v1/{made}"));

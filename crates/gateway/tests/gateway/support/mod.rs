@@ -80,6 +80,8 @@ pub(crate) struct Shared {
     faults: Mutex<VecDeque<Fault>>,
     /// Whether a question for an order that takes a stale answer meets a replica that has none yet.
     pub(crate) orders_lag: AtomicBool,
+    /// Whether every read of an account fails with `OVERLOADED`.
+    pub(crate) account_reads_fail: AtomicBool,
     /// How often each key reached a node, whatever became of it.
     pub(crate) seen: Mutex<HashMap<Key, usize>>,
     /// How many frames reached a node.
@@ -101,6 +103,7 @@ impl Shared {
             addresses: Mutex::default(),
             faults: Mutex::default(),
             orders_lag: AtomicBool::new(false),
+            account_reads_fail: AtomicBool::new(false),
             seen: Mutex::default(),
             frames: AtomicU64::new(0),
             pages_left: AtomicU64::new(u64::MAX),

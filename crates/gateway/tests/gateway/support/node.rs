@@ -85,6 +85,11 @@ impl Shard for Doors {
         if !asked.stale_ok && !status && !self.shared.leads(self.id) {
             return Err(status::failure(Failure::NoLeader, self.shared.leader().as_ref()));
         }
+        if matches!(question, Question::Account(_))
+            && self.shared.account_reads_fail.load(Ordering::SeqCst)
+        {
+            return Err(status::failure(Failure::Overloaded, None));
+        }
         let lags = asked.stale_ok
             && matches!(question, Question::Order(_))
             && self.shared.orders_lag.load(Ordering::SeqCst);
