@@ -116,19 +116,16 @@ const REQUEST_ID: &str = "A request id, echoed in the response. Generated if abs
 const TRACEPARENT: &str = "The caller's W3C Trace Context. If the call is traced, the response carries the \
     `traceparent` of the call's own span";
 
-const TENANT: &str =
-    "The tenant to act for. Defaults to the API key's own. Only an operator key may name another";
+const TENANT: &str = "The id of the tenant to act for. Defaults to the API key's own. Only an operator key may name another";
 
 fn common_headers() -> [Parameter; 4] {
-    let tenant =
-        ObjectBuilder::new().schema_type(Type::Integer).minimum(Some(0)).maximum(Some(u32::MAX));
     [
         header("Grpc-Timeout", TIMEOUT)
             .schema(Some(text().pattern(Some("^[0-9]{1,8}[HMSmun]$"))))
             .example(Some("2S".into())),
         header("X-Request-Id", REQUEST_ID).schema(Some(text())),
         header("traceparent", TRACEPARENT).schema(Some(text())),
-        header("Paycore-Tenant", TENANT).schema(Some(tenant)),
+        header("Paycore-Tenant", TENANT).schema(Some(text().pattern(Some("^[+]?[0-9]+$")))),
     ]
     .map(ParameterBuilder::build)
 }
