@@ -23,7 +23,9 @@ use app::table::Options;
 ///
 /// A file can have up to 2 GiB and 20,000,000 rows, and a row up to 64 KiB. The map's keys are described in docs/import.md.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLE)]
+#[command(
+    after_help = "Example:\n  paycore import orders.tsv --map examples/berka.toml --report report.csv"
+)]
 pub struct Args {
     /// The payments, as CSV or .xlsx
     #[arg(value_name = "FILE")]
@@ -63,16 +65,6 @@ pub struct Args {
     #[command(flatten)]
     format: Options,
 }
-
-const EXAMPLE: &str = r#"A map for a file with the columns `payee` and `amount`:
-  namespace = "refunds"
-  currency = "CNY"
-  payment = { amount = "amount" }
-  payer = { account = "acc_lin", existing = true }
-  payee = { account = "{payee}", existing = true }
-
-Example:
-  paycore import refunds.csv --map refunds.toml --total 20.50 --report report.csv"#;
 
 fn total(text: &str) -> Result<Decimal, &'static str> {
     Decimal::from_str_exact(text).map_err(|_| "write digits and a decimal point, such as 1347.00")
