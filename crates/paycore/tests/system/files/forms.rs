@@ -28,7 +28,8 @@ fn every_form_of_a_table_gives_the_clean_result_or_names_the_cause() {
         home.write("in.csv", form.file(rows));
         let (code, out, err) = home.0.run(&format!("{IMPORT} --skip-paid -o json"));
         if code != 0 {
-            let is_ambiguous = (rows.len() == 1 || form.is_damaged)
+            // Damaged rows and a workbook's numbers say nothing about the decimal mark of text.
+            let is_ambiguous = (rows.len() == 1 || form.is_damaged || form.is_workbook)
                 && (err.contains("--decimal") || err.contains("--encoding"));
             let is_named = is_ambiguous || form.is_damaged && err.contains("EXTRA_FIELDS");
             assert!(code == 2 && is_named && err.contains("in.csv, row "), "seed {seed}: {err}");
