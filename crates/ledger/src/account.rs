@@ -54,7 +54,7 @@ pub enum AccountKind {
     Repayment,
     /// What this shard owes a bank for what it has paid out (BKO 银行应付): grows by credits, without bound.
     BankOut(u16),
-    /// What banks have paid although the payer had his money back (SUS 挂账): somebody owes it. Grows by debits, without bound.
+    /// Receivables for bank payments made after the payer was refunded (SUS 挂账). Grows by debits, without bound.
     Late,
     /// What merchants were paid and have not been settled with (MPN 未结算): the sum of their charges' balances.
     Charge,

@@ -13,7 +13,7 @@ pub enum Blocker {
     Holds,
     /// What it has paid to other shards has not arrived there yet, and may come back.
     Payments,
-    /// Charges of its own that nobody has paid, or that it has not had the money of.
+    /// Its own charges that are unpaid or not yet settled.
     Charges,
     /// Repayments, withdrawals or top-ups that may still pay it.
     Repayments,

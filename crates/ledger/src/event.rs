@@ -29,7 +29,7 @@ const POSITION_SHIFT: u32 = 16;
 /// So many numbers from there on are its lines'; those up to the next journal's are for reports.
 const LINES: u32 = 256;
 
-/// Which of an account's events somebody wants.
+/// Selects among an account's events.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum EventFilter {
     /// Every one.

@@ -29,24 +29,24 @@ impl Time {
     }
 }
 
-/// Whose accounts they are. Tenant 0 is the operator.
+/// Identifies a tenant. Tenant 0 is the operator.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct TenantId(pub u32);
 
-/// Why a text is no id.
+/// Why a text is not a valid id.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {
     /// Write the prefix of the kind of thing that is meant, such as `acc_`.
-    #[error("an id of this kind begins with `{0}`")]
+    #[error("the id must begin with `{0}`")]
     Prefix(&'static str),
     /// After the prefix stand 32 hexadecimal digits; hyphens are allowed.
-    #[error("an id has 32 hexadecimal digits after its prefix")]
+    #[error("the id must have 32 hexadecimal digits after its prefix")]
     Digits,
     /// A transfer's id has three numbers: shard, log index, position.
-    #[error("a transfer's id reads `tr_SHARD-INDEX-POSITION`")]
+    #[error("a transfer id must have the form `tr_SHARD-INDEX-POSITION`")]
     Transfer,
     /// An event's id has four numbers: shard, log index, its number among the events of that entry, and its time.
-    #[error("an event's id reads `evt_SHARD-INDEX-NUMBER-TIME`")]
+    #[error("an event id must have the form `evt_SHARD-INDEX-NUMBER-TIME`")]
     Event,
 }
 

@@ -104,7 +104,7 @@ pub enum Operation {
     Act,
     /// Noting that a payment waits for its payer's proof.
     Challenge,
-    /// Noting that a payment waits for somebody to look at it.
+    /// Recording that a payment waits for a risk review.
     Review,
     /// Giving a hold another deadline.
     #[cfg(next_level)]

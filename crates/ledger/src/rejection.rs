@@ -14,7 +14,7 @@ use crate::id::Time;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, thiserror::Error, Hash)]
 pub enum Rejection {
     /// Send an amount of 1 … 10^15 minor units.
-    #[error("an amount is 1 to 10^15 whole minor units")]
+    #[error("the amount must be 1 to 10^15 whole minor units")]
     InvalidAmount,
     /// Use a code of ISO 4217 that has a minor unit.
     #[error("no such currency")]
@@ -25,10 +25,10 @@ pub enum Rejection {
     /// Use another id, or go on with the account that is there if you can read it: it may be another tenant's.
     #[error("the account exists already")]
     AccountExists,
-    /// Nothing: a closed account stays closed.
+    /// A closed account stays closed.
     #[error("the account is closed")]
     AccountClosed,
-    /// Ask whoever froze the account to lift the freeze, then try with a new key.
+    /// Have the freeze lifted, then retry with a new key.
     #[error("the account is frozen")]
     AccountFrozen,
     /// Name two different accounts.
@@ -45,7 +45,7 @@ pub enum Rejection {
         /// What was asked of it, in minor units.
         requested: u64,
     },
-    /// Nothing sensible: the account would hold more than 10^18 minor units.
+    /// The account would hold more than 10^18 minor units.
     #[error("the account would hold more than 10^18 minor units")]
     BalanceLimit,
     /// Split the request: its debits must share a slot, its number of legs has a bound, a reversal must find every
@@ -58,7 +58,7 @@ pub enum Rejection {
     /// Use another id for the hold.
     #[error("the hold exists already")]
     HoldExists,
-    /// Nothing: the hold was posted whole, voided, or expired before.
+    /// The hold was posted whole, voided, or expired before.
     #[error("the hold has ended")]
     HoldEnded,
     /// Post at most what is left of the hold.
@@ -70,15 +70,15 @@ pub enum Rejection {
         requested: u64,
     },
     /// End some of the account's holds first.
-    #[error("the account has as many holds as it may have")]
+    #[error("the account has the maximum number of open holds")]
     TooManyHolds,
     /// Check the transfer's id, and that the account named is one it credited.
     #[error("no such transfer on this account")]
     TransferNotFound,
-    /// Nothing: it has been undone once.
+    /// It has been undone once.
     #[error("the transfer was reversed before")]
     AlreadyReversed,
-    /// Nothing: a reversal, or an opening balance, cannot be reversed.
+    /// A reversal, or an opening balance, cannot be reversed.
     #[error("this kind of journal cannot be reversed")]
     NotReversible,
     /// Settle it by a new transfer: the ledger keeps what a reversal needs for 400 days.
@@ -113,19 +113,19 @@ pub enum Rejection {
         legs: u64,
     },
     /// Let the table take effect later: shards must have heard of it before.
-    #[error("a table is published, or withdrawn, an hour before it takes effect at the least: not before {} ms", .earliest.0)]
+    #[error("a table must be published or withdrawn at least an hour ahead; the earliest effective time is {} (Unix ms)", .earliest.0)]
     TableTooSoon {
         /// When it may take effect.
         earliest: Time,
     },
-    /// Use another name, or take away first what stands under it.
-    #[error("something else is known under this name")]
+    /// Use another name, or remove the existing record first.
+    #[error("the name is already in use")]
     NameTaken,
     /// Check the name.
-    #[error("nothing is known under this name")]
+    #[error("no record has this name")]
     RecordNotFound,
-    /// Take names away that nobody uses, or use those that are there.
-    #[error("the directory knows as many names as it may")]
+    /// Remove unused records, or reuse existing ones.
+    #[error("the directory has the maximum number of records")]
     DirectoryFull,
     /// Upgrade the node, or remove it from the cluster, then try with a new key.
     #[error("node {node} does not know feature level {level}")]
@@ -142,25 +142,25 @@ pub enum Rejection {
     #[error("the order exists already")]
     OrderExists,
     /// Pay what the order asks for, once, and while it waits for it.
-    #[error("the order takes no such payment")]
+    #[error("the order does not accept this payment")]
     OrderNotPayable,
-    /// Nothing: every share was opened by somebody else.
+    /// Every share was opened by somebody else.
     #[error("the envelope is empty")]
     EnvelopeEmpty,
-    /// Nothing: what is left goes back to the sender.
+    /// What is left goes back to the sender.
     #[error("the envelope has expired")]
     EnvelopeExpired,
-    /// Nothing: the sender has named who may open it.
-    #[error("the envelope is for others")]
+    /// The sender has named who may open it.
+    #[error("the envelope is addressed to other accounts")]
     EnvelopeForOthers,
     /// Use fewer or more shares, or another total: every share must be at least one minor unit and at most the cap.
     #[error("the total cannot be divided into so many shares")]
     EnvelopeIndivisible,
-    /// Nothing: it was accepted or returned before, or its time is over.
+    /// It was accepted or returned before, or its time is over.
     #[error("the offer has ended")]
     OfferEnded,
-    /// Nothing: it is meant for somebody else.
-    #[error("the offer is for another")]
+    /// It is meant for somebody else.
+    #[error("the offer is addressed to another account")]
     OfferForAnother,
     /// Ask for less.
     #[error("{left} left of what may be moved {limit}")]
@@ -179,7 +179,7 @@ pub enum Rejection {
         requested: u64,
     },
     /// Settle it by a transfer: a payment is refunded in 50 parts at the most.
-    #[error("the payment was refunded in as many parts as it may")]
+    #[error("the payment already has the maximum of 50 refunds")]
     TooManyRefunds,
     /// Settle it by a transfer: a payment is refunded within 365 days.
     #[error("the payment is too old to be refunded")]
@@ -192,16 +192,16 @@ pub enum Rejection {
         /// What was asked for, in minor units.
         requested: u64,
     },
-    /// Share with fewer at once, and not as often: 50 receivers, 50 times, and 300 different ones.
+    /// Use fewer receivers or fewer requests.
     #[error(
-        "the payment is shared among 50 at once, 50 times, and with 300 altogether, at the most"
+        "profit sharing is limited to 50 receivers a request, 50 requests and 300 receivers in all"
     )]
     TooManyShares,
-    /// Share by transfers of the merchant's own: he has the money.
-    #[error("the merchant was settled with")]
+    /// Use a transfer from the merchant's account, which has the money now.
+    #[error("the charge is already settled")]
     SharingFinished,
     /// Wait until the charge is paid.
-    #[error("nobody has paid the charge")]
+    #[error("the charge is not paid")]
     ChargeUnpaid,
     /// Refund it instead.
     #[error("the charge is paid")]
@@ -210,10 +210,10 @@ pub enum Rejection {
     #[error("no such card on this account")]
     CardNotFound,
     /// Unbind one of the others first.
-    #[error("the account has as many cards as it may have")]
+    #[error("the account has the maximum number of cards")]
     TooManyCards,
-    /// Ask the risk department. The key stays refused: what may be done later needs a new one.
-    #[error("the risk department has refused the request")]
+    /// The denial is final for this key. A later attempt needs a new one.
+    #[error("the risk engine denied the request")]
     RiskDenied,
     /// Ask for the password again, with a new key.
     #[error("the password is wrong; {left} more may be tried")]
@@ -222,7 +222,7 @@ pub enum Rejection {
         left: u64,
     },
     /// Wait, or have an operator set another one.
-    #[error("after too many wrong passwords none is looked at until {} ms", .until.0)]
+    #[error("the password is locked after too many wrong attempts, until {} (Unix ms)", .until.0)]
     PasswordLocked {
         /// Until when, in log time.
         until: Time,
@@ -233,10 +233,10 @@ pub enum Rejection {
     /// Have the customer show another one.
     #[error("the payment code is used, or older than a minute")]
     CodeExpired,
-    /// Clear what is in the way, then close the account with a new key.
+    /// Clear the blockers, then close the account with a new key.
     #[error("the account still has {blockers}")]
     AccountInUse {
-        /// Everything that is, as far as its shard knows.
+        /// The blockers that the account's shard knows of.
         blockers: Blockers,
     },
     /// Wait for the cut-off, ask the bank again, and resolve the repayment with a new key.
@@ -245,7 +245,7 @@ pub enum Rejection {
         /// The bank's cut-off, in log time.
         until: Time,
     },
-    /// Unfreeze its receiver or lower his balance: the money is offered to him again each day.
+    /// Unfreeze the receiver's account or lower its balance. The credit is retried daily.
     #[error("the money still waits for its receiver")]
     UnclaimedStillOwed,
     /// Repeat the first request unchanged, or use another order number.
@@ -254,32 +254,32 @@ pub enum Rejection {
     /// Use another order number.
     #[error("the charge with this order number is closed")]
     ChargeClosed,
-    /// Name the owner that the account has, or use one of the accounts that he has.
+    /// Name the account's current owner, or use one of this owner's accounts.
     #[error("the account has another owner, or this one has too many accounts")]
     OwnerConflict,
-    /// Have the customer show his payment password, and send the payment under a new key.
-    #[error("the payer has a payment password, and has not shown it for this")]
+    /// Check the customer's payment password, then send the payment under a new key.
+    #[error("this payment needs the payer's payment password")]
     PasswordNeeded,
 }
 
 /// Which limit was reached: of all that apply, the one that leaves least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub enum Limit {
-    /// What one order may move.
+    /// The limit for one order.
     Single,
-    /// What a day's orders may.
+    /// The daily limit.
     Day,
-    /// What a month's orders may.
+    /// The monthly limit.
     Month,
-    /// What a year's orders may.
+    /// The yearly limit.
     Year,
-    /// What the customer lets himself move in a day.
+    /// The customer's own daily limit.
     User,
     /// What may be paid by a merchant's printed code in a day.
     StaticQr,
     /// What may be paid by other codes in a day.
     Code,
-    /// What may ever be.
+    /// The lifetime limit.
     Ever,
 }
 
@@ -323,13 +323,13 @@ impl fmt::Display for Limit {
             Self::User => "in a day, by the customer's own limit",
             Self::StaticQr => "in a day by printed codes",
             Self::Code => "in a day by codes",
-            Self::Ever => "ever, until more is known of the customer",
+            Self::Ever => "in total, until the customer is verified",
         })
     }
 }
 
 impl Rejection {
-    /// The code by which everybody outside knows it: stable for ever.
+    /// The public error code. It never changes.
     #[must_use]
     pub const fn code(&self) -> &'static str {
         match self {
