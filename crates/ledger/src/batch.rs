@@ -29,7 +29,7 @@ use crate::directory::{LEVEL_2, LEVEL_FIRST, Name, Record};
 use crate::hash;
 use crate::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::key::{Key, Operation, ScopedKey};
-use crate::order::Products;
+use crate::product::{Input, Products};
 use crate::retention::RETENTION_MS;
 
 /// Requests in one batch at the most: where the price of a log entry has become small, and its delay has not yet.
@@ -342,8 +342,8 @@ impl Command {
     #[must_use]
     pub fn level(&self, products: &dyn Products) -> u32 {
         match self {
-            Self::Make { order, terms, .. } => products.terms_level(*order, terms),
-            Self::Act { order, action } => products.action_level(*order, action),
+            Self::Make { order, terms, .. } => products.level(*order, Input::Terms(terms)),
+            Self::Act { order, action } => products.level(*order, Input::Action(action)),
             Self::Allow(allowed) => allowed.command.level(products),
             Self::OperatorFreeze { .. }
             | Self::Direct { name: Name::AllTenants | Name::TenantPair(..), .. }

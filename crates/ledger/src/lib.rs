@@ -59,16 +59,19 @@ mod journal;
 mod key;
 mod ledger;
 mod list;
+mod movement;
 mod order;
 mod orders;
 mod outcome;
 pub mod plant;
+mod product;
 mod recent;
 mod rejection;
 mod retention;
 mod sent;
 mod slots;
 mod standing;
+mod step;
 mod table;
 pub mod unclaimed;
 mod waiting;
@@ -101,13 +104,15 @@ pub use isolation::Origin;
 pub use journal::{JournalKind, Posting, PostingKey};
 pub use key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
 pub use ledger::{Books, Ledger};
-pub use order::{
-    BODY_BYTES_MAX, Clearing, Draw, Making, NOTE_BYTES_MAX, NoProducts, Occasion, Order,
-    PAYMENTS_MAX, Payout, Present, Products, RefundWatch, Report, Spending, Step,
-};
+pub use movement::{Clearing, Draw, Movement, Payout};
+pub use order::{BODY_BYTES_MAX, Order};
 pub use outcome::{Answer, Decided, Outcome, Posted, Said};
 pub use plant::Plant;
+pub use product::{
+    EventRules, Input, Links, NoProducts, Present, Product, Products, Purpose, RefundWatch, Trigger,
+};
 pub use rejection::{Limit, Rejection};
 pub use retention::RETENTION_MS;
 pub use slots::{SHARDS_MAX, SLOTS, Shards, Slot};
 pub use standing::{Disagreement, Standing, disagreements, parts};
+pub use step::{Effect, Making, NOTE_BYTES_MAX, Next, Report, Spending, Step};

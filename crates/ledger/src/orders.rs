@@ -10,10 +10,10 @@ use hashbrown::{HashMap, HashSet};
 use crate::account::{Account, AccountKind};
 use crate::amount::Currency;
 use crate::buckets::Unsettled;
-use crate::codec;
 use crate::hash::{self, Fixed};
 use crate::id::{AccountId, OrderId, TenantId, Time};
-use crate::order::{NoProducts, Order, Products, RefundWatch};
+use crate::order::Order;
+use crate::product::{Links, NoProducts, Products, RefundWatch};
 use crate::table::{Page, Record, Table};
 
 /// An order in memory: beside what it is, its part of the digest, so that a change need not hash what was before.
@@ -43,19 +43,50 @@ type Counts = HashMap<Awaited, Unsettled, Fixed>;
 pub(crate) struct Orders {
     open: Table<Kept>,
     by_deadline: BTreeSet<(Time, OrderId)>,
-    awaited: Counts,
+    linked: Linked,
     /// Those that hold unclaimed money, so that listing them scans no others.
     unclaimed: BTreeSet<OrderId>,
-    /// Those that want to hear of refunds.
-    watching: BTreeSet<(RefundWatch, OrderId)>,
-    /// Those that belong to a group, by its name.
-    grouped: BTreeSet<(u128, OrderId)>,
-    /// The accounts whose postings they follow.
-    followed: HashSet<AccountId, Fixed>,
     products: &'static dyn Products,
     digest: u128,
     /// What they have together, in minor units: added up from the orders, and not from what was posted.
     balances: Balances,
+}
+
+/// The indexes over the open orders' [`Links`].
+#[derive(Debug, Default, PartialEq)]
+struct Linked {
+    awaited: Counts,
+    watching: BTreeSet<(RefundWatch, OrderId)>,
+    grouped: BTreeSet<(u128, OrderId)>,
+    followed: HashSet<AccountId, Fixed>,
+}
+
+impl Linked {
+    /// Replaces the entries of one order.
+    fn update(&mut self, products: &dyn Products, before: Option<&Order>, after: Option<&Order>) {
+        let Some(order) = before.or(after) else { return };
+        let Some(product) = products.of(order.id) else { return };
+        let [old, new] =
+            [before, after].map(|it| it.map_or_else(Links::default, |it| product.links(it)));
+        let awaited = |(account, it): (_, &Order)| ((account, it.tenant, it.kind()), it.balance);
+        change(
+            &mut self.awaited,
+            old.awaits.zip(before).map(awaited),
+            new.awaits.zip(after).map(awaited),
+        );
+        if let Some(watch) = old.watches {
+            self.watching.remove(&(watch, order.id));
+        }
+        if let Some(name) = old.group {
+            self.grouped.remove(&(name, order.id));
+        }
+        if let Some(account) = old.follows {
+            self.followed.remove(&account);
+        }
+        self.watching.extend(new.watches.map(|watch| (watch, order.id)));
+        self.grouped.extend(new.group.map(|name| (name, order.id)));
+        self.followed.extend(new.follows);
+    }
 }
 
 type Balances = BTreeMap<(Currency, AccountKind), i128>;
@@ -73,61 +104,40 @@ impl Orders {
         Self {
             open: Table::new(),
             by_deadline: BTreeSet::new(),
-            awaited: Counts::default(),
+            linked: Linked::default(),
             unclaimed: BTreeSet::new(),
-            watching: BTreeSet::new(),
-            grouped: BTreeSet::new(),
-            followed: HashSet::default(),
             products: &NoProducts,
             digest: 0,
             balances: Balances::new(),
         }
     }
 
-    /// From now on these products say whom orders wait for.
-    pub(crate) fn know(&mut self, products: &'static dyn Products) {
+    pub(crate) fn set_products(&mut self, products: &'static dyn Products) {
         self.products = products;
-        self.awaited = self.count();
-        self.watching = self.watches();
-        self.grouped = self.groups();
-        self.followed = self.follows();
+        self.linked = self.link_all();
     }
 
-    fn follows(&self) -> HashSet<AccountId, Fixed> {
-        self.values().filter_map(|order| self.products.follows(order)).collect()
+    fn link_all(&self) -> Linked {
+        let mut linked = Linked::default();
+        self.values().for_each(|order| linked.update(self.products, None, Some(order)));
+        linked
     }
 
     #[inline]
     pub(crate) fn is_followed(&self, account: &AccountId) -> bool {
-        !self.followed.is_empty() && self.followed.contains(account)
-    }
-
-    fn groups(&self) -> BTreeSet<(u128, OrderId)> {
-        self.values().filter_map(|order| Some((self.products.group(order)?, order.id))).collect()
+        !self.linked.followed.is_empty() && self.linked.followed.contains(account)
     }
 
     pub(crate) fn group(&self, name: u128) -> impl Iterator<Item = &Order> {
         let all = (name, OrderId::from_u128(0))..=(name, OrderId::from_u128(u128::MAX));
-        self.grouped.range(all).filter_map(|(_, id)| self.get(id))
-    }
-
-    fn watches(&self) -> BTreeSet<(RefundWatch, OrderId)> {
-        self.values().filter_map(|order| Some((self.products.watches(order)?, order.id))).collect()
+        self.linked.grouped.range(all).filter_map(|(_, id)| self.get(id))
     }
 
     /// The order that is told when another refunds an account.
     pub(crate) fn watcher(&self, of: OrderId, to: AccountId) -> Option<OrderId> {
         let first = (RefundWatch { of, to, is_pending: false }, OrderId::from_u128(0));
-        let (watch, id) = self.watching.range(first..).next()?;
+        let (watch, id) = self.linked.watching.range(first..).next()?;
         (watch.of == of && watch.to == to).then_some(*id)
-    }
-
-    fn count(&self) -> Counts {
-        let mut counts = Counts::default();
-        for order in self.values() {
-            change(&mut counts, None, awaited(self.products, order));
-        }
-        counts
     }
 
     /// Whether orders of a kind wait for an account.
@@ -135,11 +145,11 @@ impl Orders {
         // What somebody could not take is kept by the ledger itself.
         let is_own = kind == AccountKind::Unclaimed;
         let tenant = if is_own { TenantId(0) } else { account.tenant };
-        self.awaited.contains_key(&(account.id, tenant, kind))
+        self.linked.awaited.contains_key(&(account.id, tenant, kind))
     }
 
     pub(crate) fn unsettled(&self, awaited: &Awaited) -> Unsettled {
-        self.awaited.get(awaited).copied().unwrap_or_default()
+        self.linked.awaited.get(awaited).copied().unwrap_or_default()
     }
 
     pub(crate) fn get(&self, id: &OrderId) -> Option<&Order> {
@@ -166,42 +176,20 @@ impl Orders {
 
     /// Writes an order that has not ended.
     pub(crate) fn put(&mut self, order: Order) {
-        let Self {
-            open,
-            by_deadline,
-            awaited: counts,
-            unclaimed,
-            watching,
-            grouped,
-            followed,
-            products,
-            digest,
-            balances,
-        } = self;
+        let Self { open, by_deadline, linked, unclaimed, products, digest, balances } = self;
         count_balance(balances, &order, i128::saturating_add);
         if order.kind() == AccountKind::Unclaimed {
             unclaimed.insert(order.id);
         }
-        grouped.extend(products.group(&order).map(|name| (name, order.id)));
-        let awaits = awaited(*products, &order);
         open.change(order.id, |before| {
-            let awaited = before.and_then(|before| awaited(*products, &before.order));
-            change(counts, awaited, awaits);
+            linked.update(*products, before.map(|before| &before.order), Some(&order));
             if let Some(before) = before {
                 count_balance(balances, &before.order, i128::saturating_sub);
-                if let Some(watch) = products.watches(&before.order) {
-                    watching.remove(&(watch, order.id));
-                }
-                if let Some(account) = products.follows(&before.order) {
-                    followed.remove(&account);
-                }
                 *digest = digest.wrapping_sub(before.part.into());
                 if let Some(due) = before.order.due.filter(|due| Some(*due) != order.due) {
                     by_deadline.remove(&(due, order.id));
                 }
             }
-            watching.extend(products.watches(&order).map(|watch| (watch, order.id)));
-            followed.extend(products.follows(&order));
             by_deadline.extend(order.due.map(|due| (due, order.id)));
             let part = hash::word(&order);
             *digest = digest.wrapping_add(part.into());
@@ -214,17 +202,8 @@ impl Orders {
         if let Some(Kept { order, part }) = self.open.remove(id) {
             count_balance(&mut self.balances, &order, i128::saturating_sub);
             self.unclaimed.remove(id);
-            if let Some(name) = self.products.group(&order) {
-                self.grouped.remove(&(name, *id));
-            }
-            if let Some(watch) = self.products.watches(&order) {
-                self.watching.remove(&(watch, *id));
-            }
-            if let Some(account) = self.products.follows(&order) {
-                self.followed.remove(&account);
-            }
             self.digest = self.digest.wrapping_sub(part.into());
-            change(&mut self.awaited, awaited(self.products, &order), None);
+            self.linked.update(self.products, Some(&order), None);
             if let Some(due) = order.due {
                 self.by_deadline.remove(&(due, order.id));
             }
@@ -254,28 +233,13 @@ impl Orders {
 
     /// Whether each account that they wait for or follow, each group and each refund that they watch is counted, and no other.
     pub(crate) fn are_counted(&self) -> bool {
-        self.awaited == self.count()
-            && self.watching == self.watches()
-            && self.grouped == self.groups()
-            && self.followed == self.follows()
+        self.linked == self.link_all()
     }
 
     /// Their part in the digest.
     pub(crate) const fn digest(&self) -> u128 {
         self.digest
     }
-}
-
-/// Whom an order waits for, and with how much.
-fn awaited(products: &dyn Products, order: &Order) -> Option<(Awaited, u64)> {
-    let kind = order.kind();
-    let account = if kind == AccountKind::Unclaimed {
-        // Where there is no hope, nobody is offered anything.
-        order.due.and_then(|_| codec::get_hot(&order.body).ok())
-    } else {
-        products.awaits(order)
-    };
-    account.map(|account| ((account, order.tenant, kind), order.balance))
 }
 
 /// An order has waited for one account, and now waits for another, or for none.

@@ -6,12 +6,18 @@
 use bincode::{Decode, Encode};
 
 use crate::account::AccountKind;
-use crate::amount::Amount;
+use crate::amount::{Amount, Currency};
 use crate::codec;
-use crate::id::{AccountId, OrderId};
+use crate::directory::LEVEL_FIRST;
+use crate::hash;
+use crate::id::{AccountId, OrderId, Time, TransferId};
+use crate::isolation::OPERATOR;
 use crate::ledger::Ledger;
-use crate::order::{Order, Payout, Step};
+use crate::movement::{Movement, Payout};
+use crate::order::{Order, RETRY_MS};
+use crate::product::{Input, Links, Present, Product, Trigger};
 use crate::rejection::Rejection;
+use crate::step::Step;
 
 /// What the operator asks of unclaimed money. Encoded: it only grows at the end (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -35,6 +41,22 @@ impl Ledger {
     pub fn unclaimed(&self, after: OrderId) -> impl Iterator<Item = &Order> {
         self.orders.unclaimed(after)
     }
+
+    /// Keeps a refused payout in an order of its own.
+    pub(crate) fn keep_unclaimed(
+        &mut self,
+        (transfer, leg): (TransferId, u8),
+        (from, currency): (OrderId, Currency),
+        (Payout { receiver, amount }, why): (Payout, Rejection),
+    ) {
+        let mut name = Vec::with_capacity(24);
+        codec::put_hot(&(transfer, leg), &mut name);
+        let mut body = Vec::with_capacity(16);
+        codec::put_hot(&receiver, &mut body);
+        let id = OrderId::new(AccountKind::Unclaimed, hash::fingerprint(&name), from.slot());
+        let (balance, due, body) = (amount.minor(), retry_at(why, self.now), body.into());
+        self.orders.put(Order { balance, due, body, ..Order::new(id, OPERATOR, currency) });
+    }
 }
 
 /// Whom an action pays.
@@ -49,7 +71,61 @@ pub fn receiver(order: &Order) -> Option<AccountId> {
     codec::get_hot(&order.body).ok()
 }
 
-pub(crate) fn ask(order: &Order, action: &[u8]) -> Result<Step, Rejection> {
+/// The ledger's own product.
+pub(crate) struct Unclaimed;
+
+impl Product for Unclaimed {
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
+        match trigger {
+            Trigger::Asked(action) => release(order, action),
+            Trigger::Due => retry(order, present),
+            Trigger::Made { .. }
+            | Trigger::Paid { .. }
+            | Trigger::Told(_)
+            | Trigger::Refused(_)
+            | Trigger::Spent { .. } => Err(Rejection::InvalidCommand),
+        }
+    }
+
+    fn level(&self, input: Input<'_>) -> u32 {
+        let Input::Action(action) = input else { return LEVEL_FIRST };
+        match codec::get_hot(action) {
+            Ok(Action::Release(_)) | Err(_) => LEVEL_FIRST,
+        }
+    }
+
+    fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
+        if let Input::Action(action) = input {
+            payee(action).into_iter().for_each(each);
+        }
+    }
+
+    /// Money with no retry scheduled does not keep its receiver's account open.
+    fn links(&self, order: &Order) -> Links {
+        Links { awaits: order.due.and_then(|_| receiver(order)), ..Links::default() }
+    }
+}
+
+/// Only a temporary refusal is retried. A closed account stays closed, and a missing one may be opened by a stranger.
+fn retry_at(why: Rejection, now: Time) -> Option<Time> {
+    matches!(why, Rejection::AccountFrozen | Rejection::BalanceLimit).then(|| now.plus_ms(RETRY_MS))
+}
+
+fn retry(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
+    let receiver = receiver(order).ok_or(Rejection::AccountNotFound)?;
+    let all = Movement::pay([Payout { receiver, amount: Amount::from_minor(order.balance)? }]);
+    Ok(match present.ledger.check_credits(order, &all) {
+        Ok(()) => Step::END.post(all),
+        Err(why) => Step::wait(retry_at(why, present.now)),
+    })
+}
+
+fn release(order: &Order, action: &[u8]) -> Result<Step, Rejection> {
     let receiver = payee(action).ok_or(Rejection::InvalidCommand)?;
     if order.ended_at.is_some() {
         return Err(Rejection::OrderNotFound);
@@ -61,6 +137,6 @@ pub(crate) fn ask(order: &Order, action: &[u8]) -> Result<Step, Rejection> {
     if AccountKind::reserves(receiver) || OrderId::of_payee(receiver).is_some() {
         return Err(Rejection::AccountNotFound);
     }
-    let pays = vec![Payout { receiver, amount: Amount::from_minor(order.balance)? }];
-    Ok(Step { pays, insists: true, ends: true, ..Step::default() })
+    let all = Movement::pay([Payout { receiver, amount: Amount::from_minor(order.balance)? }]);
+    Ok(Step::END.post(all.strict()))
 }

@@ -72,7 +72,8 @@ impl BusinessDate {
     }
 
     fn civil(self) -> Date {
-        let days = Span::new().days(i64::from(self.0));
+        // A decoded date can be any number.
+        let days = Span::new().days(i64::from(self.0.min(DAY_MAX)));
         FIRST.checked_add(days).expect("a business date is one of the calendar's")
     }
 

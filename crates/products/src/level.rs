@@ -7,14 +7,14 @@ use bincode::Decode;
 #[cfg(next_level)]
 use ledger::directory::LEVEL_NEXT;
 use ledger::directory::{LEVEL_2, LEVEL_FIRST};
-use ledger::{AccountKind, OrderId, codec, unclaimed};
+use ledger::{Input, codec};
 
 use crate::appended::Appended;
 use crate::event::Happened;
 use crate::{customer, endpoint, envelope, merchant, offer, repayment};
 
 /// Something encoded that exists from a feature level on.
-trait Leveled: Decode<()> {
+pub(crate) trait Leveled: Decode<()> {
     fn level(&self) -> u32;
 
     /// Bytes that cannot be decoded are rejected at every level, so they need none.
@@ -23,55 +23,19 @@ trait Leveled: Decode<()> {
     }
 }
 
-/// Finds the level of encoded terms or of an encoded action.
-type LevelOf = fn(&[u8]) -> u32;
-
-/// How to find the level of a product's terms, and of its actions.
-fn product(order: OrderId) -> Option<(LevelOf, LevelOf)> {
-    Some(match order.kind()? {
-        AccountKind::Envelope => (EnvelopeTerms::level_of, envelope::Action::level_of),
-        AccountKind::Offer => (offer::Terms::level_of, offer::Action::level_of),
-        AccountKind::Repayment => (repayment::Terms::level_of, repayment::Action::level_of),
-        AccountKind::Charge => (ChargeTerms::level_of, merchant::Action::level_of),
-        AccountKind::Customer => (customer::Terms::level_of, customer::Action::level_of),
-        AccountKind::Endpoint => (endpoint::FullTerms::level_of, endpoint::Action::level_of),
-        // Only the ledger creates these, without terms.
-        AccountKind::Unclaimed => (|_| LEVEL_FIRST, unclaimed::Action::level_of),
-        AccountKind::Wallet
-        | AccountKind::Opening
-        | AccountKind::DueTo(_)
-        | AccountKind::DueFrom(_)
-        | AccountKind::Suspense
-        | AccountKind::BankOut(_)
-        | AccountKind::Late
-        | AccountKind::Fees
-        | AccountKind::BankIn(_)
-        | AccountKind::Reserve(_) => return None,
-    })
-}
-
-pub(crate) fn of_terms(order: OrderId, terms: &[u8]) -> u32 {
-    if order.kind() == Some(AccountKind::Endpoint) && crate::memo::content(terms).is_some() {
-        return ledger::directory::LEVEL_2;
+/// The level of an input, for a product with these types of terms and actions.
+pub(crate) fn of_input<Terms: Leveled, Action: Leveled>(input: Input<'_>) -> u32 {
+    match input {
+        Input::Terms(terms) => Terms::level_of(terms),
+        Input::Action(action) => Action::level_of(action),
     }
-    product(order).map_or(LEVEL_FIRST, |(level_of, _)| level_of(terms))
-}
-
-pub(crate) fn of_action(order: OrderId, action: &[u8]) -> u32 {
-    product(order).map_or(LEVEL_FIRST, |(_, level_of)| level_of(action))
 }
 
 pub(crate) fn of_event(event: &[u8]) -> u32 {
     Happened::read(event).map_or(LEVEL_FIRST, |event| event.level())
 }
 
-/// An envelope's terms, with its time to live.
-type EnvelopeTerms = (envelope::Terms, Appended<u64>);
-
-/// A charge's terms, with the merchant's order number.
-type ChargeTerms = (merchant::Terms, Appended<String>);
-
-impl Leveled for EnvelopeTerms {
+impl Leveled for envelope::FullTerms {
     fn level(&self) -> u32 {
         use envelope::Split;
         let (envelope::Terms { sender: _, total: _, shares: _, split }, _) = self;
@@ -107,7 +71,7 @@ impl Leveled for repayment::Terms {
     }
 }
 
-impl Leveled for ChargeTerms {
+impl Leveled for merchant::FullTerms {
     fn level(&self) -> u32 {
         let (merchant::Terms { merchant: _, amount: _, fee: _, share_cap: _ }, _) = self;
         LEVEL_FIRST
@@ -196,14 +160,6 @@ impl Leveled for endpoint::Action {
             | Self::Sent { .. }
             | Self::SetWithoutPostings(..) => LEVEL_FIRST,
             Self::SetWithHeader { .. } | Self::Record(..) => LEVEL_2,
-        }
-    }
-}
-
-impl Leveled for unclaimed::Action {
-    fn level(&self) -> u32 {
-        match self {
-            Self::Release(..) => LEVEL_FIRST,
         }
     }
 }

@@ -28,7 +28,7 @@ pub mod tables;
 mod used;
 
 pub use appended::Appended;
-pub use business::{Business, receivers, told_of};
+pub use business::{Business, recipients};
 pub use calendar::{BusinessDate, Month};
 pub use event::Happened;
 pub use external::ExternalResult;

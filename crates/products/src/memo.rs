@@ -4,7 +4,7 @@
 //! It holds no money and needs no control account of its own: it shares the kind of webhook endpoints, which hold none either.
 //! Its terms and its body begin with a prefix that no endpoint's can have.
 
-use ledger::{Occasion, Order, Rejection, Step};
+use ledger::{Order, Rejection, Step, Trigger};
 
 /// Maximum bytes of a memo. With its command it fits one log record of 4,096 bytes.
 pub const CONTENT_BYTES_MAX: usize = 3_072;
@@ -25,12 +25,12 @@ pub fn content(bytes: &[u8]) -> Option<&str> {
 }
 
 /// Creates a memo, and rejects any change to one. `None` if the order is an endpoint.
-pub(crate) fn decide(order: &Order, occasion: Occasion<'_>) -> Option<Result<Step, Rejection>> {
-    let Occasion::Made { terms, .. } = occasion else {
+pub(crate) fn decide(order: &Order, trigger: Trigger<'_>) -> Option<Result<Step, Rejection>> {
+    let Trigger::Made { terms, .. } = trigger else {
         return content(&order.body).map(|_| Err(Rejection::InvalidCommand));
     };
     if content(terms)?.len() > CONTENT_BYTES_MAX {
         return Some(Err(Rejection::InvalidCommand));
     }
-    Some(Ok(Step { body: Some(terms.to_vec()), ends: true, ..Step::default() }))
+    Some(Ok(Step::new(terms.to_vec(), None).end()))
 }

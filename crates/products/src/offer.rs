@@ -14,11 +14,12 @@ mod reminder;
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Occasion, Order, OrderId, Payout, Present, Rejection, Step,
-    Time, codec,
+    AccountId, AccountKind, Amount, Input, Links, Movement, Order, OrderId, Payout, Present,
+    Product, Rejection, Step, Time, Trigger, codec,
 };
 
 use crate::event::Happened;
+use crate::level;
 
 /// How long an offer waits to be paid: 15 minutes in log time.
 pub const PAY_MS: u64 = 15 * 60 * 1_000;
@@ -103,7 +104,7 @@ impl Body {
     }
 
     fn step(&self) -> Step {
-        Step { body: Some(encode(self)), due: Some(self.expires_at), ..Step::default() }
+        Step::new(encode(self), self.expires_at)
     }
 }
 
@@ -114,7 +115,7 @@ fn encode(content: &impl Encode) -> Vec<u8> {
 }
 
 /// Who is to be paid at once.
-pub(crate) fn receiver(action: &[u8]) -> Option<AccountId> {
+fn receiver(action: &[u8]) -> Option<AccountId> {
     match codec::get_hot(action).ok()? {
         Action::Accept { receiver } => Some(receiver),
         Action::Return => None,
@@ -123,36 +124,59 @@ pub(crate) fn receiver(action: &[u8]) -> Option<AccountId> {
     }
 }
 
-/// Its receiver, while it waits for his word.
-pub(crate) fn awaits(order: &Order) -> Option<AccountId> {
-    let Body { terms, state, .. } = Body::of(order);
-    (state == State::Open).then_some(terms.receiver)
-}
+/// The rules of offers.
+pub(crate) struct Offers;
 
-/// What becomes of an offer.
-pub(crate) fn decide(
-    order: &Order,
-    occasion: Occasion<'_>,
-    present: Present<'_>,
-) -> Result<Step, Rejection> {
-    let now = present.now;
-    match occasion {
-        #[cfg(next_level)]
-        Occasion::Paid { payer, amount } if present.level() >= ledger::directory::LEVEL_NEXT => {
-            pay(Body::of(order), (payer, amount), now).map(|step| reminder::schedule(step, now))
+impl Product for Offers {
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
+        let now = present.now;
+        match trigger {
+            #[cfg(next_level)]
+            Trigger::Paid { payer, amount, .. }
+                if present.level() >= ledger::directory::LEVEL_NEXT =>
+            {
+                pay(Body::of(order), (payer, amount), now).map(|step| reminder::schedule(step, now))
+            }
+            #[cfg(next_level)]
+            Trigger::Due if now < Body::of(order).expires_at => Ok(reminder::send(Body::of(order))),
+            Trigger::Made { terms, chance: _ } => make(order, terms, present),
+            Trigger::Paid { payer, amount, .. } => pay(Body::of(order), (payer, amount), now),
+            Trigger::Asked(action) => {
+                let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
+                ask(order, action, now)
+            }
+            Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => {
+                Err(Rejection::InvalidCommand)
+            }
+            Trigger::Due => Ok(end(Body::of(order), order.balance)),
         }
-        #[cfg(next_level)]
-        Occasion::Due if now < Body::of(order).expires_at => Ok(reminder::send(Body::of(order))),
-        Occasion::Made { terms, chance: _ } => make(order, terms, present),
-        Occasion::Paid { payer, amount } => pay(Body::of(order), (payer, amount), now),
-        Occasion::Asked(action) => {
-            let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
-            ask(order, action, now)
-        }
-        Occasion::Told(_) | Occasion::Refused(_) | Occasion::Spent { .. } => {
-            Err(Rejection::InvalidCommand)
-        }
-        Occasion::Due => Ok(end(Body::of(order), order.balance)),
+    }
+
+    fn level(&self, input: Input<'_>) -> u32 {
+        level::of_input::<Terms, Action>(input)
+    }
+
+    fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
+        let recipient = match input {
+            Input::Terms(terms) => codec::get_hot(terms).ok().map(|terms: Terms| terms.sender),
+            Input::Action(action) => receiver(action),
+        };
+        recipient.into_iter().for_each(each);
+    }
+
+    /// The receiver's account stays open until the offer is answered.
+    fn links(&self, order: &Order) -> Links {
+        let Body { terms, state, .. } = Body::of(order);
+        Links { awaits: (state == State::Open).then_some(terms.receiver), ..Links::default() }
+    }
+
+    fn keeps_payer(&self) -> bool {
+        true
     }
 }
 
@@ -166,9 +190,9 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
         return Err(Rejection::SameAccount);
     }
     present.check_receiver(terms.receiver, order.tenant)?;
-    let reports = Happened::OfferCreated { amount: terms.amount }.to(terms.sender);
+    let event = Happened::OfferCreated { amount: terms.amount }.to(terms.sender);
     let body = Body { terms, state: State::Unpaid, expires_at: present.now.plus_ms(PAY_MS) };
-    Ok(Step { reports, ..body.step() })
+    Ok(body.step().report(event))
 }
 
 /// Its sender pays exactly what it offers, once.
@@ -179,7 +203,7 @@ fn pay(body: Body, (payer, amount): (AccountId, Amount), now: Time) -> Result<St
         return Err(Rejection::OrderNotPayable);
     }
     let step = Body { state: State::Open, expires_at: now.plus_ms(OPEN_MS), ..body }.step();
-    Ok(Step { reports: Happened::OfferPaid { payer, amount }.to(receiver), ..step })
+    Ok(step.report(Happened::OfferPaid { payer, amount }.to(receiver)))
 }
 
 /// Whoever asks for what has been done already hears yes, and nothing more happens.
@@ -194,7 +218,7 @@ fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
         (_, Action::Remind) => reminder::ask(body, now),
         (State::Unpaid, Action::Accept { .. } | Action::Return) => Err(Rejection::OrderNotFound),
         (State::Accepted, Action::Accept { .. }) | (State::Returned, Action::Return) => {
-            Ok(Step::answer(order, 0))
+            Ok(Step::unchanged(order))
         }
         (State::Accepted, Action::Return) | (State::Returned, Action::Accept { .. }) => {
             Err(Rejection::OfferEnded)
@@ -204,10 +228,10 @@ fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
         }
         (State::Open, Action::Accept { .. }) => {
             let body = Body { state: State::Accepted, ..body };
-            let pays = vec![Payout { receiver, amount }];
-            let reports = Happened::OfferAccepted { amount }.to_both(receiver, sender);
-            let agreed_at = Some(Time(body.expires_at.0.saturating_sub(OPEN_MS)));
-            Ok(Step { pays, agreed_at, reports, ends: true, ..body.step() })
+            let paid_at = Time(body.expires_at.0.saturating_sub(OPEN_MS));
+            let payout = Movement::pay([Payout { receiver, amount }]).agreed_at(paid_at);
+            let accepted = Happened::OfferAccepted { amount }.to_both(receiver, sender);
+            Ok(body.step().post(payout).report(accepted).end())
         }
         // It is due now, so the ledger asks at once what to do with the money.
         (State::Open, Action::Return) => {
@@ -221,7 +245,7 @@ fn end(body: Body, balance: u64) -> Step {
     let Terms { sender, receiver, amount } = body.terms;
     let rest = Amount::from_minor(balance).ok();
     let pays = rest.map(|amount| Payout { receiver: sender, amount });
-    let reports = match body.state {
+    let event = match body.state {
         State::Open => Happened::OfferExpired { amount }.to_both(receiver, sender),
         State::Returned => Happened::OfferReturned { amount }.to_both(receiver, sender),
         // Its receiver has not heard of it.
@@ -229,6 +253,5 @@ fn end(body: Body, balance: u64) -> Step {
         State::Accepted => None,
     };
     let body = Body { state: State::Returned, ..body };
-    let pays = pays.into_iter().collect();
-    Step { pays, refunds: true, reports, ends: true, ..body.step() }
+    body.step().post(Movement::refund(pays)).report(event).end()
 }

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 
 use consensus::Replica;
 use ledger::directory::LEVEL_2;
-use ledger::{AccountId, Command, HoldId, Ledger, Rejection, Request, Shards, Time, UNSETTLED_MAX};
+use ledger::{
+    AccountId, Command, HoldId, Input, Ledger, Rejection, Request, Shards, Time, UNSETTLED_MAX,
+};
 
 /// What the leader state asks of the ledger.
 pub trait Books {
@@ -132,11 +134,13 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
             books.payee_of(*hold).iter().for_each(|credit| pays_shard(shard(credit)));
         }
         Command::Act { order, action } => {
-            products::receivers(*order, action, |receiver| pays_shard(shard(&receiver)));
+            products::recipients(*order, Input::Action(action), |receiver| {
+                pays_shard(shard(&receiver));
+            });
         }
         // A charge in a bucket reports to its merchant, an envelope and an offer to their senders.
         Command::Make { order, terms, .. } => {
-            products::told_of(*order, terms).iter().for_each(|told| pays_shard(shard(told)));
+            products::recipients(*order, Input::Terms(terms), |told| pays_shard(shard(&told)));
         }
         // Who paid from another shard gets his money back there.
         Command::Reverse { transfer, .. } => pays_shard(transfer.shard),

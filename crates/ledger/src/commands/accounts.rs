@@ -125,7 +125,7 @@ impl Ledger {
     /// An account has paid an order, here or on another shard.
     #[cold]
     pub(crate) fn keep_payer(&mut self, payer: AccountId, order: OrderId) {
-        if self.products.keeps_payer(order) {
+        if self.products.of(order).is_some_and(|product| product.keeps_payer()) {
             self.sent.paid(payer, order);
         }
     }

@@ -11,9 +11,10 @@ use crate::cuts::Extent;
 use crate::id::{OrderId, TenantId, TransferId};
 use crate::journal::{Journal, JournalKind, PostedLeg, Remote};
 use crate::ledger::Ledger;
-use crate::order::Payout;
+use crate::movement::Payout;
 use crate::outcome::{Answer, Posted};
 use crate::plant::Plant;
+use crate::product::Trigger;
 use crate::rejection::Rejection;
 
 impl Ledger {
@@ -212,7 +213,8 @@ impl Ledger {
         }
         if let Some(spent_by) = done.spent_by {
             let (order, note) = *spent_by;
-            self.tell_spent(&order, &note, done.why.map(Refusal::rejection));
+            let refused = done.why.map(Refusal::rejection);
+            self.notify_order(&order, Trigger::Spent { note: &note, refused });
         }
         let kept = KeptOutcome { fingerprint: done.fingerprint, outcome, at: self.now };
         self.recent.keep_outcome(done.scoped, kept);

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use crate::directory::{LEVEL_FIRST, LEVEL_MAX, LevelUnknown, Name, Record};
 use crate::id::{OrderId, Time};
 use crate::ledger::Ledger;
+use crate::product::Input;
 use crate::rejection::Rejection;
 
 /// What a product is given in place of terms or an action from a higher level. No product can
@@ -79,7 +80,7 @@ impl Ledger {
 
     /// An order's terms as its product may see them at the present level.
     pub(super) fn terms_in_force<'a>(&self, order: OrderId, terms: &'a [u8]) -> &'a [u8] {
-        if self.is_in_force(|| self.products.terms_level(order, terms)) {
+        if self.is_in_force(|| self.products.level(order, Input::Terms(terms))) {
             terms
         } else {
             UNDECODABLE
@@ -88,7 +89,7 @@ impl Ledger {
 
     /// An action as its product may see it at the present level.
     pub(super) fn action_in_force<'a>(&self, order: OrderId, action: &'a [u8]) -> &'a [u8] {
-        let is_known = self.is_in_force(|| self.products.action_level(order, action));
+        let is_known = self.is_in_force(|| self.products.level(order, Input::Action(action)));
         if is_known { action } else { UNDECODABLE }
     }
 

@@ -10,11 +10,9 @@ mod extend;
 mod forget;
 mod holds;
 mod level;
-mod made;
 mod orders;
 mod reports;
 mod reverse;
-mod spend;
 mod transfer;
 
 pub(crate) use dispatch::Dispatch;

@@ -1,14 +1,19 @@
-//! Events that no step of an order reports. The ledger knows when they happen, and the products have the words.
+//! Records events: those of steps, and those that [`crate::EventRules`] writes for the ledger.
+
+use std::sync::Arc;
 
 use crate::amount::Amount;
 use crate::batch::{Command, Request};
-use crate::event::Notice;
+use crate::channels::Message;
+use crate::event::{Event, EventKey, EventPlace, Notice};
 use crate::hold::{Hold, HoldChange};
 use crate::id::{AccountId, OrderId, TenantId};
 use crate::ledger::Ledger;
-use crate::order::{Payout, Report};
+use crate::movement::Payout;
+use crate::order::Order;
 use crate::outcome::Posted;
 use crate::rejection::Rejection;
+use crate::step::Report;
 
 impl Command {
     /// Whether products are asked what to report when it is done.
@@ -47,7 +52,7 @@ impl Ledger {
         let command = plain.as_ref().unwrap_or(command);
         for report in self.products.done(command, posted, self.order(&subject)) {
             match self.order(&subject).filter(|_| !self.is_here(&report.to)).cloned() {
-                Some(order) => self.send_report(&order, report),
+                Some(order) => self.send_report(&order, &report),
                 None => self.report_here(subject, report),
             }
         }
@@ -84,6 +89,38 @@ impl Ledger {
             let (order, what) = (OrderId::from_u128(to.to_u128()), what.into());
             self.hear(&Notice { order, tenant: hold.tenant, currency: hold.currency, to, what });
         }
+    }
+
+    /// Delivers an order's event: at once on this shard, and over the channel to others.
+    pub(crate) fn send_report(&mut self, order: &Order, Report { to, copy_to, what }: &Report) {
+        if !self.is_event_in_force(what) {
+            return;
+        }
+        let Order { id: order, tenant, currency, .. } = *order;
+        let what: Arc<[u8]> = what.as_slice().into();
+        for &to in std::iter::once(to).chain(copy_to) {
+            let notice = Notice { order, tenant, currency, to, what: Arc::clone(&what) };
+            if self.is_here(&to) {
+                self.hear(&notice);
+            } else {
+                self.channels.send(self.shard_of(&to), Message::Notice(notice));
+            }
+        }
+    }
+
+    /// Stores an event for an account of this shard, unless its tenant or currency differs from the order's.
+    /// Even then, an order's last event lets the account that paid it be closed.
+    pub(crate) fn hear(&mut self, Notice { order, tenant, currency, to, what }: &Notice) {
+        if self.sent.has(*to, *order) && self.products.is_last(what) {
+            self.sent.remove(*to, *order);
+        }
+        if !self.owned(to, *tenant).is_ok_and(|account| account.currency == *currency) {
+            return;
+        }
+        let place = EventPlace { index: self.index, number: self.numbering.take() };
+        let event = Event { order: *order, at: self.now, what: Arc::clone(what) };
+        self.recent.keep_event(EventKey { account: *to, place }, event);
+        self.reported.push((*tenant, *to));
     }
 
     fn report_here(&mut self, order: OrderId, Report { to, what, .. }: Report) {

@@ -8,8 +8,9 @@
 
 use ledger::directory::{LEVEL_2, LEVEL_FIRST};
 use ledger::{
-    AccountId, AccountKind, Batch, Books, Command, Currency, Key, Ledger, Occasion, Order, OrderId,
-    Present, Products, Rejection, Report, Request, Shards, Slot, Step, TenantId, Time,
+    AccountId, AccountKind, Batch, Books, Command, Currency, EventRules, Input, Key, Ledger, Order,
+    OrderId, Present, Product, Products, Rejection, Report, Request, Shards, Slot, Step, TenantId,
+    Time, Trigger,
 };
 
 const OWNER: AccountId = AccountId::from_u128(1 << 20);
@@ -28,29 +29,29 @@ impl Release {
 }
 
 impl Products for Release {
-    fn decide(&self, _: &Order, on: Occasion<'_>, _: Present<'_>) -> Result<Step, Rejection> {
-        let (Occasion::Made { terms: bytes, .. } | Occasion::Asked(bytes)) = on else {
+    fn product(&self, _: AccountKind) -> Option<&dyn Product> {
+        Some(self)
+    }
+}
+
+impl Product for Release {
+    fn decide(&self, _: &Order, on: Trigger<'_>, _: Present<'_>) -> Result<Step, Rejection> {
+        let (Trigger::Made { terms: bytes, .. } | Trigger::Asked(bytes)) = on else {
             return Err(Rejection::InvalidCommand);
         };
         self.level_of(bytes).ok_or(Rejection::InvalidCommand)?;
         let reports = (self.0 == NEW).then(|| Report { to: OWNER, copy_to: None, what: vec![NEW] });
-        Ok(Step { body: Some(bytes.to_vec()), reports, ..Step::default() })
+        Ok(Step::new(bytes.to_vec(), None).report(reports))
     }
 
-    fn terms_level(&self, _: OrderId, terms: &[u8]) -> u32 {
-        self.level_of(terms).unwrap_or(LEVEL_FIRST)
+    fn level(&self, (Input::Terms(bytes) | Input::Action(bytes)): Input<'_>) -> u32 {
+        self.level_of(bytes).unwrap_or(LEVEL_FIRST)
     }
+}
 
-    fn action_level(&self, order: OrderId, action: &[u8]) -> u32 {
-        self.terms_level(order, action)
-    }
-
+impl EventRules for Release {
     fn event_level(&self, event: &[u8]) -> u32 {
         self.level_of(event).unwrap_or(LEVEL_FIRST)
-    }
-
-    fn awaits(&self, _: &Order) -> Option<AccountId> {
-        None
     }
 }
 

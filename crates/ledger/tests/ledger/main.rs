@@ -21,6 +21,7 @@ mod next_level;
 mod scripts;
 mod state_cuts;
 mod statements;
+mod steps;
 mod whole_cuts;
 
 mod hex;

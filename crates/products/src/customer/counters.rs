@@ -112,7 +112,9 @@ impl Counters {
     /// An order has ended. If it has moved its money it goes on to count, in the periods in which it was made.
     pub(super) fn end(&mut self, Counted { on, minor, counts, .. }: &Counted, has_moved: bool) {
         for one in &mut self.0 {
-            if counts.contains(&one.count) && one.count.is_same(one.on, *on) {
+            // The note comes back in a repayment's terms, which may claim more than was reserved.
+            let is_reserved = one.used.reserved() >= *minor;
+            if counts.contains(&one.count) && one.count.is_same(one.on, *on) && is_reserved {
                 let Counter { used, .. } = *one;
                 one.used = if has_moved { used.commit(*minor) } else { used.release(*minor) };
             }

@@ -25,9 +25,8 @@ pub use autopay::{Autopay, Bill, End, MINUTES_A_DAY, Part, Schedule, TRIES_MAX, 
 pub use counters::{Count, Counters};
 pub use cycle::DECLINES_MAX;
 pub use identity::{CLASS_MAX, Identity};
+pub(crate) use order::Customers;
 pub use order::{Action, Portion, Terms, Wanted};
-pub(crate) use order::{decide, payee};
-pub(crate) use owner::owner_of;
 pub use owner::{OWNER_ACCOUNTS_MAX, Owner};
 pub use password::{LOCKED_MS, Password, Proof, SHOWN_MS, TRIES_MAX as PASSWORD_TRIES_MAX};
 pub use payment::{Payment, Way};

@@ -2,18 +2,20 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Currency, Limit, Occasion, Order, OrderId, Present, Rejection,
-    Report, Step, Time, codec,
+    AccountId, AccountKind, Amount, Currency, Effect, Input, Limit, Links, Next, Order, OrderId,
+    Present, Product, Rejection, Report, Step, Time, Trigger, codec,
 };
 
 use super::autopay::{Autopay, Bill, End, Part, Schedule};
 use super::counters::{Counted, Counters, Origin};
 use super::identity::Identity;
+use super::owner::owner_of;
 use super::password::{self, Proof};
 use super::payment::{self, Payment};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
 use crate::appended::Appended;
 use crate::event::Happened;
+use crate::level;
 use crate::repayment::{self, CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
 
 /// What a customer is made with.
@@ -130,7 +132,7 @@ impl Body {
     pub(super) fn step(&self) -> Step {
         let reminders = self.added.0.reminders.iter().map(|reminder| reminder.next);
         let due = self.autopays.iter().map(|autopay| autopay.next).chain(reminders).min();
-        Step { body: Some(encode(self)), due, ..Step::default() }
+        Step::new(encode(self), due)
     }
 
     /// The autopay whose time has come could not repay its card: the other card is asked, or it is tried later. Its customer hears when that
@@ -157,7 +159,7 @@ impl Body {
 }
 
 /// Whom an action pays at once.
-pub(crate) fn payee(action: &[u8]) -> Option<AccountId> {
+fn payee(action: &[u8]) -> Option<AccountId> {
     match codec::get_hot(action).ok()? {
         Action::Pay(Payment { payee, from: None, .. }) => Some(payee),
         Action::Pay(_)
@@ -178,35 +180,55 @@ pub(crate) fn payee(action: &[u8]) -> Option<AccountId> {
     }
 }
 
-/// What becomes of a customer's record.
-pub(crate) fn decide(
-    order: &Order,
-    occasion: Occasion<'_>,
-    present: Present<'_>,
-) -> Result<Step, Rejection> {
-    let now = present.now;
-    match occasion {
-        Occasion::Made { terms, chance: _ } => make(terms),
-        // He has no money here.
-        Occasion::Paid { .. } => Err(Rejection::OrderNotPayable),
-        Occasion::Asked(action) => {
-            let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
-            ask(Body::of(order), action, (order, present))
+/// The rules of customer records.
+pub(crate) struct Customers;
+
+impl Product for Customers {
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
+        let now = present.now;
+        match trigger {
+            Trigger::Made { terms, chance: _ } => make(terms),
+            // He has no money here.
+            Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
+            Trigger::Asked(action) => {
+                let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
+                ask(Body::of(order), action, (order, present))
+            }
+            Trigger::Told(said) => {
+                let Ended { note, has_moved } =
+                    codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
+                Ok(ended(Body::of(order), &note, has_moved, now))
+            }
+            Trigger::Spent { note, refused } => {
+                Ok(ended(Body::of(order), note, refused.is_none(), now))
+            }
+            Trigger::Due => Ok(go_on(Body::of(order), (order, present))),
+            Trigger::Refused(_) => {
+                let mut body = Body::of(order);
+                let event = body.not_paid(now);
+                Ok(later(body.step(), now).report(event))
+            }
         }
-        Occasion::Told(said) => {
-            let Ended { note, has_moved } =
-                codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
-            Ok(ended(Body::of(order), &note, has_moved, now))
+    }
+
+    fn level(&self, input: Input<'_>) -> u32 {
+        level::of_input::<Terms, Action>(input)
+    }
+
+    fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
+        if let Input::Action(action) = input {
+            payee(action).into_iter().for_each(each);
         }
-        Occasion::Spent { note, refused } => {
-            Ok(ended(Body::of(order), note, refused.is_none(), now))
-        }
-        Occasion::Due => Ok(go_on(Body::of(order), (order, present))),
-        Occasion::Refused(_) => {
-            let mut body = Body::of(order);
-            let reports = body.not_paid(now);
-            Ok(Step { reports, ..later(body.step(), now) })
-        }
+    }
+
+    /// The records of one owner share their limits.
+    fn links(&self, order: &Order) -> Links {
+        Links { group: owner_of(order).map(|Owner(name)| name), ..Links::default() }
     }
 }
 
@@ -227,7 +249,7 @@ fn make(terms: &[u8]) -> Result<Step, Rejection> {
         identity: Identity::UNKNOWN,
         added: Appended::default(),
     };
-    Ok(Step { owner: Some(account), ..body.step() })
+    Ok(body.step().with(Effect::RequireOwner(account)))
 }
 
 fn ask(
@@ -283,11 +305,11 @@ fn ask(
                 // It is due now, so the ledger asks at once what to do.
                 *autopay = autopay.owes(bill, now);
             }
-            let reports = body.remind(card, bill, now);
-            return Ok(Step { reports, ..body.step() });
+            let event = body.remind(card, bill, now);
+            return Ok(body.step().report(event));
         }
     }
-    Ok(Step { reports: changed.and_then(|changed| changed.to(body.account)), ..body.step() })
+    Ok(body.step().report(changed.and_then(|changed| changed.to(body.account))))
 }
 
 fn moved(
@@ -298,7 +320,7 @@ fn moved(
     body.use_password(present.now)?;
     let origin = Origin { attempt: None, portion: Appended(portion) };
     let makes = money::moves(&mut body, wanted, origin, (order, present))?;
-    Ok(Step { makes: Some(makes), ..body.step() })
+    Ok(body.step().with(Effect::Make(makes)))
 }
 
 /// What a customer hears of an action that only sets something.
@@ -385,16 +407,16 @@ fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
     let Some(counted) = Counted::read(note) else { return body.step() };
     body.counters.end(&counted, has_moved);
     let declined = counted.origin.0.attempt.filter(|_| !has_moved);
-    let reports = declined.and_then(|attempt| body.declined(attempt, now));
-    Step { reports, ..body.step() }
+    let event = declined.and_then(|attempt| body.declined(attempt, now));
+    body.step().report(event)
 }
 
 /// The time of one of his autopays or reminders has come: to ask for the bill, or to repay.
 fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
     let (now, account) = (present.now, body.account);
     let Some(autopay) = body.due(now) else {
-        let errand = body.ask_for_reminders(now);
-        return Step { errand, ..body.step() };
+        let is_asking = body.ask_for_reminders(now);
+        return body.step().with(is_asking.then_some(Effect::ExternalCall));
     };
     let (card, before) = (autopay.card, *autopay);
     let attempt = body.attempt(&before);
@@ -403,10 +425,10 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
         None => {
             let tried = before.tried(now);
             // After the last try of a month nobody is asked.
-            let errand = tried.tries > 0;
-            *autopay = Autopay { is_asking: errand, ..tried };
-            let reports = missed(account, before, tried);
-            Step { errand, reports, ..body.step() }
+            let is_asking = tried.tries > 0;
+            *autopay = Autopay { is_asking, ..tried };
+            let event = missed(account, before, tried);
+            body.step().with(is_asking.then_some(Effect::ExternalCall)).report(event)
         }
         Some(0) => {
             *autopay = before.ended(End::NothingOwed, now);
@@ -420,7 +442,7 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
                 minimum,
                 due,
             });
-            Step { reports: owed.and_then(|owed| owed.to(account)), ..body.step() }
+            body.step().report(owed.and_then(|owed| owed.to(account)))
         }
         Some(minor) => {
             *autopay = before.ended(End::Repaid, now);
@@ -437,13 +459,13 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
                 body = after;
                 Ok(makes)
             });
-            let mut reports = None;
+            let mut event = None;
             if makes.is_err() {
                 let same = body.autopay(card).expect("it was there");
                 *same = before.refused(now);
-                reports = missed(account, before, *same);
+                event = missed(account, before, *same);
             }
-            Step { makes: makes.ok(), reports, ..body.step() }
+            body.step().with(makes.ok().map(Effect::Make)).report(event)
         }
     };
     later(step, now)
@@ -457,5 +479,6 @@ fn missed(account: AccountId, before: Autopay, after: Autopay) -> Option<Report>
 
 /// Several may have come due at once: they are seen to one after the other.
 fn later(step: Step, now: Time) -> Step {
-    Step { due: step.due.map(|due| due.max(now.plus_ms(1))), ..step }
+    let Next::Wait(Some(due)) = step.next else { return step };
+    Step { next: Next::Wait(Some(due.max(now.plus_ms(1)))), ..step }
 }

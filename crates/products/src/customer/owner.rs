@@ -3,7 +3,7 @@
 //! An owner's accounts live on one shard. Each record counts what it has made itself, and reads the others in the entry in which it decides.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountKind, Limit, Order, Present, Rejection, codec};
+use ledger::{Limit, Order, Present, Rejection, codec};
 
 use super::Body;
 use super::counters::{Count, Counted};
@@ -22,10 +22,7 @@ const OWNER_BYTES: usize = 17;
 pub struct Owner(pub u128);
 
 /// Whose record an order is. The ledger asks at every change, so the rest of the body is not read.
-pub(crate) fn owner_of(order: &Order) -> Option<Owner> {
-    if order.kind() != AccountKind::Customer {
-        return None;
-    }
+pub(super) fn owner_of(order: &Order) -> Option<Owner> {
     codec::get_hot(order.body.get(..OWNER_BYTES)?).ok()?
 }
 

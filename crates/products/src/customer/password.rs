@@ -8,7 +8,7 @@
 use std::fmt;
 
 use bincode::{Decode, Encode};
-use ledger::{Rejection, Step, Time};
+use ledger::{Effect, Rejection, Step, Time};
 
 use super::Body;
 use crate::event::Happened;
@@ -106,13 +106,13 @@ pub(super) fn change(
     }
     body.password = new.map(Password::new);
     body.added.0.shown_until.0 = Time(0);
-    Step { reports: Happened::PasswordChanged.to(body.account), ..body.step() }
+    body.step().report(Happened::PasswordChanged.to(body.account))
 }
 
 /// A try is counted, and the one that locks the password is reported.
 fn tried(mut body: Body, after: Password, refuses: Option<Rejection>) -> Step {
     let before = body.password.replace(after);
     let locks = before.is_some_and(|before| before.locked_until != after.locked_until);
-    let reports = if locks { Happened::PasswordLocked.to(body.account) } else { None };
-    Step { refuses, reports, ..body.step() }
+    let event = if locks { Happened::PasswordLocked.to(body.account) } else { None };
+    body.step().report(event).with(refuses.map(Effect::Reject))
 }

@@ -2,8 +2,8 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Currency, Limit, Making, Order, Present, Rejection, Spending,
-    Step, Time,
+    AccountId, AccountKind, Amount, Currency, Effect, Limit, Making, Order, Present, Rejection,
+    Spending, Step, Time,
 };
 
 use super::counters::Count;
@@ -89,13 +89,13 @@ pub(super) fn pay(
 
     let (account, note) = (body.account, counted.encode());
     let Some(card) = from else {
-        let spends = Some(Spending { payer: account, payee, amount, note });
-        return Ok(Step { spends, ..body.step() });
+        let spending = Spending { payer: account, payee, amount, agreed_at: None, note };
+        return Ok(body.step().with(Effect::Spend(spending)));
     };
     let from = Some(money::payers_card(body, card)?);
     let (kind, fee, to) = (Kind::Payment, 0, None);
     let (payee, counted) = (Some(payee), Some((customer.id, note)));
     let terms = repayment::Terms { kind, account, amount, fee, from, to, payee, counted };
     let kind = AccountKind::Repayment;
-    Ok(Step { makes: Some(Making { kind, terms: terms.encode(), paid: None }), ..body.step() })
+    Ok(body.step().with(Effect::Make(Making { kind, terms: terms.encode(), paid: None })))
 }

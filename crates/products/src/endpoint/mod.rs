@@ -18,7 +18,7 @@ use crate::appended::Appended;
 
 pub use delivery::{Attempt, DeliveryFailure, DeliveryResult, JITTER_PERCENT_MAX, Round};
 pub use order::{Action, Terms, begins_after};
-pub(crate) use order::{FullTerms, decide};
+pub(crate) use order::{Endpoints, FullTerms};
 
 /// Bytes of an address at the most.
 pub const URL_BYTES_MAX: usize = 512;
@@ -204,10 +204,4 @@ pub fn wanted(order: &Order, now: Time) -> Option<Wanted> {
     let late =
         late.into_iter().filter(|late| late.next <= now).map(|late| late.event.place).collect();
     (state == State::On).then_some(Wanted { account, late, after, filter, new_max })
-}
-
-/// Whose postings are to be sent, if the order is an endpoint that wants them.
-pub(crate) fn follows(order: &Order) -> Option<AccountId> {
-    let body = (order.kind() == AccountKind::Endpoint).then(|| Body::of(order))?;
-    (body.state == State::On && body.filter() == EventFilter::All).then_some(body.account)
 }

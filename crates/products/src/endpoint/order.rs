@@ -1,9 +1,10 @@
 //! The terms and actions of an endpoint.
 
 use bincode::{Decode, Encode};
+use ledger::directory::LEVEL_2;
 use ledger::{
-    AccountId, AccountKind, EventFilter, EventPlace, Occasion, Order, OrderId, Rejection, Step,
-    Time, codec,
+    AccountId, AccountKind, Effect, EventFilter, EventPlace, Input, Links, Order, OrderId, Present,
+    Product, Rejection, Step, Time, Trigger, codec,
 };
 
 use super::{
@@ -11,6 +12,7 @@ use super::{
     State, URL_BYTES_MAX,
 };
 use crate::appended::Appended;
+use crate::{level, memo};
 
 /// How long a secret goes on to sign after the next one is in force: a day in log time.
 const OLD_SECRET_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -118,8 +120,7 @@ impl Body {
         let look = now.plus_ms(LOOK_MS);
         let due = again.map_or(look, |again| again.min(look)).max(now.plus_ms(1));
         let due = self.paused_until(now).unwrap_or(due);
-        let due = (self.state == State::On).then_some(due);
-        Step { body: Some(encode(self)), due, ..Step::default() }
+        Step::new(encode(self), (self.state == State::On).then_some(due))
     }
 
     /// Replaces all settings, so that a credential never follows the endpoint to another URL.
@@ -140,24 +141,51 @@ impl Body {
     }
 }
 
-/// What becomes of an endpoint.
-pub(crate) fn decide(order: &Order, occasion: Occasion<'_>, now: Time) -> Result<Step, Rejection> {
-    match occasion {
-        Occasion::Made { terms, chance } => make(terms, chance, now),
-        Occasion::Paid { .. } => Err(Rejection::OrderNotPayable),
-        Occasion::Asked(action) => {
-            let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
-            ask(Body::of(order), action, (order, now))
+/// The rules of webhook endpoints, and of the memos that share their kind.
+pub(crate) struct Endpoints;
+
+impl Product for Endpoints {
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
+        if let Some(step) = memo::decide(order, trigger) {
+            return step;
         }
-        // If nobody says how it went, what is late is sent again before long.
-        Occasion::Due => {
-            let is_late = Body::of(order).late.iter().any(|late| late.next <= now);
-            let due = Some(now.plus_ms(if is_late { LOST_MS } else { LOOK_MS }));
-            Ok(Step { errand: true, due, ..Step::default() })
+        let now = present.now;
+        match trigger {
+            Trigger::Made { terms, chance } => make(terms, chance, now),
+            Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
+            Trigger::Asked(action) => {
+                let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
+                ask(Body::of(order), action, (order, now))
+            }
+            // If nobody says how it went, what is late is sent again before long.
+            Trigger::Due => {
+                let is_late = Body::of(order).late.iter().any(|late| late.next <= now);
+                let due = now.plus_ms(if is_late { LOST_MS } else { LOOK_MS });
+                Ok(Step::wait(due).with(Effect::ExternalCall))
+            }
+            Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => {
+                Err(Rejection::InvalidCommand)
+            }
         }
-        Occasion::Told(_) | Occasion::Refused(_) | Occasion::Spent { .. } => {
-            Err(Rejection::InvalidCommand)
+    }
+
+    fn level(&self, input: Input<'_>) -> u32 {
+        if matches!(input, Input::Terms(terms) if memo::content(terms).is_some()) {
+            return LEVEL_2;
         }
+        level::of_input::<FullTerms, Action>(input)
+    }
+
+    /// An endpoint that delivers postings follows its account.
+    fn links(&self, order: &Order) -> Links {
+        let body = Body::of(order);
+        let wants_postings = body.state == State::On && body.filter() == EventFilter::All;
+        Links { follows: wants_postings.then_some(body.account), ..Links::default() }
     }
 }
 
@@ -186,7 +214,7 @@ fn make(terms: &[u8], begins: &[u8; 32], now: Time) -> Result<Step, Rejection> {
     let without_postings = Appended((without_postings, Appended(extension)));
     let body =
         Body { account, url, state, secret, old_until, after, round, late, log, without_postings };
-    Ok(Step { owner: Some(account), errand: true, ..body.step(now) })
+    Ok(body.step(now).with(Effect::RequireOwner(account)).with(Effect::ExternalCall))
 }
 
 fn ask(mut body: Body, action: Action, (order, now): (&Order, Time)) -> Result<Step, Rejection> {
@@ -215,11 +243,10 @@ fn ask(mut body: Body, action: Action, (order, now): (&Order, Time)) -> Result<S
         }
         Action::Sent { round: number, .. } | Action::Record(Round { number, .. }) => {
             // An outdated round is ignored, and the current one starts at once.
-            let errand = body.state == State::On && number != body.round;
-            return Ok(Step { errand, ..Step::answer(order, 0) });
+            let restarts = body.state == State::On && number != body.round;
+            return Ok(Step::unchanged(order).with(restarts.then_some(Effect::ExternalCall)));
         }
     }
     // The next round finds out whether there is more to send.
-    let errand = body.state == State::On;
-    Ok(Step { errand, ..body.step(now) })
+    Ok(body.step(now).with((body.state == State::On).then_some(Effect::ExternalCall)))
 }

@@ -16,8 +16,8 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Plant, Rejection, Time};
 
 pub use draw::{Secret, lucky_share};
-pub(crate) use order::decide;
 pub use order::{Action, Body, PAY_MS, Split, Terms, receiver};
+pub(crate) use order::{Envelopes, FullTerms};
 
 use crate::division;
 use opened::Opened;

@@ -10,19 +10,23 @@
 use bincode::{Decode, Encode};
 use ledger::directory::LEVEL_2;
 use ledger::{
-    AccountId, AccountKind, Amount, Occasion, Order, OrderId, Payout, Present, Rejection, Step,
-    Time, codec,
+    AccountId, AccountKind, Amount, Effect, Input, Movement, Order, OrderId, Payout, Present,
+    Product, Rejection, Step, Time, Trigger, codec,
 };
 
 use super::{Division, Envelope, OPEN_MS, Opening, Secret, Share};
 use crate::Appended;
 use crate::event::Happened;
+use crate::level;
 
 /// How long an envelope waits to be paid: 15 minutes in log time.
 pub const PAY_MS: u64 = 15 * 60 * 1_000;
 
 /// Room for an envelope of which every share was opened, so that none is moved while it is written.
 const BYTES: usize = 2_560;
+
+/// Terms as they are encoded: followed by the time to live.
+pub(crate) type FullTerms = (Terms, Appended<u64>);
 
 /// What an envelope is made with.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -108,8 +112,7 @@ impl Body {
     }
 
     fn step(&self) -> Step {
-        let due = Some(self.envelope.expires_at);
-        Step { body: Some(encode(self)), due, ..Step::default() }
+        Step::new(encode(self), self.envelope.expires_at)
     }
 }
 
@@ -126,30 +129,51 @@ pub fn receiver(action: &[u8]) -> Option<AccountId> {
     Some(receiver)
 }
 
-/// What becomes of an envelope.
-pub(crate) fn decide(
-    order: &Order,
-    occasion: Occasion<'_>,
-    present: Present<'_>,
-) -> Result<Step, Rejection> {
-    let now = present.now;
-    match occasion {
-        Occasion::Made { terms, chance } => make(terms, chance, now),
-        Occasion::Paid { payer, amount } => pay(Body::of(order), (payer, amount), present),
-        Occasion::Asked(action) => {
-            let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
-            let Action::Open { receiver } = action;
-            open(order, receiver, now)
+/// The rules of red envelopes.
+pub(crate) struct Envelopes;
+
+impl Product for Envelopes {
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
+        let now = present.now;
+        match trigger {
+            Trigger::Made { terms, chance } => make(terms, chance, now),
+            Trigger::Paid { payer, amount, .. } => pay(Body::of(order), (payer, amount), present),
+            Trigger::Asked(action) => {
+                let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
+                let Action::Open { receiver } = action;
+                open(order, receiver, now)
+            }
+            Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => {
+                Err(Rejection::InvalidCommand)
+            }
+            Trigger::Due => Ok(expire(&Body::of(order), order.balance)),
         }
-        Occasion::Told(_) | Occasion::Refused(_) | Occasion::Spent { .. } => {
-            Err(Rejection::InvalidCommand)
-        }
-        Occasion::Due => Ok(expire(&Body::of(order), order.balance)),
+    }
+
+    fn level(&self, input: Input<'_>) -> u32 {
+        level::of_input::<FullTerms, Action>(input)
+    }
+
+    fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
+        let recipient = match input {
+            Input::Terms(terms) => codec::get_hot(terms).ok().map(|(it, _): FullTerms| it.sender),
+            Input::Action(action) => receiver(action),
+        };
+        recipient.into_iter().for_each(each);
+    }
+
+    fn keeps_payer(&self) -> bool {
+        true
     }
 }
 
 fn make(terms: &[u8], chance: &[u8; 32], now: Time) -> Result<Step, Rejection> {
-    let read = codec::get_hot::<(Terms, Appended<u64>)>(terms);
+    let read = codec::get_hot::<FullTerms>(terms);
     let (terms, ttl_ms) = read.map_err(|_| Rejection::InvalidCommand)?;
     // A card's payment waits no longer than that for what comes back.
     if ttl_ms.0 > OPEN_MS {
@@ -162,8 +186,8 @@ fn make(terms: &[u8], chance: &[u8; 32], now: Time) -> Result<Step, Rejection> {
     };
     let mut envelope = Envelope::new(terms.total, terms.shares.into(), division, now)?;
     envelope.expires_at = now.plus_ms(PAY_MS);
-    let reports = Happened::EnvelopeCreated { total: terms.total }.to(terms.sender);
-    Ok(Step { reports, ..Body { sender: terms.sender, is_paid: false, envelope, ttl_ms }.step() })
+    let body = Body { sender: terms.sender, is_paid: false, envelope, ttl_ms };
+    Ok(body.step().report(Happened::EnvelopeCreated { total: terms.total }.to(terms.sender)))
 }
 
 /// Its sender pays exactly what is to be in it, once.
@@ -182,7 +206,7 @@ fn pay(
     if present.level() < LEVEL_2 {
         body.ttl_ms = Appended(0);
     }
-    Ok(Step { reports: Happened::EnvelopePaid { total: amount }.to(payer), ..body.step() })
+    Ok(body.step().report(Happened::EnvelopePaid { total: amount }.to(payer)))
 }
 
 fn open(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection> {
@@ -196,15 +220,18 @@ fn open(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection
     }
     let share = |share: Share| u32::try_from(share.amount.minor()).expect("below its cap");
     match body.envelope.open(receiver, now)? {
-        Opening::Again(again) => Ok(Step::answer(order, share(again))),
+        Opening::Again(again) => Ok(Step::unchanged(order).with(Effect::Share(share(again)))),
         Opening::New(new) => {
             body.envelope.keep(new);
-            let pays = vec![Payout { receiver, amount: new.amount }];
-            let ends = body.envelope.left == 0;
-            let emptied = || Happened::EnvelopeEmptied { total: body.envelope.total };
-            let reports = if ends { emptied().to(body.sender) } else { None };
-            let agreed_at = Some(Time(body.envelope.expires_at.0.saturating_sub(body.open_ms())));
-            Ok(Step { pays, agreed_at, reports, ends, share: share(new), ..body.step() })
+            let paid_at = Time(body.envelope.expires_at.0.saturating_sub(body.open_ms()));
+            let payout =
+                Movement::pay([Payout { receiver, amount: new.amount }]).agreed_at(paid_at);
+            let step = body.step().post(payout).with(Effect::Share(share(new)));
+            if body.envelope.left > 0 {
+                return Ok(step);
+            }
+            let emptied = Happened::EnvelopeEmptied { total: body.envelope.total };
+            Ok(step.report(emptied.to(body.sender)).end())
         }
     }
 }
@@ -212,11 +239,11 @@ fn open(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection
 /// What nobody has opened goes back.
 fn expire(body: &Body, balance: u64) -> Step {
     let rest = Amount::from_minor(balance).ok();
-    let pays = rest.map(|amount| Payout { receiver: body.sender, amount }).into_iter().collect();
-    let reports = if body.is_paid {
+    let pays = rest.map(|amount| Payout { receiver: body.sender, amount });
+    let event = if body.is_paid {
         rest.and_then(|rest| Happened::EnvelopeExpired { rest }.to(body.sender))
     } else {
         Happened::EnvelopeClosed { amount: body.envelope.total }.to(body.sender)
     };
-    Step { pays, refunds: true, reports, ends: true, ..Step::default() }
+    Step::END.post(Movement::refund(pays)).report(event)
 }

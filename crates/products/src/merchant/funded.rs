@@ -9,7 +9,9 @@
 //! neither settled nor refunded again.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, AccountKind, Amount, Clearing, Order, Payout, Rejection, Step, Time};
+use ledger::{
+    AccountId, AccountKind, Amount, Clearing, Movement, Order, Payout, Rejection, Step, Time,
+};
 
 use super::order::Body;
 
@@ -30,7 +32,7 @@ impl Funded {
 }
 
 /// The merchant sends the whole of a refund. It is due now, so the ledger asks at once what to do.
-pub(crate) fn fund_refund(
+pub(super) fn fund_refund(
     order: &Order,
     (from, amount): (AccountId, Amount),
     now: Time,
@@ -39,11 +41,11 @@ pub(crate) fn fund_refund(
     if from != body.terms.merchant {
         return Err(Rejection::OrderNotPayable);
     }
-    let (fee, reports) = body.count_refund(amount, now)?;
+    let (fee, event) = body.count_refund(amount, now)?;
     let funded = body.funded_mut();
     funded.refunds.push(amount);
     funded.fee = funded.fee.saturating_add(fee);
-    Ok(Step { reports, ..body.step(now) })
+    Ok(body.step(now).report(event))
 }
 
 /// Pays them out, and is due again at a time.
@@ -53,10 +55,6 @@ pub(super) fn pay_out(mut body: Body, payer: AccountId, due: Time) -> Step {
     let from_fees = |amount| Clearing { debit: Some(AccountKind::Fees), credit: None, amount };
     let to_payer = refunds.into_iter().map(|amount| Payout { receiver: payer, amount });
     let to_merchant = fee.map(|amount| Payout { receiver: body.terms.merchant, amount });
-    Step {
-        clears: fee.map(from_fees).into_iter().collect(),
-        pays: to_payer.chain(to_merchant).collect(),
-        refunds: true,
-        ..body.step(due)
-    }
+    let refunds = Movement::refund(to_payer.chain(to_merchant));
+    body.step(due).post(refunds.after_clearing(fee.map(from_fees)))
 }

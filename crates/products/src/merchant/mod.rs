@@ -20,9 +20,8 @@ use crate::calendar::BusinessDate;
 use crate::rate::{Rate, half_up};
 use crate::refused::Refused;
 
-pub(crate) use funded::fund_refund;
 pub use order::{Action, Body, PAY_MS, SHARE_DAYS, State, Terms, is_trade_no, merchant_of};
-pub(crate) use order::{awaits, decide, made_again, receivers, take_back};
+pub(crate) use order::{Charges, FullTerms};
 
 /// Parts in which a payment may be refunded at the most.
 pub const REFUNDS_MAX: u32 = 50;

@@ -19,8 +19,9 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Currency, Draw, FreezeScope, Occasion, Order,
-    OrderId, Payout, Present, Rejection, Report, Step, Time, codec,
+    AccountId, AccountKind, Amount, Clearing, Currency, Draw, Effect, FreezeScope, Input, Links,
+    Movement, Order, OrderId, Payout, Present, Product, Purpose, Rejection, Report, Step, Time,
+    Trigger, codec,
 };
 
 use super::funded::{self, Funded};
@@ -28,8 +29,9 @@ use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS};
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::event::Happened;
+use crate::level;
 use crate::rate::Rate;
-use crate::tables::Charges;
+use crate::tables;
 
 /// How long a charge waits to be paid: 7 days in log time.
 pub const PAY_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
@@ -43,6 +45,9 @@ pub fn is_trade_no(text: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_-|*".contains(&byte);
     (1..=32).contains(&text.len()) && text.bytes().all(is_allowed)
 }
+
+/// Terms as they are encoded: followed by the merchant's order number.
+pub(crate) type FullTerms = (Terms, Appended<String>);
 
 /// What a charge is made with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -190,8 +195,8 @@ impl Body {
         Some(report)
     }
 
-    pub(super) fn step(&self, due: Time) -> Step {
-        Step { body: Some(encode(self)), due: Some(due), ..Step::default() }
+    pub(super) fn step(&self, due: impl Into<Option<Time>>) -> Step {
+        Step::new(encode(self), due)
     }
 }
 
@@ -201,80 +206,100 @@ fn encode(content: &impl Encode) -> Vec<u8> {
     bytes
 }
 
-/// Calls `each` for whom an action pays, as far as the action says so: whoever gets a refund is known to the charge alone.
-pub(crate) fn receivers(action: &[u8], each: impl FnMut(AccountId)) {
-    if let Ok(Action::Share(shares)) = codec::get_hot(action) {
-        shares.into_iter().map(|(receiver, _)| receiver).for_each(each);
-    }
-}
-
 /// Who is to be paid by an order that is made on these terms; `None` unless it is a charge.
 #[must_use]
 pub fn merchant_of(order: OrderId, terms: &[u8]) -> Option<AccountId> {
     order.kind().filter(|kind| *kind == AccountKind::Charge)?;
-    let (terms, _): (Terms, Appended<String>) = codec::get_hot(terms).ok()?;
+    let (terms, _): FullTerms = codec::get_hot(terms).ok()?;
     Some(terms.merchant)
 }
 
-/// Its merchant's bucket, until he was settled with, and while it has money for him.
-pub(crate) fn awaits(order: &Order) -> Option<AccountId> {
-    let Body { terms, paid, .. } = Body::of(order);
-    let is_settled = paid.is_some_and(|(_, payment)| payment.is_finished());
-    (!is_settled || order.balance > 0)
-        .then(|| AccountId::in_slot(terms.merchant.to_u128(), order.id.slot()))
-}
+/// The rules of charges.
+pub(crate) struct Charges;
 
-/// What becomes of a charge.
-pub(crate) fn decide(
-    order: &Order,
-    occasion: Occasion<'_>,
-    present: Present<'_>,
-) -> Result<Step, Rejection> {
-    let now = present.now;
-    match occasion {
-        Occasion::Made { terms, chance: _ } => make(order.id, terms, present),
-        Occasion::Paid { payer, amount } => pay(order, (payer, amount), present),
-        Occasion::Asked(action) => {
-            let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
-            ask(order, action, present)
+impl Product for Charges {
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
+        let now = present.now;
+        match trigger {
+            Trigger::Made { terms, chance: _ } => make(order.id, terms, present),
+            Trigger::Paid { payer, amount, purpose } => match purpose {
+                Purpose::Payment => pay(order, (payer, amount), present),
+                Purpose::ShareReturn => take_back(order, (payer, amount), now),
+                Purpose::RefundFunding => funded::fund_refund(order, (payer, amount), now),
+            },
+            Trigger::Asked(action) => {
+                let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
+                ask(order, action, present)
+            }
+            Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => {
+                Err(Rejection::InvalidCommand)
+            }
+            Trigger::Due => Ok(go_on(order, now)),
         }
-        Occasion::Told(_) | Occasion::Refused(_) | Occasion::Spent { .. } => {
-            Err(Rejection::InvalidCommand)
-        }
-        Occasion::Due => Ok(go_on(order, now)),
     }
-}
 
-/// A merchant who uses an order number again gets the same charge, as long as he asks for the same and it can still be paid.
-pub(crate) fn made_again(
-    order: &Order,
-    (currency, terms): (Currency, &[u8]),
-    present: Present<'_>,
-) -> Result<(), Rejection> {
-    let (body, (terms, out_trade_no)) = (Body::of(order), read_terms(terms, present)?);
-    if out_trade_no.0.is_empty() || out_trade_no.0 != body.out_trade_no() {
-        return Err(Rejection::OrderExists);
+    fn level(&self, input: Input<'_>) -> u32 {
+        level::of_input::<FullTerms, Action>(input)
     }
-    // Rates are not the merchant's choice, and may have changed since.
-    let chosen = |terms: Terms| (terms.merchant, terms.amount, terms.share_cap == Rate::ZERO);
-    if currency != order.currency || chosen(terms) != chosen(body.terms) {
-        return Err(Rejection::TradeNoConflict);
+
+    /// A refund names no recipient: only the charge knows its payer.
+    fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
+        if let Input::Terms(terms) = input
+            && let Ok((terms, _)) = codec::get_hot::<FullTerms>(terms)
+        {
+            each(terms.merchant);
+        } else if let Input::Action(action) = input
+            && let Ok(Action::Share(shares)) = codec::get_hot(action)
+        {
+            shares.into_iter().for_each(|(receiver, _)| each(receiver));
+        }
     }
-    match body.state(order, present.now) {
-        State::Unpaid => Ok(()),
-        State::Closed => Err(Rejection::ChargeClosed),
-        State::Paid | State::Settled => Err(Rejection::ChargePaid),
+
+    /// The merchant's bucket stays open until the charge is settled and empty.
+    fn links(&self, order: &Order) -> Links {
+        let Body { terms, paid, .. } = Body::of(order);
+        let is_settled = paid.is_some_and(|(_, payment)| payment.is_finished());
+        let bucket = AccountId::in_slot(terms.merchant.to_u128(), order.id.slot());
+        Links { awaits: (!is_settled || order.balance > 0).then_some(bucket), ..Links::default() }
+    }
+
+    /// Reusing an order number returns the same charge, if the terms match and it can still be paid.
+    fn made_again(
+        &self,
+        order: &Order,
+        (currency, terms): (Currency, &[u8]),
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let (body, (terms, out_trade_no)) = (Body::of(order), read_terms(terms, present)?);
+        if out_trade_no.0.is_empty() || out_trade_no.0 != body.out_trade_no() {
+            return Err(Rejection::OrderExists);
+        }
+        // Rates are not the merchant's choice, and may have changed since.
+        let chosen = |terms: Terms| (terms.merchant, terms.amount, terms.share_cap == Rate::ZERO);
+        if currency != order.currency || chosen(terms) != chosen(body.terms) {
+            return Err(Rejection::TradeNoConflict);
+        }
+        match body.state(order, present.now) {
+            State::Unpaid => Ok(()),
+            State::Closed => Err(Rejection::ChargeClosed),
+            State::Paid | State::Settled => Err(Rejection::ChargePaid),
+        }
     }
 }
 
 /// The terms with the rates that are in force, and the merchant's order number.
-fn read_terms(terms: &[u8], present: Present<'_>) -> Result<(Terms, Appended<String>), Rejection> {
-    let (mut terms, out_trade_no): (Terms, Appended<String>) =
+fn read_terms(terms: &[u8], present: Present<'_>) -> Result<FullTerms, Rejection> {
+    let (mut terms, out_trade_no): FullTerms =
         codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
     if !out_trade_no.0.is_empty() && !is_trade_no(&out_trade_no.0) {
         return Err(Rejection::InvalidCommand);
     }
-    if let Some((fee, share_cap)) = Charges::at(present.directory, present.now) {
+    if let Some((fee, share_cap)) = tables::Charges::at(present.directory, present.now) {
         terms.fee = fee;
         // A charge that is not shared stays so.
         terms.share_cap = if terms.share_cap == Rate::ZERO { Rate::ZERO } else { share_cap };
@@ -295,8 +320,8 @@ fn make(id: OrderId, terms: &[u8], present: Present<'_>) -> Result<Step, Rejecti
     let until = now.plus_ms(PAY_MS);
     let rare = Appended((out_trade_no.0, Appended::default()));
     let body = Body { terms, until, paid: None, fee_taken: 0, partners: Vec::new(), rare };
-    let reports = body.report(Happened::ChargeCreated { amount: terms.amount });
-    Ok(Step { owner: body.merchant_beside(id), reports, ..body.step(until) })
+    let event = body.report(Happened::ChargeCreated { amount: terms.amount });
+    Ok(body.step(until).with(body.merchant_beside(id).map(Effect::RequireOwner)).report(event))
 }
 
 /// Anybody else pays exactly what it asks for, once.
@@ -316,13 +341,13 @@ fn pay(
     }
     let today = BusinessDate::at(now);
     let payment = Payment::new((amount, today), fee.of(amount.minor()), share_cap);
-    let reports = body.report(Happened::ChargePaid { payer, amount });
+    let event = body.report(Happened::ChargePaid { payer, amount });
     let step = Body { paid: Some((payer, payment)), ..body }.step(settlement(&payment));
-    Ok(Step { reports, ..step })
+    Ok(step.report(event))
 }
 
 /// Somebody gives back something of his share. What comes after the merchant was settled with goes on to him at once.
-pub(crate) fn take_back(
+fn take_back(
     order: &Order,
     (partner, amount): (AccountId, Amount),
     now: Time,
@@ -335,14 +360,14 @@ pub(crate) fn take_back(
     body.partners.retain(|(_, has)| *has > 0);
     let after = payment.take_back(amount);
     let happened = Happened::ShareReturned { partner, amount, shared: after.shared() };
-    let reports = body.report(happened);
+    let event = body.report(happened);
     let (due, owner) = if payment.is_finished() {
         (Some(now), body.merchant_beside(order.id))
     } else {
         (order.due, None)
     };
-    let body = Some(encode(&Body { paid: Some((payer, after)), ..body }));
-    Ok(Step { body, due, owner, reports, ..Step::default() })
+    body.paid = Some((payer, after));
+    Ok(body.step(due).with(owner.map(Effect::RequireOwner)).report(event))
 }
 
 fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Rejection> {
@@ -350,7 +375,7 @@ fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Reje
     let Some((payer, payment)) = body.paid else {
         return match action {
             // Closing what is over changes nothing.
-            Action::Close if order.ended_at.is_some() => Ok(Step::answer(order, 0)),
+            Action::Close if order.ended_at.is_some() => Ok(Step::unchanged(order)),
             Action::Close => Ok(close(&body, now)),
             Action::Refund(_) | Action::Share(_) | Action::Settle => Err(Rejection::ChargeUnpaid),
         };
@@ -371,8 +396,7 @@ fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Reje
 
 /// Nobody has paid it, and nobody can any more.
 fn close(body: &Body, now: Time) -> Step {
-    let reports = body.report(Happened::ChargeClosed);
-    Step { ends: true, reports, ..body.step(now) }
+    body.step(now).report(body.report(Happened::ChargeClosed)).end()
 }
 
 /// Gives money back to who paid: first what the charge still has, then the fee's part, then what the merchant has.
@@ -382,24 +406,17 @@ fn refund(
     (payer, amount): (AccountId, Amount),
     now: Time,
 ) -> Result<Step, Rejection> {
-    let (fee, reports) = body.count_refund(amount, now)?;
+    let (fee, event) = body.count_refund(amount, now)?;
     let (available, requested) = (order.balance.saturating_sub(body.owed()), amount.minor());
     let missing = requested.saturating_sub(fee).saturating_sub(available);
     let merchant =
         body.merchant_beside(order.id).ok_or(Rejection::Insufficient { available, requested });
     let draw = |amount| merchant.map(|payer| Draw { payer, amount });
     let back = |amount| Clearing { debit: Some(AccountKind::Fees), credit: None, amount };
-    Ok(Step {
-        reports,
-        draws: some(missing).map(draw).transpose()?,
-        clears: some(fee).map(back).into_iter().collect(),
-        pays: vec![Payout { receiver: payer, amount }],
-        refunds: true,
-        insists: true,
-        body: Some(encode(&body)),
-        due: order.due,
-        ..Step::default()
-    })
+    let refund = Movement::refund([Payout { receiver: payer, amount }])
+        .after_drawing(some(missing).map(draw).transpose()?)
+        .after_clearing(some(fee).map(back));
+    Ok(body.step(order.due).post(refund.strict()).report(event))
 }
 
 fn share(
@@ -427,11 +444,10 @@ fn share(
     if body.partners.len() > PARTNERS_MAX {
         return Err(Rejection::TooManyShares);
     }
-    let pays = shares.into_iter().map(|(receiver, amount)| Payout { receiver, amount }).collect();
+    let pays = shares.into_iter().map(|(receiver, amount)| Payout { receiver, amount });
     let body = Body { paid: Some((payer, after)), ..body };
-    let reports = body.report(Happened::ChargeShared { shared: after.shared() });
-    let (body, due) = (Some(encode(&body)), order.due);
-    Ok(Step { pays, insists: true, reports, body, due, ..Step::default() })
+    let event = body.report(Happened::ChargeShared { shared: after.shared() });
+    Ok(body.step(order.due).post(Movement::pay(pays).strict()).report(event))
 }
 
 /// The merchant has what is left, less the fee, and with it what he had to add to refunds while others had their shares.
@@ -447,14 +463,11 @@ fn settle(
     let due = if body.owed() > 0 { now } else { over(&payment).max(now.plus_ms(1)) };
     let receiver = body.terms.merchant;
     let earned = |amount| Clearing { debit: None, credit: Some(AccountKind::Fees), amount };
-    let step = Body { paid: Some((payer, after)), fee_taken: fee, ..body };
-    Ok(Step {
-        clears: some(fee).map(earned).into_iter().collect(),
-        pays: some(net).map(|amount| Payout { receiver, amount }).into_iter().collect(),
-        insists: true,
-        reports: step.report(Happened::ChargeSettled { net, fee }),
-        ..step.step(due)
-    })
+    let body = Body { paid: Some((payer, after)), fee_taken: fee, ..body };
+    let payout = Movement::pay(some(net).map(|amount| Payout { receiver, amount }))
+        .after_clearing(some(fee).map(earned));
+    let settled = body.report(Happened::ChargeSettled { net, fee });
+    Ok(body.step(due).post(payout.strict()).report(settled))
 }
 
 /// When a payment is settled, unless its merchant asks before.
@@ -486,8 +499,8 @@ fn go_on(order: &Order, now: Time) -> Step {
             let pays = some(order.balance).map(|amount| Payout { receiver, amount });
             // What was paid a year ago is over, and nobody has to hear it.
             let over = over(&payment);
-            let (due, ends) = (Some(over), over <= now);
-            Step { pays: pays.into_iter().collect(), due, ends, ..Step::default() }
+            let step = if over <= now { Step::END } else { Step::wait(over) };
+            step.post(Movement::pay(pays))
         }
         None => close(&body, now),
     }

@@ -2,7 +2,7 @@
 //!
 //! They exist so that the gating of products by feature level is tested before a release needs it.
 
-use ledger::{Rejection, Step, Time};
+use ledger::{Next, Rejection, Step, Time};
 
 use super::{Body, OPEN_MS, State};
 use crate::event::Happened;
@@ -12,13 +12,13 @@ const REMIND_MS: u64 = OPEN_MS / 2;
 
 /// Sets the timer in the step that opens an offer.
 pub(super) fn schedule(opened: Step, now: Time) -> Step {
-    Step { due: Some(now.plus_ms(REMIND_MS)), ..opened }
+    Step { next: Next::Wait(Some(now.plus_ms(REMIND_MS))), ..opened }
 }
 
 /// Reminds the receiver, and leaves the offer due at its expiry.
 pub(super) fn send(body: Body) -> Step {
-    let reports = Happened::OfferWaiting { amount: body.terms.amount }.to(body.terms.receiver);
-    Step { reports, ..body.step() }
+    let event = Happened::OfferWaiting { amount: body.terms.amount }.to(body.terms.receiver);
+    body.step().report(event)
 }
 
 /// Reminds the receiver on request, in place of the timer.

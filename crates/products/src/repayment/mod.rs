@@ -12,13 +12,10 @@ pub use cost::{
     Cost, Funding, ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat,
 };
 pub use course::{Bank, Course, Move, State};
+pub(crate) use order::Repayments;
 pub use order::{
     Action, BankCard, Body, CARD_BYTES_MAX, Ended, Errand, Kind, LATE_MS, PAY_MS, Terms,
     WINDOW_MS_MAX, errand, is_ignored, late,
 };
-pub(crate) use order::{awaits, decide};
-pub(crate) use refunds::watches;
-pub(crate) use settlement::is_settled_as;
 pub use settlement::{SETTLE_DAYS_MAX, settlement};
-pub(crate) use suspense::payee;
 pub use suspense::{clearing, correction};

@@ -17,13 +17,15 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Currency, FreezeScope, Limit, Occasion, Order,
-    OrderId, Payout, Present, Rejection, Spending, Step, Time, codec,
+    AccountId, AccountKind, Amount, Clearing, Currency, Draw, Effect, FreezeScope, Input, Limit,
+    Links, Movement, Order, OrderId, Payout, Present, Product, Rejection, Spending, Step, Time,
+    Trigger, codec,
 };
 
 use crate::appended::Appended;
 use crate::bank::{BankPayment, Fate, Word};
 use crate::event::Happened;
+use crate::level;
 use crate::repayment::cost::Funding;
 use crate::repayment::course::{Bank, Course, Goal, Move, State};
 use crate::repayment::refunds::{self, Refunds};
@@ -216,8 +218,8 @@ impl Body {
         codec::get_hot(&order.body).expect("a repayment's body was written here")
     }
 
-    pub(super) fn step(&self, due: Time) -> Step {
-        Step { body: Some(encode(self)), due: Some(due), ..Step::default() }
+    pub(super) fn step(&self, due: impl Into<Option<Time>>) -> Step {
+        Step::new(encode(self), due)
     }
 }
 
@@ -268,39 +270,67 @@ pub fn late(order: &Order, side: Bank) -> Option<Terms> {
     })
 }
 
-/// Whose account it is, while that may still be paid: what his bank takes from his card too late goes there, too.
-pub(crate) fn awaits(order: &Order) -> Option<AccountId> {
-    let Body { terms, course, .. } = Body::of(order);
-    match course?.state() {
-        State::Funding | State::NotFunded | State::UnderWay | State::Paying => Some(terms.account),
-        State::Done | State::Refunded => None,
+/// The rules of money that moves through a bank.
+pub(crate) struct Repayments;
+
+impl Product for Repayments {
+    /// Each new state is noted with its time, and reported to the payer.
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
+        let step = go(order, trigger, present)?;
+        let Some(after) = &step.body else { return Ok(step) };
+        let mut after: Body = codec::get_hot(after).expect("it was just written");
+        let state = after.course.map(|course| course.state());
+        let last = after.progress.last().map(|(state, _)| *state);
+        let Some(state) = state.filter(|state| last != Some(*state)) else { return Ok(step) };
+        after.progress.push((state, present.now));
+        let Terms { kind, account, amount, .. } = after.terms;
+        let event = Happened::Repayment { kind, state, amount }.to(account);
+        Ok(Step { body: Some(encode(&after)), ..step }.report(event))
+    }
+
+    fn level(&self, input: Input<'_>) -> u32 {
+        level::of_input::<Terms, Action>(input)
+    }
+
+    fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
+        if let Input::Action(action) = input {
+            suspense::payee(action).into_iter().for_each(each);
+        }
+    }
+
+    /// The account stays open while it may still be paid, even by a late card debit.
+    fn links(&self, order: &Order) -> Links {
+        let body = Body::of(order);
+        let awaits = body.course.and_then(|course| match course.state() {
+            State::Funding | State::NotFunded | State::UnderWay | State::Paying => {
+                Some(body.terms.account)
+            }
+            State::Done | State::Refunded => None,
+        });
+        Links { awaits, watches: refunds::watches(&body), ..Links::default() }
+    }
+
+    fn made_again(
+        &self,
+        order: &Order,
+        asked: (Currency, &[u8]),
+        _: Present<'_>,
+    ) -> Result<(), Rejection> {
+        if settlement::is_settled_as(order, asked) { Ok(()) } else { Err(Rejection::OrderExists) }
     }
 }
 
-/// What becomes of a repayment. Its payer hears of each new state, which is noted with its time.
-pub(crate) fn decide(
-    order: &Order,
-    occasion: Occasion<'_>,
-    present: Present<'_>,
-) -> Result<Step, Rejection> {
-    let step = go(order, occasion, present)?;
-    let Some(after) = &step.body else { return Ok(step) };
-    let mut after: Body = codec::get_hot(after).expect("it was just written");
-    let state = after.course.map(|course| course.state());
-    let last = after.progress.last().map(|(state, _)| *state);
-    let Some(state) = state.filter(|state| last != Some(*state)) else { return Ok(step) };
-    after.progress.push((state, present.now));
-    let Terms { kind, account, amount, .. } = after.terms;
-    let reports = Happened::Repayment { kind, state, amount }.to(account);
-    Ok(Step { reports, body: Some(encode(&after)), ..step })
-}
-
-fn go(order: &Order, occasion: Occasion<'_>, present: Present<'_>) -> Result<Step, Rejection> {
+fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
-    match occasion {
-        Occasion::Made { terms, chance: _ } => make(order, terms, present),
-        Occasion::Paid { payer, amount } => pay(order, (payer, amount), now),
-        Occasion::Asked(action) => {
+    match trigger {
+        Trigger::Made { terms, chance: _ } => make(order, terms, present),
+        Trigger::Paid { payer, amount, .. } => pay(order, (payer, amount), now),
+        Trigger::Asked(action) => {
             match codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)? {
                 Action::Hear(side, word) => hear(order, (side, word), present),
                 Action::NotPaid(side) => resolve_not_paid(order, side, present),
@@ -316,9 +346,9 @@ fn go(order: &Order, occasion: Occasion<'_>, present: Present<'_>) -> Result<Ste
                 }
             }
         }
-        Occasion::Due => Ok(go_on(order, now)),
-        Occasion::Spent { note: _, refused } => Ok(paid(Body::of(order), refused.is_none(), now)),
-        Occasion::Refused(_) => {
+        Trigger::Due => Ok(go_on(order, now)),
+        Trigger::Spent { note: _, refused } => Ok(paid(Body::of(order), refused.is_none(), now)),
+        Trigger::Refused(_) => {
             let body = Body::of(order);
             // A refund could not leave the account.
             if body.course.is_some_and(|course| course.state() == State::Done) {
@@ -327,7 +357,7 @@ fn go(order: &Order, occasion: Occasion<'_>, present: Present<'_>) -> Result<Ste
             // The ledger asks next what to do, but not in the same instant.
             Ok(paid(body, false, now.plus_ms(1)))
         }
-        Occasion::Told(said) => refunds::arrived(Body::of(order), said, now),
+        Trigger::Told(said) => refunds::arrived(Body::of(order), said, now),
     }
 }
 
@@ -381,12 +411,11 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     // Where a bank has the money, it is due now, so the ledger asks at once what to do.
     let (until, is_paid) = (now.plus_ms(PAY_MS), course.is_some());
     // What a bank pays may end in the account.
-    let owner = is_paid.then_some(*account);
+    let owner = is_paid.then_some(Effect::RequireOwner(*account));
     let created = Happened::RepaymentCreated { kind: *kind, amount: *amount };
-    let reports = created.to(*account).filter(|_| !is_paid);
+    let event = created.to(*account).filter(|_| !is_paid);
     let body = Body { terms, course, until, progress: Vec::new(), refunds: Appended::default() };
-    let step = body.step(if is_paid { now } else { until });
-    Ok(Step { owner, reports, ..step })
+    Ok(body.step(if is_paid { now } else { until }).with(owner).report(event))
 }
 
 /// It is due now, so the ledger writes it down at once.
@@ -412,9 +441,8 @@ fn written_down(Terms { from, to, amount, payee, .. }: &Terms) -> Step {
         (None, bank) => (AccountKind::Late, AccountKind::BankOut(bank.unwrap_or(0))),
     };
     let (amount, credit) = (*amount, payee.is_none().then_some(credit));
-    let clears = vec![Clearing { debit: Some(debit), credit, amount }];
-    let pays = payee.map(|receiver| Payout { receiver, amount }).into_iter().collect();
-    Step { clears, pays, ends: true, ..Step::default() }
+    let payout = Movement::pay(payee.map(|receiver| Payout { receiver, amount }));
+    Step::END.post(payout.after_clearing([Clearing { debit: Some(debit), credit, amount }]))
 }
 
 /// Its payer pays exactly what it is about, once. It is due now, so the ledger asks at once what to do.
@@ -450,7 +478,7 @@ fn resolve_not_paid(order: &Order, side: Bank, present: Present<'_>) -> Result<S
 fn hear(order: &Order, said: (Bank, Word), present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
     if order.ended_at.is_some() {
-        return Ok(Step::answer(order, 0));
+        return Ok(Step::unchanged(order));
     }
     let body = Body::of(order);
     let Some(before) = body.course else { return Err(Rejection::OrderNotFound) };
@@ -474,29 +502,28 @@ fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step,
     let (paying, paid) = (AccountKind::BankIn(bank(Bank::Payers)), Some(bank(Bank::Cards)));
     let paid = paid.map(AccountKind::BankOut);
     let comes_in = Clearing { debit: Some(paying), credit: None, amount: whole };
-    let pays = vec![Payout { receiver: body.terms.account, amount: whole }];
+    let pays = [Payout { receiver: body.terms.account, amount: whole }];
     let step = match moved {
         // The ledger has done it when it was paid.
         Move::FromWallet => body.step(due),
         // It is due now, so the ledger asks at once what to do.
-        Move::FromCard => Step { clears: vec![comes_in], ..body.step(now) },
+        Move::FromCard => body.step(now).post(Movement::clear([comes_in])),
         // It is due now, too, if it goes on to somebody.
         Move::ToWallet if body.course.is_some_and(|course| course.paying().is_some()) => {
-            Step { clears: vec![comes_in], pays, ..body.step(now) }
+            body.step(now).post(Movement::pay(pays).after_clearing([comes_in]))
         }
-        Move::ToWallet => Step { clears: vec![comes_in], pays, ends: true, ..body.step(due) },
+        Move::ToWallet => body.step(due).post(Movement::pay(pays).after_clearing([comes_in])).end(),
         Move::ToCard => {
             let fee = Amount::from_minor(body.terms.fee).ok();
             let fee = fee.map(|fee| (Some(AccountKind::Fees), fee));
             let goes = std::iter::once((paid, amount)).chain(fee);
             let clears = goes.map(|(credit, amount)| Clearing { debit: None, credit, amount });
-            let tells = tells(&body, true);
-            Step { clears: clears.collect(), tells, ends: true, ..body.step(due) }
+            body.step(due).post(Movement::clear(clears)).with(tell_customer(&body, true)).end()
         }
-        Move::Back => Step { pays, refunds: true, ..not_paid(body, now) },
+        Move::Back => not_paid(body, now).post(Movement::refund(pays)),
         Move::Late => {
-            let clears = vec![Clearing { debit: Some(AccountKind::Late), credit: paid, amount }];
-            Step { clears, ends: true, ..body.step(due) }
+            let owed = Clearing { debit: Some(AccountKind::Late), credit: paid, amount };
+            body.step(due).post(Movement::clear([owed])).end()
         }
     };
     Ok(step)
@@ -504,14 +531,13 @@ fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step,
 
 /// A bank has not paid, and never will. For a while it is asked whether it has all the same.
 fn not_paid(body: Body, now: Time) -> Step {
-    let tells = tells(&body, false);
-    let until = now.plus_ms(LATE_MS);
-    Step { tells, ..Body { until, ..body }.step(now.plus_ms(DAY_MS)) }
+    let body = Body { until: now.plus_ms(LATE_MS), ..body };
+    body.step(now.plus_ms(DAY_MS)).with(tell_customer(&body, false))
 }
 
-pub(super) fn tells(body: &Body, has_moved: bool) -> Option<(OrderId, Vec<u8>)> {
+pub(super) fn tell_customer(body: &Body, has_moved: bool) -> Option<Effect> {
     let (customer, note) = body.terms.counted.clone()?;
-    Some((customer, encode(&Ended { note, has_moved })))
+    Some(Effect::Tell(customer, encode(&Ended { note, has_moved })))
 }
 
 /// A payment's payee has the money, or its payer has kept it. What follows is done at `due`.
@@ -524,10 +550,10 @@ fn paid(body: Body, has_it: bool, due: Time) -> Step {
 fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
     let Terms { account: payer, amount, payee, .. } = body.terms;
     if let Some(paying) = course.paying() {
-        let spends = Some(Spending { payer, payee: payee?, amount, note: Vec::new() });
-        let paying = Body { course: Some(paying), ..body.clone() };
         let agreed_at = Some(course.made_at());
-        return Some(Step { spends, agreed_at, ..paying.step(now.plus_ms(DAY_MS)) });
+        let spending = Spending { payer, payee: payee?, amount, agreed_at, note: Vec::new() };
+        let paying = Body { course: Some(paying), ..body.clone() };
+        return Some(paying.step(now.plus_ms(DAY_MS)).with(Effect::Spend(spending)));
     }
     if course.state() == State::Done
         && let Some(step) = refunds::go_on(body.clone(), now)
@@ -537,7 +563,7 @@ fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
     match (course.goal(), course.state()) {
         (Goal::Payee, State::Paying) => Some(body.step(now.plus_ms(DAY_MS))),
         (Goal::Payee, state @ (State::Done | State::Refunded)) => {
-            Some(Step { tells: tells(body, state == State::Done), ends: true, ..body.step(now) })
+            Some(body.step(now).with(tell_customer(body, state == State::Done)).end())
         }
         (Goal::Payee, State::Funding | State::NotFunded | State::UnderWay)
         | (Goal::Card | Goal::Account, _) => None,
@@ -561,12 +587,14 @@ fn go_on(order: &Order, now: Time) -> Step {
             return written_down(&body.terms);
         }
         let Terms { kind, account, amount, .. } = body.terms;
-        let reports = Happened::Repayment { kind, state: State::NotFunded, amount }.to(account);
-        return Step { reports, ends: true, ..body.step(now) };
+        let event = Happened::Repayment { kind, state: State::NotFunded, amount }.to(account);
+        return body.step(now).report(event).end();
     };
-    if course.goal() == Goal::Payee && order.balance > 0 {
+    if course.goal() == Goal::Payee
+        && let Ok(amount) = Amount::from_minor(order.balance)
+    {
         let refunded = Body { course: Some(course.paid(false)), ..body };
-        return refunds::return_to_card(order.id, &refunded, now);
+        return refunds::return_to_card(Draw { payer: order.id.payee(), amount }, &refunded, now);
     }
     if let Some(step) = pay_on(&body, course, now) {
         return step;
@@ -576,14 +604,14 @@ fn go_on(order: &Order, now: Time) -> Step {
         Some(next) => {
             let due = next.max(now.plus_ms(INQUIRY_MS_MIN));
             let course = Some(course.inquired(side));
-            Step { errand: true, ..Body { course, ..body }.step(due) }
+            Body { course, ..body }.step(due).with(Effect::ExternalCall)
         }
         None if matches!(course.state(), State::Refunded | State::NotFunded)
             && now < body.until =>
         {
             let due = now.plus_ms(DAY_MS).min(body.until);
-            Step { errand: true, ..body.step(due) }
+            body.step(due).with(Effect::ExternalCall)
         }
-        None => Step { ends: true, ..body.step(now) },
+        None => body.step(now).end(),
     }
 }

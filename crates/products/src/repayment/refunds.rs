@@ -7,11 +7,11 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountKind, Amount, Draw, Making, Order, OrderId, RefundWatch, Rejection, Step, Time, codec,
+    AccountKind, Amount, Draw, Effect, Making, OrderId, RefundWatch, Rejection, Step, Time, codec,
 };
 
 use super::course::State;
-use super::order::{Body, DAY_MS, Kind, Terms, tells};
+use super::order::{Body, DAY_MS, Kind, Terms, tell_customer};
 use crate::envelope::OPEN_MS;
 use crate::merchant::REFUND_DAYS;
 
@@ -30,9 +30,8 @@ pub(super) struct Refunds {
 }
 
 /// A refund can overtake the answer to its payment, so a payment watches from the moment at which it pays.
-pub(crate) fn watches(order: &Order) -> Option<RefundWatch> {
-    let Body { terms, course, .. } = Body::of(order);
-    let (of, _) = refunder(&terms)?;
+pub(super) fn watches(&Body { ref terms, course, .. }: &Body) -> Option<RefundWatch> {
+    let (of, _) = refunder(terms)?;
     let state = course?.state();
     let is_pending = state == State::Paying;
     (is_pending || state == State::Done).then_some(RefundWatch {
@@ -60,26 +59,24 @@ pub(super) fn go_on(mut body: Body, now: Time) -> Option<Step> {
         body.refunds.0.is_told = true;
         body.until = now.plus_ms(for_ms).plus_ms(GRACE_MS);
         let due = if owed.is_some() { now.plus_ms(1) } else { body.until };
-        return Some(Step { tells: tells(&body, true), ..body.step(due) });
+        return Some(body.step(due).with(tell_customer(&body, true)));
     }
     let makes =
         owed.map(|amount| card_refund(&body.terms, Draw { payer: body.terms.account, amount }));
-    Some(Step { makes, ..wait(body, now) })
+    Some(wait(body, now).with(makes))
 }
 
 /// Ends a payment that a freeze has stopped, and refunds the card out of the payment's own balance.
-pub(super) fn return_to_card(payment: OrderId, body: &Body, now: Time) -> Step {
-    let whole = Draw { payer: payment.payee(), amount: body.terms.amount };
-    let makes = Some(card_refund(&body.terms, whole));
-    Step { makes, tells: tells(body, false), ends: true, ..body.step(now) }
+pub(super) fn return_to_card(balance: Draw, body: &Body, now: Time) -> Step {
+    body.step(now).with(card_refund(&body.terms, balance)).with(tell_customer(body, false)).end()
 }
 
 /// The order that sends money back to the card of a payment.
-fn card_refund(payment: &Terms, paid: Draw) -> Making {
+fn card_refund(payment: &Terms, paid: Draw) -> Effect {
     let (kind, account, to) = (Kind::Refund, payment.account, payment.from.clone());
     let (amount, fee, from, payee, counted) = (paid.amount, 0, None, None, None);
     let terms = Terms { kind, account, amount, fee, from, to, payee, counted }.encode();
-    Making { kind: AccountKind::Repayment, terms, paid: Some(paid) }
+    Effect::Make(Making { kind: AccountKind::Repayment, terms, paid: Some(paid) })
 }
 
 /// All that has arrived is handled: the payment waits for more, if more can come.
@@ -87,7 +84,8 @@ pub(super) fn wait(mut body: Body, now: Time) -> Step {
     let refunds = &mut body.refunds.0;
     refunds.handled = refunds.arrived;
     let ends = refunds.handled == body.terms.amount.minor() || body.until <= now;
-    Step { ends, ..body.step(body.until) }
+    let step = body.step(body.until);
+    if ends { step.end() } else { step }
 }
 
 /// The order that may refund a payment, and for how many milliseconds.

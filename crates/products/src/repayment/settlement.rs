@@ -9,8 +9,8 @@
 //! have booked the payments. What stays on a bank's clearing accounts, summed over the shards, is what the bank has not settled yet.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Currency, Order, OrderId, RETENTION_MS, Rejection,
-    Step, Time, codec,
+    AccountId, AccountKind, Amount, Clearing, Currency, Movement, Order, OrderId, RETENTION_MS,
+    Rejection, Step, Time, codec,
 };
 
 use super::course::Bank;
@@ -35,7 +35,7 @@ pub fn settlement(
 }
 
 /// Whether an order has settled a day just as is asked again.
-pub(crate) fn is_settled_as(order: &Order, (currency, terms): (Currency, &[u8])) -> bool {
+pub(super) fn is_settled_as(order: &Order, (currency, terms): (Currency, &[u8])) -> bool {
     let settled = Body::of(order).terms;
     settled.kind == Kind::Settlement
         && order.currency == currency
@@ -60,5 +60,5 @@ pub(super) fn settled(Terms { from, to, amount, .. }: &Terms) -> Step {
         to.iter().map(|day| (AccountKind::BankOut(day.bank), AccountKind::Reserve(day.bank)));
     let clear =
         |(debit, credit)| Clearing { debit: Some(debit), credit: Some(credit), amount: *amount };
-    Step { clears: taken.chain(paid).map(clear).collect(), ends: true, ..Step::default() }
+    Step::END.post(Movement::clear(taken.chain(paid).map(clear)))
 }

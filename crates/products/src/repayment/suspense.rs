@@ -11,8 +11,8 @@
 //! amount has moved and then ends, so that happens once under any number of keys.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Order, OrderId, Payout, RETENTION_MS, Rejection,
-    Step, Time, codec,
+    AccountId, AccountKind, Amount, Clearing, Movement, Order, OrderId, Payout, RETENTION_MS,
+    Rejection, Step, Time, codec,
 };
 
 use super::course::Bank;
@@ -81,11 +81,11 @@ pub(super) fn unlisted(Terms { from, to, amount, .. }: &Terms) -> Step {
     let long = to.iter().map(|card| (AccountKind::BankOut(card.bank), AccountKind::Suspense));
     let clear =
         |(debit, credit)| Clearing { debit: Some(debit), credit: Some(credit), amount: *amount };
-    Step { clears: short.chain(long).map(clear).collect(), ends: true, ..Step::default() }
+    Step::END.post(Movement::clear(short.chain(long).map(clear)))
 }
 
 /// Whom an action pays.
-pub(crate) fn payee(action: &[u8]) -> Option<AccountId> {
+pub(super) fn payee(action: &[u8]) -> Option<AccountId> {
     let Ok(Action::Release(payee)) = codec::get_hot(action) else { return None };
     Some(payee)
 }
@@ -95,7 +95,7 @@ pub(super) fn make(terms: Terms, now: Time) -> Result<Step, Rejection> {
         return Err(Rejection::InvalidCommand);
     }
     let (progress, refunds) = (Vec::new(), Appended::default());
-    Ok(Step { due: None, ..Body { terms, course: None, until: now, progress, refunds }.step(now) })
+    Ok(Body { terms, course: None, until: now, progress, refunds }.step(None))
 }
 
 /// What a bank has taken in goes to an account.
@@ -109,12 +109,14 @@ pub(super) fn release(order: &Order, receiver: AccountId, now: Time) -> Result<S
         return Err(Rejection::AccountNotFound);
     }
     body.terms.account = receiver;
-    let clears = vec![Clearing { debit: Some(AccountKind::Suspense), credit: None, amount }];
-    let pays = vec![Payout { receiver, amount }];
-    let reports = Happened::SuspenseReleased { amount }.to(receiver);
+    let payout = Movement::pay([Payout { receiver, amount }]).after_clearing([Clearing {
+        debit: Some(AccountKind::Suspense),
+        credit: None,
+        amount,
+    }]);
+    let event = Happened::SuspenseReleased { amount }.to(receiver);
     // Only the operator releases, to any tenant: this time precedes every isolation rule.
-    let agreed_at = Some(Time(0));
-    Ok(Step { clears, pays, agreed_at, reports, insists: true, ends: true, ..body.step(now) })
+    Ok(body.step(now).post(payout.agreed_at(Time(0)).strict()).report(event).end())
 }
 
 /// Somebody pays what a bank has paid out. It is due now, so the ledger books it in the same entry.
@@ -132,7 +134,7 @@ pub(super) fn collect(
 }
 
 pub(super) fn collected(&Terms { account, amount, .. }: &Terms) -> Step {
-    let clears = vec![Clearing { debit: None, credit: Some(AccountKind::Late), amount }];
-    let reports = Happened::SuspenseCollected { amount }.to(account);
-    Step { clears, reports, ends: true, ..Step::default() }
+    let clears = [Clearing { debit: None, credit: Some(AccountKind::Late), amount }];
+    let event = Happened::SuspenseCollected { amount }.to(account);
+    Step::END.post(Movement::clear(clears)).report(event)
 }

@@ -13,20 +13,22 @@ use std::fmt::Debug;
 
 use bincode::{Decode, Encode};
 use ledger::directory::LEVEL_FIRST;
-use ledger::{AccountId, AccountKind, OrderId, Products, Slot, codec, unclaimed};
+use ledger::{
+    AccountId, AccountKind, EventRules, Input, OrderId, Products, Slot, codec, unclaimed,
+};
 use products::{
     Appended, Business, Happened, customer, endpoint, envelope, merchant, offer, repayment,
 };
 
 const GOLDEN: &str = include_str!("../golden/level-1.txt");
 
-struct Sample {
-    kind: &'static str,
-    bytes: Vec<u8>,
+pub(crate) struct Sample {
+    pub(crate) kind: &'static str,
+    pub(crate) bytes: Vec<u8>,
     text: &'static str,
 }
 
-fn samples() -> impl Iterator<Item = Sample> {
+pub(crate) fn samples() -> impl Iterator<Item = Sample> {
     GOLDEN.lines().map(|line| {
         let (kind, rest) = line.split_once(' ').unwrap();
         let (hex, text) = rest.split_once(' ').unwrap();
@@ -95,8 +97,8 @@ fn level_1_records_need_no_higher_level() {
             OrderId::new(AccountKind::CONTROLS.into_iter().find(is_named).unwrap(), 1, Slot::of(0))
         };
         let level = match record {
-            "terms" => Business.terms_level(order(), &bytes),
-            "action" => Business.action_level(order(), &bytes),
+            "terms" => Business.level(order(), Input::Terms(&bytes)),
+            "action" => Business.level(order(), Input::Action(&bytes)),
             "event" => Business.event_level(&bytes),
             _ => continue,
         };

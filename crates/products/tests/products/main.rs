@@ -1,5 +1,6 @@
 //! The product rules on real ledgers, one module for each product.
 
+mod bad_inputs;
 mod buckets;
 mod charges;
 mod customers;
@@ -16,5 +17,7 @@ mod unclaimed;
 mod worked_examples;
 
 mod cluster;
+#[path = "../../../ledger/tests/mutants/mod.rs"]
+mod mutants;
 #[path = "../../../ledger/tests/world/mod.rs"]
 mod world;

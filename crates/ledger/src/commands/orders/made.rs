@@ -1,0 +1,62 @@
+//! An order that another order creates, and perhaps pays, within its own step.
+
+use crate::account::Account;
+use crate::amount::Amount;
+use crate::journal::Remote;
+use crate::ledger::Ledger;
+use crate::movement::Draw;
+use crate::order::Order;
+use crate::outcome::Posted;
+use crate::product::{Purpose, Trigger};
+use crate::rejection::Rejection;
+use crate::step::{Making, Step};
+
+/// The new order, checked but not yet written.
+#[derive(Debug)]
+pub(super) struct Made {
+    order: Order,
+    step: Step,
+    /// The paying account after its debit.
+    paid: Option<(Account, Amount)>,
+}
+
+impl Ledger {
+    /// If the order is paid at once, only the effects of that second step are kept.
+    pub(super) fn prepare_made(
+        &mut self,
+        position: u16,
+        maker: &Order,
+        making: &Making,
+    ) -> Result<Made, Rejection> {
+        if let Some(draw) = making.paid {
+            self.touch_account(draw.payer);
+        }
+        let posted = Posted { transfer: self.transfer_at(position), at: self.now };
+        let id = posted.made(making.kind, maker.id.slot());
+        let mut order = Order::new(id, maker.tenant, maker.currency);
+        let terms = &making.terms;
+        let mut step = self.decide(&order, Trigger::Made { terms, chance: &[0; 32] })?;
+        let mut paid = None;
+        if let Some(draw @ Draw { payer, amount }) = making.paid {
+            // Orders of one kind share a control account, so money between them needs no journal.
+            if making.handed_over(maker).is_none() {
+                paid = Some((self.drawn(&order, draw)?, amount));
+            }
+            step.update(&mut order, self.now);
+            step =
+                self.decide(&order, Trigger::Paid { payer, amount, purpose: Purpose::Payment })?;
+            order.balance = amount.minor();
+        }
+        // Ids are predictable, so this one may be taken. Replacing that order would lose its money.
+        if self.orders.get(&id).is_some_and(|taken| taken.balance > 0) {
+            return Err(Rejection::OrderExists);
+        }
+        Ok(Made { order, step, paid })
+    }
+
+    pub(super) fn write_made(&mut self, position: u16, Made { order, step, paid }: Made) {
+        let Some((debit, amount)) = paid else { return self.write_order(order, &step) };
+        let remote = Remote { account: order.id.payee(), transfer: None };
+        self.write_paid(position, (order, step), (debit, amount, remote));
+    }
+}

@@ -1,0 +1,12 @@
+//! How the ledger runs orders.
+//!
+//! A trigger comes from a command (`calls`), a transfer (`paid`) or a deadline (`due`). `run` gets the
+//! product's step, validates it and carries it out, with `post` for its journal and `made` for an
+//! order that it creates.
+
+mod calls;
+mod due;
+mod made;
+mod paid;
+mod post;
+mod run;

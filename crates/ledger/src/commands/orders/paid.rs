@@ -1,0 +1,100 @@
+//! Transfers whose payee is an order.
+
+use crate::account::{Account, AccountKind, Side};
+use crate::amount::{Amount, Currency};
+use crate::channels::Payment;
+use crate::id::{AccountId, OrderId};
+use crate::isolation::{OPERATOR, Origin};
+use crate::journal::{Journal, JournalKind, PostedLeg, Remote};
+use crate::ledger::Ledger;
+use crate::order::Order;
+use crate::product::{Purpose, Trigger};
+use crate::rejection::Rejection;
+use crate::step::Step;
+
+impl Ledger {
+    /// Pays an order from an account of this shard.
+    pub(crate) fn pay_order(
+        &mut self,
+        position: u16,
+        (payer, currency): (Account, Currency),
+        (id, credit, amount): (OrderId, AccountId, Amount),
+        origin: Option<Origin>,
+    ) -> Result<(), Rejection> {
+        if payer.currency != currency {
+            return Err(Rejection::CurrencyMismatch);
+        }
+        let (order, step) = self.paid((id, credit), payer.id, (amount, currency), origin)?;
+        let debit = payer.after_debit(amount)?;
+
+        self.keep_payer(payer.id, id);
+        let remote = Remote { account: id.payee(), transfer: None };
+        self.write_paid(position, (order, step), (debit, amount, remote));
+        Ok(())
+    }
+
+    /// Takes money for an order that came from another shard.
+    pub(crate) fn take_paid(
+        &mut self,
+        position: u16,
+        from: u16,
+        (id, payment): (OrderId, &Payment),
+    ) -> Result<(), Rejection> {
+        let Payment { transfer, debit: payer, amount, currency, .. } = *payment;
+        let (order, step) =
+            self.paid((id, payment.credit), payer, (amount, currency), payment.origin)?;
+        let due = self.system_account(AccountKind::DueFrom(from), currency);
+        let debit = due.moved(Side::Debit, amount)?;
+
+        let remote = Remote { account: payer, transfer: Some(transfer) };
+        self.write_paid(position, (order, step), (debit, amount, remote));
+        Ok(())
+    }
+
+    /// What a payment makes of an order. The product's rejections, except a freeze, become "not payable".
+    fn paid(
+        &self,
+        (id, credit): (OrderId, AccountId),
+        payer: AccountId,
+        (amount, currency): (Amount, Currency),
+        origin: Option<Origin>,
+    ) -> Result<(Order, Step), Rejection> {
+        let order = self.orders.get(&id).ok_or(Rejection::OrderNotPayable)?;
+        // Any tenant may return a share, and repay what the operator collects into suspense.
+        let is_return = credit != id.payee()
+            || (order.tenant == OPERATOR && order.kind() == AccountKind::Repayment);
+        let is_exempt = is_return && order.currency == currency;
+        if !is_exempt && !self.may_pay(origin, order.tenant) {
+            return Err(Rejection::OrderNotPayable);
+        }
+        if order.currency != currency {
+            return Err(Rejection::CurrencyMismatch);
+        }
+        let balance = order.balance.checked_add(amount.minor());
+        let balance = balance.ok_or(Rejection::OrderNotPayable)?;
+        let purpose = if credit == id.payee() {
+            Purpose::Payment
+        } else if credit == id.refund_payee() {
+            Purpose::RefundFunding
+        } else {
+            Purpose::ShareReturn
+        };
+        let step = self.decide(order, Trigger::Paid { payer, amount, purpose }).map_err(|why| {
+            if why == Rejection::AccountFrozen { why } else { Rejection::OrderNotPayable }
+        })?;
+        Ok((Order { balance, ..order.clone() }, step))
+    }
+
+    pub(super) fn write_paid(
+        &mut self,
+        position: u16,
+        (order, step): (Order, Step),
+        (debit, amount, remote): (Account, Amount, Remote),
+    ) {
+        let control = self.system_account(order.kind(), order.currency);
+        let credit = control.moved(Side::Credit, amount).expect("a control account has no bound");
+        let legs = [PostedLeg { debit, credit, amount, remote: Some(remote) }];
+        self.write(position, &Journal::new(JournalKind::Order, &legs));
+        self.write_order(order, &step);
+    }
+}

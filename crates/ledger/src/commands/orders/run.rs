@@ -1,0 +1,111 @@
+//! Gets a step from an order's product, and carries it out.
+
+use crate::batch::Leg;
+use crate::commands::dispatch::Dispatch;
+use crate::id::OrderId;
+use crate::ledger::Ledger;
+use crate::order::Order;
+use crate::product::{Present, Product, Trigger};
+use crate::rejection::Rejection;
+use crate::step::{Effect, Next, Spending, Step};
+
+impl Ledger {
+    pub(super) fn product(&self, order: &Order) -> Result<&'static dyn Product, Rejection> {
+        self.products.of(order.id).ok_or(Rejection::InvalidCommand)
+    }
+
+    pub(super) fn present(&self) -> Present<'_> {
+        Present { now: self.now, directory: &self.directory, ledger: self }
+    }
+
+    /// The only caller of [`Product::decide`], so every step of a product is validated.
+    pub(super) fn decide(&self, order: &Order, trigger: Trigger<'_>) -> Result<Step, Rejection> {
+        let step = self.product(order)?.decide(order, trigger, self.present())?;
+        if !step.is_valid(order, trigger, self.now) {
+            return Err(Rejection::InvalidCommand);
+        }
+        for effect in &step.effects {
+            let Effect::RequireOwner(owner) = effect else { continue };
+            let owner = self.owned(owner, order.tenant)?;
+            owner.check_open()?;
+            if owner.currency != order.currency {
+                return Err(Rejection::CurrencyMismatch);
+            }
+        }
+        Ok(step)
+    }
+
+    /// Runs the step of an action or a deadline. Returns its transfer to another shard, if it makes one.
+    /// Only the exclusive effect can fail, and it does so before anything is written.
+    pub(super) fn run_step(
+        &mut self,
+        position: u16,
+        order: &Order,
+        step: &Step,
+    ) -> Result<Option<Dispatch>, Rejection> {
+        let balance = step.balance_after(order).ok_or(Rejection::InvalidCommand)?;
+        let (mut dispatch, mut made) = (None, None);
+        match step.exclusive() {
+            Some(Effect::Post(movement)) => self.post_movement(position, order, movement)?,
+            Some(Effect::Spend(spending)) => dispatch = self.spend(position, order, spending)?,
+            Some(Effect::Make(making)) => made = Some(self.prepare_made(position, order, making)?),
+            _ => {}
+        }
+
+        self.write_order(Order { balance, ..order.clone() }, step);
+        if let Some(made) = made {
+            self.write_made(position, made);
+        }
+        for effect in &step.effects {
+            if let Effect::Tell(other, message) = effect {
+                self.notify_order(other, Trigger::Told(message));
+            } else if let (Effect::Spend(Spending { note, .. }), None) = (effect, &dispatch) {
+                self.notify_order(&order.id, Trigger::Spent { note, refused: None });
+            }
+        }
+        Ok(dispatch)
+    }
+
+    fn spend(
+        &mut self,
+        position: u16,
+        order: &Order,
+        &Spending { payer, payee, amount, agreed_at, ref note }: &Spending,
+    ) -> Result<Option<Dispatch>, Rejection> {
+        // Ids are predictable, so a caller can name the order itself as the payee.
+        if payee == order.id.payee() {
+            return Err(Rejection::SameAccount);
+        }
+        self.touch_account(payer);
+        let leg = Leg { debit: payer, credit: payee, amount };
+        let dispatch = self.transfer(position, (order.tenant, agreed_at), order.currency, leg)?;
+        let spent_by = || Some(Box::new((order.id, note.clone())));
+        Ok(dispatch.map(|dispatch| Dispatch { spent_by: spent_by(), ..dispatch }))
+    }
+
+    /// Triggers an order if it is open. No caller waits, so a rejection is dropped.
+    pub(crate) fn notify_order(&mut self, id: &OrderId, trigger: Trigger<'_>) {
+        let Some(order) = self.orders.get(id) else { return };
+        if let Ok(step) = self.decide(order, trigger) {
+            self.write_order(order.clone(), &step);
+        }
+    }
+
+    /// Runs the part of a step that every trigger allows: events, the external call and the new state.
+    pub(super) fn write_order(&mut self, mut order: Order, step: &Step) {
+        for effect in &step.effects {
+            if let Effect::Report(report) = effect {
+                self.send_report(&order, report);
+            } else if matches!(effect, Effect::ExternalCall) {
+                self.errands.push(order.id);
+            }
+        }
+        step.update(&mut order, self.now);
+        if step.next == Next::End {
+            self.orders.remove(&order.id);
+            self.recent.keep_order(self.now, order);
+        } else {
+            self.orders.put(order);
+        }
+    }
+}

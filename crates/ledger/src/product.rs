@@ -1,0 +1,252 @@
+//! The interface between the ledger and the business rules.
+//!
+//! Every replica calls these methods, so their results may depend on their arguments only.
+
+use std::fmt::Debug;
+
+use crate::account::{AccountKind, FreezeScope};
+use crate::amount::{Amount, Currency};
+use crate::batch::Command;
+use crate::directory::{Directory, LEVEL_FIRST};
+use crate::hold::{Hold, HoldChange};
+use crate::id::{AccountId, OrderId, TenantId, Time, TransferId};
+use crate::journal::Posting;
+use crate::ledger::Ledger;
+use crate::movement::Payout;
+use crate::order::Order;
+use crate::outcome::Posted;
+use crate::rejection::Rejection;
+use crate::step::{Report, Step};
+use crate::unclaimed::Unclaimed;
+
+/// The rules for one kind of order.
+pub trait Product {
+    /// The order's next step.
+    ///
+    /// # Errors
+    /// When a rule forbids it. Nothing changes, and a deadline is retried a day later.
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection>;
+
+    /// The feature level that an input needs. Below it, the product is given undecodable bytes instead.
+    /// Bytes that cannot be decoded need the first level.
+    fn level(&self, input: Input<'_>) -> u32;
+
+    /// Calls `each` with the accounts that an input says will be paid or notified. The leader holds
+    /// the request back while the channel to one of their shards is full.
+    fn recipients(&self, _input: Input<'_>, _each: &mut dyn FnMut(AccountId)) {}
+
+    /// What the ledger indexes an open order by.
+    fn links(&self, _order: &Order) -> Links {
+        Links::default()
+    }
+
+    /// The result of creating an existing order under another idempotency key. Nothing changes.
+    ///
+    /// # Errors
+    /// Unless the product takes the currency and terms for a repetition.
+    fn made_again(
+        &self,
+        _order: &Order,
+        _asked: (Currency, &[u8]),
+        _present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        Err(Rejection::OrderExists)
+    }
+
+    /// Whether the payer's account, on any shard, stays open until the order ends. Such an order must
+    /// end by itself, and report that to the payer ([`EventRules::is_last`]) with its last payout.
+    fn keeps_payer(&self) -> bool {
+        false
+    }
+}
+
+/// The registry from order kind to product.
+pub trait Products: EventRules + Debug + Send + Sync {
+    /// The product that is registered for a kind.
+    fn product(&self, kind: AccountKind) -> Option<&dyn Product>;
+
+    /// The product of an order. The one for unclaimed money is built in.
+    fn of(&self, order: OrderId) -> Option<&dyn Product> {
+        let kind = order.kind()?;
+        if kind == AccountKind::Unclaimed { Some(&Unclaimed) } else { self.product(kind) }
+    }
+
+    /// [`Product::level`] for an order's product.
+    fn level(&self, order: OrderId, input: Input<'_>) -> u32 {
+        self.of(order).map_or(LEVEL_FIRST, |product| product.level(input))
+    }
+}
+
+/// Reads events for the ledger, and writes those that no step reports. All products share one encoding.
+pub trait EventRules {
+    /// The feature level that an event needs. Below it, the ledger drops the report.
+    fn event_level(&self, _event: &[u8]) -> u32 {
+        LEVEL_FIRST
+    }
+
+    /// Whether an event says that its order has ended. See [`Product::keeps_payer`].
+    fn is_last(&self, _event: &[u8]) -> bool {
+        false
+    }
+
+    /// The events of a successful command, besides those of the order that it names.
+    fn done(&self, _command: &Command, _posted: Posted, _order: Option<&Order>) -> Vec<Report> {
+        Vec::new()
+    }
+
+    /// The event of a payout that was credited. Refunds have none.
+    fn received(&self, _order: OrderId, _payout: Payout) -> Option<Report> {
+        None
+    }
+
+    /// The event of a payout that its receiver could not take.
+    fn not_received(&self, _order: OrderId, _payout: Payout) -> Option<Report> {
+        None
+    }
+
+    /// The event of a change to a hold.
+    fn held(&self, _hold: &Hold, _change: HoldChange, _amount: Amount) -> Option<Report> {
+        None
+    }
+
+    /// A transfer's posting as an event. It is made on each read, and never stored.
+    fn posted(&self, _posting: &Posting, _transfer: TransferId) -> Vec<u8> {
+        Vec::new()
+    }
+}
+
+/// The empty registry.
+#[derive(Clone, Copy, Debug)]
+pub struct NoProducts;
+
+impl EventRules for NoProducts {}
+
+impl Products for NoProducts {
+    fn product(&self, _: AccountKind) -> Option<&dyn Product> {
+        None
+    }
+}
+
+/// The bytes of a command that only its product can decode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Input<'a> {
+    /// The terms of [`Command::Make`].
+    Terms(&'a [u8]),
+    /// The action of [`Command::Act`].
+    Action(&'a [u8]),
+}
+
+/// Why an order takes a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Trigger<'a> {
+    /// It is created, and has neither money nor a body yet.
+    Made {
+        /// Its encoded terms.
+        terms: &'a [u8],
+        /// A random seed. All zeros if another order creates it.
+        chance: &'a [u8; 32],
+    },
+    /// It is paid. The money is not in its balance yet.
+    Paid {
+        /// The paying account.
+        payer: AccountId,
+        /// The amount.
+        amount: Amount,
+        /// What the money is for.
+        purpose: Purpose,
+    },
+    /// A caller sends an encoded action. This is the only trigger of an order that has ended.
+    Asked(&'a [u8]),
+    /// A message comes from [`crate::Effect::Tell`] or a [`RefundWatch`]. Callers cannot send one.
+    Told(&'a [u8]),
+    /// Its deadline has come.
+    Due,
+    /// The step at its deadline was dropped, because its transfer or its new order was rejected.
+    Refused(Rejection),
+    /// A transfer that it made is final. This comes once for each [`crate::Effect::Spend`].
+    Spent {
+        /// The transfer's [`crate::Spending::note`].
+        note: &'a [u8],
+        /// Why the money was returned, if it was.
+        refused: Option<Rejection>,
+    },
+}
+
+/// Which of an order's payee ids a transfer names. Only charges have more than the first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// [`OrderId::payee`].
+    Payment,
+    /// [`OrderId::return_payee`].
+    ShareReturn,
+    /// [`OrderId::refund_payee`].
+    RefundFunding,
+}
+
+/// An open order's entries in the ledger's indexes. They are derived from the order, and never stored.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Links {
+    /// An account or bucket of the order's shard and tenant that must not be closed yet.
+    pub awaits: Option<AccountId>,
+    /// An account whose postings count as [`crate::Decided::reported`]. No two orders follow the same one.
+    pub follows: Option<AccountId>,
+    /// The group in which other orders can read this one ([`Present::group`]).
+    pub group: Option<u128>,
+    /// The refunds that the order is told of.
+    pub watches: Option<RefundWatch>,
+}
+
+/// A subscription to refunds. Each [`Amount`] comes as [`Trigger::Told`], in the entry that credits it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RefundWatch {
+    /// The order that refunds, on any shard.
+    pub of: OrderId,
+    /// The account that is refunded, on the watching order's shard.
+    pub to: AccountId,
+    /// Whether the watcher's own payment may still be refused. Only one watcher is told, and these come last.
+    pub is_pending: bool,
+}
+
+/// What a product may read besides its order.
+#[derive(Clone, Copy, Debug)]
+pub struct Present<'a> {
+    /// Log time.
+    pub now: Time,
+    /// The tables that the operator has published, as far as the shard was told.
+    pub directory: &'a Directory,
+    pub(crate) ledger: &'a Ledger,
+}
+
+impl<'a> Present<'a> {
+    /// The feature level in force. A new rule, timer or stored field applies only from its level on.
+    #[must_use]
+    pub fn level(self) -> u32 {
+        self.directory.level()
+    }
+
+    /// The shard's open orders of a group ([`Links::group`]), in the order of their ids.
+    pub fn group(self, name: u128) -> impl Iterator<Item = &'a Order> {
+        self.ledger.orders.group(name)
+    }
+
+    /// The widest freeze of a tenant's account on this shard, or of a merchant with a bucket here.
+    /// Always `None` at feature level 1, where products ignore freezes.
+    #[must_use]
+    pub fn freeze(self, account: AccountId, tenant: TenantId) -> Option<FreezeScope> {
+        self.ledger.freeze_of(account, tenant)
+    }
+
+    /// Checks an account that a tenant's new order will pay later.
+    ///
+    /// # Errors
+    /// [`Rejection::AccountNotFound`] if tenants are isolated, and this shard knows that the account
+    /// is missing or hidden from the tenant.
+    pub fn check_receiver(self, receiver: AccountId, tenant: TenantId) -> Result<(), Rejection> {
+        self.ledger.check_receiver(self.ledger.origin(tenant, None), &receiver)
+    }
+}
