@@ -231,6 +231,8 @@ fn name(command: &Command) -> &'static str {
         Command::Allow(_) => "allow",
         Command::Defer(_) => "defer",
         Command::OperatorFreeze { .. } => "operator-freeze",
+        #[cfg(next_level)]
+        Command::Extend { .. } => "extend",
     }
 }
 

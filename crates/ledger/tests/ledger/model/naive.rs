@@ -218,6 +218,8 @@ impl State {
                     "`channels.rs`, `denials.rs`, `directory.rs` and `products` have these"
                 )
             }
+            #[cfg(next_level)]
+            Command::Extend { .. } => unreachable!("`next_level.rs` has this"),
         }
     }
 

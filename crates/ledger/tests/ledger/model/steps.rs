@@ -370,6 +370,8 @@ fn change(command: &mut Command) {
         | Command::Allow(_)
         | Command::OperatorFreeze { .. }
         | Command::Defer(_) => {}
+        #[cfg(next_level)]
+        Command::Extend { .. } => {}
     }
 }
 
