@@ -48,7 +48,7 @@ const READS: &str = "nodes=3 shards=2 replicas=3 clients=24 harm=15000 work=tran
 
 /// The same for [`Plant::LateAcknowledgement`].
 const SLOW_LINKS: &str =
-    "nodes=3 shards=2 replicas=3 clients=24 harm=15000 work=transfer:3,read:10 faults=slow-link";
+    "nodes=3 shards=1 replicas=3 clients=40 harm=60000 work=transfer:3,read:10 faults=slow-link";
 
 /// A bug that so many seeds do not notice is missed.
 const SEEDS_MAX: u64 = 100;
