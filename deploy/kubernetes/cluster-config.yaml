@@ -49,5 +49,5 @@ data:
     # [[banks]]
     # name = "sim"
     # number = 1
-    # address = "https://bank.example"
+    # address = "https://bank.example:443"
     # secret = "/run/paycore/banks/bank-sim.secret"
