@@ -43,7 +43,7 @@ pub(super) async fn show(call: Call, id: Id, request: HttpRequest) -> Answer {
 
 /// Freeze an account
 ///
-/// Freezes the account on behalf of an authority. Freezing again replaces that authority's freeze.
+/// Freezes the account for an authority. Freezing again replaces that authority's freeze.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}:freeze", tag = "Accounts",
     params(("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account, `acc_…`")),

@@ -23,8 +23,6 @@ pub(super) type AmountFields<'a> = (&'a mut Option<i64>, &'a mut Option<Money>);
 pub(super) trait Amounts {
     /// The list whose items have the fields, or `None` if the body itself has them.
     const LIST: Option<&'static str> = None;
-    /// Whether one of the two forms must be present.
-    const IS_REQUIRED: bool = true;
 
     fn currency(&self) -> CurrencyOf;
 
@@ -97,16 +95,7 @@ impl Call {
         };
         let (source, mut currency) = (body.currency(), None);
         for (index, (units_minor, amount)) in body.fields().enumerate() {
-            let Some(money) = amount.take() else {
-                if T::IS_REQUIRED && units_minor.is_none() {
-                    return refuse(
-                        index,
-                        "units_minor",
-                        "missing; send `amount` or `units_minor`".to_owned(),
-                    );
-                }
-                continue;
-            };
+            let Some(money) = amount.take() else { continue };
             if units_minor.is_some() {
                 return refuse(
                     index,

@@ -124,8 +124,6 @@ pub(super) struct SetAutopay {
 }
 
 impl Amounts for SetAutopay {
-    const IS_REQUIRED: bool = false;
-
     fn currency(&self) -> CurrencyOf {
         CurrencyOf::Card
     }

@@ -139,7 +139,7 @@ impl Wanted for OpenAccount {
     }
 }
 
-/// Freezes an account on behalf of an authority. Freezing again replaces that authority's freeze.
+/// Freezes an account for an authority. Freezing again replaces that authority's freeze.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct FreezeAccount {
@@ -385,8 +385,6 @@ pub(super) struct PostHold {
 }
 
 impl Amounts for PostHold {
-    const IS_REQUIRED: bool = false;
-
     fn currency(&self) -> CurrencyOf {
         CurrencyOf::Hold
     }

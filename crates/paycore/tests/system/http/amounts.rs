@@ -72,7 +72,7 @@ fn every_units_minor_has_an_amount_whose_currency_is_checked() {
     check(&demo, &format!("{charge}:refund"), &json!({}), "");
     check(&demo, &format!("{charge}:share"), &json!({ "shares": receivers }), "/shares/0");
     let (_, problem) = demo.send("POST", &format!("/v1/{charge}:refund"), "k", &json!({}));
-    assert_eq!(problem["detail"], "/units_minor: missing; send `amount` or `units_minor`");
+    assert_eq!(problem["errors"][0]["pointer"], "/units_minor", "one form is required");
 
     let body = json!({ "bank": "sim", "number": "4111111111111111" });
     let autopay = format!("{}:autopay", demo.create("accounts/acc_lin/cards", &body));
