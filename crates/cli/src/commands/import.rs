@@ -24,7 +24,7 @@ use app::table::Options;
 /// A file can have up to 2 GiB and 20,000,000 rows, and a row up to 64 KiB. The map's keys are described in docs/import.md.
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Example:\n  paycore import orders.tsv --map examples/berka.toml --report report.csv"
+    after_help = "Example:\n  paycore import examples/refunds.csv --map examples/refunds.toml --report report.csv"
 )]
 pub struct Args {
     /// The payments, as CSV or .xlsx

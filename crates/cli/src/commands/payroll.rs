@@ -33,7 +33,7 @@ use app::table::{Options, shown};
 /// all runs together never pay more than the total. To pay a rejected row, correct it and give it a new id.
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Example:\n  paycore payroll acc_shop wages.csv --batch 2026-12 --total 9000.00 --currency CNY"
+    after_help = "Example:\n  paycore payroll acc_shop examples/wages.csv --batch 2026-12 --total 9000.00 --currency CNY"
 )]
 pub struct Args {
     /// Paying account, by id or alias

@@ -12,7 +12,7 @@ use super::demo::Demo;
 use super::page::{self, Page, assert_none};
 
 /// The pages that run before those of `docs/products`.
-const PAGES: [&str; 8] = [
+const PAGES: &[&str] = &[
     "README.md",
     "docs/accounts.md",
     "docs/idempotency.md",
@@ -21,6 +21,9 @@ const PAGES: [&str; 8] = [
     "docs/payroll.md",
     "docs/import.md",
     "docs/tables.md",
+    "docs/freezes.md",
+    "docs/tenants.md",
+    "examples/README.md",
 ];
 
 /// Makes an HTTP error fail its example.
@@ -40,7 +43,7 @@ fn the_curl_examples_run() {
 fn run_pages(has_curl: bool) {
     let mut shared = Demo::start("");
     let mut problems = Vec::new();
-    for page in PAGES.map(Page::read).into_iter().chain(page::below("docs/products")) {
+    for page in PAGES.iter().copied().map(Page::read).chain(page::below("docs/products")) {
         let (_, mut blocks) = page.split();
         blocks.retain(|block| block.info == "sh");
         assert!(!blocks.is_empty(), "{} has no example", page.name);

@@ -78,8 +78,8 @@ pub(super) static HELP: LazyLock<Vec<Page>> = LazyLock::new(|| {
         let output = Command::new(BINARY).env_clear().args(words).arg("--help").output().unwrap();
         assert!(output.status.success(), "{command} --help: {output:?}");
         let text = String::from_utf8(output.stdout).unwrap();
-        if text.contains("<COMMAND>\n") {
-            let names = text.lines().filter_map(listed_command);
+        if let Some((_, below_usage)) = text.split_once("<COMMAND>\n") {
+            let names = below_usage.lines().filter_map(listed_command);
             commands.extend(names.map(|name| format!("{command} {name}")));
         }
         pages.push(Page { name: format!("{command} --help"), text });
