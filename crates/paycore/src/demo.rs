@@ -6,6 +6,7 @@
 mod bench;
 
 use std::net::TcpListener;
+use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -192,7 +193,9 @@ fn topology(data: &Path, ports: &[u16], test_clock: Option<Time>) -> Result<Topo
         if path.exists() {
             continue;
         }
-        std::fs::write(&path, secret).map_err(|why| Failure::io(path.display(), &why))?;
+        let file = std::fs::File::options().write(true).create_new(true).mode(0o600).open(&path);
+        file.and_then(|file| file.write_all_at(secret.as_bytes(), 0))
+            .map_err(|why| Failure::io(path.display(), &why))?;
     }
     let path = data.join("cluster.toml");
     std::fs::write(&path, text).map_err(|why| Failure::io(path.display(), &why))?;

@@ -31,7 +31,7 @@ pub struct Args {
     /// With --cluster, declare that there is no other traffic, so that each shard's trial balance is checked too
     #[arg(long, requires = "cluster")]
     pub(super) alone: bool,
-    /// Number of shards in the cluster
+    /// Number of shards. With --cluster it is discovered
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(super) shards: u16,
     /// Checkpoint store of the nodes that the bench starts
