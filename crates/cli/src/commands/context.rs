@@ -227,7 +227,7 @@ const fn way_out(blocker: Blocker) -> &'static str {
             "close unpaid charges, or wait 7 days, and settle paid ones (`paycore charge close`, `settle`)"
         }
         Blocker::Repayments => {
-            "wait for the banks' final results; a failed card debit takes 3 days"
+            "wait for the banks' final results (3 days after a failed card debit)"
         }
         Blocker::Offers => {
             "accept or return its incoming offers (`paycore offer accept`, `return`)"
