@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use figment::error::{Error, Kind};
+use toml::de::{DeTable, DeValue};
 
 /// How alike two names must be for one to pass for a misspelling of the other, by Jaro-Winkler: high enough that
 /// `port` is not offered for `path`, low enough that a swapped or missing letter is forgiven.
@@ -22,14 +23,16 @@ impl Problem {
         Self { place: place.into(), what: what.into() }
     }
 
-    /// What figment found in a file, whose text says on which line.
+    /// What figment found in a file, with the line and column of its key.
     pub fn in_file(file: &Path, text: &str, error: &Error) -> Self {
         let key = key_of(error);
-        let place = match key.as_deref().and_then(|key| line_of(text, key)) {
-            Some(line) => format!("{}:{line}", file.display()),
-            None => file.display().to_string(),
-        };
-        Self::new(place, what(error, key.as_deref()))
+        let what = what(error, key.as_deref());
+        match key.and_then(|key| position_of(text, &key)) {
+            Some((line, column)) => {
+                Self::new(format!("{}:{line}", file.display()), format!("column {column}: {what}"))
+            }
+            None => Self::new(file.display().to_string(), what),
+        }
     }
 
     /// What the TOML parser found in a file, with its line and column.
@@ -123,32 +126,20 @@ fn meant(written: &str, known: &[&str], what: &str) -> String {
     }
 }
 
-/// The line, counted from 1, on which the last part of a key stands. With several, the one after the header of its
-/// table; figment keeps no positions, so a key written inline in braces is not found, and its file alone is named.
-fn line_of(text: &str, key: &str) -> Option<usize> {
-    let (table, name) = key.rsplit_once('.').unwrap_or(("", key));
-    let (table, place) = match table.rsplit_once('.') {
-        Some((list, number)) if number.bytes().all(|b| b.is_ascii_digit()) => {
-            (list, number.parse().ok()?)
-        }
-        Some(_) | None => (table, 0_usize),
-    };
-    let mut here = table.is_empty();
-    let mut seen = 0_usize;
-    for (line, number) in text.lines().zip(1_usize..) {
-        let line = line.trim();
-        if let Some(header) = line.strip_prefix('[') {
-            let header = header.trim_matches(['[', ']']).trim();
-            if header == key {
-                return Some(number);
-            }
-            here = header == table && seen == place;
-            seen = seen.saturating_add(usize::from(header == table));
-        } else if here && line.split('=').next().is_some_and(|left| left.trim() == name) {
-            return Some(number);
-        }
+/// The line and column of the last part of a dotted key. Figment keeps no positions, so the text is parsed again.
+fn position_of(text: &str, key: &str) -> Option<(usize, usize)> {
+    let root = DeValue::Table(DeTable::parse(text).ok()?.into_inner());
+    let (mut value, mut offset) = (&root, 0);
+    for part in key.split('.') {
+        (value, offset) = if let DeValue::Table(table) = value {
+            let (name, inner) = table.iter().find(|(name, _)| name.get_ref() == part)?;
+            (inner.get_ref(), name.span().start)
+        } else {
+            let item = value.get(part.parse::<usize>().ok()?)?;
+            (item.get_ref(), item.span().start)
+        };
     }
-    None
+    Some(crate::input::position(text, offset))
 }
 
 #[cfg(test)]
@@ -166,12 +157,12 @@ mod tests {
     #[test]
     fn a_key_is_found_in_its_own_table() {
         let text = "name = 1\n[a]\nid = 1\n[[nodes]]\nid = 2\n[[nodes]]\nid = 3\n[b]\n";
-        assert_eq!(line_of(text, "name"), Some(1));
-        assert_eq!(line_of(text, "a.id"), Some(3));
-        assert_eq!(line_of(text, "nodes.0.id"), Some(5));
-        assert_eq!(line_of(text, "nodes.1.id"), Some(7));
-        assert_eq!(line_of(text, "b"), Some(8), "a table that nobody knows");
-        assert_eq!(line_of(text, "nodes.2.id"), None);
-        assert_eq!(line_of(text, "b.id"), None);
+        assert_eq!(position_of(text, "name"), Some((1, 1)));
+        assert_eq!(position_of(text, "a.id"), Some((3, 1)));
+        assert_eq!(position_of(text, "nodes.0.id"), Some((5, 1)));
+        assert_eq!(position_of(text, "nodes.1.id"), Some((7, 1)));
+        assert_eq!(position_of(text, "b"), Some((8, 2)), "a table that nobody knows");
+        assert_eq!(position_of(text, "nodes.2.id"), None);
+        assert_eq!(position_of(text, "b.id"), None);
     }
 }

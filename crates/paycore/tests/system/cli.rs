@@ -132,7 +132,7 @@ fn a_key_that_nobody_knows_is_an_error_that_says_which_was_meant() {
     let (code, out, err) = ran(shell.paycore("config show --config").arg(&file));
     assert_eq!((code, out.as_str()), (78, ""));
     assert!(
-        err.contains("s.toml:2: unknown key `client.endpiont`; did you mean `endpoint`?"),
+        err.contains("s.toml:2: column 1: unknown key `client.endpiont`; did you mean `endpoint`?"),
         "{err}"
     );
 
@@ -195,7 +195,10 @@ fn configuration_files_are_checked_all_of_them() {
     let spoilt = shell.file("cluster.toml", "name = \"x\"\nshard = 1\nnodes = []\n");
     let (code, out, err) = ran(shell.paycore("config validate").arg(&settings).arg(&spoilt));
     assert_eq!(code, 78);
-    assert!(out.contains("cluster.toml:2: unknown key `shard`; did you mean `shards`?"), "{out}");
+    assert!(
+        out.contains("cluster.toml:2: column 1: unknown key `shard`; did you mean `shards`?"),
+        "{out}"
+    );
     assert!(err.contains("1 of 2 files cannot be used"), "{err}");
 
     for (trace, wrong) in [

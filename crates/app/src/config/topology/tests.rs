@@ -46,20 +46,20 @@ fn a_misspelt_key_is_refused_with_its_line_and_the_key_that_was_meant() {
     let text = GOOD.replace("shards = 1", "shards = 1\n[consensus]\nheartbeet_ms = 100\n");
     assert_eq!(
         read(&text).unwrap_err(),
-        "t.toml:5: unknown key `consensus.heartbeet_ms`; did you mean `heartbeat_ms`?"
+        "t.toml:5: column 1: unknown key `consensus.heartbeet_ms`; did you mean `heartbeat_ms`?"
     );
     assert_eq!(
         read(&GOOD.replace("shards = 1", "shard = 1")).unwrap_err(),
-        "t.toml:3: unknown key `shard`; did you mean `shards`?"
+        "t.toml:3: column 1: unknown key `shard`; did you mean `shards`?"
     );
     assert_eq!(
         read(&GOOD.replace("id = 1", "id = 1\nweb = \"127.0.0.1:7201\"")).unwrap_err(),
-        "t.toml:6: unknown key `nodes.0.web`; valid keys: id, grpc, admin"
+        "t.toml:6: column 1: unknown key `nodes.0.web`; valid keys: id, grpc, admin"
     );
     let text = format!("{GOOD}\n[store]\nkind = \"sleds\"\n");
     assert_eq!(
         read(&text).unwrap_err(),
-        "t.toml:11: `store.kind` is `sleds`; did you mean `sled`?"
+        "t.toml:11: column 1: `store.kind` is `sleds`; did you mean `sled`?"
     );
 }
 
@@ -71,7 +71,7 @@ fn what_is_no_toml_is_refused_with_its_line() {
     let wrong = read(&GOOD.replace("shards = 1", "shards = \"one\"")).unwrap_err();
     assert_eq!(
         wrong,
-        "t.toml:3: `shards`: found string \"one\"; write a whole number from 0 to 65535"
+        "t.toml:3: column 1: `shards`: found string \"one\"; write a whole number from 0 to 65535"
     );
 }
 

@@ -30,6 +30,8 @@ fn toml_may_be_utf16_and_errors_have_a_line_and_a_column() {
     assert_eq!(home.import("--config settings.toml"), [500, 0]);
     home.write("map.toml", "\u{feff}\nnamespace = refunds");
     home.fails(IMPORT, 78, &["map.toml:2: column 13"]);
+    home.write("map.toml", "payee = { acount = \"{to}\" }\n");
+    home.fails(IMPORT, 78, &["map.toml:1: column 11: unknown key `payee.acount`"]);
 }
 
 #[test]
