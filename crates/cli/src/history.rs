@@ -51,6 +51,13 @@ pub(crate) trait History {
     /// Those of the accounts that exist and belong to the tenant.
     async fn owned(&self, accounts: &[AccountId]) -> Result<BTreeSet<AccountId>, Failure>;
 
+    /// The payees and minor amounts of the debits among the payer's last 1,000 postings before a time.
+    async fn debits(
+        &self,
+        payer: AccountId,
+        until: Option<Time>,
+    ) -> Result<Vec<(AccountId, u64)>, Failure>;
+
     async fn alias(&self, alias: &str) -> Result<Option<AccountId>, Failure>;
 
     async fn memo(&self, name: &str) -> Result<Option<Memo>, Failure>;
@@ -87,6 +94,30 @@ impl History for ClusterHistory<'_> {
             accounts = rest.ok_or(Error::Unreadable("list of statements"))?;
         }
         Ok(owned)
+    }
+
+    async fn debits(
+        &self,
+        payer: AccountId,
+        until: Option<Time>,
+    ) -> Result<Vec<(AccountId, u64)>, Failure> {
+        let request = v1::ListPostingsRequest {
+            parent: payer.to_string(),
+            page_size: 1_000,
+            until_time: until.map(wire::convert::timestamp),
+            ..Default::default()
+        };
+        let postings = match retry(|| self.0.page(request.clone())).await {
+            // A payer that is unknown or out of reach is reported with its payments.
+            Err(Error::Rejected { .. } | Error::Refused { .. }) => Vec::new(),
+            page => page?.postings,
+        };
+        let debits = postings.into_iter().filter(|posting| posting.side() == v1::Side::Debit);
+        let read = |posting: v1::Posting| {
+            let payee = posting.counter_account.strip_prefix("accounts/")?.parse().ok()?;
+            Some((payee, posting.amount?.units_minor.unsigned_abs()))
+        };
+        Ok(debits.filter_map(read).collect())
     }
 
     async fn alias(&self, alias: &str) -> Result<Option<AccountId>, Failure> {

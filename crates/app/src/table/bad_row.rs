@@ -47,9 +47,7 @@ pub enum BadRow {
     Zero(ColumnName),
     #[error("{0} is more than 10^15 minor units")]
     TooLarge(ColumnName),
-    #[error(
-        "`{0}` marks a total, but this is not the last row; remove it, or pay it with --totals-row no"
-    )]
+    #[error("`{0}` marks a total among the payments; remove it, or pay it with --totals-row no")]
     Subtotal(String),
     #[error("payer and payee are the same account")]
     SameAccount,

@@ -17,6 +17,7 @@ mod payments;
 mod reader;
 mod record;
 mod source;
+mod totals;
 mod workbook;
 
 pub use bad_row::{BadRow, ColumnName, shown};
@@ -24,5 +25,6 @@ pub use delimited::split;
 pub use options::{DecimalMark, Delimiter, Layout, Options, TotalsRow};
 pub use payments::{Payment, PaymentColumns};
 pub use reader::Table;
-pub use record::{Record, clean, fold};
+pub use record::{Record, clean, fold, plain};
 pub use source::{LINE_BYTES_MAX, ROW_BYTES_MAX, Source};
+pub use totals::names_a_total;

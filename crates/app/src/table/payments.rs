@@ -9,28 +9,9 @@ use super::amount::{AmountReader, Readings, is_digits};
 use super::bad_row::{BadRow, ColumnName, shown};
 use super::options::{DecimalMark, Delimiter, TotalsRow};
 use super::reader::{Format, NAME_THE_ENCODING, Table};
-use super::record::{EXACT_DIGITS_MAX, Record, fold, is_scientific};
+use super::record::{EXACT_DIGITS_MAX, Record, is_scientific};
+use super::totals::{Largest, is_label, mentions_a_total, names_a_total};
 use crate::exit::Failure;
-
-/// Words that mark a totals row, folded and without spaces.
-const TOTAL_LABELS: [&str; 16] = [
-    "total",
-    "totals",
-    "subtotal",
-    "grandtotal",
-    "sum",
-    "summe",
-    "gesamt",
-    "合计",
-    "总计",
-    "小计",
-    "共计",
-    "汇总",
-    "总额",
-    "合計",
-    "總計",
-    "小計",
-];
 
 /// Where a table has its payments.
 #[derive(Clone, Debug)]
@@ -43,6 +24,8 @@ pub struct PaymentColumns {
     pub currency: Currency,
     /// Whether the caller would notice a totals row that was taken for a payment, as by checking the sum.
     pub is_sum_checked: bool,
+    /// Whether the caller pays the good rows of a file that has bad ones.
+    pub skips_bad_rows: bool,
 }
 
 /// The amount of a row.
@@ -74,20 +57,43 @@ impl Table<'_> {
             detected.push_str(&format!(", decimal {}", mark.name()));
         }
         let mut above = Above { rows: 0, sum: Some(Decimal::ZERO), filled_min: usize::MAX };
+        let may_have_totals = self.options.totals_row != Some(TotalsRow::No);
+        // `group` is the sum since the last subtotal.
+        let (mut largest, mut group, mut group_rows) = (Largest::default(), Decimal::ZERO, 0_u64);
         self.rows(|record| {
             if record.row == survey.last_row && survey.is_totals_row(&record, &above)? {
                 detected.push_str(&format!(", totals in row {}", record.row));
+                largest = Largest::default();
                 return Ok(());
             }
             let value = survey.value(&record);
             above.rows = above.rows.saturating_add(1);
             above.filled_min = above.filled_min.min(record.filled());
             above.sum = above.sum.and_then(|sum| sum.checked_add(*value.as_ref().ok()?));
-            if survey.label(&record).is_some() {
-                above.sum = None;
+            let number = value.as_ref().ok().copied();
+            let is_group_sum = may_have_totals && group_rows > 1 && number == Some(group);
+            let mentioned =
+                || survey.label_cells(&record).find(|cell| is_group_sum && mentions_a_total(cell));
+            if let Some(label) = survey.label(&record).or_else(mentioned) {
+                (above.sum, group, group_rows) = (None, Decimal::ZERO, 0);
+                return visit(&record, Err(BadRow::Subtotal(shown(label))));
             }
-            visit(&record, survey.payment(&record, value))
+            group = group.saturating_add(number.unwrap_or_default());
+            group_rows = group_rows.saturating_add(1);
+            let payment = survey.payment(&record, value);
+            largest.observe(&record, number, payment.is_ok());
+            visit(&record, payment)
         })?;
+        if may_have_totals
+            && !columns.is_sum_checked
+            && let Some((row, cause)) = largest.suspect(columns.skips_bad_rows)
+        {
+            return Err(self.source.error_at(
+                row,
+                cause,
+                "remove the row, or use --totals-row no to pay it",
+            ));
+        }
         Ok(detected)
     }
 }
@@ -257,9 +263,6 @@ impl<'a> Survey<'a> {
     }
 
     fn payment(&self, record: &Record, value: Result<Decimal, BadRow>) -> Result<Payment, BadRow> {
-        if let Some(label) = self.label(record) {
-            return Err(BadRow::Subtotal(shown(label)));
-        }
         let value = value?;
         self.columns.names.iter().try_for_each(|column| record.check_name(column))?;
         let (column, currency) = (|| self.columns.amount.clone(), self.columns.currency);
@@ -287,11 +290,17 @@ impl<'a> Survey<'a> {
         if self.table.options.totals_row == Some(TotalsRow::No) {
             return None;
         }
+        let names = self.columns.names.len();
+        let mut cells = self.label_cells(record).enumerate();
+        cells.find_map(|(index, cell)| {
+            if index < names { names_a_total(cell) } else { is_label(cell) }.then_some(cell)
+        })
+    }
+
+    /// The row's names, and then its first filled cell.
+    fn label_cells<'r>(&self, record: &'r Record) -> impl Iterator<Item = &'r str> {
         let first = record.cells.iter().map(String::as_str).find(|cell| !cell.is_empty());
-        let names = self.columns.names.iter().map(|column| record.cell(column.index()));
-        let mut words =
-            names.chain(first).filter(|cell| !cell.bytes().any(|byte| byte.is_ascii_digit()));
-        words.find(|cell| TOTAL_LABELS.contains(&fold(cell).replace([' ', ':'], "").as_str()))
+        self.columns.names.iter().map(|column| record.cell(column.index())).chain(first)
     }
 
     /// Decides whether the last row is a total, and checks it if so.

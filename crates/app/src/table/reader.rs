@@ -160,6 +160,22 @@ impl<'a> Table<'a> {
         Err(self.source.error_at(self.header_row(), cause, remedy))
     }
 
+    /// Checks that a title does not fit two columns.
+    ///
+    /// # Errors
+    /// When the header has it in two spellings, such as `amount` and `Amount`.
+    pub fn check_title(&self, title: &str) -> Result<(), Failure> {
+        let alike = self.titles().iter().zip(1..).filter(|(cell, _)| fold(cell) == fold(title));
+        let mut alike = alike.map(|(cell, number)| ColumnName { number, name: Some(cell.clone()) });
+        let (Some(first), Some(second)) = (alike.next(), alike.next()) else { return Ok(()) };
+        let cause = format!("both {first} and {second} could be `{title}`");
+        Err(self.source.error_at(
+            self.header_row(),
+            cause,
+            "rename or remove the column that is not meant",
+        ))
+    }
+
     /// Reads every row below the header that is not blank.
     ///
     /// # Errors

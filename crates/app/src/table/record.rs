@@ -127,3 +127,16 @@ pub fn fold(text: &str) -> String {
     };
     clean(text).chars().map(narrow).flat_map(char::to_lowercase).collect()
 }
+
+/// What all spellings of a name share: it is folded, in upper case, and without leading zeros if it is a number.
+pub fn plain(name: &str) -> String {
+    let name = if name.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+        name.to_ascii_uppercase()
+    } else {
+        fold(name).to_uppercase()
+    };
+    if name.starts_with('0') && name.bytes().all(|byte| byte.is_ascii_digit()) {
+        return format!("{:0>1}", name.trim_start_matches('0'));
+    }
+    name
+}

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::builder::NonEmptyStringValueParser;
 use rust_decimal::Decimal;
 
 use super::context::{CliContext, interrupted};
@@ -14,7 +13,7 @@ use app::config::Flag;
 use app::exit::Failure;
 use app::options::{Connection, Credentials};
 use app::output::duration;
-use app::table::Options;
+use app::table::{Options, fold};
 
 /// Pay the rows of a CSV or .xlsx file, each exactly once
 ///
@@ -43,8 +42,11 @@ pub struct Args {
     #[arg(long, conflicts_with = "pay_again")]
     skip_paid: bool,
     /// Also pay the rows that an earlier import paid, once for each label, such as 2027-01
-    #[arg(long, value_name = "LABEL", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "LABEL", value_parser = label)]
     pay_again: Option<String>,
+    /// Accept a map whose `identity` differs from that of earlier imports. Rows that they paid are not recognised
+    #[arg(long)]
+    new_identity: bool,
     /// Write the problems and the ids of the opened accounts to this CSV file
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
@@ -70,6 +72,10 @@ fn total(text: &str) -> Result<Decimal, &'static str> {
     Decimal::from_str_exact(text).map_err(|_| "write digits and a decimal point, such as 1347.00")
 }
 
+fn label(text: &str) -> Result<String, &'static str> {
+    Some(fold(text)).filter(|label| !label.is_empty()).ok_or("write a name, such as 2027-01")
+}
+
 impl Args {
     /// The flags that are settings too. The time-out is not: it is of the whole import, not of a call.
     pub fn flags(&self) -> Vec<Flag> {
@@ -91,6 +97,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             None if args.skip_paid => OnPaid::Skip,
             None => OnPaid::Stop,
         },
+        has_new_identity: args.new_identity,
         report: args.report.clone(),
         format: args.format.clone(),
         total: args.total,

@@ -104,6 +104,7 @@ fn from_file(
         is_sum_checked: false,
     };
     let file = PaymentFile::read(path, format, &expected)?;
+    file.titles_checked.clone()?;
     context.screen().say(format_args!("read as {}", file.detected));
     let leg = |FileRow { number, names: [debit, credit], amount }: &FileRow| {
         let account = |name: &str, column| {

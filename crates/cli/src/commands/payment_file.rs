@@ -24,6 +24,8 @@ pub(super) struct PaymentFile {
     pub(super) rows: Vec<FileRow>,
     /// How the file was read.
     pub(super) detected: String,
+    /// An error if a title fits two columns. The exact one was read, as the first release did.
+    pub(super) titles_checked: Result<(), Failure>,
 }
 
 pub(super) struct FileRow {
@@ -44,7 +46,15 @@ impl PaymentFile {
         let table = Table::open(&source, options, &Layout::titled(&[first, second, "amount"]))?;
         let (columns, amount) =
             ([table.column(first)?, table.column(second)?], table.column("amount")?);
-        let wanted = PaymentColumns { amount, names: columns.to_vec(), currency, is_sum_checked };
+        let wanted = PaymentColumns {
+            amount,
+            names: columns.to_vec(),
+            currency,
+            is_sum_checked,
+            skips_bad_rows: false,
+        };
+        let titles_checked =
+            [first, second, "amount"].into_iter().try_for_each(|title| table.check_title(title));
         let mut rows = Vec::new();
         let detected = table.payments(&wanted, |record, payment| {
             let number = record.row;
@@ -67,7 +77,7 @@ impl PaymentFile {
             rows.push(FileRow { number, names, amount: payment.amount });
             Ok(())
         })?;
-        Ok(Self { source, columns, rows, detected })
+        Ok(Self { source, columns, rows, detected, titles_checked })
     }
 
     /// Adds the file, the row and the column to an error about a cell.

@@ -6,6 +6,7 @@
 mod journal;
 mod plan;
 mod report;
+mod spelling;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -20,7 +21,7 @@ use self::report::Report;
 use super::context::{CliContext, read_money};
 use super::payment_file::{Expected, FileRow, PaymentFile};
 use super::views::{Amount, units};
-use crate::history::{ClusterHistory, History, all};
+use crate::history::{ClusterHistory, History, Outcome, all};
 use app::Invocation;
 use app::exit::{self, Failure};
 use app::options::Connection;
@@ -78,14 +79,7 @@ fn read(args: &Args, total: Money) -> Result<PaymentFile, Failure> {
         rows_max: BATCH_REQUESTS_MAX,
         is_sum_checked: true,
     };
-    // Scripts rely on exit code 64 for a wrong file.
-    let mut file =
-        PaymentFile::read(&args.file, &args.format, &expected).map_err(|why| match why.hint() {
-            Some(hint) if why.exit() == exit::BAD_FIELD => {
-                Failure::usage(why.message()).with_hint(hint)
-            }
-            _ => why,
-        })?;
+    let mut file = PaymentFile::read(&args.file, &args.format, &expected).map_err(wrong_file)?;
     keep_released_ids(&mut file)?;
     let mut ids = BTreeMap::new();
     for FileRow { number, names: [id, _], .. } in &file.rows {
@@ -109,6 +103,16 @@ fn read(args: &Args, total: Money) -> Result<PaymentFile, Failure> {
             .with_hint(format!("correct the file or --total; it was read as {}", file.detected)));
     }
     Ok(file)
+}
+
+/// Scripts rely on exit code 64 for a wrong file.
+fn wrong_file(why: Failure) -> Failure {
+    match why.hint() {
+        Some(hint) if why.exit() == exit::BAD_FIELD => {
+            Failure::usage(why.message()).with_hint(hint)
+        }
+        _ => why,
+    }
 }
 
 /// The first release took an id such as `="001"` literally. Its batches have no journal, so their keys must stay the same.
@@ -151,6 +155,12 @@ impl Batch<'_> {
             Plan::new(&rows, &journal.rows, &outcomes).map_err(|again| self.paid_again(&again))?;
         self.check_total(&plan, &journal)?;
         self.check_payer(&client, plan.to_pay()).await?;
+        self.check_ids(&history, &plan, &outcomes).await?;
+        let is_begun = outcomes.values().any(|outcome| *outcome != Outcome::Unused);
+        if !is_begun {
+            self.file.titles_checked.clone().map_err(wrong_file)?;
+        }
+        self.claim_name(&history, is_begun).await?;
 
         let mut results = Vec::new();
         if !self.args.dry_run {

@@ -24,7 +24,14 @@ pub(super) type Accounts = BTreeMap<AccountId, AccountId>;
 /// The plan's derived accounts that the tenant already has.
 pub(super) async fn find_derived(history: &impl History, plan: &Plan) -> Result<Accounts, Failure> {
     let derived = plan.accounts.iter().filter(|(_, account)| account.origin != Origin::Existing);
-    let derived: Vec<AccountId> = derived.map(|(id, _)| *id).collect();
+    find_owned(history, derived.map(|(id, _)| *id).collect()).await
+}
+
+/// Those of the derived ids for which the tenant has an account.
+pub(super) async fn find_owned(
+    history: &impl History,
+    derived: Vec<AccountId>,
+) -> Result<Accounts, Failure> {
     let mut found: Accounts =
         history.owned(&derived).await?.into_iter().map(|id| (id, id)).collect();
     if let Some(tenant) = history.tenant().await? {

@@ -15,9 +15,8 @@ use tokio::time::Instant;
 
 use super::keys::Keys;
 use super::map::{Map, Opening};
-use super::plan::{Origin, Plan};
+use super::plan::Plan;
 use super::report::Report;
-use super::spelling::check_case;
 use super::tally::{Summary, Tally};
 
 /// Maximum size of an imported file.
@@ -53,6 +52,8 @@ pub(crate) struct Job {
     pub(crate) total: Option<Decimal>,
     pub(crate) on_error: OnError,
     pub(crate) on_paid: OnPaid,
+    /// Whether the map's `identity` is meant to differ from that of earlier imports.
+    pub(crate) has_new_identity: bool,
     pub(crate) report: Option<PathBuf>,
     /// The aliases of this machine.
     pub(crate) aliases: Option<Aliases>,
@@ -111,6 +112,7 @@ impl Import {
                 None => Failure::config(format!("{}: {cause}", self.job.map.display())),
             }
         })?;
+        layout.titles.iter().try_for_each(|title| table.check_title(title))?;
         let mut names: Vec<_> = reading.names().cloned().collect();
         names.sort_by_key(|column| column.number);
         names.dedup();
@@ -119,16 +121,14 @@ impl Import {
             names,
             currency: reading.currency,
             is_sum_checked: self.job.total.is_some(),
+            skips_bad_rows: self.job.on_error == OnError::Continue,
         };
         let mut plan = Plan::new(reading)?;
         plan.detected = table.payments(&columns, |record, payment| {
             plan.add(record, payment, self.job.aliases.as_ref())
         })?;
-        if !self.map.exact_names {
-            let derived =
-                plan.accounts.values().filter(|account| account.origin != Origin::Existing);
-            check_case(derived.map(|account| (account.row, account.name.as_str())), &self.source)?;
-        }
+        self.check_names_in_file(&plan)?;
+        self.check_identities_in_file(&mut plan)?;
         Ok(plan)
     }
 
@@ -176,6 +176,9 @@ impl Import {
             return Err(self
                 .source
                 .error(cause, "correct the file or --total, and look for a totals row"));
+        }
+        if bad > 0 && plan.reading.opening == Opening::CoversAll {
+            self.screen.warn(format_args!("covers-all does not cover the bad rows: transfer their amounts to the payers before you import them"));
         }
         let needs =
             plan.accounts.values().map(|account| account.pays.saturating_mul(self.periods.into()));

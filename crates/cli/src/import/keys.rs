@@ -2,7 +2,6 @@
 //!
 //! They are stored in the cluster and must never change: a release that computed other keys would pay everything again.
 
-use app::table::ColumnName;
 use ledger::AccountId;
 use sha2::{Digest, Sha256};
 
@@ -86,11 +85,9 @@ impl Keys {
         format!("import/run/{}/{number}", self.namespace)
     }
 
-    /// Holds a value of the column that had leading zeros.
-    pub(super) fn zeros_memo(&self, column: &ColumnName) -> String {
-        let name =
-            column.name.as_deref().map_or_else(|| column.number.to_string(), app::table::fold);
-        format!("import/zeros/{}", hex(self.within(b"paycore/import/zeros").chain_update(name)))
+    /// The name of a memo of some kind about a subject in this namespace.
+    pub(super) fn memo(&self, kind: &str, subject: &str) -> String {
+        format!("import/{kind}/{}", hex(self.within(b"paycore/import/memo").chain_update(subject)))
     }
 
     fn table(&self) -> Sha256 {
@@ -121,8 +118,17 @@ mod tests {
         let keys = Keys { namespace: "berka".to_owned(), digest: [7; 32], sheet: String::new() };
         let (payer, payee) = (AccountId::from_u128(1), AccountId::from_u128(2));
         let amount = ledger::Amount::from_minor(5).unwrap();
-        let row =
-            Row { line: 1, payer, payee, amount, identity: None, occurrence: 0, is_padded: false };
+        let row = Row {
+            line: 1,
+            payer,
+            payee,
+            amount,
+            identity: None,
+            occurrence: 0,
+            plain_identity: None,
+            trimmed: None,
+            long_numbers: None,
+        };
         let named = Row { identity: Some("29401".to_owned()), ..row.clone() };
         for (key, golden) in [
             (

@@ -6,6 +6,7 @@
 //! 1. [`job`] reads the [`map`] and the file into a [`plan`], whose rows wait in a [`spool`] on disk.
 //! 2. [`resume`] recognises a run that began under the [`released`] rules, and keeps them for it.
 //! 3. [`accounts`] finds the accounts that the rows mean, and [`overlap`] stops if an earlier import ([`run_log`]) paid some rows.
+//!    [`keying`], [`spelling`], [`rounding`], [`identities`] and [`unrecorded`] stop if a paid row may have got a new key.
 //! 4. [`run`] opens the accounts and makes the [`payments`], in batches that [`settle`] repeats until every outcome is known.
 //! 5. [`tally`], [`report`] and [`progress`] say what happened.
 //!
@@ -16,7 +17,9 @@
 //! - An unknown outcome stays unknown until the ledger answers.
 
 mod accounts;
+mod identities;
 mod job;
+mod keying;
 mod keys;
 mod map;
 mod overlap;
@@ -26,6 +29,7 @@ mod progress;
 mod released;
 mod report;
 mod resume;
+mod rounding;
 mod row;
 mod run;
 mod run_log;
@@ -38,6 +42,7 @@ mod tally;
 mod template;
 #[cfg(test)]
 mod tests;
+mod unrecorded;
 
 pub(crate) use job::{Job, OnError, OnPaid};
 pub(crate) use map::PERIODS_MAX;

@@ -6,7 +6,7 @@
 
 use app::exit::Failure;
 use app::output::{money, time};
-use ledger::AccountId;
+use ledger::{AccountId, Time};
 
 use super::accounts::Accounts;
 use super::job::{Import, OnPaid};
@@ -16,15 +16,17 @@ use super::report::Entry;
 use super::resume::Admitted;
 use super::row::Row;
 use super::run_log::RunLog;
-use super::spool::chunk;
+use super::spool::{CHUNK_ROWS, chunk};
 use super::tally::Tally;
 use crate::history::{History, Outcome, all};
 
-/// Rows that are looked up between two updates of the progress.
-const CHUNK_ROWS: usize = 1_024;
-
 const WAYS_ON: &str = "use --skip-paid to pay only the other rows, or --pay-again LABEL to pay all rows on purpose; \
                        a row whose amount or account was edited counts as another row";
+
+const WAYS_ON_WITH_LABEL: &str = "they were paid after this label was first used, so they may belong to it; \
+                                  remove them from the file, and pay them under a new label if they are due again";
+
+pub(super) const READ_DIFFERENTLY: &str = "an earlier import read other payments from this file, so the map, a flag or an alias has changed";
 
 impl Import {
     /// `was_read_differently` says that this very file was imported before, and gave other payments.
@@ -36,8 +38,20 @@ impl Import {
     ) -> Result<(), Failure> {
         let Admitted { plan, accounts, keys, .. } = run;
         let (count, currency) = (plan.rows.count(), plan.reading.currency);
-        let lookup =
-            Lookup { history, accounts, keys, on_paid: &self.job.on_paid, periods: self.periods };
+        let label_began = match &self.job.on_paid {
+            OnPaid::PayAgain(label) => {
+                history.memo(&keys.memo("label", label)).await?.map(|memo| memo.at)
+            }
+            OnPaid::Stop | OnPaid::Skip => None,
+        };
+        let lookup = Lookup {
+            history,
+            accounts,
+            keys,
+            on_paid: &self.job.on_paid,
+            periods: self.periods,
+            label_began,
+        };
         let mut progress = Progress::begin(self.screen, "checking", count);
         let (mut checked, mut paid, mut unpaid_sum, mut first) = (0_u64, 0_u64, 0_i128, None);
         let mut rows = plan.rows.read()?;
@@ -69,12 +83,13 @@ impl Import {
                 "{paid} of {count} rows were paid by an earlier import of `{namespace}` ({earlier}); the others add up to {rest}"
             )
         } else if was_read_differently && self.job.on_paid == OnPaid::Stop {
-            "an earlier import read other payments from this file, so the map, a flag or an alias has changed".to_owned()
+            READ_DIFFERENTLY.to_owned()
         } else {
             return Ok(());
         };
         self.report.end()?;
-        Err(self.source.error(format!("{cause}; nothing was paid now"), WAYS_ON))
+        let remedy = if label_began.is_some() { WAYS_ON_WITH_LABEL } else { WAYS_ON };
+        Err(self.source.error(format!("{cause}; nothing was paid now"), remedy))
     }
 }
 
@@ -84,6 +99,8 @@ struct Lookup<'a, H> {
     keys: &'a Keys,
     on_paid: &'a OnPaid,
     periods: u32,
+    /// When the label of `--pay-again` was first used.
+    label_began: Option<Time>,
 }
 
 impl<H: History> Lookup<'_, H> {
@@ -99,8 +116,14 @@ impl<H: History> Lookup<'_, H> {
             let key = self.keys.payment(Scheme::Content, row, period);
             match (self.on_paid, self.follow(payer, key.clone()).await?) {
                 (OnPaid::Stop, paid @ Outcome::Paid(..)) => return Ok(paid),
-                (OnPaid::PayAgain(label), Outcome::Paid(..)) => {
-                    self.follow(payer, Keys::again(&key, label)).await?;
+                (OnPaid::PayAgain(label), paid @ Outcome::Paid(_, at)) => {
+                    let again = self.follow(payer, Keys::again(&key, label)).await?;
+                    if again == Outcome::Unused
+                        && self.label_began.is_some_and(|began| began < at)
+                        && self.history.memo(&Keys::new_row_memo(&key, label)).await?.is_none()
+                    {
+                        return Ok(paid);
+                    }
                 }
                 (OnPaid::PayAgain(label), _) => {
                     self.history.write(&Keys::new_row_memo(&key, label), "").await?;

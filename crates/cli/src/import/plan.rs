@@ -5,14 +5,13 @@ use std::hash::{BuildHasher, RandomState};
 
 use app::context::Aliases;
 use app::exit::Failure;
-use app::table::{BadRow, Payment, Record};
+use app::table::{BadRow, Payment, Record, plain};
 use ledger::{AMOUNT_MAX, AccountId, Amount, Currency};
 use sha2::{Digest, Sha256};
 
 use super::map::Opening;
 use super::report::Entry;
 use super::row::{Party, Reading, Row};
-use super::spelling::LeadingZeros;
 use super::spool::Spool;
 use crate::history::hex;
 
@@ -23,7 +22,7 @@ const ACCOUNTS_MAX: usize = 5_000_000;
 const ROWS_MAX: u64 = 20_000_000;
 
 /// Rows that are compared in memory at once, in about 100 MB. A longer file takes several passes.
-const ROWS_PER_PASS: u64 = if cfg!(test) { 128 } else { 800_000 };
+pub(super) const ROWS_PER_PASS: u64 = if cfg!(test) { 128 } else { 800_000 };
 
 /// One reading of a file.
 #[derive(Debug)]
@@ -32,7 +31,6 @@ pub(super) struct Plan {
     pub(super) rows: Spool<Row>,
     pub(super) bad_rows: Spool<Entry>,
     pub(super) accounts: BTreeMap<AccountId, NamedAccount>,
-    pub(super) zeros: LeadingZeros,
     /// The sum of the good rows in one period, in minor units.
     pub(super) sum: u128,
     /// How the file was read, for the summary.
@@ -43,6 +41,8 @@ pub(super) struct Plan {
 #[derive(Debug)]
 pub(super) struct NamedAccount {
     pub(super) name: String,
+    /// The id that the plain spelling of its name gives.
+    pub(super) plain: AccountId,
     /// The first row that names it, and the map's section there.
     pub(super) row: u64,
     pub(super) section: &'static str,
@@ -70,7 +70,6 @@ impl Plan {
             rows,
             bad_rows,
             accounts: BTreeMap::new(),
-            zeros: LeadingZeros::default(),
             sum: 0,
             detected: String::new(),
         })
@@ -100,13 +99,12 @@ impl Plan {
         for (id, party, pays) in
             [(row.payer, &self.reading.payer, amount), (row.payee, &self.reading.payee, 0)]
         {
-            let account = self
-                .accounts
-                .entry(id)
-                .or_insert_with(|| NamedAccount::new(party, record, aliases));
+            let account = self.accounts.entry(id).or_insert_with(|| {
+                let plain = self.reading.account(party, record, plain).unwrap_or(id);
+                NamedAccount::new(party, record, plain, aliases)
+            });
             account.pays = account.pays.saturating_add(pays);
         }
-        self.reading.names().for_each(|column| self.zeros.observe(record, column));
         self.rows.push(&row)
     }
 
@@ -148,7 +146,7 @@ impl Plan {
 }
 
 impl NamedAccount {
-    fn new(party: &Party, record: &Record, aliases: Option<&Aliases>) -> Self {
+    fn new(party: &Party, record: &Record, plain: AccountId, aliases: Option<&Aliases>) -> Self {
         let is_account = |text: &&str| {
             text.trim_start_matches("accounts/").starts_with("acc_")
                 || aliases.is_some_and(|aliases| aliases.contains(text))
@@ -161,6 +159,7 @@ impl NamedAccount {
         };
         Self {
             name: party.account.name(record),
+            plain,
             row: record.row,
             section: party.section,
             origin,

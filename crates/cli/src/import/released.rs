@@ -7,7 +7,9 @@ use std::io::{BufRead, Read};
 
 use app::context::Aliases;
 use app::exit::Failure;
-use app::table::{BadRow, LINE_BYTES_MAX, Payment, ROW_BYTES_MAX, Record, Source, shown};
+use app::table::{
+    BadRow, LINE_BYTES_MAX, Payment, ROW_BYTES_MAX, Record, Source, names_a_total, shown,
+};
 use ledger::Amount;
 use rust_decimal::Decimal;
 
@@ -20,6 +22,8 @@ pub(super) struct Released {
     pub(super) plan: Plan,
     /// The first row with more fields than the header.
     pub(super) wide_row: Option<u64>,
+    /// The last row that is labelled as a total.
+    pub(super) total_row: Option<u64>,
 }
 
 /// `None` if the first release found no payment in this file.
@@ -40,15 +44,18 @@ pub(super) fn read(
         reading.payer.existing != Some(true) && reading.payee.existing != Some(true)
     };
     let Some(reading) = map.bind(&titles).ok().filter(is_released) else { return Ok(None) };
-    let (mut plan, mut wide_row) = (Plan::new(reading)?, None);
+    let (mut plan, mut wide_row, mut total_row) = (Plan::new(reading)?, None, None);
     "UTF-8, by the rules of the release that began this import".clone_into(&mut plan.detected);
     while let Some(record) = next()? {
         if map.file.header && record.cells.len() > titles.len() {
             wide_row.get_or_insert(record.row);
         }
+        if map.has_identity() && record.cells.iter().any(|cell| names_a_total(cell)) {
+            total_row = Some(record.row);
+        }
         plan.add(&record, payment(&record, &plan.reading), aliases)?;
     }
-    Ok((plan.rows.count() > 0).then_some(Released { plan, wide_row }))
+    Ok((plan.rows.count() > 0).then_some(Released { plan, wide_row, total_row }))
 }
 
 fn payment(record: &Record, reading: &Reading) -> Result<Payment, BadRow> {

@@ -7,14 +7,19 @@
 
 use app::exit::Failure;
 
-use super::accounts::{Accounts, find_derived};
+use super::accounts::{Accounts, find_derived, find_owned};
 use super::job::{Import, OnPaid};
+use super::keying::NO_IDENTITY;
 use super::keys::{Keys, Scheme};
+use super::overlap::READ_DIFFERENTLY;
 use super::plan::Plan;
 use super::released::{self, Released};
 use super::row::Row;
 use super::run_log::RunLog;
+use super::settle::RetryDeadline;
+use super::sink::PaymentSink;
 use super::spool::chunk;
+use super::{rounding, spelling};
 use crate::history::{History, Outcome, Written, all};
 
 /// Payments that an importer has in flight. It sends no later one until some of these have an outcome.
@@ -32,7 +37,12 @@ pub(super) struct Admitted {
 
 impl Import {
     /// Reads the file, compares it with the cluster's history, and records the run.
-    pub(super) async fn admit(&mut self, history: &impl History) -> Result<Admitted, Failure> {
+    pub(super) async fn admit(
+        &mut self,
+        cluster: (&impl PaymentSink, &impl History),
+        patience: &RetryDeadline,
+    ) -> Result<Admitted, Failure> {
+        let history = cluster.1;
         let modified = || self.job.file.metadata().and_then(|file| file.modified()).ok();
         let before = modified();
         let released = released::read(&self.source, &self.map, self.job.aliases.as_ref())?;
@@ -60,37 +70,100 @@ impl Import {
                     self.screen.warn(format_args!("a new import would stop: {}", why.message()));
                 }
                 self.check(&mut run.plan)?;
+                if self.map.has_identity() {
+                    self.check_identities(cluster, &mut run, patience).await?;
+                    spelling::record(history, &mut run).await?;
+                }
                 return Ok(run);
             }
         }
         let mut plan = current?;
         self.check(&mut plan)?;
-        let existing = self.find_existing(history, &plan).await?;
-        plan.resolve(&existing)?;
-        let mut accounts = find_derived(history, &plan).await?;
-        accounts.extend(existing.into_values().map(|id| (id, id)));
+        let accounts = self.find_accounts(history, &mut plan).await?;
         let mut run = Admitted { plan, accounts, keys, scheme: by_line };
-        let is_begun = may_be_unrecorded && run.is_begun(history, self.periods).await?;
+        let is_begun = may_be_unrecorded && run.is_begun(history, self.periods, true).await?;
         if is_begun && !self.map.has_identity() {
             self.screen.warn(format_args!("this import began at feature level 1: {UNPROTECTED}"));
             return Ok(run);
         }
         let fingerprint = run.plan.fingerprint()?;
         let is_unchanged = recorded.as_ref() == Some(&fingerprint);
-        if !is_unchanged {
-            let none = Accounts::new();
-            self.check_suspects(history, &run.plan, if is_begun { &run.accounts } else { &none })
-                .await?;
-            if !self.map.exact_names {
-                run.plan.zeros.check(history, &run.keys, &self.source).await?;
+        // Keys that are in use show that this `identity` is not new.
+        let is_accepted = is_begun || is_unchanged || self.job.has_new_identity;
+        if !is_accepted {
+            self.check_keying(history, &run).await?;
+            if self.map.has_identity() && run.is_begun(history, self.periods, false).await? {
+                return Err(self.rekeyed(NO_IDENTITY, "one"));
             }
+        }
+        if !is_unchanged {
+            self.check_names(history, &mut run, is_begun).await?;
+            self.check_rows(cluster, &mut run, patience, recorded.is_some()).await?;
         }
         let is_replay = is_unchanged && self.job.on_paid == OnPaid::Stop;
         if !self.map.has_identity() && !is_replay {
             self.check_overlap(history, &mut run, recorded.is_some()).await?;
         }
-        self.record(history, &mut run, &fingerprint).await?;
+        if !self.map.has_identity() && !is_unchanged {
+            self.check_unrecorded(history, &mut run).await?;
+        }
+        self.record_keying(history, &run, is_accepted).await?;
+        self.record(history, &mut run, &fingerprint, is_unchanged).await?;
         Ok(run)
+    }
+
+    async fn find_accounts(
+        &self,
+        history: &impl History,
+        plan: &mut Plan,
+    ) -> Result<Accounts, Failure> {
+        let existing = self.find_existing(history, plan).await?;
+        plan.resolve(&existing)?;
+        if plan.reading.payer.existing == Some(true) {
+            // An id and an alias can be one payer.
+            self.check_identities_in_file(plan)?;
+        }
+        let mut accounts = find_derived(history, plan).await?;
+        accounts.extend(existing.into_values().map(|id| (id, id)));
+        Ok(accounts)
+    }
+
+    async fn check_names(
+        &self,
+        history: &impl History,
+        run: &mut Admitted,
+        is_begun: bool,
+    ) -> Result<(), Failure> {
+        let none = Accounts::new();
+        self.check_suspects(history, &run.plan, if is_begun { &run.accounts } else { &none })
+            .await?;
+        if !self.map.exact_names {
+            self.check_new_names(history, run).await?;
+            self.check_rounding(history, run).await?;
+        }
+        Ok(())
+    }
+
+    async fn check_rows(
+        &mut self,
+        cluster: (&impl PaymentSink, &impl History),
+        run: &mut Admitted,
+        patience: &RetryDeadline,
+        was_read_differently: bool,
+    ) -> Result<(), Failure> {
+        let has_new =
+            self.map.has_identity() && self.check_identities(cluster, run, patience).await?;
+        if has_new
+            && was_read_differently
+            && self.job.on_paid == OnPaid::Stop
+            && !self.job.has_new_identity
+        {
+            return Err(self.source.error(
+                format!("{READ_DIFFERENTLY}; nothing was paid now"),
+                "undo the change, or use --skip-paid to pay every row whose payer or identity is new",
+            ));
+        }
+        Ok(())
     }
 
     /// Records the run, and switches to content keys if the cluster's level has memos.
@@ -99,6 +172,7 @@ impl Import {
         history: &impl History,
         run: &mut Admitted,
         fingerprint: &str,
+        is_unchanged: bool,
     ) -> Result<(), Failure> {
         let log = RunLog { history, keys: &run.keys };
         if log.append(&self.job.file).await? == Written::Unsupported {
@@ -114,9 +188,14 @@ impl Import {
             self.screen.warn(format_args!("the cluster is at feature level 1: {UNPROTECTED}"));
             return Ok(());
         }
-        run.plan.zeros.record(history, &run.keys).await?;
+        if !is_unchanged {
+            spelling::record(history, run).await?;
+            rounding::record(history, run).await?;
+        }
         // Without its label, a run that pays again must not pass for a finished replay.
-        if !matches!(self.job.on_paid, OnPaid::PayAgain(_)) {
+        if let OnPaid::PayAgain(label) = &self.job.on_paid {
+            history.write(&run.keys.memo("label", label), "").await?;
+        } else {
             history.write(&run.keys.file_memo(), fingerprint).await?;
         }
         run.scheme = Scheme::Content;
@@ -130,19 +209,19 @@ impl Import {
         released: Released,
         keys: &Keys,
     ) -> Result<Option<Admitted>, Failure> {
-        let Released { plan, wide_row } = released;
+        let Released { plan, wide_row, total_row } = released;
         let accounts = find_derived(history, &plan).await?;
         let mut run =
             Admitted { plan, accounts, keys: keys.clone(), scheme: Scheme::Line(keys.digest) };
         if !self.map.has_identity() {
-            return Ok(run.is_begun(history, self.periods).await?.then_some(run));
+            return Ok(run.is_begun(history, self.periods, false).await?.then_some(run));
         }
-        // Identity keys do not tell which file used them. The released reading applies if it pays nothing new, or if a row was
-        // paid with spaces in a name, which only that release did.
-        let (mut is_replay, mut has_padded) = (run.plan.bad_rows.count() == 0, false);
+        // Identity keys do not tell which file used them. The released reading applies if it pays nothing new. It also applies if a
+        // row was paid with spaces in a name, which only that release did, unless the file has changed since.
+        let (mut is_replay, mut padded_row) = (run.plan.bad_rows.count() == 0, None);
         let mut rows = run.plan.rows.read()?;
         while let Some(mut chunk) = chunk(&mut rows, FIRST_PAYMENTS)? {
-            chunk.retain(|row| is_replay || row.is_padded && !has_padded);
+            chunk.retain(|row| is_replay || row.trimmed.is_some() && padded_row.is_none());
             let used = all(chunk
                 .iter()
                 .map(|row| is_used(history, &run.accounts, row, keys.payment(run.scheme, row, 1))))
@@ -150,25 +229,74 @@ impl Import {
             for (row, is_used) in chunk.iter().zip(used) {
                 let is_known = is_used && run.accounts.contains_key(&row.payee);
                 is_replay &= is_known;
-                has_padded |= is_known && row.is_padded;
+                padded_row = padded_row.or((is_known && row.trimmed.is_some()).then_some(row.line));
             }
         }
         drop(rows);
-        if let Some(row) = wide_row.filter(|_| has_padded && !is_replay) {
+        let Some(padded_row) = padded_row.filter(|_| !is_replay) else {
+            return Ok(is_replay.then_some(run));
+        };
+        if run.has_changed(history, total_row).await? {
+            return Err(self.source.error_at(
+                padded_row,
+                "an earlier release paid this row with the spaces around its names, and the file has rows that were added since or are totals; nothing was paid now",
+                "import the unpaid rows from a file of their own",
+            ));
+        }
+        if let Some(row) = wide_row {
             return Err(self.source.error_at(
                 row,
                 "the row has more fields than the header",
                 "put quotes around a value that contains the delimiter",
             ));
         }
-        Ok((is_replay || has_padded).then_some(run))
+        Ok(Some(run))
     }
 }
 
 impl Admitted {
-    async fn is_begun(&mut self, history: &impl History, periods: u32) -> Result<bool, Failure> {
-        let first =
+    /// Whether a file under the released reading has rows that an interrupted run of that release cannot have left, or an unpaid total.
+    async fn has_changed(
+        &mut self,
+        history: &impl History,
+        total_row: Option<u64>,
+    ) -> Result<bool, Failure> {
+        // That release opened all accounts before its first payment.
+        let mut has_changed = self.accounts.len() < self.plan.accounts.len();
+        let key = |row: &Row| self.keys.payment(self.scheme, row, 1);
+        let mut rows = self.plan.rows.read()?;
+        while !has_changed && let Some(mut chunk) = chunk(&mut rows, FIRST_PAYMENTS)? {
+            chunk.retain(|row| row.trimmed.is_some() || total_row == Some(row.line));
+            let payers = chunk.iter().filter_map(|row| Some(row.trimmed.as_ref()?.0)).collect();
+            let payers = find_owned(history, payers).await?;
+            let signs = all(chunk.iter().map(async |row| {
+                if is_used(history, &self.accounts, row, key(row)).await? {
+                    return Ok(false);
+                }
+                let Some((payer, identity)) =
+                    row.trimmed.clone().filter(|_| total_row != Some(row.line))
+                else {
+                    return Ok(true);
+                };
+                let trimmed = Row { payer, identity, ..row.clone() };
+                is_used(history, &payers, &trimmed, key(&trimmed)).await
+            }));
+            has_changed = signs.await?.contains(&true);
+        }
+        Ok(has_changed)
+    }
+
+    async fn is_begun(
+        &mut self,
+        history: &impl History,
+        periods: u32,
+        by_identity: bool,
+    ) -> Result<bool, Failure> {
+        let mut first =
             chunk(&mut self.plan.rows.repeat(periods)?, FIRST_PAYMENTS)?.unwrap_or_default();
+        if !by_identity {
+            first.iter_mut().for_each(|(row, _)| row.identity = None);
+        }
         let used = first.iter().map(|(row, period)| {
             is_used(history, &self.accounts, row, self.keys.payment(self.scheme, row, *period))
         });
@@ -176,7 +304,7 @@ impl Admitted {
     }
 }
 
-async fn is_used(
+pub(super) async fn is_used(
     history: &impl History,
     accounts: &Accounts,
     row: &Row,

@@ -1,11 +1,12 @@
 //! Turns one row of the file into one payment.
 
-use app::table::{BadRow, ColumnName, Payment, Record, clean};
+use app::table::{BadRow, ColumnName, Payment, Record, clean, plain};
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Currency};
 
 use super::map::Opening;
-use super::template::{Template, account_id};
+use super::rounding::LongNumbers;
+use super::template::{Spell, Template, account_id};
 
 /// A map whose columns have been found in a file.
 #[derive(Clone, Debug)]
@@ -41,24 +42,37 @@ pub(super) struct Row {
     pub(super) identity: Option<String>,
     /// How many rows above it have the same payer, payee and amount.
     pub(super) occurrence: u32,
-    /// Whether a name has spaces around it, or anything else that only the released rules keep.
-    pub(super) is_padded: bool,
+    /// The identity in its [`plain`] spelling, if that is another one.
+    pub(super) plain_identity: Option<String>,
+    /// The payer and the identity as a new run reads them, if a name has spaces around it or anything else that only the
+    /// released rules keep.
+    pub(super) trimmed: Option<(AccountId, Option<String>)>,
+    pub(super) long_numbers: Option<LongNumbers>,
 }
 
 impl Reading {
     pub(super) fn row(&self, record: &Record, payment: Payment) -> Result<Row, BadRow> {
-        let (payer, payee) =
-            (self.account(&self.payer, record)?, self.account(&self.payee, record)?);
+        let (payer, payee) = (
+            self.account(&self.payer, record, str::to_owned)?,
+            self.account(&self.payee, record, str::to_owned)?,
+        );
         if payment.decimals > self.decimals {
             let (found, allowed) = (payment.decimals, self.decimals);
             return Err(BadRow::Decimals { column: self.amount.clone(), found, allowed });
         }
-        let identity = self.identity.as_ref().map(|identity| identity.fill(record)).transpose()?;
+        let identity = self.identity(record, str::to_owned)?;
         if payer == payee {
             return Err(BadRow::SameAccount);
         }
         let is_padded =
             self.names().flat_map(|column| record.text(column)).any(|text| text != clean(text));
+        let trimmed = if is_padded {
+            Some((self.account(&self.payer, record, clean)?, self.identity(record, clean)?))
+        } else {
+            None
+        };
+        let plain_identity =
+            self.identity(record, plain)?.filter(|plain| Some(plain) != identity.as_ref());
         Ok(Row {
             line: record.row,
             payer,
@@ -66,7 +80,9 @@ impl Reading {
             amount: payment.amount,
             identity,
             occurrence: 0,
-            is_padded,
+            plain_identity,
+            trimmed,
+            long_numbers: LongNumbers::of(self, record)?,
         })
     }
 
@@ -78,8 +94,21 @@ impl Reading {
     }
 
     /// An existing account gets a placeholder, in a namespace that no map can have, until its name is resolved.
-    fn account(&self, party: &Party, record: &Record) -> Result<AccountId, BadRow> {
+    pub(super) fn account(
+        &self,
+        party: &Party,
+        record: &Record,
+        spell: Spell,
+    ) -> Result<AccountId, BadRow> {
         let namespace = if party.existing == Some(true) { "" } else { &self.namespace };
-        Ok(account_id(namespace, &party.account.fill(record)?, &party.owner.fill(record)?))
+        Ok(account_id(
+            namespace,
+            &party.account.fill(record, spell)?,
+            &party.owner.fill(record, spell)?,
+        ))
+    }
+
+    pub(super) fn identity(&self, record: &Record, spell: Spell) -> Result<Option<String>, BadRow> {
+        self.identity.as_ref().map(|identity| identity.fill(record, spell)).transpose()
     }
 }

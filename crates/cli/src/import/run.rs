@@ -8,6 +8,7 @@ use futures::stream::FuturesUnordered;
 
 use super::accounts::{self, Accounts};
 use super::job::{Import, OnError};
+use super::map::Opening;
 use super::payments::Payments;
 use super::plan::{Origin, opening};
 use super::progress::Progress;
@@ -40,7 +41,8 @@ impl Import {
         interrupted: impl Future<Output = ()>,
     ) -> Result<Summary, Failure> {
         let (patience, screen) = (RetryDeadline::lasting(timeout), self.screen);
-        let admitted = tokio::time::timeout(timeout, Box::pin(self.admit(cluster.1))).await;
+        let admitted =
+            tokio::time::timeout(timeout, Box::pin(self.admit(cluster, &patience))).await;
         let mut run = admitted.map_err(|_| {
             Failure::new(
                 exit::TEMPORARY,
@@ -61,7 +63,14 @@ impl Import {
             tally = self.send(cluster, &mut run, &patience) => tally,
         };
         self.report.end()?;
-        Ok(self.summary(&run.plan, tally?))
+        let tally = tally?;
+        if tally.rejected > 0
+            && tally.accounts_there > 0
+            && run.plan.reading.opening == Opening::CoversAll
+        {
+            screen.warn(format_args!("covers-all funds a payer only when it is opened; after INSUFFICIENT, transfer the missing amount to the payer, whose id --report lists"));
+        }
+        Ok(self.summary(&run.plan, tally))
     }
 
     async fn send(

@@ -1,96 +1,160 @@
 //! Catches one name in two spellings, which would open a second account or pay a row again.
+//!
+//! All spellings of a name share a [plain](app::table::plain) one. A name that was used in its plain spelling is found in the
+//! ledger, as an account or a key. Any other spelling leaves a memo under the plain one.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use app::exit::Failure;
-use app::table::{ColumnName, Record, Source, fold, shown};
+use app::table::shown;
+use ledger::AccountId;
 
-use super::keys::Keys;
-use crate::history::History;
+use super::accounts::find_owned;
+use super::job::Import;
+use super::keys::{Keys, Scheme};
+use super::plan::{NamedAccount, Origin, Plan};
+use super::resume::Admitted;
+use super::row::Row;
+use super::spool::{CHUNK_ROWS, chunk};
+use crate::history::{History, Outcome, all};
 
-const OVERRIDE: &str = "if they really differ, put `exact_names = true` at the top of the map";
+pub(super) const OVERRIDE: &str =
+    "if they really differ, put `exact_names = true` at the top of the map";
 
-/// Stops at account names that differ only in case or character width. Each name comes with its row.
-pub(super) fn check_case<'a>(
-    names: impl Iterator<Item = (u64, &'a str)>,
-    source: &Source<'_>,
-) -> Result<(), Failure> {
-    let mut seen = HashMap::new();
-    for one in names {
-        if let Some(other) = seen.insert(fold(one.1), one).filter(|other| other.1 != one.1) {
-            let ((first_row, first), (row, name)) = (one.min(other), one.max(other));
-            let cause = format!(
-                "`{}` differs only in case or width from `{}` in row {first_row}",
-                shown(name),
-                shown(first)
-            );
-            return Err(source.error_at(
-                row,
-                cause,
-                format!("spell both the same way; {OVERRIDE}"),
-            ));
-        }
-    }
-    Ok(())
-}
-
-/// How each column writes its numbers. A spreadsheet saves `007` as `7`.
-#[derive(Debug, Default)]
-pub(super) struct LeadingZeros(BTreeMap<usize, Numbers>);
-
-#[derive(Debug)]
-struct Numbers {
-    column: ColumnName,
-    /// The longest value with a leading zero, or empty.
-    padded: String,
-    /// The digits and the row of the shortest value.
-    shortest: (usize, u64),
-}
-
-impl LeadingZeros {
-    pub(super) fn observe(&mut self, record: &Record, column: &ColumnName) {
-        let is_number =
-            |text: &&str| text.len() <= 64 && text.bytes().all(|byte| byte.is_ascii_digit());
-        let Some(text) = record.text(column).ok().filter(is_number) else { return };
-        let shortest = (text.len(), record.row);
-        let new = || Numbers { column: column.clone(), padded: String::new(), shortest };
-        let numbers = self.0.entry(column.number).or_insert_with(new);
-        numbers.shortest = numbers.shortest.min(shortest);
-        if text.starts_with('0') && text.len() > numbers.padded.len().max(1) {
-            text.clone_into(&mut numbers.padded);
-        }
-    }
-
-    /// Stops if a column has lost the zeros that it had in an earlier import.
-    pub(super) async fn check(
-        &self,
-        history: &impl History,
-        keys: &Keys,
-        source: &Source<'_>,
-    ) -> Result<(), Failure> {
-        for Numbers { column, shortest: (digits, row), .. } in
-            self.0.values().filter(|n| n.padded.is_empty())
-        {
-            let earlier = history.memo(&keys.zeros_memo(column)).await?;
-            if let Some(earlier) = earlier.filter(|earlier| earlier.content.len() > *digits) {
-                let cause = format!(
-                    "{column} has lost its leading zeros: an earlier import had values like `{}`",
-                    shown(&earlier.content)
-                );
-                return Err(source.error_at(
-                    *row,
-                    cause,
-                    format!("format the column as text and restore the zeros; {OVERRIDE}"),
+impl Import {
+    pub(super) fn check_names_in_file(&self, plan: &Plan) -> Result<(), Failure> {
+        let mut seen = HashMap::new();
+        for (_, account) in derived(plan).filter(|_| !self.map.exact_names) {
+            let one = (account.row, account.name.as_str());
+            if let Some(other) = seen.insert(account.plain, one) {
+                let ((first_row, first), (row, name)) = (one.min(other), one.max(other));
+                return Err(self.respelled(
+                    row,
+                    name,
+                    &format!("`{}` in row {first_row}", shown(first)),
                 ));
             }
         }
         Ok(())
     }
 
-    pub(super) async fn record(&self, history: &impl History, keys: &Keys) -> Result<(), Failure> {
-        for numbers in self.0.values().filter(|numbers| !numbers.padded.is_empty()) {
-            history.write(&keys.zeros_memo(&numbers.column), &numbers.padded).await?;
+    /// Stops at a new account that an earlier import opened under another spelling.
+    pub(super) async fn check_new_names(
+        &self,
+        history: &impl History,
+        run: &Admitted,
+    ) -> Result<(), Failure> {
+        let new = || derived(&run.plan).filter(|(id, _)| !run.accounts.contains_key(id));
+        let others = new().filter(|(id, account)| account.plain != **id);
+        let opened =
+            find_owned(history, others.map(|(_, account)| account.plain).collect()).await?;
+        let has_memos = history.memo(&run.keys.memo("spelling", "accounts")).await?.is_some();
+        let checks = new().map(async |(id, NamedAccount { name, plain, row, .. })| {
+            if opened.contains_key(plain) {
+                return Err(self.respelled(
+                    *row,
+                    name,
+                    "a name of an earlier import, which had capitals and no leading zeros",
+                ));
+            }
+            if has_memos
+                && let Some(memo) =
+                    history.memo(&run.keys.memo("account", &plain.to_string())).await?
+                && let Some((earlier_id, earlier)) = memo.content.split_once(' ')
+                && earlier_id != id.to_string()
+            {
+                return Err(self.respelled(
+                    *row,
+                    name,
+                    &format!("`{earlier}` in an earlier import"),
+                ));
+            }
+            Ok(())
+        });
+        all(checks).await.map(drop)
+    }
+
+    /// Stops if an earlier import had another spelling of an identity that `payer` has not used.
+    pub(super) async fn check_new_identity(
+        &self,
+        history: &impl History,
+        keys: &Keys,
+        (payer, row): (AccountId, &Row),
+        has_memos: bool,
+    ) -> Result<(), Failure> {
+        let Some(identity) = &row.identity else { return Ok(()) };
+        let respelled = |earlier: &str| {
+            self.respelled(
+                row.line,
+                identity,
+                &format!("`{}` in an earlier import", shown(earlier)),
+            )
+        };
+        if let Some(plain) = &row.plain_identity {
+            let key = keys.payment(
+                Scheme::Content,
+                &Row { identity: Some(plain.clone()), ..row.clone() },
+                1,
+            );
+            if matches!(history.outcome(payer, &key).await?, Outcome::Paid(..)) {
+                return Err(respelled(plain));
+            }
+        }
+        if has_memos
+            && let Some(memo) = history.memo(&identity_memo(keys, row)).await?
+            && let Some((key, earlier)) = memo.content.split_once(' ')
+            && key != keys.payment(Scheme::Content, row, 1)
+        {
+            return Err(respelled(earlier));
         }
         Ok(())
     }
+
+    pub(super) fn respelled(&self, row: u64, name: &str, other: &str) -> Failure {
+        let cause = format!(
+            "`{}` differs only in case, width, spaces or leading zeros from {other}; nothing was paid",
+            shown(name)
+        );
+        self.source.error_at(
+            row,
+            cause,
+            format!("spell both the same way, in a column that is formatted as text; {OVERRIDE}"),
+        )
+    }
+}
+
+/// Records the names that are not plain. A `spelling` memo tells later runs that there are any to look for.
+pub(super) async fn record(history: &impl History, run: &mut Admitted) -> Result<(), Failure> {
+    let Admitted { plan, keys, .. } = run;
+    let accounts = derived(plan).filter(|(id, account)| account.plain != **id);
+    let written = all(accounts.map(async |(id, account)| {
+        let name = keys.memo("account", &account.plain.to_string());
+        history.write(&name, &format!("{id} {}", shown(&account.name))).await
+    }));
+    if !written.await?.is_empty() {
+        history.write(&keys.memo("spelling", "accounts"), "").await?;
+    }
+    let mut rows =
+        plan.rows.read()?.filter(|row| !row.as_ref().is_ok_and(|row| row.plain_identity.is_none()));
+    while let Some(chunk) = chunk(&mut rows, CHUNK_ROWS)? {
+        history.write(&keys.memo("spelling", "identities"), "").await?;
+        all(chunk.iter().map(async |row| {
+            let (key, identity) = (
+                keys.payment(Scheme::Content, row, 1),
+                row.identity.as_deref().unwrap_or_default(),
+            );
+            history.write(&identity_memo(keys, row), &format!("{key} {}", shown(identity))).await
+        }))
+        .await?;
+    }
+    Ok(())
+}
+
+fn identity_memo(keys: &Keys, row: &Row) -> String {
+    let plain = row.plain_identity.as_deref().or(row.identity.as_deref()).unwrap_or_default();
+    keys.memo("identity", &format!("{} {plain}", row.payer))
+}
+
+fn derived(plan: &Plan) -> impl Iterator<Item = (&AccountId, &NamedAccount)> {
+    plan.accounts.iter().filter(|(_, account)| account.origin != Origin::Existing)
 }

@@ -9,6 +9,9 @@ use app::exit::{self, Failure};
 use bincode::config::standard;
 use bincode::{Decode, Encode};
 
+/// Rows that a check holds in memory while it looks them up.
+pub(super) const CHUNK_ROWS: usize = 1_024;
+
 /// Written first, then read any number of times.
 #[derive(Debug)]
 pub(super) struct Spool<T> {

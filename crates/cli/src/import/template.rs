@@ -19,6 +19,9 @@ const VERSION_MASK: u128 = 0xf << 76;
 const VARIANT: u128 = 0b10 << 62;
 const VARIANT_MASK: u128 = 0b11 << 62;
 
+/// Gives another spelling of a cell.
+pub(super) type Spell = fn(&str) -> String;
+
 /// A text with columns in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Template {
@@ -63,16 +66,16 @@ impl Template {
         Ok(template)
     }
 
-    /// The text of one row.
+    /// The text of one row, with each cell as `spell` gives it.
     ///
     /// # Errors
     /// When a column is missing or has not the shape that the map asks for.
-    pub(super) fn fill(&self, record: &Record) -> Result<String, BadRow> {
+    pub(super) fn fill(&self, record: &Record, spell: Spell) -> Result<String, BadRow> {
         let mut text = String::new();
         for part in &self.parts {
             match part {
                 Part::Text(literal) => text.push_str(literal),
-                Part::Value(column) => escape(column.text(record)?, &mut text),
+                Part::Value(column) => escape(&spell(column.text(record)?), &mut text),
             }
         }
         Ok(text)
@@ -83,6 +86,15 @@ impl Template {
         let texts = self.parts.iter().map(|part| match part {
             Part::Text(literal) => literal.as_str(),
             Part::Value(column) => column.text(record).unwrap_or_default(),
+        });
+        texts.collect()
+    }
+
+    /// The template with each column named by `name`.
+    pub(super) fn describe(&self, name: fn(&ColumnName) -> String) -> String {
+        let texts = self.parts.iter().map(|part| match part {
+            Part::Text(literal) => literal.clone(),
+            Part::Value(column) => format!("{{{}}}", name(&column.name)),
         });
         texts.collect()
     }
@@ -170,7 +182,7 @@ mod tests {
     fn fill(template: &str, fields: &[&str]) -> String {
         let record = Record::new(1, fields.iter().map(ToString::to_string).collect());
         let template = Template::read(template, &columns()).unwrap();
-        template.fill(&record).unwrap()
+        template.fill(&record, str::to_owned).unwrap()
     }
 
     #[test]

@@ -68,6 +68,7 @@ impl Fixture {
             format: app::table::Options::default(),
             total: None,
             on_paid: OnPaid::Stop,
+            has_new_identity: false,
             aliases: None,
             on_error: self.on_error,
             report: Some(self.path("report.csv")),
@@ -301,8 +302,7 @@ async fn a_row_with_an_identity_is_paid_once_even_in_a_corrected_file() {
 
     // Another amount under the same identity is a mistake, and is refused as one.
     let fixture = Fixture::with(&map, b"1,1,s1,7.00\n");
-    let summary = fixture.import(&bank).await.unwrap();
-    assert_eq!(summary.tally.rejected, 3);
+    assert_eq!(fixture.import(&bank).await.unwrap_err().exit(), 3);
     assert!(fixture.report().contains("KEY_REUSED"));
 }
 

@@ -7,6 +7,7 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod edits;
 mod forms;
 mod import;
 mod limits;

@@ -150,6 +150,14 @@ impl History for Bank {
         Ok(accounts.iter().copied().filter(|id| self.posted(*id).is_some()).collect())
     }
 
+    async fn debits(
+        &self,
+        _: AccountId,
+        _: Option<Time>,
+    ) -> Result<Vec<(AccountId, u64)>, Failure> {
+        Ok(Vec::new())
+    }
+
     async fn alias(&self, _: &str) -> Result<Option<AccountId>, Failure> {
         Ok(None)
     }

@@ -51,3 +51,28 @@ fn an_import_of_the_released_binary_is_replayed_and_continued() {
         assert_eq!(continue_released("1,kiosk,bo,5", 8), [1, 1, 1]);
     }
 }
+
+#[test]
+#[ignore = "needs PAYCORE_RELEASED, a binary built from commit 314703a; run by make upgrade"]
+fn the_released_reading_does_not_pay_a_changed_file() {
+    let cluster = Cluster::start_of("dev-1.toml", 2, "");
+    cluster.introduced();
+    let home = cluster.home.path();
+    let map = format!("namespace = \"n\"{MAP}identity = \"{{no}}\"");
+    std::fs::write(home.join("map.toml"), map).unwrap();
+    let import = |rows: &str| {
+        std::fs::write(home.join("in.csv"), format!("no,from,to,amount\n{rows}\n")).unwrap();
+        format!("import in.csv --map map.toml -e {}", cluster.endpoint)
+    };
+    let mut released = Command::new(released_binary());
+    released.env_clear().env("HOME", home).current_dir(home);
+    assert!(released.args(import("1 ,till,ann,5").split(' ')).output().unwrap().status.success());
+    cluster.json(&import("2 ,till,bo,7"));
+    for added in ["2 ,till,bo,7", "3,till,合计,5", "Total,till,ann,5"] {
+        let (code, _, err) = cluster.run(&import(&format!("1 ,till,ann,5\n{added}")));
+        assert!(code == 2 && err.contains("a file of their own"), "{added}: {err}");
+    }
+    // An interrupted run has opened all its accounts, and looks like this.
+    assert_eq!(cluster.json(&import("1 ,till,ann,5\n4 ,till,ann,6"))["posted"], 1);
+    assert_eq!(cluster.run(&import("4,till,ann,6")).0, 2);
+}

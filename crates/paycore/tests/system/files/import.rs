@@ -73,6 +73,11 @@ fn a_doubtful_file_stops_with_its_row_and_the_remedy() {
         ("t,a,1\nt,b,2\nt,c,4\nt,all,7", ["row 5", "the sum of the others"]),
         ("t,a,1\nt,b,2\nTotal,,4", ["row 4", "add up to 3"]),
         ("t,Total,3\nt,b,2\nt,a,1", ["row 2", "SUBTOTAL"]),
+        ("t,all,7\nt,a,1\nt,b,2\nt,c,4", ["row 2", "the sum of the others"]),
+        ("t,a,1\nt,Sales Total,1\nt,b,5", ["row 3", "SUBTOTAL"]),
+        ("t,a,1\nt,销售部 汇总,1\nt,b,5", ["row 3", "SUBTOTAL"]),
+        ("t,a,1\nt,b,2\nt,Total for sales,3\nt,c,5", ["row 4", "SUBTOTAL"]),
+        ("t,007,1\nt,7,2", ["row 3", "`007` in row 2"]),
         ("t,6.22202E+18,1", ["column B", "rounded"]),
         ("t,??,1", ["column B", "characters were lost"]),
         ("t,#N/A,1", ["column B", "formula"]),
@@ -81,19 +86,15 @@ fn a_doubtful_file_stops_with_its_row_and_the_remedy() {
         home.write("in.csv", gb18030(&format!("from,to,amount\n{rows}\n")));
         home.fails(IMPORT, 2, &parts);
     }
+    home.write("in.csv", "from,to,amount\nt,a,10\nt,b,2O\nt,c,30\nt,all,60\n");
+    home.fails(&format!("{IMPORT} --on-error continue"), 2, &["row 5", "may be a total"]);
+    home.write("in.csv", "from,to,amount,Amount\nt,a,1,2\n");
+    home.fails(IMPORT, 2, &["both column C", "column D"]);
+    home.write("in.csv", "from,to,amount\nt,Total Energy,1\nt,Ada Sum,2\n");
+    assert_eq!(home.import(""), [300, 0]);
     home.write("in.csv", gb18030("from;to;amount\nt;谢强;2,500\n"));
     assert_eq!(home.import("--encoding gbk --decimal point"), [250_000, 0]);
     home.fails(&format!("{IMPORT} --encoding utf-8 --decimal point"), 2, &["read other payments"]);
-}
-
-#[test]
-fn lost_leading_zeros_pay_nothing_again() {
-    let home = Workspace::start();
-    home.write("map.toml", MAP.replace("[payment]", "[payment]\nidentity = \"{no}\""));
-    home.write("in.csv", "no,from,to,amount\n001,till,ann,5\n");
-    home.json(IMPORT);
-    home.write("in.csv", "no,from,to,amount\n1,till,ann,5\n");
-    home.fails(IMPORT, 2, &["column A", "leading zeros", "exact_names"]);
 }
 
 #[test]

@@ -78,3 +78,21 @@ fn payroll_and_multi_transfer_read_what_spreadsheets_save() {
     home.json("multi-transfer --currency CNY --legs legs.csv");
     assert_eq!(home.balances(), [3_000, 2_000, 50]);
 }
+
+#[test]
+fn another_spelling_of_a_batch_or_an_id_pays_nothing() {
+    let home = Workspace::start();
+    home.open_accounts();
+    let words = payroll(&home, "001,acc_a,30", 30);
+    home.write("wages.csv", "id,account,amount,Amount\n001,acc_a,30,2\n");
+    home.fails(&words, 64, &["both column C"]);
+    let mut transfer =
+        home.0.command("transfer acc_firm acc_a 30 --currency CNY --idempotency-key");
+    assert!(transfer.arg("payroll march 001").output().unwrap().status.success());
+    home.fails(&payroll(&home, "1,acc_a,30", 30), 64, &["without a journal", "`001`"]);
+    home.fails(&payroll(&home, "001,acc_a,30\n1,acc_a,30", 60), 64, &["row 3", "`001`"]);
+    home.json(&payroll(&home, "001,acc_a,30", 30));
+    home.fails(&words.replace("march", "March"), 64, &["--batch march"]);
+    home.json(&words.replace("march", "april"));
+    assert_eq!(home.balance("acc_a"), 6_000);
+}

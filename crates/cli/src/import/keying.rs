@@ -1,0 +1,74 @@
+//! Catches an `identity` that was added, edited or removed, which gives every paid row a new key.
+//!
+//! The namespace and the file each have a memo with their first `identity`, and one for each that has been accepted.
+
+use app::exit::Failure;
+use app::output::one_line;
+use app::table::{ColumnName, fold};
+
+use super::job::Import;
+use super::resume::Admitted;
+use crate::history::History;
+
+pub(super) const NO_IDENTITY: &str = "no `identity`";
+
+/// The two memos, and what this run would write to them. Columns may move between files, but not within one.
+fn keyings(run: &Admitted) -> [(String, String); 2] {
+    let describe = |name: fn(&ColumnName) -> String| match &run.plan.reading.identity {
+        Some(identity) => format!("the identity `{}`", identity.describe(name)),
+        None => NO_IDENTITY.to_owned(),
+    };
+    let by_name =
+        describe(|column| column.name.as_deref().map_or_else(|| column.number.to_string(), fold));
+    let by_number = describe(|column| column.number.to_string());
+    [
+        (run.keys.memo("keying", ""), by_name),
+        (run.keys.memo("keying", &run.keys.file_memo()), by_number),
+    ]
+}
+
+fn accepted_memo(run: &Admitted, first_memo: &str, keying: &str) -> String {
+    run.keys.memo("accepted", &format!("{first_memo} {keying}"))
+}
+
+impl Import {
+    pub(super) async fn check_keying(
+        &self,
+        history: &impl History,
+        run: &Admitted,
+    ) -> Result<(), Failure> {
+        for (name, keying) in keyings(run) {
+            if let Some(first) = history.memo(&name).await?
+                && first.content != keying
+                && history.memo(&accepted_memo(run, &name, &keying)).await?.is_none()
+            {
+                return Err(self.rekeyed(&first.content, &keying));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn record_keying(
+        &self,
+        history: &impl History,
+        run: &Admitted,
+        is_accepted: bool,
+    ) -> Result<(), Failure> {
+        for (name, keying) in keyings(run) {
+            history.write(&name, &keying).await?;
+            if is_accepted {
+                history.write(&accepted_memo(run, &name, &keying), "").await?;
+            }
+        }
+        // Another importer may have been first.
+        self.check_keying(history, run).await
+    }
+
+    pub(super) fn rekeyed(&self, earlier: &str, now: &str) -> Failure {
+        let cause = format!(
+            "an earlier import of `{}` had {earlier}, but the map has {now}, so paid rows would be paid again; nothing was paid now",
+            self.map.namespace
+        );
+        self.source.error(one_line(&cause), "restore `payment.identity`; or use --new-identity with a file that has only unpaid rows")
+    }
+}

@@ -1,0 +1,75 @@
+//! Looks for rows that an import paid at feature level 1, or with the first release.
+//!
+//! Its keys depend on the bytes of a file that is gone, so only the payers' statements show it. A match may also be an unrelated
+//! payment. It therefore stops only `--skip-paid`, which promises to leave paid rows out.
+
+use std::collections::{BTreeSet, HashSet};
+
+use app::exit::Failure;
+
+use super::job::{Import, OnPaid};
+use super::keys::Scheme;
+use super::report::Entry;
+use super::resume::{Admitted, is_used};
+use crate::history::{History, all};
+
+/// Payers whose statements are read, a page for each.
+const PAYERS_MAX: usize = 64;
+
+impl Import {
+    pub(super) async fn check_unrecorded(
+        &mut self,
+        history: &impl History,
+        run: &mut Admitted,
+    ) -> Result<(), Failure> {
+        if matches!(self.job.on_paid, OnPaid::PayAgain(_)) {
+            return Ok(());
+        }
+        let Admitted { plan, accounts, keys, .. } = run;
+        let until = history.memo(&keys.run_memo(1)).await?.map(|first| first.at);
+        let (mut payers, mut debits, mut alike) = (BTreeSet::new(), HashSet::new(), Vec::new());
+        for row in plan.rows.read()? {
+            let row = row?;
+            let (Some(&payer), Some(&payee)) = (accounts.get(&row.payer), accounts.get(&row.payee))
+            else {
+                continue;
+            };
+            if payers.len() < PAYERS_MAX && payers.insert(payer) {
+                debits.extend(
+                    history.debits(payer, until).await?.into_iter().map(|debit| (payer, debit)),
+                );
+            }
+            if debits.remove(&(payer, (payee, row.amount.minor()))) {
+                alike.push(row);
+            }
+        }
+        let used = all(alike
+            .iter()
+            .map(|row| is_used(history, accounts, row, keys.payment(Scheme::Content, row, 1))))
+        .await?;
+        let lines: Vec<_> = alike
+            .iter()
+            .zip(used)
+            .filter(|(_, is_used)| !is_used)
+            .map(|(row, _)| row.line)
+            .collect();
+        let Some(first) = lines.first() else { return Ok(()) };
+        let cause = format!(
+            "{} rows, from row {first} on, equal earlier payments that this namespace has no record of, as from an import at feature level 1",
+            lines.len()
+        );
+        if self.job.on_paid != OnPaid::Skip {
+            self.screen.warn(format_args!("{cause}; they are paid as new rows"));
+            return Ok(());
+        }
+        for line in lines {
+            let message = "the payer's statement has this payee and amount".to_owned();
+            self.report.problem(&Entry::new(Some(line), "paid_before", "MAYBE_PAID", message))?;
+        }
+        self.report.end()?;
+        Err(self.source.error(
+            format!("{cause}; nothing was paid now"),
+            "compare the file with `paycore statement`, remove the paid rows, and import the rest without --skip-paid",
+        ))
+    }
+}

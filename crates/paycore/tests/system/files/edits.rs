@@ -1,0 +1,121 @@
+//! Edits to a file, a map or a flag that would give a paid row a new key.
+
+use super::{IMPORT, MAP, Workspace};
+
+impl Workspace {
+    fn identity(&self, template: &str) {
+        self.write(
+            "map.toml",
+            MAP.replace("[payment]", &format!("[payment]\nidentity = \"{template}\"")),
+        );
+    }
+
+    /// Writes `in.csv`. Spaces separate the rows.
+    fn rows(&self, rows: &str) -> &Self {
+        self.write("in.csv", format!("no,from,to,amount\n{}\n", rows.replace(' ', "\n")));
+        self
+    }
+}
+
+#[test]
+fn a_changed_identity_stops_until_it_is_accepted() {
+    let home = Workspace::start();
+    let stops = || home.fails(&format!("{IMPORT} --skip-paid"), 2, &["--new-identity"]);
+    home.rows("1,t,a,5").import("");
+    home.identity("{no}");
+    stops();
+    home.rows("2,t,a,5");
+    stops();
+    assert_eq!(home.import("--new-identity"), [500, 0]);
+    assert_eq!(home.rows("3,t,a,5").import(""), [500, 0]);
+    home.identity("{no}:{to}");
+    stops();
+    home.write("map.toml", MAP);
+    stops();
+}
+
+#[test]
+fn another_spelling_of_a_name_or_an_identity_pays_nothing() {
+    let home = Workspace::start();
+    home.identity("{no}");
+    home.rows("001,t,007,5 2,t,8,5 a3,t,b,5 202612270000123756,t,b,5 202612270000987000,t,b,5")
+        .import("");
+    for (rows, cause) in [
+        ("1,t,007,5 009,t,b,1", "`001` in an earlier import"),
+        ("002,t,8,5", "`2` in an earlier import"),
+        ("A3,t,b,5", "`a3` in an earlier import"),
+        ("2,T,8,5", "`t` in an earlier import"),
+        ("4,t,7,5", "`007` in an earlier import"),
+        ("4,t,008,5", "leading zeros"),
+        ("b1,t,b,5 B1,t,b,5", "identity of row 2"),
+        ("202612270000123000,t,b,5", "rounded"),
+        ("202612270000124000,t,b,5", "rounded"),
+        ("202612270000987654,t,b,5", "rounded"),
+    ] {
+        home.rows(rows).fails(IMPORT, 2, &[cause, "exact_names"]);
+    }
+    let next_month = "5,t,007,5 202612270000123757,t,b,5 202612270000123000,t,8,5";
+    assert_eq!(home.rows(next_month).import(""), [1_500, 0]);
+    home.write("map.toml", format!("exact_names = true{}", home.read("map.toml")));
+    assert_eq!(home.rows("A3,t,b,5").import(""), [500, 0]);
+}
+
+#[test]
+fn renumbered_or_repeated_identities_stop_the_whole_file() {
+    let home = Workspace::start();
+    home.identity("{no}");
+    home.rows("1,t,a,10 1,t,a,10").fails(
+        &format!("{IMPORT} --total 20"),
+        2,
+        &["identity of row 2"],
+    );
+    assert_eq!(home.rows("1,t,a,10 2,t,b,20").import(""), [3_000, 0]);
+    home.rows("1,t,c,5 2,t,a,10 3,t,b,20");
+    home.fails(&format!("{IMPORT} --on-error continue"), 3, &["KEY_REUSED", "renumbered"]);
+    assert_eq!(home.rows("3,t,c,5 1,t,a,10 2,t,b,20").import(""), [500, 3_000]);
+}
+
+#[test]
+fn a_label_does_not_repeat_a_row_that_was_paid_since_its_first_use() {
+    let home = Workspace::start();
+    home.rows("1,t,a,10").import("");
+    assert_eq!(home.import("--pay-again feb"), [1_000, 0]);
+    assert_eq!(home.import("--pay-again Feb\u{200b}"), [0, 1_000]);
+    assert_eq!(home.rows("1,t,a,10 2,t,b,5").import("--skip-paid"), [500, 1_000]);
+    home.fails(&format!("{IMPORT} --pay-again feb"), 2, &["row 3", "after this label"]);
+    assert_eq!(home.import("--pay-again mar"), [1_500, 0]);
+}
+
+#[test]
+fn skip_paid_stops_at_a_payment_from_before_the_first_recorded_run() {
+    let home = Workspace::start();
+    home.open_accounts();
+    home.write("map.toml", MAP.replace("account =", "existing = true\naccount ="));
+    home.json("transfer acc_firm acc_a 5 --currency CNY");
+    home.rows("1,acc_firm,acc_b,5").import("--skip-paid");
+    home.rows("1,acc_firm,acc_a,5").fails(&format!("{IMPORT} --skip-paid"), 2, &["MAYBE_PAID"]);
+    assert_eq!(home.balance("acc_a"), 500);
+    home.fails(IMPORT, 0, &["paid as new rows"]);
+}
+
+#[test]
+fn covers_all_says_how_to_fund_a_corrected_row() {
+    let home = Workspace::start();
+    home.open_accounts();
+    home.write("map.toml", MAP.replace("90000000.00", "covers-all"));
+    home.rows("1,t,a,5 2,t,b,1O").fails(
+        &format!("{IMPORT} --on-error continue"),
+        2,
+        &["does not cover"],
+    );
+    home.rows("1,t,a,5 2,t,b,10");
+    home.fails(
+        &format!("{IMPORT} --skip-paid --report r.csv"),
+        3,
+        &["transfer the missing amount"],
+    );
+    let report = home.read("r.csv");
+    let (_, payer) = report.lines().find_map(|line| line.split_once(",t,,")).unwrap();
+    home.json(&format!("transfer acc_firm {payer} 10 --currency CNY"));
+    assert_eq!(home.import("--skip-paid"), [1_000, 500]);
+}
