@@ -12,16 +12,18 @@ const SHARD_MAX: u16 = 63;
 const POSITION_MAX: u16 = (1 << INDEX_SHIFT) - 1;
 
 /// A transfer's name in 62 bits: shard 6, log index 44, position 12. Within a shard, the order is the log's.
+///
+/// A restored cluster's indexes are longer. Their low 44 bits are kept, which tell the transfers of one run apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct TransferNumber(u64);
 
 impl TransferNumber {
     /// Packs a name; `None` for one that no cluster of today can have given.
     pub(crate) fn pack(id: TransferId) -> Option<Self> {
-        let fits =
-            id.shard <= SHARD_MAX && id.index >> INDEX_BITS == 0 && id.position <= POSITION_MAX;
+        let fits = id.shard <= SHARD_MAX && id.position <= POSITION_MAX;
+        let index = id.index & ((1 << INDEX_BITS) - 1);
         let bits =
-            u64::from(id.shard) << SHARD_SHIFT | id.index << INDEX_SHIFT | u64::from(id.position);
+            u64::from(id.shard) << SHARD_SHIFT | index << INDEX_SHIFT | u64::from(id.position);
         fits.then_some(Self(bits))
     }
 
@@ -169,10 +171,18 @@ mod tests {
     }
 
     #[test]
+    fn the_names_of_a_restored_cluster_keep_their_shard_and_order() {
+        let pack =
+            |index| TransferNumber::pack(TransferId { shard: 2, index, position: 0 }).unwrap();
+        let index = 1_800_000_000_000_000;
+        assert!(pack(index) < pack(index + 1));
+        assert_eq!(pack(index).unpack().shard, 2);
+    }
+
+    #[test]
     fn a_name_that_does_not_fit_is_refused() {
         for id in [
             TransferId { shard: 64, index: 1, position: 0 },
-            TransferId { shard: 0, index: 1 << 44, position: 0 },
             TransferId { shard: 0, index: 1, position: 4_096 },
         ] {
             assert_eq!(TransferNumber::pack(id), None, "{id}");
