@@ -13,7 +13,7 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::table::Options;
 
-/// Make several transfers at once, all or nothing
+/// Make several transfers in one request, with atomic debits
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore multi-transfer --currency CNY --leg acc_lin:acc_wang:8.88 --leg acc_lin:acc_shop:0.12"

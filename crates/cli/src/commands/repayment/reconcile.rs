@@ -24,7 +24,7 @@ use bank::{Reconciled, Reconciler};
 /// needs manual review. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Example:\n  paycore repayment reconcile sim 2026-12-31 --topology cluster.toml"
+    after_help = "Example:\n  paycore repayment reconcile sim 2026-12-31 --topology /etc/paycore/cluster.toml"
 )]
 pub(super) struct Args {
     /// Bank, as named in the topology
