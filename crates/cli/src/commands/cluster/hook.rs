@@ -98,7 +98,7 @@ mod tests {
         assert_eq!(run("test {node} = 1", soon()).await, Ok(()));
         assert!(run("exit 3", soon()).await.unwrap_err().message().contains("failed"));
         let now = Instant::now();
-        assert!(run("sleep 600", now).await.unwrap_err().message().contains("timed out"));
+        assert!(run("exec sleep 600", now).await.unwrap_err().message().contains("timed out"));
         assert!(now.elapsed() < Duration::from_secs(60), "it was killed");
     }
 }
