@@ -124,7 +124,7 @@ fn effects(cluster: &Cluster, oracle: &Oracle, accounts: &[AccountId]) -> Option
     Effects::of(&oracle.promises(), known, accounts, cluster.plan.shards)
 }
 
-/// Starts all nodes, and opens all accounts.
+/// Starts all nodes, opens all accounts, and waits until the shards can use the tables.
 async fn begin(cluster: &Cluster, oracle: &Oracle, first: &mut Client) {
     for id in cluster.ids() {
         if let Err(error) = cluster.start(id).await {
@@ -133,6 +133,21 @@ async fn begin(cluster: &Cluster, oracle: &Oracle, first: &mut Client) {
     }
     if simulated::timeout(LIVENESS, first.open()).await.is_none() {
         oracle.accuses("liveness: no accounts in a new cluster".to_owned());
+    }
+    if simulated::timeout(LIVENESS, first_directory_message(cluster)).await.is_none() {
+        oracle.accuses("liveness: a new shard does not hear from the meta group".to_owned());
+    }
+}
+
+/// Until a new shard has heard from the meta group, it rightly answers `TABLES_STALE`.
+async fn first_directory_message(cluster: &Cluster) {
+    let has_heard = |shard| {
+        cluster.leader(shard).is_some_and(|(_, replica)| {
+            replica.with_ledger(|ledger| ledger.directory().told().0 > 0)
+        })
+    };
+    while !(0..cluster.plan.shards.count()).all(has_heard) {
+        simulated::sleep(Duration::from_millis(10)).await;
     }
 }
 
