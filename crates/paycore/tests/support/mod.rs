@@ -552,6 +552,7 @@ impl Cluster {
     }
 
     /// Waits until the directory knows everybody, and every shard has heard from it: until then it changes by itself.
+    /// Call it before storing an alias or a key: shards do not hear of those versions.
     pub(crate) fn introduced(&self) {
         let nodes = self.ids().len();
         until("the directory knows everybody", || {
