@@ -1,32 +1,23 @@
 //! Compiles the protobuf without `protoc`, and makes the catalogue's table.
 
 use std::path::PathBuf;
-use std::{env, fs};
+use std::{env, fs, io};
 
 #[path = "build/catalogue.rs"]
 mod catalogue;
 
 /// The public package, which reflection shows, and what travels inside the cluster, which it does not.
-const PACKAGES: [(&[&str], &str); 2] = [
-    (
-        &[
-            "paycore/v1/payments.proto",
-            "paycore/v1/envelopes.proto",
-            "paycore/v1/offers.proto",
-            "paycore/v1/repayments.proto",
-            "paycore/v1/charges.proto",
-            "paycore/v1/customers.proto",
-            "paycore/v1/events.proto",
-            "paycore/v1/bills.proto",
-            "paycore/v1/admin.proto",
-            "paycore/v1/directory.proto",
-            "paycore/v1/clock.proto",
-            "paycore/v1/memos.proto",
-        ],
-        "public.bin",
-    ),
-    (&["paycore/cluster/v1/shard.proto", "paycore/cluster/v1/cluster.proto"], "cluster.bin"),
-];
+const PACKAGES: [(&str, &str); 2] =
+    [("proto/paycore/v1", "public.bin"), ("proto/paycore/cluster/v1", "cluster.bin")];
+
+/// The proto files of a directory, sorted so that builds are reproducible.
+fn proto_files(directory: &str) -> io::Result<Vec<PathBuf>> {
+    let entries = fs::read_dir(directory)?.map(|entry| Ok(entry?.path()));
+    let mut files = entries.collect::<io::Result<Vec<_>>>()?;
+    files.retain(|file| file.extension().is_some_and(|extension| extension == "proto"));
+    files.sort();
+    Ok(files)
+}
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=proto");
@@ -34,7 +25,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=catalogue.toml");
     let out = PathBuf::from(env::var("OUT_DIR")?);
 
-    for (roots, descriptors) in PACKAGES {
+    for (directory, descriptors) in PACKAGES {
+        let roots = proto_files(directory)?;
         let mut compiler = protox::Compiler::new(["proto"])?;
         compiler.include_imports(true).include_source_info(true).open_files(roots)?;
         fs::write(out.join(descriptors), compiler.encode_file_descriptor_set())?;
