@@ -140,12 +140,13 @@ const SAY_AGAIN_AFTER: u32 = 240;
 const PAGES_AHEAD: usize = 64;
 
 /// What a filter knows a record by. All postings and events of an account share an item, so that a statement skips volumes.
+/// So do all children of a parent.
 pub(crate) fn filter_of(key: &[u8], value: &[u8]) -> Option<Sought> {
     let history = key.strip_prefix(b"p").or_else(|| key.strip_prefix(b"e"));
     let account = history.and_then(|rest| rest.first_chunk::<16>());
     let mut sought = match account {
         Some(account) => of_account(AccountId::from_u128(u128::from_be_bytes(*account))),
-        None => by_name(key),
+        None => by_name(ledger::parent_key(key).unwrap_or(key)),
     };
     if Plant::SkewedKeys.is_on() && sought.made.is_some() {
         sought.made = executed_at(key, value);
@@ -168,6 +169,7 @@ fn executed_at(key: &[u8], value: &[u8]) -> Option<MadeMs> {
         | ColdValue::Posting(_)
         | ColdValue::Incoming(_)
         | ColdValue::Order(_)
+        | ColdValue::Child(_)
         | ColdValue::Event(_) => None,
     }
 }
@@ -182,7 +184,9 @@ pub(crate) fn filter_of_name(name: &ColdName) -> Sought {
     match name {
         ColdName::Posting(posting) => of_account(posting.account),
         ColdName::Event(event) => of_account(event.account),
+        ColdName::Child(parent, _) => by_name(&ColdName::Newest(*parent).key()),
         ColdName::Outcome(_)
+        | ColdName::Newest(_)
         | ColdName::Hold(_)
         | ColdName::Reversal(_)
         | ColdName::Legs(_)

@@ -27,6 +27,7 @@ extern crate self as consensus;
 pub mod backup;
 mod beat;
 mod checkpoint;
+mod children;
 mod clock;
 mod codec;
 mod committed;

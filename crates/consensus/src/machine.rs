@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures::{Stream, StreamExt};
-use ledger::{Batch, ColdName, Decided, Fetched, LevelUnknown, ScopedKey};
+use ledger::{Batch, ChildScan, ColdName, Decided, Fetched, LevelUnknown, ScopedKey};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
 
@@ -257,10 +257,14 @@ pub(crate) fn look_up(
 ) -> Result<Vec<(ColdName, Vec<u8>)>, StoreError> {
     let mut found = Vec::with_capacity(names.len());
     for name in names {
-        let key = name.key();
-        if let Some(value) = cold.get(&key, checkpoint::filter_of_name(&name))? {
-            found.push((name, value));
-        }
+        let sought = checkpoint::filter_of_name(&name);
+        let value = if let ColdName::Newest(parent) = name {
+            let (lower, upper) = ChildScan::newest(parent).key_range();
+            cold.last((&upper, &lower), sought)?
+        } else {
+            cold.get(&name.key(), sought)?
+        };
+        found.extend(value.map(|value| (name, value)));
     }
     Ok(found)
 }

@@ -3,6 +3,7 @@
 //! A read changes nothing, so it is asked again, at whoever leads now, until somebody answers or its caller stops
 //! waiting.
 
+mod children;
 mod repayment_kinds;
 mod repayments;
 mod statements;
@@ -494,17 +495,21 @@ impl Reads {
         advance_to: Option<Time>,
         deadline: Instant,
     ) -> Result<ClockAnswer, Status> {
-        let shards = self.router.shards();
-        let link = if group == shards.meta() {
-            Arc::clone(self.router.meta())
-        } else {
-            self.link(shards.first_slot(group))
-        };
+        let link = self.group_link(group);
         let advance_to_ms = advance_to.map_or(0, |time| time.0);
         let question = Question::Clock(ClockQuestion { advance_to_ms });
         let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
         let Some(Answer::Clock(clock)) = reply.answer else { return read(None) };
         Ok(clock)
+    }
+
+    fn group_link(&self, group: u16) -> Arc<Link> {
+        let shards = self.router.shards();
+        if group == shards.meta() {
+            Arc::clone(self.router.meta())
+        } else {
+            self.link(shards.first_slot(group))
+        }
     }
 
     fn link(&self, slot: Slot) -> Arc<Link> {

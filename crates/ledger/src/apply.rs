@@ -19,6 +19,7 @@ use crate::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
 use crate::ledger::Ledger;
 use crate::outcome::{Answer, Decided, Posted, Said};
 use crate::plant::Plant;
+use crate::product::Input;
 use crate::rejection::Rejection;
 
 /// Due records that one batch touches although nobody asked for them: a bounded piece of work beside the requests.
@@ -60,6 +61,7 @@ impl Ledger {
         );
         self.index = index;
         self.numbering = Numbering::default();
+        self.children_written = 0;
         // A stamp is a proposal: a new leader may stamp below an entry it has not applied yet (A7).
         self.now = self.now.max(batch.at());
         #[cfg(feature = "planted")]
@@ -132,10 +134,11 @@ impl Ledger {
                         ask(ColdName::Hold(*hold));
                     }
                 }
-                Command::Make { order, .. } | Command::Act { order, .. } => {
-                    if self.order(order).is_none() {
-                        ask(ColdName::Order(*order));
-                    }
+                Command::Make { order, terms, .. } => {
+                    self.missing_order(*order, Input::Terms(terms), &mut ask);
+                }
+                Command::Act { order, action } => {
+                    self.missing_order(*order, Input::Action(action), &mut ask);
                 }
                 Command::Reverse { credit, transfer } => {
                     self.missing_transfer(*credit, *transfer, &mut ask);

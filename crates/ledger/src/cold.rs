@@ -13,12 +13,16 @@
 //! p account index position line      a posting: one line of a journal on its account
 //! i shard index position             a transfer that came from another shard, by its name there
 //! s order                            an ended order
+//! x family owner time index number   a child record
 //! ```
+
+use std::sync::Arc;
 
 use bincode::{Decode, Encode};
 
 use crate::amount::Amount;
 use crate::batch::Leg;
+use crate::children::{Child, Family, Parent, Sequence};
 use crate::codec;
 use crate::event::{Event, EventFilter, EventKey, EventPlace};
 use crate::hash;
@@ -64,6 +68,10 @@ pub enum ColdName {
     Order(OrderId),
     /// An event.
     Event(EventKey),
+    /// A child record.
+    Child(Parent, Sequence),
+    /// Whichever child of a parent is the newest. Its key is the prefix that all of them share.
+    Newest(Parent),
 }
 
 impl ColdName {
@@ -92,6 +100,13 @@ impl ColdName {
             Self::Order(order) => {
                 key.push(b's');
                 key.extend_from_slice(&order.to_u128().to_be_bytes());
+            }
+            Self::Newest(parent) => put_parent(*parent, key),
+            Self::Child(parent, Sequence { at, index, number }) => {
+                put_parent(*parent, key);
+                key.extend_from_slice(&at.0.to_be_bytes());
+                key.extend_from_slice(&index.to_be_bytes());
+                key.extend_from_slice(&number.to_be_bytes());
             }
             Self::Reversal(transfer) => put_transfer(b'r', *transfer, key),
             Self::Legs(transfer) => put_transfer(b'j', *transfer, key),
@@ -153,6 +168,7 @@ impl ColdName {
                 position: u16::from_be_bytes(fields.take().ok_or_else(corrupt)?),
                 line: u8::from_be_bytes(fields.take().ok_or_else(corrupt)?),
             }),
+            b'x' => fields.child().ok_or_else(corrupt)?,
             _ => return Err(corrupt()),
         };
         if fields.0.is_empty() { Ok(name) } else { Err(corrupt()) }
@@ -169,6 +185,17 @@ impl Fields<'_> {
         Some(*field)
     }
 
+    fn child(&mut self) -> Option<ColdName> {
+        let family = Family(u8::from_be_bytes(self.take()?));
+        let parent = Parent { family, owner: u128::from_be_bytes(self.take()?) };
+        let sequence = Sequence {
+            at: Time(u64::from_be_bytes(self.take()?)),
+            index: u64::from_be_bytes(self.take()?),
+            number: u32::from_be_bytes(self.take()?),
+        };
+        Some(ColdName::Child(parent, sequence))
+    }
+
     fn transfer(&mut self) -> Option<TransferId> {
         Some(TransferId {
             shard: u16::from_be_bytes(self.take()?),
@@ -176,6 +203,18 @@ impl Fields<'_> {
             position: u16::from_be_bytes(self.take()?),
         })
     }
+}
+
+fn put_parent(parent: Parent, key: &mut Vec<u8>) {
+    key.extend_from_slice(&[b'x', parent.family.0]);
+    key.extend_from_slice(&parent.owner.to_be_bytes());
+}
+
+/// The part of a child record's key that names its parent. `None` for other records.
+#[must_use]
+pub fn parent_key(key: &[u8]) -> Option<&[u8]> {
+    const BYTES: usize = 2 + size_of::<u128>();
+    key.get(..BYTES).filter(|prefix| prefix.starts_with(b"x"))
 }
 
 fn put_transfer(kind: u8, transfer: TransferId, key: &mut Vec<u8>) {
@@ -244,6 +283,11 @@ impl ColdRecord {
         codec::put_cold(content, &mut self.value);
     }
 
+    pub(crate) fn set_child(&mut self, (parent, sequence): (Parent, Sequence), value: &[u8]) {
+        self.set(&ColdName::Child(parent, sequence), &());
+        self.value.extend_from_slice(value);
+    }
+
     /// Writes a posting. The name of a transfer that has it from elsewhere follows the rest, where there is one.
     pub(crate) fn set_posting(&mut self, posting: &Posting) {
         self.set(&ColdName::Posting(posting.key), &PostingBody::of(posting));
@@ -261,6 +305,7 @@ pub fn cold_digest(key: &[u8], value: &[u8]) -> Result<u128, Corrupt> {
     let name = ColdName::parse(key)?;
     Ok(match ColdValue::read(&name, value)? {
         ColdValue::Posting(posting) => posting_part(&posting),
+        ColdValue::Child(value) => child_part(name, &value),
         other @ (ColdValue::Outcome(_)
         | ColdValue::Hold(_)
         | ColdValue::Reversal(_)
@@ -274,6 +319,11 @@ pub fn cold_digest(key: &[u8], value: &[u8]) -> Result<u128, Corrupt> {
 /// A posting's part in the digest. Its name is in it, so it is hashed once only: there are two for every transfer.
 pub(crate) fn posting_part(posting: &Posting) -> u128 {
     hash::part(&(b'p', posting))
+}
+
+/// A child record's part in the digest. Its value may be long, and is hashed by itself.
+pub(crate) fn child_part(name: ColdName, value: &[u8]) -> u128 {
+    hash::part(&(name, xxhash_rust::xxh3::xxh3_64(value)))
 }
 
 /// What is kept of an executed request.
@@ -355,6 +405,19 @@ impl Posting {
     }
 }
 
+impl Child {
+    /// Reads a child record out of a volume.
+    ///
+    /// # Errors
+    /// When the key is not a child's.
+    pub fn from_cold(key: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
+        let ColdName::Child(_, sequence) = ColdName::parse(key)? else {
+            return Err(Corrupt::new("child record", "its name is of another kind"));
+        };
+        Ok(Self { sequence, value: value.into() })
+    }
+}
+
 /// What a cold record says, once read.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ColdValue {
@@ -374,6 +437,8 @@ pub enum ColdValue {
     Order(Order),
     /// An event.
     Event(Event),
+    /// The value of a child record.
+    Child(Arc<[u8]>),
 }
 
 impl ColdValue {
@@ -394,6 +459,7 @@ impl ColdValue {
             ColdName::Incoming(_) => Self::Incoming(get("incoming", value)?),
             ColdName::Order(_) => Self::Order(get("order", value)?),
             ColdName::Event(_) => Self::Event(get("event", value)?),
+            ColdName::Child(..) | ColdName::Newest(_) => Self::Child(value.into()),
         })
     }
 }

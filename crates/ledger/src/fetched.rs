@@ -2,6 +2,7 @@
 
 use hashbrown::HashMap;
 
+use crate::children::Parent;
 use crate::cold::{ColdName, ColdValue, Corrupt, Incoming, KeptOutcome};
 use crate::hash::Fixed;
 use crate::hold::Hold;
@@ -52,6 +53,12 @@ impl Fetched {
         let value = self.found.get(&ColdName::Order(*order))?;
         let ColdValue::Order(order) = value else { unreachable!("{READ_BY_NAME}") };
         Some(order)
+    }
+
+    pub(crate) fn newest_child(&self, parent: Parent) -> Option<&[u8]> {
+        let value = self.found.get(&ColdName::Newest(parent))?;
+        let ColdValue::Child(child) = value else { unreachable!("{READ_BY_NAME}") };
+        Some(child)
     }
 
     pub(crate) fn has_reversal(&self, transfer: &TransferId) -> bool {

@@ -1,6 +1,6 @@
 //! Hashing that is the same on every replica: the tables' hasher, fingerprints, and the digest of records.
 //!
-//! None of it defends against somebody who constructs collisions: tables compare whole keys, fingerprints are compared
+//! Only [`name`] defends against constructed collisions: tables compare whole keys, fingerprints are compared
 //! only with the same client's own, and digests find accidents, not attacks.
 //!
 //! What tables hash with may change from release to release, for nothing that is stored or compared depends on their
@@ -9,6 +9,7 @@
 use std::hash::{BuildHasher, Hash, Hasher};
 
 use foldhash::fast::{FixedState, FoldHasher};
+use sha2::{Digest, Sha256};
 
 /// Builds the tables' hashers: one seed for ever, so that nothing differs between two runs.
 #[derive(Clone, Copy, Debug, Default)]
@@ -85,6 +86,11 @@ fn low(wide: u128) -> u64 {
 /// The fingerprint of a request: what its command says, without the key.
 pub(crate) fn fingerprint(command: &[u8]) -> u128 {
     xxhash_rust::xxh3::xxh3_128(command)
+}
+
+/// The first half of a name's SHA-256.
+pub(crate) fn name(bytes: &[u8]) -> u128 {
+    u128::from_be_bytes(*Sha256::digest(bytes).first_chunk().expect("a SHA-256 has 32 bytes"))
 }
 
 /// One record's part in the digest. The digest of a set is the wrapping sum of its records' parts, so it does not

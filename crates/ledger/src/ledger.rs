@@ -100,6 +100,8 @@ pub struct Ledger {
     /// Who has new events in it.
     pub(crate) reported: Vec<(TenantId, AccountId)>,
     pub(crate) numbering: Numbering,
+    /// How many child records it has written.
+    pub(crate) children_written: u32,
 }
 
 impl Ledger {
@@ -135,6 +137,7 @@ impl Ledger {
             errands: Vec::new(),
             reported: Vec::new(),
             numbering: Numbering::default(),
+            children_written: 0,
         }
     }
 

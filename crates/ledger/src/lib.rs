@@ -36,6 +36,7 @@ mod blockers;
 mod bucket_freezes;
 mod buckets;
 mod channels;
+mod children;
 pub mod codec;
 mod cold;
 mod commands;
@@ -85,9 +86,10 @@ pub use blockers::{Blocker, Blockers};
 pub use bucket_freezes::BucketFreeze;
 pub use buckets::{Buckets, Unsettled};
 pub use channels::{Message, Numbered, Payment, PeerSet, Refusal, UNSETTLED_MAX};
+pub use children::{CHILD_BYTES_MAX, Child, ChildScan, Direction, Family, Parent, Sequence};
 pub use cold::{
     ColdName, ColdRecord, ColdValue, Corrupt, Incoming, KeptOutcome, cold_digest, event_ranges,
-    made_at, posting_filter, posting_range,
+    made_at, parent_key, posting_filter, posting_range,
 };
 #[cfg(next_level)]
 pub use commands::{HOLD_MS_AT_ONCE_MAX, LEVEL_EXTEND};

@@ -7,6 +7,7 @@ use std::fmt::Debug;
 use crate::account::{AccountKind, FreezeScope};
 use crate::amount::{Amount, Currency};
 use crate::batch::Command;
+use crate::children::Parent;
 use crate::directory::{Directory, LEVEL_FIRST};
 use crate::hold::{Hold, HoldChange};
 use crate::id::{AccountId, OrderId, TenantId, Time, TransferId};
@@ -39,6 +40,10 @@ pub trait Product {
     /// Calls `each` with the accounts that an input says will be paid or notified. The leader holds
     /// the request back while the channel to one of their shards is full.
     fn recipients(&self, _input: Input<'_>, _each: &mut dyn FnMut(AccountId)) {}
+
+    /// Calls `each` with the parents whose newest child the decision on an input needs. They are
+    /// fetched before apply, and read with [`Present::newest`].
+    fn reads(&self, _order: OrderId, _input: Input<'_>, _each: &mut dyn FnMut(Parent)) {}
 
     /// What the ledger indexes an open order by.
     fn links(&self, _order: &Order) -> Links {
@@ -220,6 +225,7 @@ pub struct Present<'a> {
     /// The tables that the operator has published, as far as the shard was told.
     pub directory: &'a Directory,
     pub(crate) ledger: &'a Ledger,
+    pub(crate) children: &'a [(Parent, &'a [u8])],
 }
 
 impl<'a> Present<'a> {
@@ -227,6 +233,12 @@ impl<'a> Present<'a> {
     #[must_use]
     pub fn level(self) -> u32 {
         self.directory.level()
+    }
+
+    /// The value of a parent's newest child, if [`Product::reads`] named the parent for the caller's input.
+    #[must_use]
+    pub fn newest(self, parent: Parent) -> Option<&'a [u8]> {
+        self.children.iter().find(|(read, _)| *read == parent).map(|(_, value)| *value)
     }
 
     /// The shard's open orders of a group ([`Links::group`]), in the order of their ids.

@@ -15,7 +15,8 @@ use std::sync::Arc;
 use hashbrown::HashMap;
 
 use crate::account::AccountKind;
-use crate::cold::{ColdName, ColdValue, Incoming, KeptOutcome, posting_part};
+use crate::children::{Child, ChildScan, Direction, Parent, Sequence};
+use crate::cold::{ColdName, ColdValue, Incoming, KeptOutcome, child_part, posting_part};
 use crate::event::{Event, EventKey, EventPlace};
 use crate::hash::{self, Fixed};
 use crate::hold::Hold;
@@ -184,6 +185,7 @@ pub(crate) struct Chunk {
     pub(crate) orders: HashMap<OrderId, Order, Fixed>,
     pub(crate) reversals: HashMap<TransferId, TransferId, Fixed>,
     pub(crate) events: BTreeMap<EventKey, Event>,
+    pub(crate) children: BTreeMap<(Parent, Sequence), Arc<[u8]>>,
     incoming: Arrivals,
     /// What due accounts stand for, as their rows number it.
     remotes: List<Remote>,
@@ -203,6 +205,7 @@ impl Chunk {
             orders: HashMap::with_hasher(Fixed),
             reversals: HashMap::with_hasher(Fixed),
             events: BTreeMap::new(),
+            children: BTreeMap::new(),
             incoming: Arrivals::default(),
             remotes: List::new(),
             times: None,
@@ -219,6 +222,7 @@ impl Chunk {
             self.orders.len(),
             self.reversals.len(),
             self.events.len(),
+            self.children.len(),
             self.incoming.len(),
         ];
         let records = others.into_iter().fold(rows, usize::saturating_add);
@@ -277,6 +281,7 @@ impl Chunk {
             && self.orders.is_empty()
             && self.reversals.is_empty()
             && self.events.is_empty()
+            && self.children.is_empty()
     }
 
     fn has_forgotten(&self, retention: &Retention) -> bool {
@@ -485,6 +490,30 @@ impl Recent {
             later.take_while(move |(key, _)| key.account == account)
         });
         events.map(|(key, event)| (key.place, event))
+    }
+
+    pub(crate) fn keep_child(&mut self, now: Time, key: (Parent, Sequence), value: Arc<[u8]>) {
+        self.open.count(now, child_part(ColdName::Child(key.0, key.1), &value));
+        self.open.children.insert(key, value);
+    }
+
+    pub(crate) fn newest_child(&self, parent: Parent) -> Option<&[u8]> {
+        let all = || (parent, Sequence::MIN)..(parent, Sequence::MAX);
+        self.chunks().find_map(|chunk| Some(chunk.children.range(all()).next_back()?.1.as_ref()))
+    }
+
+    pub(crate) fn children(&self, scan: &ChildScan) -> Vec<Child> {
+        let bound = |sequence| Bound::Excluded((scan.parent, sequence));
+        let (mut found, limit) = (Vec::new(), usize::from(scan.limit));
+        for chunk in self.chunks().filter(|_| scan.after < scan.before) {
+            let range = chunk.children.range((bound(scan.after), bound(scan.before)));
+            let all = range.map(|(&(_, sequence), value)| Child { sequence, value: value.clone() });
+            match scan.direction {
+                Direction::OldestFirst => scan.merge(&mut found, all.take(limit)),
+                Direction::NewestFirst => scan.merge(&mut found, all.rev().take(limit)),
+            }
+        }
+        found
     }
 
     pub(crate) fn keep_incoming(&mut self, transfer: TransferId, incoming: Incoming) {

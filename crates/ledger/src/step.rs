@@ -5,6 +5,7 @@
 
 use crate::account::AccountKind;
 use crate::amount::Amount;
+use crate::children::{CHILD_BYTES_MAX, Parent};
 use crate::event::REPORT_BYTES_MAX;
 use crate::id::{AccountId, OrderId, Time};
 use crate::movement::{Draw, Movement};
@@ -50,6 +51,8 @@ pub enum Effect {
     Tell(OrderId, Vec<u8>),
     /// Records an event.
     Report(Report),
+    /// Writes a child record of at most [`CHILD_BYTES_MAX`]. Below feature level 2 it is dropped.
+    Child(Parent, Vec<u8>),
     /// Has the leader make the order's external call, at least once. The result comes back as an action.
     ExternalCall,
     /// Answers with the caller's share, in minor units. The same action must always get the same share.
@@ -219,6 +222,7 @@ impl Effect {
             Self::Make(making) => has_own_position && making.kind.control().is_some(),
             Self::Tell(..) => has_own_position,
             Self::Report(report) => report.what.len() <= REPORT_BYTES_MAX,
+            Self::Child(_, value) => value.len() <= CHILD_BYTES_MAX,
             Self::ExternalCall => true,
             Self::Share(_) | Self::Reject(_) => is_asked,
         }

@@ -329,6 +329,7 @@ async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
         | Answer::Events(_)
         | Answer::Bucket(_)
         | Answer::Clock(_)
+        | Answer::Children(_)
         | Answer::Statements(_) => None,
     }
 }

@@ -3,18 +3,18 @@
 use bytes::Bytes;
 use consensus::{ReadError, Replica};
 use ledger::{
-    Account, AccountId, Answer, ColdName, ColdValue, CutImage, EventFilter, EventId, EventPlace,
-    Hold, HoldId, Ledger, Order, OrderId, ScopedKey, TenantId, Time, codec,
+    Account, AccountId, Answer, ChildScan, ColdName, ColdValue, CutImage, EventFilter, EventId,
+    EventPlace, Hold, HoldId, Ledger, Order, OrderId, ScopedKey, TenantId, Time, codec,
 };
 use wire::convert::{EventPage, Page, batch_page_size, get_cursor};
 use wire::proto::cluster::read_reply::Answer as ReplyAnswer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{
-    AccountQuestion, ClockAnswer, ClockQuestion, CutPage, CutPageQuestion, CutQuestion, CutRows,
-    DirectoryHeard, DirectoryPage, DirectoryQuestion, EventsPage, EventsQuestion, HoldQuestion,
-    Leader, NewestPage, OrderQuestion, OutcomeQuestion, PendingBucket, ReadReply, ReadRequest,
-    ReplicaStatus, StatementPage, StatementPages, StatementQuestion, StatementsQuestion,
-    UnclaimedQuestion,
+    AccountQuestion, ChildRows, ClockAnswer, ClockQuestion, CutPage, CutPageQuestion, CutQuestion,
+    CutRows, DirectoryHeard, DirectoryPage, DirectoryQuestion, EventsPage, EventsQuestion,
+    HoldQuestion, Leader, NewestPage, OrderQuestion, OutcomeQuestion, PendingBucket, ReadReply,
+    ReadRequest, ReplicaStatus, StatementPage, StatementPages, StatementQuestion,
+    StatementsQuestion, UnclaimedQuestion,
 };
 use wire::{Failure, Reply};
 
@@ -49,6 +49,7 @@ pub async fn answer(
         Question::Events(question) => events(replica, &question).await?,
         Question::Unclaimed(question) => Some(unclaimed(replica, &question)?),
         Question::Bucket(question) => Some(bucket(replica, &question)?),
+        Question::Children(scans) => Some(children(replica, &scans).await?),
         Question::Clock(question) => Some(clock(replica, question)?),
         Question::Statements(question) => Some(statements(replica, &question).await?),
     };
@@ -131,6 +132,24 @@ async fn order(
         codec::put_hot(&order, &mut bytes);
         ReplyAnswer::Order(bytes.into())
     }))
+}
+
+async fn children(replica: &Replica, scans: &[u8]) -> Result<ReplyAnswer, Failure> {
+    let scans: Vec<ChildScan> = codec::get_cold(scans).map_err(|_| Failure::InvalidRecord)?;
+    if scans.len() > wire::limits::CHILD_SCANS_MAX {
+        return Err(Failure::InvalidRecord);
+    }
+    let results = replica.children(&scans).await.map_err(failure)?;
+    let rows = results.iter().flat_map(|found| found.iter().map(Some).chain([None]));
+    let rows = rows.scan(wire::limits::CHILD_REPLY_BYTES, |room, row| {
+        (*room > 0).then(|| {
+            let mut bytes = Vec::new();
+            codec::put_cold(&row, &mut bytes);
+            *room = room.saturating_sub(bytes.len());
+            Bytes::from(bytes)
+        })
+    });
+    Ok(ReplyAnswer::Children(ChildRows { rows: rows.collect() }))
 }
 
 fn unclaimed(replica: &Replica, question: &UnclaimedQuestion) -> Result<ReplyAnswer, Failure> {

@@ -30,6 +30,12 @@ pub const BATCH_POSTINGS_MAX: usize = 16_000;
 /// Accounts, or holds, of one page of a whole cut at the most: about half a megabyte in public.
 pub const CUT_PAGE_MAX: u32 = 2_048;
 
+/// Maximum scans of child records in one question to a shard.
+pub const CHILD_SCANS_MAX: usize = 256;
+
+/// The answer to those scans stops after this many bytes, well within a message.
+pub const CHILD_REPLY_BYTES: usize = 1 << 20;
+
 /// Bytes of an idempotency key at the most, and of an owner's name.
 pub const TEXT_BYTES_MAX: usize = 255;
 

@@ -105,6 +105,7 @@ impl Search {
             | Answer::Events(_)
             | Answer::Bucket(_)
             | Answer::Clock(_)
+            | Answer::Children(_)
             | Answer::Statements(_) => None,
         }
     }

@@ -139,6 +139,7 @@ impl Ledger {
             | ColdValue::Reversal(_)
             | ColdValue::Incoming(_)
             | ColdValue::Order(_)
+            | ColdValue::Child(_)
             | ColdValue::Event(_)
             | ColdValue::Legs(..) => None,
         }

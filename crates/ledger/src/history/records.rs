@@ -11,6 +11,7 @@ use bincode::Encode;
 use super::History;
 use super::grouping::{Halves, by_group, prefetched};
 use crate::batch::Leg;
+use crate::children::{Parent, Sequence};
 use crate::cold::{ColdName, ColdRecord, Incoming};
 use crate::event::{Event, EventKey};
 use crate::hold::Hold;
@@ -28,6 +29,7 @@ enum Source<'a> {
     Outcome(&'a OutcomeRow),
     Line(Line<'a>),
     Incoming((TransferId, &'a Incoming)),
+    Child(&'a (Parent, Sequence), &'a [u8]),
     Written(Box<ColdRecord>),
 }
 
@@ -44,6 +46,7 @@ impl Source<'_> {
             Self::Line((chunk, row, true)) => to.set_posting(&row.credit_posting(chunk.links(row))),
             Self::Line((chunk, row, false)) => to.set_posting(&row.debit_posting(chunk.links(row))),
             Self::Incoming((transfer, incoming)) => to.set(&ColdName::Incoming(transfer), incoming),
+            Self::Child(key, value) => to.set_child(*key, value),
             Self::Written(record) => *to = *record,
         }
     }
@@ -99,6 +102,13 @@ impl History {
             .chain(once_with(postings).flatten())
             .chain(reversals)
             .chain(once_with(orders).flatten())
+            .chain(once_with(|| self.children()).flatten())
+    }
+
+    fn children(&self) -> impl Iterator<Item = Source<'_>> {
+        let mut children: Vec<_> = self.chunks.iter().flat_map(|chunk| &chunk.children).collect();
+        children.sort_by_key(|(key, _)| *key);
+        children.into_iter().map(|(key, value)| Source::Child(key, value))
     }
 
     fn events(&self) -> impl Iterator<Item = (EventKey, &Event)> {

@@ -241,6 +241,7 @@ fn compare_hold(world: &World, state: &State, number: u8) {
         | ColdValue::Incoming(_)
         | ColdValue::Posting(_)
         | ColdValue::Order(_)
+        | ColdValue::Child(_)
         | ColdValue::Event(_) => unreachable!("a hold's name"),
     });
     let known = state.holds.get(&id).filter(|hold| {

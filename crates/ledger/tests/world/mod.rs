@@ -11,9 +11,9 @@
 use std::collections::BTreeMap;
 
 use ledger::{
-    AccountId, Answer, Batch, Books, ColdName, ColdValue, Command, Decided, Event, EventFilter,
-    EventPlace, Image, Key, Ledger, Posting, Products, Request, Restore, Said, Shards, Slot,
-    TenantId, Time, cold_digest, event_ranges, made_at, posting_range,
+    AccountId, Answer, Batch, Books, Child, ChildScan, ColdName, ColdValue, Command, Decided,
+    Event, EventFilter, EventPlace, Image, Key, Ledger, Posting, Products, Request, Restore, Said,
+    Shards, Slot, TenantId, Time, cold_digest, event_ranges, made_at, posting_range,
 };
 
 /// The books of the first of two shards.
@@ -107,6 +107,10 @@ impl World {
 
     /// As a store does: volumes whose keys are all older are passed over.
     fn look_up(&self, name: &ColdName) -> Option<&[u8]> {
+        if let ColdName::Newest(parent) = name {
+            let (from, to) = ChildScan::newest(*parent).key_range();
+            return Some(&self.cold.range(from..to).next_back()?.1.value);
+        }
         let filed = self.cold.get(&name.key())?;
         let skipped = made_at(&name.key()).is_some_and(|made| filed.volume_newest < Some(made));
         (!skipped).then_some(filed.value.as_slice())
@@ -248,6 +252,15 @@ impl World {
         old.into_iter().chain(recent).take(limit).collect()
     }
 
+    /// The result of a scan, from memory and volumes.
+    pub(crate) fn children(&self, scan: &ChildScan) -> Vec<Child> {
+        let mut found = self.ledger.recent_children(scan);
+        let (from, to) = scan.key_range();
+        let cold = self.cold.range(from..).take_while(|(key, _)| **key < to);
+        scan.merge(&mut found, cold.map(|(key, it)| Child::from_cold(key, &it.value).unwrap()));
+        found
+    }
+
     /// A record in the volumes.
     pub(crate) fn cold(&self, name: &ColdName) -> Option<ColdValue> {
         let filed = self.cold.get(&name.key())?;
@@ -266,6 +279,7 @@ fn decided_at(key: &[u8], value: &[u8]) -> Option<Time> {
         | ColdValue::Legs(..)
         | ColdValue::Posting(_)
         | ColdValue::Incoming(_)
+        | ColdValue::Child(_)
         | ColdValue::Event(_) => None,
     }
 }

@@ -40,6 +40,17 @@ impl Cold {
         Ok(None)
     }
 
+    /// The last value below `upper` and from `lower` on, in the newest volume that has any.
+    pub fn last(
+        &self,
+        (upper, lower): (&[u8], &[u8]),
+        sought: Sought,
+    ) -> Result<Option<Vec<u8>>, StoreError> {
+        let volumes = self.volumes();
+        let last = candidates(&volumes, sought).find_map(|it| it.range_rev(upper, lower).next());
+        Ok(last.transpose()?.map(|(_, value)| value))
+    }
+
     /// Whether [`Cold::get`] would have to read the disk. `false` is certain: the record is absent.
     #[must_use]
     pub fn maybe(&self, sought: Sought) -> bool {

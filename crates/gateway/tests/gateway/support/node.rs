@@ -232,6 +232,7 @@ impl Doors {
                     units_minor,
                 }))
             }
+            Question::Children(scans) => Some(children(ledger, &scans)),
             Question::Unclaimed(_) => Some(Told::CutPage(CutPage::default())),
             Question::Status(_) => Some(Told::Status(ReplicaStatus {
                 node_id: self.id,
@@ -296,4 +297,15 @@ fn statements(ledger: &ledger::Ledger, asked: &StatementsQuestion) -> StatementP
         NewestPage { page: statement(ledger, &one) }
     };
     StatementPages { pages: asked.accounts.chunks(16).map(page).collect() }
+}
+
+fn children(ledger: &ledger::Ledger, scans: &[u8]) -> Told {
+    let scans: Vec<ledger::ChildScan> = ledger::codec::get_cold(scans).unwrap();
+    let found = |scan| ledger.recent_children(scan).into_iter().map(Some).chain([None]);
+    let rows = scans.iter().flat_map(found).map(|row| {
+        let mut bytes = Vec::new();
+        ledger::codec::put_cold(&row, &mut bytes);
+        bytes.into()
+    });
+    Told::Children(wire::proto::cluster::ChildRows { rows: rows.collect() })
 }

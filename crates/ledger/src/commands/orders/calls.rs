@@ -3,12 +3,14 @@
 use crate::account::AccountKind;
 use crate::amount::Currency;
 use crate::batch::{Command, Request};
+use crate::children::Parent;
+use crate::cold::ColdName;
 use crate::commands::dispatch::Dispatch;
 use crate::fetched::Fetched;
 use crate::id::{OrderId, TenantId};
 use crate::ledger::Ledger;
 use crate::order::Order;
-use crate::product::{Products, Trigger};
+use crate::product::{Input, Present, Products, Trigger};
 use crate::rejection::Rejection;
 use crate::step::{Effect, Step};
 
@@ -34,6 +36,40 @@ impl Ledger {
         self.order(id).or_else(|| fetched.order(id).filter(is_known))
     }
 
+    /// Asks for an order, and for the child records that its product reads for an input.
+    pub(crate) fn missing_order(
+        &self,
+        id: OrderId,
+        input: Input<'_>,
+        ask: &mut impl FnMut(ColdName),
+    ) {
+        if self.order(&id).is_none() {
+            ask(ColdName::Order(id));
+        }
+        for parent in self.reads(id, input) {
+            self.missing_newest(parent, ask);
+        }
+    }
+
+    fn reads(&self, id: OrderId, input: Input<'_>) -> Vec<Parent> {
+        let mut parents = Vec::new();
+        if let Some(product) = self.products.of(id) {
+            product.reads(id, input, &mut |parent| parents.push(parent));
+        }
+        parents
+    }
+
+    /// A product sees only the children that it named, because memory differs between replicas.
+    fn read_children<'a>(
+        &'a self,
+        id: OrderId,
+        input: Input<'_>,
+        fetched: &'a Fetched,
+    ) -> Vec<(Parent, &'a [u8])> {
+        let read = |parent| Some((parent, self.newest_child(parent, fetched)?));
+        self.reads(id, input).into_iter().filter_map(read).collect()
+    }
+
     pub(crate) fn make_order(
         &mut self,
         tenant: TenantId,
@@ -45,15 +81,17 @@ impl Ledger {
         if !is_products || !self.is_here(&id.payee()) {
             return Err(Rejection::InvalidCommand);
         }
+        let children = &self.read_children(id, Input::Terms(terms), fetched);
+        let present = Present { children, ..self.present() };
         let terms = self.terms_in_force(id, terms);
         if let Some(order) = self.any_order(&id, fetched) {
             if order.tenant != tenant {
                 return Err(Rejection::OrderExists);
             }
-            return self.product(order)?.made_again(order, (currency, terms), self.present());
+            return self.product(order)?.made_again(order, (currency, terms), present);
         }
         let order = Order::new(id, tenant, currency);
-        let step = self.decide(&order, Trigger::Made { terms, chance })?;
+        let step = self.decide_in(present, &order, Trigger::Made { terms, chance })?;
 
         self.write_order(order, &step);
         Ok(())
@@ -69,7 +107,7 @@ impl Ledger {
     ) -> Result<Option<Dispatch>, Rejection> {
         let order = self.any_order(&id, fetched).filter(|order| order.tenant == tenant);
         let order = order.ok_or(Rejection::OrderNotFound)?.clone();
-        let step = self.decide_action(&order, action)?;
+        let step = self.decide_action(&order, action, fetched)?;
         if let Some(Effect::Post(movement)) = step.exclusive() {
             self.check_movement(&order, movement)?;
         }
@@ -80,8 +118,15 @@ impl Ledger {
         if let Some(Effect::Reject(why)) = step.exclusive() { Err(*why) } else { Ok(dispatch) }
     }
 
-    fn decide_action(&self, order: &Order, action: &[u8]) -> Result<Step, Rejection> {
-        self.decide(order, Trigger::Asked(self.action_in_force(order.id, action)))
+    fn decide_action(
+        &self,
+        order: &Order,
+        action: &[u8],
+        fetched: &Fetched,
+    ) -> Result<Step, Rejection> {
+        let children = &self.read_children(order.id, Input::Action(action), fetched);
+        let present = Present { children, ..self.present() };
+        self.decide_in(present, order, Trigger::Asked(self.action_in_force(order.id, action)))
     }
 
     /// The rejection of an action on an ended order. No log entry can change it, so it may be returned
@@ -94,7 +139,10 @@ impl Ledger {
         if order.ended_at.is_none() || self.outcome(&request.scoped_key()).is_some() {
             return None;
         }
-        self.decide_action(order, action).err()
+        if !self.reads(order.id, Input::Action(action)).is_empty() {
+            return None;
+        }
+        self.decide_action(order, action, &self.begin_fetch()).err()
     }
 
     /// A share is not stored with its key's outcome, so a retry asks the order again.
@@ -105,7 +153,7 @@ impl Ledger {
         fetched: &Fetched,
     ) {
         if let Some(order) = self.any_order(&id, fetched)
-            && let Ok(step) = self.decide_action(order, action)
+            && let Ok(step) = self.decide_action(order, action, fetched)
         {
             self.say_share(position, &step);
         }

@@ -2,6 +2,7 @@
 
 use crate::batch::Leg;
 use crate::commands::dispatch::Dispatch;
+use crate::directory::LEVEL_2;
 use crate::id::OrderId;
 use crate::ledger::Ledger;
 use crate::order::Order;
@@ -15,12 +16,21 @@ impl Ledger {
     }
 
     pub(super) fn present(&self) -> Present<'_> {
-        Present { now: self.now, directory: &self.directory, ledger: self }
+        Present { now: self.now, directory: &self.directory, ledger: self, children: &[] }
+    }
+
+    pub(super) fn decide(&self, order: &Order, trigger: Trigger<'_>) -> Result<Step, Rejection> {
+        self.decide_in(self.present(), order, trigger)
     }
 
     /// The only caller of [`Product::decide`], so every step of a product is validated.
-    pub(super) fn decide(&self, order: &Order, trigger: Trigger<'_>) -> Result<Step, Rejection> {
-        let step = self.product(order)?.decide(order, trigger, self.present())?;
+    pub(super) fn decide_in(
+        &self,
+        present: Present<'_>,
+        order: &Order,
+        trigger: Trigger<'_>,
+    ) -> Result<Step, Rejection> {
+        let step = self.product(order)?.decide(order, trigger, present)?;
         if !step.is_valid(order, trigger, self.now) {
             return Err(Rejection::InvalidCommand);
         }
@@ -98,6 +108,10 @@ impl Ledger {
                 self.send_report(&order, report);
             } else if matches!(effect, Effect::ExternalCall) {
                 self.errands.push(order.id);
+            } else if let Effect::Child(parent, value) = effect
+                && self.directory.level() >= LEVEL_2
+            {
+                self.add_child(*parent, value);
             }
         }
         step.update(&mut order, self.now);
