@@ -26,6 +26,7 @@ pub mod repayment;
 mod risk;
 pub mod tables;
 mod used;
+mod versioned;
 
 pub use appended::Appended;
 pub use business::{Business, recipients};
@@ -36,3 +37,4 @@ pub use rate::{Fee, PPM, Rate, RateError};
 pub use refused::Refused;
 pub use risk::Judged;
 pub use used::Used;
+pub use versioned::Versioned;
