@@ -532,7 +532,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_booking_is_matched_a_month_after_its_file() {
-        let id = |bits| OrderId::new(AccountKind::Repayment, bits, Slot::of(0));
+        let id = |bits| OrderId::new(ledger::AccountKind::Repayment, bits, Slot::of(0));
         let paid_on: BusinessDate = "2024-03-01".parse().unwrap();
         let booked_on = paid_on.plus_days(30);
         let entry = Entry {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ledger::Rejection;
+use ledger::ReleasedRejection as Rejection;
 use tonic::Status;
 use wire::catalogue::{self, Kind};
 use wire::convert::FieldViolation;
@@ -122,14 +122,15 @@ impl Error {
         }
     }
 
-    /// The typed rejection, if this is a rejection that this release of the SDK knows.
+    /// The typed rejection, if the first release had it. For a later one, use [`Self::code`] and the metadata.
     #[must_use]
     pub fn rejection(&self) -> Option<Rejection> {
         let Self::Rejected { code, metadata, .. } = self else { return None };
         wire::reply::rejection(code, |name| {
             let (_, value) = metadata.iter().find(|(known, _)| known == name)?;
             Some(value.as_str())
-        })
+        })?
+        .released()
     }
 
     /// The exit code that the CLI uses for this error.
@@ -239,7 +240,10 @@ mod tests {
             let one = Error::of_status(&status::rejection(&rejection, false));
             let answer = ledger::Answer { outcome: Err(rejection), replayed: false };
             assert_eq!(of_many(Reply::Answer(answer)), one, "{rejection:?}");
-            assert_eq!(one.rejection(), Some(rejection));
+            assert_eq!(
+                (one.rejection(), one.code()),
+                (rejection.released(), Some(rejection.code()))
+            );
             assert!(!one.is_retryable() && !one.is_unknown());
         }
         for refusal in Refusal::every() {
@@ -259,7 +263,7 @@ mod tests {
             Rejection::KeyTooOld { cut_off: Time(17) },
             Rejection::AccountInUse { blockers: Blocker::ALL.into_iter().collect() },
         ] {
-            let replayed = Error::of_status(&status::rejection(&rejection, true));
+            let replayed = Error::of_status(&status::rejection(&rejection.into(), true));
             assert_eq!(replayed.rejection(), Some(rejection));
             assert!(matches!(replayed, Error::Rejected { replayed: true, .. }));
         }

@@ -79,8 +79,9 @@ pub use events::{
 };
 pub use key::new_key;
 pub use ledger::{
-    AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Currency, EventFilter, EventId,
-    FreezeScope, HoldId, HoldState, IdError, Leg, Operation, Rejection, Side, TenantId, Time,
+    AccountId, Amount, Authority, Blocker, Blockers, Currency, EventFilter, EventId, FreezeScope,
+    HoldId, HoldState, IdError, Leg, ReleasedAccountKind as AccountKind,
+    ReleasedOperation as Operation, ReleasedRejection as Rejection, Side, TenantId, Time,
     TransferId,
 };
 pub use money::Money;

@@ -1,7 +1,7 @@
 //! Reads: accounts, holds, statements, and what became of a request.
 
 use futures::{Stream, TryStreamExt, stream};
-use ledger::{AccountId, HoldId, Operation};
+use ledger::{AccountId, HoldId, ReleasedOperation as Operation};
 use tonic::{Response, Status};
 use wire::convert::{
     ChargeId, EnvelopeId, OfferId, account_name, charge_name, envelope_name, hold_name, offer_name,
@@ -232,7 +232,5 @@ const fn asked(operation: Operation) -> v1::Operation {
         | Operation::Make
         | Operation::Challenge
         | Operation::Review => v1::Operation::Unspecified,
-        #[cfg(next_level)]
-        Operation::Extend => v1::Operation::Unspecified,
     }
 }

@@ -130,7 +130,7 @@ impl Request {
     }
 
     /// Closes an account permanently. It must have no balance, holds or open orders;
-    /// [`ledger::Rejection::AccountInUse`] lists the blockers.
+    /// [`crate::Rejection::AccountInUse`] lists the blockers.
     #[must_use]
     pub fn close_account(account: AccountId) -> Self {
         let name = account_name(account);

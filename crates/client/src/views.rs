@@ -3,8 +3,8 @@
 //! Balances are `i64` minor units: a bank's own account may be below zero.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Authority, Currency, FreezeScope, HoldId, HoldState, Side,
-    Time, TransferId,
+    AccountId, Amount, Authority, Currency, FreezeScope, HoldId, HoldState,
+    ReleasedAccountKind as AccountKind, Side, Time, TransferId,
 };
 use wire::convert::{account_id, hold_id, read_counter};
 use wire::proto::v1;
@@ -291,7 +291,7 @@ pub(crate) const fn read_kind(kind: v1::JournalKind) -> Option<JournalKind> {
 
 #[cfg(test)]
 mod tests {
-    use ledger::{OrderId, PostingKey, Slot};
+    use ledger::{AccountKind, OrderId, PostingKey, Slot};
 
     use super::*;
 

@@ -13,6 +13,7 @@ use crate::extended::extended;
 use crate::id::{AccountId, TenantId, Time};
 use crate::plant::Plant;
 use crate::rejection::Rejection;
+use crate::released::growing_enum;
 use crate::slots::{SLOT_BITS, Slot};
 
 /// The most a bounded account may hold, in minor units: it must fit the wire's `int64` with room to add one amount.
@@ -31,44 +32,47 @@ pub enum Side {
 const SYSTEM_MARK: u128 = 0x5359_5354_454d_8000;
 const SYSTEM_MARK_SHIFT: u32 = 64;
 
-/// What kind of account. Encoded: kinds are only ever added at the end (A10).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub enum AccountKind {
-    /// A customer's money (WAL 零钱): grows by credits, never below zero.
-    Wallet,
-    /// The other side of opening balances, once per shard and currency: grows by debits, without bound.
-    Opening,
-    /// What this shard owes a peer shard (XDT 应付他片): grows by credits, without bound.
-    DueTo(u16),
-    /// What a peer shard owes this one (XDF 应收他片): grows by debits, without bound.
-    DueFrom(u16),
-    /// Money that came back to a payer who is gone (SUS 挂账): grows by credits, without bound.
-    Suspense,
-    /// What is in envelopes (ENV 红包): the sum of their orders' balances.
-    Envelope,
-    /// What its receivers could not take (UNC 待领): the sum of the orders that offer it to them again.
-    Unclaimed,
-    /// What waits for its receivers to accept it (TRH 待收款): the sum of their orders' balances.
-    Offer,
-    /// What is on its way to the banks whose cards are repaid (RPT 还款在途): the sum of its orders' balances.
-    Repayment,
-    /// What this shard owes a bank for what it has paid out (BKO 银行应付): grows by credits, without bound.
-    BankOut(u16),
-    /// Receivables for bank payments made after the payer was refunded (SUS 挂账). Grows by debits, without bound.
-    Late,
-    /// What merchants were paid and have not been settled with (MPN 未结算): the sum of their charges' balances.
-    Charge,
-    /// What this shard has earned by fees (IFE 手续费收入): grows by credits, without bound.
-    Fees,
-    /// What is known of customers: records that never have money.
-    Customer,
-    /// What a bank owes this shard for what it has taken in (BKI 银行应收): grows by debits, without bound.
-    BankIn(u16),
-    /// Where accounts' events are sent: records that never have money.
-    Endpoint,
-    /// What the banks have settled, inwards less outwards (NOS 备付金), by the bank: grows by debits. What accounts were opened with is not in
-    /// it, so it has no bound.
-    Reserve(u16),
+growing_enum! {
+    /// What kind of account. Encoded: kinds are only ever added at the end (A10).
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+    pub enum AccountKind, released as ReleasedAccountKind {
+        /// A customer's money (WAL 零钱): grows by credits, never below zero.
+        Wallet,
+        /// The other side of opening balances, once per shard and currency: grows by debits, without bound.
+        Opening,
+        /// What this shard owes a peer shard (XDT 应付他片): grows by credits, without bound.
+        DueTo(u16),
+        /// What a peer shard owes this one (XDF 应收他片): grows by debits, without bound.
+        DueFrom(u16),
+        /// Money that came back to a payer who is gone (SUS 挂账): grows by credits, without bound.
+        Suspense,
+        /// What is in envelopes (ENV 红包): the sum of their orders' balances.
+        Envelope,
+        /// What its receivers could not take (UNC 待领): the sum of the orders that offer it to them again.
+        Unclaimed,
+        /// What waits for its receivers to accept it (TRH 待收款): the sum of their orders' balances.
+        Offer,
+        /// What is on its way to the banks whose cards are repaid (RPT 还款在途): the sum of its orders' balances.
+        Repayment,
+        /// What this shard owes a bank for what it has paid out (BKO 银行应付): grows by credits, without bound.
+        BankOut(u16),
+        /// Receivables for bank payments made after the payer was refunded (SUS 挂账). Grows by debits, without bound.
+        Late,
+        /// What merchants were paid and have not been settled with (MPN 未结算): the sum of their charges' balances.
+        Charge,
+        /// What this shard has earned by fees (IFE 手续费收入): grows by credits, without bound.
+        Fees,
+        /// What is known of customers: records that never have money.
+        Customer,
+        /// What a bank owes this shard for what it has taken in (BKI 银行应收): grows by debits, without bound.
+        BankIn(u16),
+        /// Where accounts' events are sent: records that never have money.
+        Endpoint,
+        /// What the banks have settled, inwards less outwards (NOS 备付金), by the bank: grows by debits. What accounts were opened with is not in
+        /// it, so it has no bound.
+        Reserve(u16),
+    }
+    added {}
 }
 
 impl AccountKind {

@@ -13,7 +13,7 @@ use rust_decimal::Decimal;
 use rust_decimal::prelude::ToPrimitive;
 
 use crate::currencies;
-use crate::rejection::Rejection;
+use crate::rejection::ReleasedRejection;
 
 /// The largest amount a request may name, in minor units: ten trillion yuan. It leaves room for nine thousand of them
 /// in an `i64`, so that no sum of one batch can overflow.
@@ -27,24 +27,24 @@ impl Amount {
     /// Reads whole minor units.
     ///
     /// # Errors
-    /// [`Rejection::InvalidAmount`] outside 1 … [`AMOUNT_MAX`].
-    pub fn from_minor(minor: u64) -> Result<Self, Rejection> {
+    /// [`ReleasedRejection::InvalidAmount`] outside 1 … [`AMOUNT_MAX`].
+    pub fn from_minor(minor: u64) -> Result<Self, ReleasedRejection> {
         NonZeroU64::new(minor)
             .filter(|minor| minor.get() <= AMOUNT_MAX)
             .map(Self)
-            .ok_or(Rejection::InvalidAmount)
+            .ok_or(ReleasedRejection::InvalidAmount)
     }
 
     /// Reads an amount a person wrote. Too many digits is a refusal, never a rounding.
     ///
     /// # Errors
-    /// [`Rejection::InvalidAmount`] when it is not positive, too large, or finer than the currency's minor unit.
-    pub fn from_decimal(written: Decimal, currency: Currency) -> Result<Self, Rejection> {
+    /// [`ReleasedRejection::InvalidAmount`] when it is not positive, too large, or finer than the currency's minor unit.
+    pub fn from_decimal(written: Decimal, currency: Currency) -> Result<Self, ReleasedRejection> {
         let minor = written
             .checked_mul(Decimal::from(currency.minor_units()))
             .filter(Decimal::is_integer)
             .and_then(|minor| minor.to_u64())
-            .ok_or(Rejection::InvalidAmount)?;
+            .ok_or(ReleasedRejection::InvalidAmount)?;
         Self::from_minor(minor)
     }
 
@@ -81,21 +81,23 @@ impl Currency {
     /// Reads a three-letter code such as `CNY`, in capitals.
     ///
     /// # Errors
-    /// [`Rejection::UnknownCurrency`] when ISO 4217 has no such code, or it has no minor unit (gold, test codes).
-    pub fn from_code(code: &str) -> Result<Self, Rejection> {
-        currencies::number_of(code).map(Self).ok_or(Rejection::UnknownCurrency)
+    /// [`ReleasedRejection::UnknownCurrency`] when ISO 4217 has no such code, or it has no minor unit (gold, test codes).
+    pub fn from_code(code: &str) -> Result<Self, ReleasedRejection> {
+        currencies::number_of(code).map(Self).ok_or(ReleasedRejection::UnknownCurrency)
     }
 
     /// Reads the ISO 4217 number.
     ///
     /// # Errors
-    /// [`Rejection::UnknownCurrency`] as for [`Self::from_code`].
-    pub fn from_number(number: u16) -> Result<Self, Rejection> {
+    /// [`ReleasedRejection::UnknownCurrency`] as for [`Self::from_code`].
+    pub fn from_number(number: u16) -> Result<Self, ReleasedRejection> {
         // The one that nearly every record names costs no look-up.
         if number == Self::CNY.0 {
             return Ok(Self::CNY);
         }
-        currencies::by_number(number).map(|_| Self(number)).ok_or(Rejection::UnknownCurrency)
+        currencies::by_number(number)
+            .map(|_| Self(number))
+            .ok_or(ReleasedRejection::UnknownCurrency)
     }
 
     /// The ISO 4217 number.
@@ -174,7 +176,7 @@ bincode::impl_borrow_decode!(Currency);
 mod tests {
     use super::*;
 
-    fn written(text: &str, currency: &str) -> Result<u64, Rejection> {
+    fn written(text: &str, currency: &str) -> Result<u64, ReleasedRejection> {
         let currency = Currency::from_code(currency)?;
         Amount::from_decimal(text.parse().expect("a decimal"), currency).map(Amount::minor)
     }
@@ -198,10 +200,14 @@ mod tests {
             ("1.0000000000000000000000000001", "CNY"),
             ("0.0000000000000000000000000001", "CNY"),
         ] {
-            assert_eq!(written(text, currency), Err(Rejection::InvalidAmount), "{text} {currency}");
+            assert_eq!(
+                written(text, currency),
+                Err(ReleasedRejection::InvalidAmount),
+                "{text} {currency}"
+            );
         }
-        assert_eq!(written("1", "XAU"), Err(Rejection::UnknownCurrency));
-        assert_eq!(written("1", "cny"), Err(Rejection::UnknownCurrency));
+        assert_eq!(written("1", "XAU"), Err(ReleasedRejection::UnknownCurrency));
+        assert_eq!(written("1", "cny"), Err(ReleasedRejection::UnknownCurrency));
     }
 
     #[test]

@@ -35,7 +35,7 @@ use crate::journal::JournalKind;
 use crate::key::ScopedKey;
 #[cfg(feature = "planted")]
 use crate::plant::Plant;
-use crate::rejection::Rejection;
+use crate::rejection::ReleasedRejection;
 use crate::waiting::Waiting;
 
 /// Payments and notices on a channel that may be unsettled at once. The shard's leader proposes no more for that peer beyond this
@@ -101,14 +101,14 @@ impl Refusal {
 
     /// The rejection that the payer would have heard had the payee been on his shard.
     #[must_use]
-    pub const fn rejection(self) -> Rejection {
+    pub const fn rejection(self) -> ReleasedRejection {
         match self {
-            Self::AccountNotFound => Rejection::AccountNotFound,
-            Self::AccountClosed => Rejection::AccountClosed,
-            Self::AccountFrozen => Rejection::AccountFrozen,
-            Self::CurrencyMismatch => Rejection::CurrencyMismatch,
-            Self::BalanceLimit => Rejection::BalanceLimit,
-            Self::OrderNotPayable => Rejection::OrderNotPayable,
+            Self::AccountNotFound => ReleasedRejection::AccountNotFound,
+            Self::AccountClosed => ReleasedRejection::AccountClosed,
+            Self::AccountFrozen => ReleasedRejection::AccountFrozen,
+            Self::CurrencyMismatch => ReleasedRejection::CurrencyMismatch,
+            Self::BalanceLimit => ReleasedRejection::BalanceLimit,
+            Self::OrderNotPayable => ReleasedRejection::OrderNotPayable,
         }
     }
 }

@@ -9,6 +9,7 @@
 use bincode::{Decode, Encode};
 
 use crate::id::{TenantId, Time};
+use crate::released::growing_enum;
 
 /// How far the clock of whoever made a UUIDv7 may be ahead of log time, and how far its time is believed: 10 minutes.
 /// A key further ahead is not proposed.
@@ -67,48 +68,52 @@ impl std::fmt::Debug for Key {
     }
 }
 
-/// What a request wants done, as far as keys are concerned: the same key may name a transfer and a hold.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub enum Operation {
-    /// Opening an account.
-    Open,
-    /// Freezing an account.
-    Freeze,
-    /// Lifting a freeze.
-    Unfreeze,
-    /// Closing an account.
-    Close,
-    /// Moving money, by one leg or many.
-    Transfer,
-    /// Placing a hold.
-    Hold,
-    /// Posting a hold.
-    Post,
-    /// Voiding a hold.
-    Void,
-    /// Reversing a transfer.
-    Reverse,
-    /// Moving the cut-off before which keys are forgotten.
-    ForgetKeys,
-    /// Carrying a message from another shard. It has no key.
-    Deliver,
-    /// Beginning a cut for the live audit.
-    Cut,
-    /// Writing into the directory.
-    Direct,
-    /// Reporting to the directory. It has no key.
-    Report,
-    /// Making an order.
-    Make,
-    /// Asking something of an order.
-    Act,
-    /// Noting that a payment waits for its payer's proof.
-    Challenge,
-    /// Recording that a payment waits for a risk review.
-    Review,
-    /// Giving a hold another deadline.
-    #[cfg(next_level)]
-    Extend,
+growing_enum! {
+    /// What a request wants done, as far as keys are concerned: the same key may name a transfer and a hold.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+    pub enum Operation, released as ReleasedOperation {
+        /// Opening an account.
+        Open,
+        /// Freezing an account.
+        Freeze,
+        /// Lifting a freeze.
+        Unfreeze,
+        /// Closing an account.
+        Close,
+        /// Moving money, by one leg or many.
+        Transfer,
+        /// Placing a hold.
+        Hold,
+        /// Posting a hold.
+        Post,
+        /// Voiding a hold.
+        Void,
+        /// Reversing a transfer.
+        Reverse,
+        /// Moving the cut-off before which keys are forgotten.
+        ForgetKeys,
+        /// Carrying a message from another shard. It has no key.
+        Deliver,
+        /// Beginning a cut for the live audit.
+        Cut,
+        /// Writing into the directory.
+        Direct,
+        /// Reporting to the directory. It has no key.
+        Report,
+        /// Making an order.
+        Make,
+        /// Asking something of an order.
+        Act,
+        /// Noting that a payment waits for its payer's proof.
+        Challenge,
+        /// Recording that a payment waits for a risk review.
+        Review,
+    }
+    added {
+        /// Giving a hold another deadline.
+        #[cfg(next_level)]
+        Extend,
+    }
 }
 
 impl Operation {

@@ -68,6 +68,7 @@ pub mod plant;
 mod product;
 mod recent;
 mod rejection;
+mod released;
 mod retention;
 mod sent;
 mod slots;
@@ -77,7 +78,9 @@ mod table;
 pub mod unclaimed;
 mod waiting;
 
-pub use account::{Account, AccountKind, Authority, BALANCE_MAX, FreezeScope, Freezes, Side};
+pub use account::{
+    Account, AccountKind, Authority, BALANCE_MAX, FreezeScope, Freezes, ReleasedAccountKind, Side,
+};
 pub use amount::{AMOUNT_MAX, Amount, Currency};
 pub use apply::TIMERS_PER_BATCH_MAX;
 pub use audit::Violation;
@@ -104,7 +107,7 @@ pub use id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
 pub use image::{Image, ImagePage, Restore};
 pub use isolation::Origin;
 pub use journal::{JournalKind, Posting, PostingKey};
-pub use key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
+pub use key::{KEY_SKEW_MS, Key, Operation, ReleasedOperation, ScopedKey};
 pub use ledger::{Books, Ledger};
 pub use movement::{Clearing, Draw, Movement, Payout};
 pub use order::{BODY_BYTES_MAX, Order};
@@ -113,7 +116,7 @@ pub use plant::Plant;
 pub use product::{
     EventRules, Input, Links, NoProducts, Present, Product, Products, Purpose, RefundWatch, Trigger,
 };
-pub use rejection::{Limit, Rejection};
+pub use rejection::{Limit, Rejection, ReleasedRejection};
 pub use retention::RETENTION_MS;
 pub use slots::{SHARDS_MAX, SLOTS, Shards, Slot};
 pub use standing::{Disagreement, Standing, disagreements, parts};

@@ -7,259 +7,264 @@ use bincode::{Decode, Encode};
 use crate::blockers::Blockers;
 use crate::channels::Refusal;
 use crate::id::Time;
+use crate::released::growing_enum;
 
-/// A deterministic "no". Each variant says what its reader can do about it.
-///
-/// Encoded in the log's outcomes: variants are only ever added at the end (A10).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, thiserror::Error, Hash)]
-pub enum Rejection {
-    /// Send an amount of 1 … 10^15 minor units.
-    #[error("the amount must be 1 to 10^15 whole minor units")]
-    InvalidAmount,
-    /// Use a code of ISO 4217 that has a minor unit.
-    #[error("no such currency")]
-    UnknownCurrency,
-    /// Check the account's id; it may belong to another tenant.
-    #[error("no such account")]
-    AccountNotFound,
-    /// Use another id, or go on with the account that is there if you can read it: it may be another tenant's.
-    #[error("the account exists already")]
-    AccountExists,
-    /// A closed account stays closed.
-    #[error("the account is closed")]
-    AccountClosed,
-    /// Have the freeze lifted, then retry with a new key.
-    #[error("the account is frozen")]
-    AccountFrozen,
-    /// Name two different accounts.
-    #[error("debit and credit are the same account")]
-    SameAccount,
-    /// Use the accounts' own currency.
-    #[error("the accounts and the amount differ in currency")]
-    CurrencyMismatch,
-    /// Top up, or ask for less, with a new key.
-    #[error("{available} available, {requested} requested")]
-    Insufficient {
-        /// What the account could have paid, in minor units.
-        available: u64,
-        /// What was asked of it, in minor units.
-        requested: u64,
-    },
-    /// The account would hold more than 10^18 minor units.
-    #[error("the account would hold more than 10^18 minor units")]
-    BalanceLimit,
-    /// Split the request: its debits must share a slot, its number of legs has a bound, a reversal must find every
-    /// leg on one shard.
-    #[error("the legs are on several slots or shards")]
-    LegsTooFar,
-    /// Check the hold's id; it may belong to another tenant.
-    #[error("no such hold")]
-    HoldNotFound,
-    /// Use another id for the hold.
-    #[error("the hold exists already")]
-    HoldExists,
-    /// The hold was posted whole, voided, or expired before.
-    #[error("the hold has ended")]
-    HoldEnded,
-    /// Post at most what is left of the hold.
-    #[error("{remaining} left of the hold, {requested} requested")]
-    HoldExceeded {
-        /// What is left of the hold, in minor units.
-        remaining: u64,
-        /// What was asked of it, in minor units.
-        requested: u64,
-    },
-    /// End some of the account's holds first.
-    #[error("the account has the maximum number of open holds")]
-    TooManyHolds,
-    /// Check the transfer's id, and that the account named is one it credited.
-    #[error("no such transfer on this account")]
-    TransferNotFound,
-    /// It has been undone once.
-    #[error("the transfer was reversed before")]
-    AlreadyReversed,
-    /// A reversal, or an opening balance, cannot be reversed.
-    #[error("this kind of journal cannot be reversed")]
-    NotReversible,
-    /// Settle it by a new transfer: the ledger keeps what a reversal needs for 400 days.
-    #[error("the transfer is past retention")]
-    TransferTooOld,
-    /// Use a new key for a new intent.
-    #[error("the key was used for another request")]
-    KeyReused,
-    /// Ask by account and key what became of it; do not send it anew before that. Keys made before the time given
-    /// may have been forgotten.
-    #[error("keys made before {} ms may have been forgotten", .cut_off.0)]
-    KeyTooOld {
-        /// Keys made before this are no longer known.
-        cut_off: Time,
-    },
-    /// As [`Self::AccountInUse`]. Only outcomes of older logs say so.
-    #[error("the account still has a balance, holds, or transfers under way")]
-    CloseBlocked,
-    /// Name a freeze that is there.
-    #[error("the account has no such freeze")]
-    NotFrozen,
-    /// Send a command whose fields are within their documented ranges.
-    #[error("a field is out of its range")]
-    InvalidCommand,
-    /// The payee's shard refused the money, and it is back with its payer: see why. Of a transfer of several legs only
-    /// those named came back; the others were posted.
-    #[error("refused by the payee's shard, and returned: {}", .why.rejection())]
-    Returned {
-        /// Why the first of them was refused.
-        why: Refusal,
-        /// The legs that came back, a bit for each, the lowest for the first.
-        legs: u64,
-    },
-    /// Let the table take effect later: shards must have heard of it before.
-    #[error("a table must be published or withdrawn at least an hour ahead; the earliest effective time is {} (Unix ms)", .earliest.0)]
-    TableTooSoon {
-        /// When it may take effect.
-        earliest: Time,
-    },
-    /// Use another name, or remove the existing record first.
-    #[error("the name is already in use")]
-    NameTaken,
-    /// Check the name.
-    #[error("no record has this name")]
-    RecordNotFound,
-    /// Remove unused records, or reuse existing ones.
-    #[error("the directory has the maximum number of records")]
-    DirectoryFull,
-    /// Upgrade the node, or remove it from the cluster, then try with a new key.
-    #[error("node {node} does not know feature level {level}")]
-    LevelNotReady {
-        /// The level that was asked for.
-        level: u64,
-        /// The first node whose release does not know it; 0 when no node has reported itself yet.
-        node: u64,
-    },
-    /// Check the order's id; it may belong to another tenant.
-    #[error("no such order")]
-    OrderNotFound,
-    /// Use another id for the order.
-    #[error("the order exists already")]
-    OrderExists,
-    /// Pay what the order asks for, once, and while it waits for it.
-    #[error("the order does not accept this payment")]
-    OrderNotPayable,
-    /// Every share was opened by somebody else.
-    #[error("the envelope is empty")]
-    EnvelopeEmpty,
-    /// What is left goes back to the sender.
-    #[error("the envelope has expired")]
-    EnvelopeExpired,
-    /// The sender has named who may open it.
-    #[error("the envelope is addressed to other accounts")]
-    EnvelopeForOthers,
-    /// Use fewer or more shares, or another total: every share must be at least one minor unit and at most the cap.
-    #[error("the total cannot be divided into so many shares")]
-    EnvelopeIndivisible,
-    /// It was accepted or returned before, or its time is over.
-    #[error("the offer has ended")]
-    OfferEnded,
-    /// It is meant for somebody else.
-    #[error("the offer is addressed to another account")]
-    OfferForAnother,
-    /// Ask for less.
-    #[error("{left} left of what may be moved {limit}")]
-    LimitExceeded {
-        /// What would have been allowed, in minor units.
-        left: u64,
-        /// By which limit.
-        limit: Limit,
-    },
-    /// Refund at most what has not gone back yet.
-    #[error("{left} of the payment can still be refunded, {requested} requested")]
-    RefundExceeded {
-        /// What has not gone back yet, in minor units.
-        left: u64,
-        /// What was asked for, in minor units.
-        requested: u64,
-    },
-    /// Settle it by a transfer: a payment is refunded in 50 parts at the most.
-    #[error("the payment already has the maximum of 50 refunds")]
-    TooManyRefunds,
-    /// Settle it by a transfer: a payment is refunded within 365 days.
-    #[error("the payment is too old to be refunded")]
-    RefundTooLate,
-    /// Share at most what is left of the part that may be shared.
-    #[error("{left} of the payment can still be shared, {requested} requested")]
-    ShareCapExceeded {
-        /// What may still be shared, in minor units.
-        left: u64,
-        /// What was asked for, in minor units.
-        requested: u64,
-    },
-    /// Use fewer receivers or fewer requests.
-    #[error(
-        "profit sharing is limited to 50 receivers a request, 50 requests and 300 receivers in all"
-    )]
-    TooManyShares,
-    /// Use a transfer from the merchant's account, which has the money now.
-    #[error("the charge is already settled")]
-    SharingFinished,
-    /// Wait until the charge is paid.
-    #[error("the charge is not paid")]
-    ChargeUnpaid,
-    /// Refund it instead.
-    #[error("the charge is paid")]
-    ChargePaid,
-    /// Check the card's name: its customer has bound no such card, or unbound it.
-    #[error("no such card on this account")]
-    CardNotFound,
-    /// Unbind one of the others first.
-    #[error("the account has the maximum number of cards")]
-    TooManyCards,
-    /// The denial is final for this key. A later attempt needs a new one.
-    #[error("the risk engine denied the request")]
-    RiskDenied,
-    /// Ask for the password again, with a new key.
-    #[error("the password is wrong; {left} more may be tried")]
-    PasswordWrong {
-        /// How many more wrong ones lock it.
-        left: u64,
-    },
-    /// Wait, or have an operator set another one.
-    #[error("the password is locked after too many wrong attempts, until {} (Unix ms)", .until.0)]
-    PasswordLocked {
-        /// Until when, in log time.
-        until: Time,
-    },
-    /// Set one first.
-    #[error("the account's customer has no payment password")]
-    PasswordNotSet,
-    /// Have the customer show another one.
-    #[error("the payment code is used, or older than a minute")]
-    CodeExpired,
-    /// Clear the blockers, then close the account with a new key.
-    #[error("the account still has {blockers}")]
-    AccountInUse {
-        /// The blockers that the account's shard knows of.
-        blockers: Blockers,
-    },
-    /// Wait for the cut-off, ask the bank again, and resolve the repayment with a new key.
-    #[error("the bank may still pay until {} ms", .until.0)]
-    BankMayStillPay {
-        /// The bank's cut-off, in log time.
-        until: Time,
-    },
-    /// Unfreeze the receiver's account or lower its balance. The credit is retried daily.
-    #[error("the money still waits for its receiver")]
-    UnclaimedStillOwed,
-    /// Repeat the first request unchanged, or use another order number.
-    #[error("the merchant has a different charge under this order number")]
-    TradeNoConflict,
-    /// Use another order number.
-    #[error("the charge with this order number is closed")]
-    ChargeClosed,
-    /// Name the account's current owner, or use one of this owner's accounts.
-    #[error("the account has another owner, or this one has too many accounts")]
-    OwnerConflict,
-    /// Check the customer's payment password, then send the payment under a new key.
-    #[error("this payment needs the payer's payment password")]
-    PasswordNeeded,
+growing_enum! {
+    /// A deterministic "no". Each variant says what its reader can do about it.
+    ///
+    /// Encoded in the log's outcomes: variants are only ever added at the end (A10).
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, thiserror::Error, Hash)]
+    pub enum Rejection, released as ReleasedRejection {
+        /// Send an amount of 1 … 10^15 minor units.
+        #[error("the amount must be 1 to 10^15 whole minor units")]
+        InvalidAmount,
+        /// Use a code of ISO 4217 that has a minor unit.
+        #[error("no such currency")]
+        UnknownCurrency,
+        /// Check the account's id; it may belong to another tenant.
+        #[error("no such account")]
+        AccountNotFound,
+        /// Use another id, or go on with the account that is there if you can read it: it may be another tenant's.
+        #[error("the account exists already")]
+        AccountExists,
+        /// A closed account stays closed.
+        #[error("the account is closed")]
+        AccountClosed,
+        /// Have the freeze lifted, then retry with a new key.
+        #[error("the account is frozen")]
+        AccountFrozen,
+        /// Name two different accounts.
+        #[error("debit and credit are the same account")]
+        SameAccount,
+        /// Use the accounts' own currency.
+        #[error("the accounts and the amount differ in currency")]
+        CurrencyMismatch,
+        /// Top up, or ask for less, with a new key.
+        #[error("{available} available, {requested} requested")]
+        Insufficient {
+            /// What the account could have paid, in minor units.
+            available: u64,
+            /// What was asked of it, in minor units.
+            requested: u64,
+        },
+        /// The account would hold more than 10^18 minor units.
+        #[error("the account would hold more than 10^18 minor units")]
+        BalanceLimit,
+        /// Split the request: its debits must share a slot, its number of legs has a bound, a reversal must find every
+        /// leg on one shard.
+        #[error("the legs are on several slots or shards")]
+        LegsTooFar,
+        /// Check the hold's id; it may belong to another tenant.
+        #[error("no such hold")]
+        HoldNotFound,
+        /// Use another id for the hold.
+        #[error("the hold exists already")]
+        HoldExists,
+        /// The hold was posted whole, voided, or expired before.
+        #[error("the hold has ended")]
+        HoldEnded,
+        /// Post at most what is left of the hold.
+        #[error("{remaining} left of the hold, {requested} requested")]
+        HoldExceeded {
+            /// What is left of the hold, in minor units.
+            remaining: u64,
+            /// What was asked of it, in minor units.
+            requested: u64,
+        },
+        /// End some of the account's holds first.
+        #[error("the account has the maximum number of open holds")]
+        TooManyHolds,
+        /// Check the transfer's id, and that the account named is one it credited.
+        #[error("no such transfer on this account")]
+        TransferNotFound,
+        /// It has been undone once.
+        #[error("the transfer was reversed before")]
+        AlreadyReversed,
+        /// A reversal, or an opening balance, cannot be reversed.
+        #[error("this kind of journal cannot be reversed")]
+        NotReversible,
+        /// Settle it by a new transfer: the ledger keeps what a reversal needs for 400 days.
+        #[error("the transfer is past retention")]
+        TransferTooOld,
+        /// Use a new key for a new intent.
+        #[error("the key was used for another request")]
+        KeyReused,
+        /// Ask by account and key what became of it; do not send it anew before that. Keys made before the time given
+        /// may have been forgotten.
+        #[error("keys made before {} ms may have been forgotten", .cut_off.0)]
+        KeyTooOld {
+            /// Keys made before this are no longer known.
+            cut_off: Time,
+        },
+        /// As [`Self::AccountInUse`]. Only outcomes of older logs say so.
+        #[error("the account still has a balance, holds, or transfers under way")]
+        CloseBlocked,
+        /// Name a freeze that is there.
+        #[error("the account has no such freeze")]
+        NotFrozen,
+        /// Send a command whose fields are within their documented ranges.
+        #[error("a field is out of its range")]
+        InvalidCommand,
+        /// The payee's shard refused the money, and it is back with its payer: see why. Of a transfer of several legs only
+        /// those named came back; the others were posted.
+        #[error("refused by the payee's shard, and returned: {}", .why.rejection())]
+        Returned {
+            /// Why the first of them was refused.
+            why: Refusal,
+            /// The legs that came back, a bit for each, the lowest for the first.
+            legs: u64,
+        },
+        /// Let the table take effect later: shards must have heard of it before.
+        #[error("a table must be published or withdrawn at least an hour ahead; the earliest effective time is {} (Unix ms)", .earliest.0)]
+        TableTooSoon {
+            /// When it may take effect.
+            earliest: Time,
+        },
+        /// Use another name, or remove the existing record first.
+        #[error("the name is already in use")]
+        NameTaken,
+        /// Check the name.
+        #[error("no record has this name")]
+        RecordNotFound,
+        /// Remove unused records, or reuse existing ones.
+        #[error("the directory has the maximum number of records")]
+        DirectoryFull,
+        /// Upgrade the node, or remove it from the cluster, then try with a new key.
+        #[error("node {node} does not know feature level {level}")]
+        LevelNotReady {
+            /// The level that was asked for.
+            level: u64,
+            /// The first node whose release does not know it; 0 when no node has reported itself yet.
+            node: u64,
+        },
+        /// Check the order's id; it may belong to another tenant.
+        #[error("no such order")]
+        OrderNotFound,
+        /// Use another id for the order.
+        #[error("the order exists already")]
+        OrderExists,
+        /// Pay what the order asks for, once, and while it waits for it.
+        #[error("the order does not accept this payment")]
+        OrderNotPayable,
+        /// Every share was opened by somebody else.
+        #[error("the envelope is empty")]
+        EnvelopeEmpty,
+        /// What is left goes back to the sender.
+        #[error("the envelope has expired")]
+        EnvelopeExpired,
+        /// The sender has named who may open it.
+        #[error("the envelope is addressed to other accounts")]
+        EnvelopeForOthers,
+        /// Use fewer or more shares, or another total: every share must be at least one minor unit and at most the cap.
+        #[error("the total cannot be divided into so many shares")]
+        EnvelopeIndivisible,
+        /// It was accepted or returned before, or its time is over.
+        #[error("the offer has ended")]
+        OfferEnded,
+        /// It is meant for somebody else.
+        #[error("the offer is addressed to another account")]
+        OfferForAnother,
+        /// Ask for less.
+        #[error("{left} left of what may be moved {limit}")]
+        LimitExceeded {
+            /// What would have been allowed, in minor units.
+            left: u64,
+            /// By which limit.
+            limit: Limit,
+        },
+        /// Refund at most what has not gone back yet.
+        #[error("{left} of the payment can still be refunded, {requested} requested")]
+        RefundExceeded {
+            /// What has not gone back yet, in minor units.
+            left: u64,
+            /// What was asked for, in minor units.
+            requested: u64,
+        },
+        /// Settle it by a transfer: a payment is refunded in 50 parts at the most.
+        #[error("the payment already has the maximum of 50 refunds")]
+        TooManyRefunds,
+        /// Settle it by a transfer: a payment is refunded within 365 days.
+        #[error("the payment is too old to be refunded")]
+        RefundTooLate,
+        /// Share at most what is left of the part that may be shared.
+        #[error("{left} of the payment can still be shared, {requested} requested")]
+        ShareCapExceeded {
+            /// What may still be shared, in minor units.
+            left: u64,
+            /// What was asked for, in minor units.
+            requested: u64,
+        },
+        /// Use fewer receivers or fewer requests.
+        #[error(
+            "profit sharing is limited to 50 receivers a request, 50 requests and 300 receivers in all"
+        )]
+        TooManyShares,
+        /// Use a transfer from the merchant's account, which has the money now.
+        #[error("the charge is already settled")]
+        SharingFinished,
+        /// Wait until the charge is paid.
+        #[error("the charge is not paid")]
+        ChargeUnpaid,
+        /// Refund it instead.
+        #[error("the charge is paid")]
+        ChargePaid,
+        /// Check the card's name: its customer has bound no such card, or unbound it.
+        #[error("no such card on this account")]
+        CardNotFound,
+        /// Unbind one of the others first.
+        #[error("the account has the maximum number of cards")]
+        TooManyCards,
+        /// The denial is final for this key. A later attempt needs a new one.
+        #[error("the risk engine denied the request")]
+        RiskDenied,
+        /// Ask for the password again, with a new key.
+        #[error("the password is wrong; {left} more may be tried")]
+        PasswordWrong {
+            /// How many more wrong ones lock it.
+            left: u64,
+        },
+        /// Wait, or have an operator set another one.
+        #[error("the password is locked after too many wrong attempts, until {} (Unix ms)", .until.0)]
+        PasswordLocked {
+            /// Until when, in log time.
+            until: Time,
+        },
+        /// Set one first.
+        #[error("the account's customer has no payment password")]
+        PasswordNotSet,
+        /// Have the customer show another one.
+        #[error("the payment code is used, or older than a minute")]
+        CodeExpired,
+        /// Clear the blockers, then close the account with a new key.
+        #[error("the account still has {blockers}")]
+        AccountInUse {
+            /// The blockers that the account's shard knows of.
+            blockers: Blockers,
+        },
+        /// Wait for the cut-off, ask the bank again, and resolve the repayment with a new key.
+        #[error("the bank may still pay until {} ms", .until.0)]
+        BankMayStillPay {
+            /// The bank's cut-off, in log time.
+            until: Time,
+        },
+        /// Unfreeze the receiver's account or lower its balance. The credit is retried daily.
+        #[error("the money still waits for its receiver")]
+        UnclaimedStillOwed,
+        /// Repeat the first request unchanged, or use another order number.
+        #[error("the merchant has a different charge under this order number")]
+        TradeNoConflict,
+        /// Use another order number.
+        #[error("the charge with this order number is closed")]
+        ChargeClosed,
+        /// Name the account's current owner, or use one of this owner's accounts.
+        #[error("the account has another owner, or this one has too many accounts")]
+        OwnerConflict,
+        /// Check the customer's payment password, then send the payment under a new key.
+        #[error("this payment needs the payer's payment password")]
+        PasswordNeeded,
+    }
+    added {
+    }
 }
 
 /// Which limit was reached: of all that apply, the one that leaves least.

@@ -142,7 +142,7 @@ fn reply(result: Result<Posted, Error>) -> Reply {
             let share = share.map_or(0, |share| u32::try_from(share.minor()).unwrap_or(u32::MAX));
             return Reply::of(posted, share);
         }
-        Err(error) => match (error.rejection(), &error) {
+        Err(error) => match (rejection(&error), &error) {
             (Some(rejection), Error::Rejected { replayed, .. }) => (Err(rejection), *replayed),
             _ => {
                 let failure = Failure::ALL.into_iter().find(|one| error.code() == Some(one.code()));
@@ -151,4 +151,12 @@ fn reply(result: Result<Posted, Error>) -> Reply {
         },
     };
     Reply::Answer(Answer { outcome, replayed })
+}
+
+/// Like [`Error::rejection`], but includes the rejections that were added after the first release.
+fn rejection(error: &Error) -> Option<ledger::Rejection> {
+    let Error::Rejected { code, metadata, .. } = error else { return None };
+    wire::reply::rejection(code, |name| {
+        metadata.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+    })
 }

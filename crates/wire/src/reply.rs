@@ -239,7 +239,7 @@ impl Words {
 
 /// Every rejection there is, with operands of 0: what tests of the catalogue go through.
 pub fn every_rejection() -> impl Iterator<Item = Rejection> {
-    (0..).map_while(|number| rejections::from_words(number, 0, 0))
+    rejections::NUMBERS.iter().filter_map(|number| rejections::from_words(*number, 0, 0))
 }
 
 /// The rejection of a code, its operands looked up by name; `None` when this release does not know the code, or an

@@ -5,7 +5,7 @@ use std::io::{BufRead, IsTerminal, Read};
 use std::time::{Duration, Instant};
 
 use client::{Account, AccountId, Client, Freshness, Money, Posted, Request};
-use ledger::{Blocker, Currency, Rejection};
+use ledger::{Blocker, Currency, ReleasedRejection as Rejection};
 use serde::Serialize;
 
 use app::Invocation;

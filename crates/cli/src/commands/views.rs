@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use client::{Account, AccountId, Freeze, Hold, Leg};
-use ledger::{AccountKind, Authority, Currency, FreezeScope, HoldState, Side};
+use ledger::{
+    Authority, Currency, FreezeScope, HoldState, ReleasedAccountKind as AccountKind, Side,
+};
 use serde::Serialize;
 
 use super::context::{CliContext, Sent};

@@ -7,10 +7,10 @@ use crate::support::http::Http;
 use crate::support::{Cluster, Fault};
 use client::{
     AccountId, Authority, ChargeRequest, Client, Currency, Error, FreezeScope, Freshness,
-    HoldState, Leg, Money, Operation, Piece, Request, Subject, TenantId,
+    HoldState, Leg, Money, Operation, Piece, Rejection, Request, Subject, TenantId,
 };
 use futures::TryStreamExt;
-use ledger::{Blocker, Rejection};
+use ledger::Blocker;
 use serde_json::json;
 use wire::Failure;
 

@@ -55,7 +55,7 @@ impl Ledger {
                     && let Some(order) = OrderId::of_payee(payment.debit)
                 {
                     let payout = Payout { receiver: payment.credit, amount: payment.amount };
-                    self.report_not_received(order, (payout, why.rejection()));
+                    self.report_not_received(order, (payout, why.rejection().widen()));
                 }
                 self.unanswered.push((from, *number, refusal));
             }
@@ -169,7 +169,7 @@ impl Ledger {
             let due = due.moved(Side::Debit, amount).expect("a due account has no bound");
             let due = draft.put(due);
             let order = OrderId::of_payee(debit);
-            unclaimed.extend(order.map(|order| (order, *payment, refusal.rejection())));
+            unclaimed.extend(order.map(|order| (order, *payment, refusal.rejection().widen())));
             let payer = draft.account(&debit).and_then(|payer| back_to(&payer, payment));
             let payee = payer.unwrap_or_else(|_| {
                 let kind = order.map_or(AccountKind::Suspense, |_| AccountKind::Unclaimed);
@@ -213,7 +213,7 @@ impl Ledger {
         }
         if let Some(spent_by) = done.spent_by {
             let (order, note) = *spent_by;
-            let refused = done.why.map(Refusal::rejection);
+            let refused = done.why.map(|why| why.rejection().widen());
             self.notify_order(&order, Trigger::Spent { note: &note, refused });
         }
         let kept = KeptOutcome { fingerprint: done.fingerprint, outcome, at: self.now };
@@ -281,6 +281,6 @@ pub(crate) fn credited(
 /// Why a payee cannot be paid, as its payer's shard hears it.
 fn refusal(rejection: Rejection) -> Refusal {
     let all = Refusal::ALL.into_iter();
-    let mut same = all.filter(|refusal| refusal.rejection() == rejection);
+    let mut same = all.filter(|refusal| refusal.rejection().widen() == rejection);
     same.next().expect("a payee is refused for one of these reasons")
 }

@@ -182,7 +182,7 @@ impl Terms {
     /// # Errors
     /// When that is no amount.
     pub fn whole(&self) -> Result<Amount, Rejection> {
-        Amount::from_minor(self.amount.minor().saturating_add(self.fee))
+        Ok(Amount::from_minor(self.amount.minor().saturating_add(self.fee))?)
     }
 
     /// The card at one of its banks.

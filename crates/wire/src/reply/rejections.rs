@@ -94,6 +94,9 @@ impl Operand for Blockers {
 /// Writes both directions from one list, so that they cannot part.
 macro_rules! numbered {
     ($($number:literal $name:ident $({ $x:ident $(, $y:ident)? })?;)*) => {
+        /// Every number in use.
+        pub(crate) const NUMBERS: &[u16] = &[$($number),*];
+
         /// A rejection as (number, first operand, second operand); operands it lacks are 0.
         #[expect(unused_mut, unused_assignments, reason = "most rejections have no operands")]
         pub(crate) fn to_words(rejection: &Rejection) -> (u16, u64, u64) {
