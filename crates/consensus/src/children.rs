@@ -1,7 +1,7 @@
 //! Scans of child records, over memory and the volumes.
 
-use ledger::{Child, ChildScan, ColdName, Corrupt, Direction};
-use storage::store::{Cold, StoreError};
+use ledger::{Child, ChildScan, ColdName, Corrupt, Direction, Parent};
+use storage::store::{Cold, Interval, StoreError};
 
 use crate::checkpoint::filter_of_name;
 use crate::reads::ReadError;
@@ -54,6 +54,13 @@ fn scan_volumes(cold: &Cold, scan: &ChildScan, found: &mut Vec<Child>) -> Result
     for volume in volumes {
         let rest = scan.narrowed(found);
         if volume.facts().interval.last_ms.0 < rest.after.at.0 || rest.after >= rest.before {
+            continue;
+        }
+        // Journal blocks have no time, but each lies in the volume of its log index.
+        let Interval { first, last, .. } = volume.facts().interval;
+        if scan.parent == Parent::JOURNAL
+            && (last.0 < rest.after.index || rest.before.index < first.0)
+        {
             continue;
         }
         let ((lower, upper), limit) = (rest.key_range(), usize::from(scan.limit));

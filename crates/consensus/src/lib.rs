@@ -24,6 +24,7 @@
 #[cfg(test)]
 extern crate self as consensus;
 
+mod backfill;
 pub mod backup;
 mod beat;
 mod checkpoint;
@@ -36,6 +37,7 @@ mod desk;
 mod digest;
 mod events;
 pub mod failpoint;
+mod journal;
 mod leadership;
 mod log_store;
 mod machine;

@@ -220,6 +220,7 @@ fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
         | Command::Deliver { .. }
         | Command::Cut { .. }
         | Command::Direct { .. }
+        | Command::Backfill { .. }
         | Command::Report { .. }
         | Command::WholeCut { .. }
         | Command::StateCut { .. }

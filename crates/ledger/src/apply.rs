@@ -71,6 +71,7 @@ impl Ledger {
         self.retention.passes(self.now, index);
         self.cuts.pass(self.now);
         self.pass_image();
+        self.begin_blocks();
 
         let mut answers = Vec::with_capacity(batch.requests().len());
         for ((request, fingerprint), position) in batch.items().zip(0_u16..) {
@@ -86,6 +87,7 @@ impl Ledger {
         self.tell_due();
         self.answer_peers();
         self.answer_meta();
+        self.flush_blocks();
         if let Err(violation) = self.audit_controls() {
             panic!("entry {index}: {violation}");
         }
@@ -154,6 +156,7 @@ impl Ledger {
                 | Command::Deliver { .. }
                 | Command::Cut { .. }
                 | Command::Direct { .. }
+                | Command::Backfill { .. }
                 | Command::Report { .. }
                 | Command::WholeCut { .. }
                 | Command::StateCut { .. }
@@ -204,6 +207,9 @@ impl Ledger {
         if let Command::Deliver { from, acked, message, .. } = &request.command {
             let from = (*from, *acked);
             return Said::Now(self.deliver(position, request.tenant, from, message.as_ref()));
+        }
+        if let Command::Backfill { step, .. } = &request.command {
+            return Said::Now(self.apply_backfill(position, step));
         }
         if let Command::Report { name, record, .. } = &request.command {
             return Said::Now(self.report(position, request.tenant, name, record));
@@ -313,6 +319,7 @@ impl Ledger {
             Command::Act { order, action } => {
                 return self.ask_order(position, *tenant, (*order, action), fetched);
             }
+            Command::Backfill { .. } => return Err(Rejection::InvalidCommand),
             Command::Deny { .. } => return Err(Rejection::RiskDenied),
             Command::Defer(deferred) => self.check_payer(*tenant, deferred.payer)?,
             Command::Allow(_) => unreachable!("no verdict is on a verdict"),

@@ -21,6 +21,7 @@ pub use self::allowed::Allowed;
 pub use self::deferred::{Deferral, Deferred};
 use crate::account::{AccountKind, Authority, FreezeScope};
 use crate::amount::{Amount, Currency};
+use crate::backfill::BackfillStep;
 use crate::channels::Message;
 use crate::codec;
 #[cfg(next_level)]
@@ -248,6 +249,13 @@ pub enum Command {
         /// What it may no longer do; `None` lifts the freeze.
         scope: Option<FreezeScope>,
     },
+    /// Indexes a part of the history of level 1. Only a shard's leader proposes it, without a key.
+    Backfill {
+        /// Any id, and no account.
+        books: AccountId,
+        /// The records to add.
+        step: Box<BackfillStep>,
+    },
     /// Gives an active hold another deadline, counted from now. Known from feature level [`LEVEL_EXTEND`] on.
     #[cfg(next_level)]
     Extend {
@@ -294,7 +302,7 @@ impl Command {
             Self::Deliver { .. } => Operation::Deliver,
             Self::Cut { .. } | Self::WholeCut { .. } | Self::StateCut { .. } => Operation::Cut,
             Self::Direct { .. } => Operation::Direct,
-            Self::Report { .. } => Operation::Report,
+            Self::Report { .. } | Self::Backfill { .. } => Operation::Report,
             Self::Make { .. } => Operation::Make,
             Self::Act { .. } => Operation::Act,
             Self::Deny { operation, .. } => *operation,
@@ -309,7 +317,10 @@ impl Command {
     #[must_use]
     pub const fn is_internal(&self) -> bool {
         match self {
-            Self::ForgetKeys { .. } | Self::Deliver { .. } | Self::Report { .. } => true,
+            Self::ForgetKeys { .. }
+            | Self::Deliver { .. }
+            | Self::Report { .. }
+            | Self::Backfill { .. } => true,
             Self::Open { .. }
             | Self::Freeze { .. }
             | Self::Unfreeze { .. }
@@ -346,6 +357,7 @@ impl Command {
             Self::Act { order, action } => products.level(*order, Input::Action(action)),
             Self::Allow(allowed) => allowed.command.level(products),
             Self::OperatorFreeze { .. }
+            | Self::Backfill { .. }
             | Self::Direct { name: Name::AllTenants | Name::TenantPair(..), .. }
             | Self::Direct { record: Record::Allowed | Record::AllowedUntil(_), .. } => LEVEL_2,
             Self::Open { .. }
@@ -397,6 +409,7 @@ impl Command {
             | Self::Cut { .. }
             | Self::Direct { .. }
             | Self::Report { .. }
+            | Self::Backfill { .. }
             | Self::WholeCut { .. }
             | Self::StateCut { .. }
             | Self::Deny { .. }
@@ -436,6 +449,7 @@ impl Command {
             | Self::Cut { books, .. }
             | Self::Direct { books, .. }
             | Self::Report { books, .. }
+            | Self::Backfill { books, .. }
             | Self::WholeCut { books, .. }
             | Self::StateCut { books, .. } => books.to_u128(),
         }

@@ -11,6 +11,7 @@ use bincode::{Decode, Encode};
 
 use crate::account::{AccountKind, FreezeScope};
 use crate::amount::Currency;
+use crate::backfill::Backfill;
 use crate::channels::{Channel, Cursors, Message, Pending};
 use crate::codec;
 use crate::cold::Corrupt;
@@ -76,6 +77,7 @@ pub struct Image {
     channels: Vec<(u16, Channel)>,
     pending: Vec<(TransferId, Pending)>,
     cuts: Cuts,
+    backfill: Option<Backfill>,
     directory: Arc<Directory>,
     history: History,
 }
@@ -114,6 +116,7 @@ impl Ledger {
                 .collect(),
             pending: self.channels.all_pending(),
             cuts: self.cuts.clone(),
+            backfill: self.backfill.clone(),
             directory: Arc::clone(&self.directory),
             history,
         }
@@ -202,6 +205,7 @@ impl Image {
             .chain(self.directory_pages())
             .chain(facts)
             .chain(holds)
+            .chain(self.backfill.iter().map(|backfill| (page_name(b'j', 0), page_bytes(backfill))))
             .chain(cuts)
             .chain(self.freeze_pages())
             .chain(self.order_pages())
@@ -435,6 +439,7 @@ impl Restore {
                 }
             }
             Some(b'd') => self.directory_page(name, value)?,
+            Some(b'j') => self.ledger.backfill = Some(read_page(value)?),
             Some(b'k') => self.ledger.cuts = read_page(value)?,
             Some(b'f') => self.facts = Some(read_page(value)?),
             Some(_) | None => return Err(Corrupt::new("page", "its name is of no known kind")),

@@ -4,11 +4,20 @@
 //! legs carry the accounts as they will be: whoever builds a journal has checked everything, and writing it cannot
 //! fail.
 
+mod backfilled;
+mod blocks;
+mod booked;
+mod settlement;
+
 use std::hash::{Hash, Hasher};
 use std::num::NonZeroU32;
 
 use bincode::{Decode, Encode};
 
+pub(crate) use self::blocks::BlockWriter;
+pub use self::blocks::JournalBlock;
+pub use self::booked::{BookedJournal, BookedLeg, BookedSide};
+pub use self::settlement::ReturnedLeg;
 use crate::account::{Account, AccountKind};
 use crate::amount::Amount;
 use crate::id::{AccountId, Time, TransferId};

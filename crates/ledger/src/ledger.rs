@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::account::{Account, AccountKind, FreezeScope};
 use crate::amount::Currency;
+use crate::backfill::Backfill;
 use crate::channels::{Channel, Channels, Numbered, PeerSet, Refusal};
 use crate::cold::{ColdName, ColdValue, KeptOutcome};
 use crate::cut_image::CutImage;
@@ -17,7 +18,7 @@ use crate::hold::{Hold, HoldState};
 use crate::holds::Holds;
 use crate::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::image::Image;
-use crate::journal::{Journal, LinePlace, Links, Posting, PostingKey, Row};
+use crate::journal::{BlockWriter, Journal, LinePlace, Links, Posting, PostingKey, Row};
 use crate::key::ScopedKey;
 use crate::orders::Orders;
 use crate::outcome::Outcome;
@@ -72,6 +73,8 @@ pub struct Ledger {
     /// The frozen merchants of other shards that have a bucket here.
     pub(crate) bucket_freezes: Arc<BTreeMap<(AccountId, TenantId), FreezeScope>>,
     pub(crate) recent: Recent,
+    pub(crate) blocks: BlockWriter,
+    pub(crate) backfill: Option<Backfill>,
     pub(crate) totals: BTreeMap<(Currency, AccountKind), i128>,
     /// The accounts' and active holds' part of the digest.
     pub(crate) counted: u128,
@@ -120,6 +123,8 @@ impl Ledger {
             sent: Sent::new(),
             bucket_freezes: Arc::default(),
             recent: Recent::new(),
+            blocks: BlockWriter::default(),
+            backfill: None,
             totals: BTreeMap::new(),
             counted: 0,
             sealed: 0,
@@ -351,6 +356,7 @@ impl Ledger {
     /// The digest of everything but accounts and active holds.
     pub(crate) fn rest_digest(&self) -> u128 {
         let facts = hash::part(&(self.now, &self.retention));
+        let facts = facts.wrapping_add(self.backfill.as_ref().map_or(0, hash::part));
         let (channels, cuts) = (self.channels.digest(), self.cuts.digest());
         let (recent, orders) = (self.recent.digest(), self.orders.digest());
         let rest =
@@ -394,6 +400,7 @@ impl Ledger {
         }
         self.numbering.pass(position);
         self.keep_legs(position, journal);
+        self.append_to_block(position, journal);
     }
 
     /// Writes an account, and returns where its newest line was. With a `line` its newest line is now that; without, it

@@ -31,6 +31,7 @@ mod account;
 mod amount;
 mod apply;
 mod audit;
+mod backfill;
 pub mod batch;
 mod blockers;
 mod bucket_freezes;
@@ -84,6 +85,7 @@ pub use account::{
 pub use amount::{AMOUNT_MAX, Amount, Currency};
 pub use apply::TIMERS_PER_BATCH_MAX;
 pub use audit::Violation;
+pub use backfill::{Backfill, BackfillStep, NewChild};
 pub use batch::{Batch, BatchError, Command, Deferral, Deferred, Head, Leg, Request};
 pub use blockers::{Blocker, Blockers};
 pub use bucket_freezes::BucketFreeze;
@@ -106,7 +108,10 @@ pub use hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
 pub use id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
 pub use image::{Image, ImagePage, Restore};
 pub use isolation::Origin;
-pub use journal::{JournalKind, Posting, PostingKey};
+pub use journal::{
+    BookedJournal, BookedLeg, BookedSide, JournalBlock, JournalKind, Posting, PostingKey,
+    ReturnedLeg,
+};
 pub use key::{KEY_SKEW_MS, Key, Operation, ReleasedOperation, ScopedKey};
 pub use ledger::{Books, Ledger};
 pub use movement::{Clearing, Draw, Movement, Payout};

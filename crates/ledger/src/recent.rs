@@ -577,6 +577,11 @@ impl Recent {
         digest
     }
 
+    /// The log time of the oldest record.
+    pub(crate) fn oldest(&self) -> Option<Time> {
+        self.chunks().filter_map(|chunk| chunk.times).map(|(first, _)| first).min()
+    }
+
     /// The number of the chunk that is gathering.
     pub(crate) const fn open_number(&self) -> u64 {
         self.open.number

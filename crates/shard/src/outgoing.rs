@@ -160,6 +160,7 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         | Command::Deliver { .. }
         | Command::Cut { .. }
         | Command::Direct { .. }
+        | Command::Backfill { .. }
         | Command::Report { .. }
         | Command::WholeCut { .. }
         | Command::StateCut { .. }

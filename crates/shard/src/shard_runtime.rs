@@ -8,6 +8,7 @@
 //! - Nothing here holds truth (A3): a shard runtime may be dropped at any moment.
 //! - Time is the replica's: nothing here decides by another clock.
 
+mod backfill;
 mod external_calls;
 
 use std::collections::BTreeMap;
@@ -86,6 +87,7 @@ pub struct Done(End);
 enum End {
     Landed { entry: Box<Entry>, sealed: Instant, result: Result<Applied, ProposeError> },
     Carried { peer: u16, applied: Option<u64>, leader_term: u64 },
+    Backfilled { leader_term: u64, applied: Option<Applied> },
     TimePassed { leader_term: u64, result: Result<Applied, ProposeError> },
     ExternalCall(external_calls::ExternalCall),
 }
@@ -115,6 +117,7 @@ pub struct ShardRuntime {
     cross_shard_batches: BTreeMap<CrossShardBatchNo, (u16, oneshot::Sender<CrossShardAnswer>)>,
     batches_read: u64,
     external_calls: external_calls::Queues,
+    backfilling: bool,
     ticking: bool,
     draining: bool,
     meter: Meter,
@@ -150,6 +153,7 @@ impl ShardRuntime {
             cross_shard_batches: BTreeMap::new(),
             batches_read: 0,
             external_calls: external_calls::Queues::default(),
+            backfilling: false,
             ticking: false,
             draining: false,
             meter,
@@ -301,6 +305,7 @@ impl ShardRuntime {
         let idle = leader_state.is_idle();
         self.count();
         self.perform(effects);
+        self.continue_backfill();
         if idle && !self.ticking && !self.draining {
             self.let_time_pass(now);
         }
@@ -313,6 +318,9 @@ impl ShardRuntime {
             End::Landed { entry, sealed, result } => self.landed(*entry, sealed, result),
             End::Carried { peer, applied, leader_term } => {
                 self.carried((peer, applied), leader_term);
+            }
+            End::Backfilled { leader_term, applied } => {
+                self.backfilled(leader_term, applied.as_ref());
             }
             End::TimePassed { leader_term, result } => self.time_passed(leader_term, result),
             End::ExternalCall(external_call) => self.external_call_ended(external_call),
@@ -532,23 +540,26 @@ impl ShardRuntime {
         });
     }
 
+    /// Acts on the timers that ran in an entry without clients' requests.
+    fn follow_timers(&mut self, leader_term: u64, decided: &Decided) {
+        // A later leader term has begun with all that was written before it.
+        let Some(leader_state) = self
+            .leader_state
+            .as_mut()
+            .filter(|leader_state| leader_state.leader_term() == leader_term)
+        else {
+            return;
+        };
+        let effects = leader_state.time_passed(decided);
+        self.perform(effects);
+        self.take_external_calls(&decided.errands);
+        self.take_reports(&decided.reported);
+    }
+
     fn time_passed(&mut self, leader_term: u64, result: Result<Applied, ProposeError>) {
         self.ticking = false;
         match result {
-            Ok(applied) => {
-                // A later leader term has begun with all that was written before it.
-                let Some(leader_state) = self
-                    .leader_state
-                    .as_mut()
-                    .filter(|leader_state| leader_state.leader_term() == leader_term)
-                else {
-                    return;
-                };
-                let effects = leader_state.time_passed(&applied.decided);
-                self.perform(effects);
-                self.take_external_calls(&applied.decided.errands);
-                self.take_reports(&applied.decided.reported);
-            }
+            Ok(applied) => self.follow_timers(leader_term, &applied.decided),
             Err(error) => {
                 tracing::debug!(%error, "a timer's batch was not applied; the next tick tries again");
             }

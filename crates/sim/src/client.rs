@@ -381,6 +381,7 @@ impl Client {
             | Command::Deliver { .. }
             | Command::Cut { .. }
             | Command::Direct { .. }
+            | Command::Backfill { .. }
             | Command::Report { .. }
             | Command::WholeCut { .. }
             | Command::StateCut { .. }

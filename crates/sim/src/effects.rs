@@ -184,6 +184,7 @@ impl Effects {
             | Command::Deliver { .. }
             | Command::Cut { .. }
             | Command::Direct { .. }
+            | Command::Backfill { .. }
             | Command::Report { .. }
             | Command::WholeCut { .. }
             | Command::StateCut { .. }
@@ -249,6 +250,7 @@ impl Effects {
             | Command::Deliver { .. }
             | Command::Cut { .. }
             | Command::Direct { .. }
+            | Command::Backfill { .. }
             | Command::Report { .. }
             | Command::WholeCut { .. }
             | Command::StateCut { .. }

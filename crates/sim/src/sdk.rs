@@ -122,6 +122,7 @@ fn wanted(request: &Request) -> client::Request {
         | Command::Deliver { .. }
         | Command::Cut { .. }
         | Command::Direct { .. }
+        | Command::Backfill { .. }
         | Command::Report { .. }
         | Command::WholeCut { .. }
         | Command::StateCut { .. }

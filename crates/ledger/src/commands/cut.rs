@@ -66,6 +66,7 @@ impl Ledger {
     /// cut.
     fn keep_state(&mut self, number: u64) {
         self.answer_meta();
+        self.flush_blocks();
         if self.state_image.as_ref().is_some_and(|(kept, _)| *kept > number) {
             return;
         }

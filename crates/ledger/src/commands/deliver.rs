@@ -148,6 +148,7 @@ impl Ledger {
             let refusal = refused.next_if(|(refused, _)| refused == number).map(|(_, why)| *why);
             if let Some(refusal) = refusal {
                 self.cuts.returned(from, payment.currency, payment.amount.minor());
+                self.mark_returned(payment);
                 returned.push((*payment, refusal));
             }
             self.leg_settled(payment, refusal);

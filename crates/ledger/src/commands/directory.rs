@@ -216,6 +216,7 @@ impl Ledger {
                 let level_before = directory.level();
                 directory.take(name.clone(), *version, record.clone());
                 if level_before < LEVEL_2 && directory.level() >= LEVEL_2 {
+                    self.begin_backfill();
                     self.send_earlier_freezes();
                 }
                 self.note_level(record);

@@ -225,6 +225,7 @@ fn name(command: &Command) -> &'static str {
         },
         Command::WholeCut { .. } => "whole-cut",
         Command::StateCut { .. } => "state-cut",
+        Command::Backfill { .. } => "backfill",
         Command::Make { .. } => "make",
         Command::Act { .. } => "act",
         Command::Deny { .. } => "deny",

@@ -205,6 +205,7 @@ impl State {
             Command::Deliver { .. }
             | Command::Cut { .. }
             | Command::Direct { .. }
+            | Command::Backfill { .. }
             | Command::Report { .. }
             | Command::WholeCut { .. }
             | Command::StateCut { .. }

@@ -361,6 +361,7 @@ fn change(command: &mut Command) {
         | Command::Deliver { .. }
         | Command::Cut { .. }
         | Command::Direct { .. }
+        | Command::Backfill { .. }
         | Command::Report { .. }
         | Command::WholeCut { .. }
         | Command::StateCut { .. }
