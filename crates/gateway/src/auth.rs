@@ -192,7 +192,7 @@ impl Grant {
 
     /// An opening balance comes from the bank's own books, which are the operator's; and courts speak to him alone.
     fn allow(&self, mut intent: Intent) -> Result<Intent, Refusal> {
-        let command = &intent.request.command;
+        let command = intent.request.command.bare();
         let forbidden = if matches!(command, Command::Open { opening: Some(_), .. }) {
             Some(Forbidden::OpeningBalance)
         } else if let Command::Freeze { authority: Authority::Judicial, .. }
@@ -206,7 +206,7 @@ impl Grant {
             Some(forbidden) => Err(Refusal::PermissionDenied(forbidden)),
             None => {
                 if let Some(marked) = self.operator_freeze(command) {
-                    intent.request.command = marked;
+                    *intent.request.command.bare_mut() = marked;
                 }
                 Ok(intent)
             }

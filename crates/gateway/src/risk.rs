@@ -198,7 +198,7 @@ impl Part {
 /// The payments that an intent would make. What only gives back (refunds, reversals) and what a hold was placed for is none; but a share that
 /// comes back to a charge is, because only the charge can tell it from its payment.
 fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
-    match &request.command {
+    match request.command.detached() {
         Command::Transfer { debit, credit, amount, currency } => {
             vec![Part::of("transfer", *debit, *credit, (*amount, *currency))]
         }
@@ -227,6 +227,7 @@ fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
         | Command::Make { .. }
         | Command::Deny { .. }
         | Command::Allow(_)
+        | Command::Attached(_)
         | Command::OperatorFreeze { .. }
         | Command::Defer(_) => Vec::new(),
         #[cfg(next_level)]

@@ -162,6 +162,7 @@ impl Ledger {
                 | Command::StateCut { .. }
                 | Command::Deny { .. }
                 | Command::Allow(_)
+                | Command::Attached(_)
                 | Command::Defer(_) => {}
             }
         }
@@ -322,7 +323,7 @@ impl Ledger {
             Command::Backfill { .. } => return Err(Rejection::InvalidCommand),
             Command::Deny { .. } => return Err(Rejection::RiskDenied),
             Command::Defer(deferred) => self.check_payer(*tenant, deferred.payer)?,
-            Command::Allow(_) => unreachable!("no verdict is on a verdict"),
+            Command::Allow(_) | Command::Attached(_) => unreachable!("wrappers do not nest"),
             #[cfg(next_level)]
             Command::Extend { hold, timeout_ms } => {
                 self.extend_hold(*tenant, (*hold, *timeout_ms), fetched)?;

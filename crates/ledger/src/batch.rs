@@ -12,12 +12,14 @@
 //! a shard reads key, tenant, operation and subject at fixed places ([`Head::peek`]) and leaves the rest alone.
 
 mod allowed;
+mod attachments;
 mod deferred;
 mod transfer;
 
 use bincode::{Decode, Encode};
 
 pub use self::allowed::Allowed;
+pub use self::attachments::{Attached, Attachments};
 pub use self::deferred::{Deferral, Deferred};
 use crate::account::{AccountKind, Authority, FreezeScope};
 use crate::amount::{Amount, Currency};
@@ -39,8 +41,11 @@ pub const BATCH_REQUESTS_MAX: usize = 2_048;
 /// Legs of one transfer at the most.
 pub const LEGS_MAX: usize = 64;
 
-/// Bytes of one encoded request at the most: 64 legs take about 2.7 kB.
-pub const RECORD_BYTES_MAX: usize = 4_096;
+/// The longest encoded request: 64 legs take about 2.7 kB, and so does a full annotation.
+pub const RECORD_BYTES_MAX: usize = 8_192;
+
+/// The longest encoded request without attachments. The first release reads nothing longer.
+const PLAIN_RECORD_BYTES_MAX: usize = 4_096;
 
 /// Bytes of chance that an order is made with. They are the last of its record.
 const CHANCE_BYTES: usize = 32;
@@ -249,6 +254,8 @@ pub enum Command {
         /// What it may no longer do; `None` lifts the freeze.
         scope: Option<FreezeScope>,
     },
+    /// Another command with [`Attachments`]. Needs feature level 2.
+    Attached(Box<Attached>),
     /// Indexes a part of the history of level 1. Only a shard's leader proposes it, without a key.
     Backfill {
         /// Any id, and no account.
@@ -267,10 +274,11 @@ pub enum Command {
 }
 
 impl Command {
-    /// The command without the verdict on it.
+    /// The command without its attachments and its risk verdict.
     #[must_use]
     pub const fn bare(&self) -> &Self {
-        if let Self::Allow(allowed) = self { &allowed.command } else { self }
+        let command = self.detached();
+        if let Self::Allow(allowed) = command { &allowed.command } else { command }
     }
 
     /// The plain freeze or unfreeze with which an [`Self::OperatorFreeze`] shares its fingerprint
@@ -307,6 +315,7 @@ impl Command {
             Self::Act { .. } => Operation::Act,
             Self::Deny { operation, .. } => *operation,
             Self::Allow(allowed) => allowed.operation,
+            Self::Attached(attached) => attached.operation,
             Self::Defer(deferred) => deferred.deferral.operation(),
             #[cfg(next_level)]
             Self::Extend { .. } => Operation::Extend,
@@ -340,6 +349,7 @@ impl Command {
             | Self::Allow(_)
             | Self::Defer(_)
             | Self::OperatorFreeze { .. } => false,
+            Self::Attached(attached) => attached.command.is_internal(),
             // Nobody is asked about anything else.
             Self::Deny { operation, .. } => {
                 !matches!(operation, Operation::Transfer | Operation::Hold | Operation::Act)
@@ -356,6 +366,9 @@ impl Command {
             Self::Make { order, terms, .. } => products.level(*order, Input::Terms(terms)),
             Self::Act { order, action } => products.level(*order, Input::Action(action)),
             Self::Allow(allowed) => allowed.command.level(products),
+            Self::Attached(attached) => {
+                attached.command.level(products).max(attached.attachments.level())
+            }
             Self::OperatorFreeze { .. }
             | Self::Backfill { .. }
             | Self::Direct { name: Name::AllTenants | Name::TenantPair(..), .. }
@@ -387,7 +400,7 @@ impl Command {
     /// Whether the meta group does it, and no shard.
     #[must_use]
     pub const fn is_for_meta(&self) -> bool {
-        matches!(self, Self::Direct { .. } | Self::Report { .. })
+        matches!(self.detached(), Self::Direct { .. } | Self::Report { .. })
     }
 
     /// Whether what it does depends on tables: what charges and money between accounts and cards cost, and how much of it may move.
@@ -416,6 +429,7 @@ impl Command {
             | Self::Defer(_)
             | Self::OperatorFreeze { .. } => false,
             Self::Allow(allowed) => allowed.command.asks_tables(),
+            Self::Attached(attached) => attached.command.asks_tables(),
             Self::Make { order, .. } | Self::Act { order, .. } => {
                 let kinds = [AccountKind::Charge, AccountKind::Customer, AccountKind::Repayment];
                 order.kind().is_some_and(|kind| kinds.contains(&kind))
@@ -438,6 +452,7 @@ impl Command {
             Self::MultiTransfer { initiator, .. } => initiator.to_u128(),
             Self::Deny { subject, .. } => *subject,
             Self::Allow(allowed) => allowed.subject,
+            Self::Attached(attached) => attached.subject,
             Self::Defer(deferred) => deferred.payer.to_u128(),
             Self::Post { hold, .. } | Self::Void { hold } => hold.to_u128(),
             Self::Make { order, .. } | Self::Act { order, .. } => order.to_u128(),
@@ -526,15 +541,24 @@ pub fn put_record(request: &Request, to: &mut Vec<u8>) -> Result<(), BatchError>
     to.extend_from_slice(&[0, 0]);
     transfer::put(request, to).unwrap_or_else(|| codec::put_hot(request, to));
     let length = to.len().saturating_sub(start).saturating_sub(2);
+    let fits = fits(length, to.get(start.saturating_add(2)..).unwrap_or(&[]));
     let header = to.get_mut(start..).and_then(|record| record.first_chunk_mut::<2>());
     match (u16::try_from(length), header) {
-        (Ok(short), Some(header)) if length <= RECORD_BYTES_MAX => *header = short.to_le_bytes(),
+        (Ok(short), Some(header)) if fits => *header = short.to_le_bytes(),
         _ => {
             to.truncate(start);
             return Err(BatchError::TooLarge);
         }
     }
     Ok(())
+}
+
+/// Whether the record at the start of `bytes` may have this length.
+#[inline]
+fn fits(length: usize, bytes: &[u8]) -> bool {
+    let is_attached = |command: &[u8]| command.starts_with(&attachments::ATTACHED);
+    length <= PLAIN_RECORD_BYTES_MAX
+        || (length <= RECORD_BYTES_MAX && bytes.get(NAME_BYTES..).is_some_and(is_attached))
 }
 
 /// The records in a run, each without its length; an error ends the run.
@@ -552,7 +576,7 @@ pub fn records(mut bytes: &[u8]) -> impl Iterator<Item = Result<&[u8], BatchErro
 fn split_record(bytes: &[u8]) -> Result<(&[u8], &[u8]), BatchError> {
     let (length, rest) = bytes.split_first_chunk::<2>().ok_or(BatchError::Short)?;
     let length = usize::from(u16::from_le_bytes(*length));
-    if length > RECORD_BYTES_MAX {
+    if !fits(length, rest) {
         return Err(BatchError::TooLarge);
     }
     rest.split_at_checked(length).ok_or(BatchError::Short)
@@ -704,18 +728,25 @@ const NAME_BYTES: usize = 20;
 
 /// What a request's business fields hash to: those that whoever repeats it repeats.
 fn fingerprint(request: &Request, record: &[u8]) -> u128 {
-    if let Command::Deny { fingerprint, .. } = request.command {
+    command_fingerprint(&request.command, record.get(NAME_BYTES..).unwrap_or(&[]))
+}
+
+fn command_fingerprint(command: &Command, encoded: &[u8]) -> u128 {
+    if let Command::Attached(attached) = command {
+        return attached.fingerprint();
+    }
+    if let Command::Deny { fingerprint, .. } = *command {
         return fingerprint;
     }
-    if let Command::Allow(_) = request.command {
-        return hash::fingerprint(record.get(NAME_BYTES + allowed::HEAD_BYTES..).unwrap_or(&[]));
+    if let Command::Allow(_) = command {
+        return hash::fingerprint(encoded.get(allowed::HEAD_BYTES..).unwrap_or(&[]));
     }
-    if let Some(plain) = request.command.plain_freeze() {
+    if let Some(plain) = command.plain_freeze() {
         let mut bytes = Vec::new();
         codec::put_hot(&plain, &mut bytes);
         return hash::fingerprint(&bytes);
     }
-    let drawn = if matches!(request.command, Command::Make { .. }) { CHANCE_BYTES } else { 0 };
-    let end = record.len().saturating_sub(drawn);
-    hash::fingerprint(record.get(NAME_BYTES..end).unwrap_or(&[]))
+    let drawn = if matches!(command, Command::Make { .. }) { CHANCE_BYTES } else { 0 };
+    let end = encoded.len().saturating_sub(drawn);
+    hash::fingerprint(encoded.get(..end).unwrap_or(&[]))
 }

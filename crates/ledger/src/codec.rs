@@ -12,7 +12,7 @@ use bincode::{Decode, Encode};
 /// The version byte of this release. A reader refuses what is newer than itself.
 pub const FORMAT: u8 = 1;
 
-/// The most one hot record may claim in memory: sixteen times what a record of 4 kB can fill, so that no length in
+/// The most one hot record may claim in memory: eight times what a record of 8 kB can fill, so that no length in
 /// strange bytes makes a reader set aside much more than it was sent.
 const HOT_BYTES_MAX: usize = 64 << 10;
 

@@ -29,6 +29,7 @@
 
 mod account;
 mod amount;
+mod annotation;
 mod apply;
 mod audit;
 mod backfill;
@@ -83,10 +84,13 @@ pub use account::{
     Account, AccountKind, Authority, BALANCE_MAX, FreezeScope, Freezes, ReleasedAccountKind, Side,
 };
 pub use amount::{AMOUNT_MAX, Amount, Currency};
+pub use annotation::{
+    Annotation, AnnotationError, BATCH_KEY, MEMO_BYTES_MAX, METADATA_BYTES_MAX, METADATA_PAIRS_MAX,
+};
 pub use apply::TIMERS_PER_BATCH_MAX;
 pub use audit::Violation;
 pub use backfill::{Backfill, BackfillStep, NewChild};
-pub use batch::{Batch, BatchError, Command, Deferral, Deferred, Head, Leg, Request};
+pub use batch::{Attachments, Batch, BatchError, Command, Deferral, Deferred, Head, Leg, Request};
 pub use blockers::{Blocker, Blockers};
 pub use bucket_freezes::BucketFreeze;
 pub use buckets::{Buckets, Unsettled};

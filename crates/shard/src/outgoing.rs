@@ -166,6 +166,7 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         | Command::StateCut { .. }
         | Command::Deny { .. }
         | Command::Allow(_)
+        | Command::Attached(_)
         | Command::Defer(_) => {}
         #[cfg(next_level)]
         Command::Extend { .. } => {}

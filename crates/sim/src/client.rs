@@ -389,6 +389,7 @@ impl Client {
             | Command::Act { .. }
             | Command::Deny { .. }
             | Command::Allow(_)
+            | Command::Attached(_)
             | Command::OperatorFreeze { .. }
             | Command::Defer(_) => None,
         };

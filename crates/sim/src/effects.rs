@@ -192,6 +192,7 @@ impl Effects {
             | Command::Act { .. }
             | Command::Deny { .. }
             | Command::Allow(_)
+            | Command::Attached(_)
             | Command::OperatorFreeze { .. }
             | Command::Defer(_) => return,
         };
@@ -258,6 +259,7 @@ impl Effects {
             | Command::Act { .. }
             | Command::Deny { .. }
             | Command::Allow(_)
+            | Command::Attached(_)
             | Command::OperatorFreeze { .. }
             | Command::Defer(_) => {}
         }

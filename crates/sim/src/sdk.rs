@@ -129,6 +129,7 @@ fn wanted(request: &Request) -> client::Request {
         | Command::Make { .. }
         | Command::Deny { .. }
         | Command::Allow(_)
+        | Command::Attached(_)
         | Command::OperatorFreeze { .. }
         | Command::Defer(_) => unreachable!("no client works with {request:?}"),
     };

@@ -49,7 +49,7 @@ impl Traffic {
     pub fn of(run: &[u8]) -> Self {
         let requests = records(run).map_while(Result::ok);
         let requests = requests.filter_map(|record| get_record(record, 0).ok());
-        Self { part: requests.filter_map(|request| part(&request.command)).max() }
+        Self { part: requests.filter_map(|request| part(request.command.detached())).max() }
     }
 
     /// What a batch carries.

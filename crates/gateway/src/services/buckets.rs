@@ -57,7 +57,7 @@ impl Doors {
         (field, make): (&'static str, &Intent),
         deadline: Instant,
     ) -> Result<(), Status> {
-        let Command::Make { order, currency, terms, .. } = &make.request.command else {
+        let Command::Make { order, currency, terms, .. } = make.request.command.bare() else {
             return Ok(());
         };
         let merchant = products::merchant::merchant_of(*order, terms);

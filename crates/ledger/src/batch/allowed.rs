@@ -5,6 +5,7 @@ use bincode::de::read::Reader;
 use bincode::error::DecodeError;
 use bincode::{Decode, Encode};
 
+use crate::batch::attachments::ATTACHED;
 use crate::batch::{Command, Request};
 use crate::key::Operation;
 
@@ -39,10 +40,18 @@ impl Request {
     /// The same request with the verdict that allows it. What nobody judges stays as it is.
     #[must_use]
     pub fn allowed(self, is_default: bool) -> Self {
-        if !is_judged(&self.command) {
-            return self;
-        }
-        Self { command: Command::Allow(Box::new(Allowed::new(self.command, is_default))), ..self }
+        Self { command: allow(self.command, is_default), ..self }
+    }
+}
+
+fn allow(command: Command, is_default: bool) -> Command {
+    if let Command::Attached(mut attached) = command {
+        attached.command = allow(attached.command, is_default);
+        Command::Attached(attached)
+    } else if is_judged(&command) {
+        Command::Allow(Box::new(Allowed::new(command, is_default)))
+    } else {
+        command
     }
 }
 
@@ -50,7 +59,8 @@ impl<C> Decode<C> for Allowed {
     fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
         let (subject, operation, is_default) = Decode::decode(decoder)?;
         // Looked at before it is read: strange bytes must not decide how deep the stack gets.
-        if decoder.reader().peek_read(4).is_none_or(|number| number == ALLOW.to_le_bytes()) {
+        let is_wrapper = |number: &[u8]| number == ALLOW.to_le_bytes() || number == ATTACHED;
+        if decoder.reader().peek_read(4).is_none_or(is_wrapper) {
             return Err(DecodeError::Other("a verdict on a verdict"));
         }
         let read = Self::new(Command::decode(decoder)?, is_default);

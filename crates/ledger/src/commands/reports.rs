@@ -19,7 +19,7 @@ impl Command {
     /// Whether products are asked what to report when it is done.
     pub(crate) const fn is_reported(&self) -> bool {
         matches!(
-            self,
+            self.detached(),
             Self::Allow(_)
                 | Self::Defer(_)
                 | Self::Open { opening: None, .. }
@@ -48,6 +48,7 @@ impl Ledger {
     pub(crate) fn report_done(&mut self, position: u16, Request { command, .. }: &Request) {
         let posted = Posted { transfer: self.transfer_at(position), at: self.now };
         let subject = OrderId::from_u128(command.subject());
+        let command = command.detached();
         let plain = command.plain_freeze();
         let command = plain.as_ref().unwrap_or(command);
         for report in self.products.done(command, posted, self.order(&subject)) {

@@ -230,6 +230,7 @@ fn name(command: &Command) -> &'static str {
         Command::Act { .. } => "act",
         Command::Deny { .. } => "deny",
         Command::Allow(_) => "allow",
+        Command::Attached(_) => "attached",
         Command::Defer(_) => "defer",
         Command::OperatorFreeze { .. } => "operator-freeze",
         #[cfg(next_level)]

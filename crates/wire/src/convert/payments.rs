@@ -137,7 +137,7 @@ pub fn collected_charge<'a>(
 #[must_use]
 pub fn given_up(NewOrder { make, .. }: &NewOrder) -> Option<Intent> {
     let made = &make.as_ref()?.request;
-    let Command::Make { order, .. } = made.command else { return None };
+    let Command::Make { order, .. } = *made.command.bare() else { return None };
     let action = merchant::Action::Close.encode();
     // Its merchant may use the key of the charge for other things that he asks of it.
     let key = derived(b"paycore/shut", &[made.key.to_u128()]);

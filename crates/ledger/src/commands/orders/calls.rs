@@ -134,7 +134,7 @@ impl Ledger {
     /// Only memory is searched for the key: the caller must search the volumes.
     #[must_use]
     pub fn refusal_for_ever(&self, request: &Request) -> Option<Rejection> {
-        let Command::Act { order, action } = &request.command else { return None };
+        let Command::Act { order, action } = request.command.detached() else { return None };
         let order = self.order(order).filter(|order| order.tenant == request.tenant)?;
         if order.ended_at.is_none() || self.outcome(&request.scoped_key()).is_some() {
             return None;

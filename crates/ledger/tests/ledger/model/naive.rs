@@ -213,12 +213,9 @@ impl State {
             | Command::Act { .. }
             | Command::Deny { .. }
             | Command::Allow(_)
+            | Command::Attached(_)
             | Command::OperatorFreeze { .. }
-            | Command::Defer(_) => {
-                unreachable!(
-                    "`channels.rs`, `denials.rs`, `directory.rs` and `products` have these"
-                )
-            }
+            | Command::Defer(_) => unreachable!("other test modules cover these"),
             #[cfg(next_level)]
             Command::Extend { .. } => unreachable!("`next_level.rs` has this"),
         }

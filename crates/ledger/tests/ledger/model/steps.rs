@@ -369,6 +369,7 @@ fn change(command: &mut Command) {
         | Command::Act { .. }
         | Command::Deny { .. }
         | Command::Allow(_)
+        | Command::Attached(_)
         | Command::OperatorFreeze { .. }
         | Command::Defer(_) => {}
         #[cfg(next_level)]

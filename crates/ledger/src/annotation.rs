@@ -1,0 +1,139 @@
+//! A caller's memo and metadata. The ledger stores them and never interprets them.
+//!
+//! An [`Annotation`] is within its limits by construction, also when it is decoded. Its pairs are
+//! sorted by key, so equal annotations have equal bytes and equal fingerprints.
+
+use std::collections::BTreeMap;
+
+use bincode::de::Decoder;
+use bincode::error::DecodeError;
+use bincode::{Decode, Encode};
+
+/// The longest memo, in bytes of UTF-8: 85 Chinese characters.
+pub const MEMO_BYTES_MAX: usize = 256;
+
+/// The most metadata pairs of one object. Each costs an index record.
+pub const METADATA_PAIRS_MAX: usize = 20;
+
+/// The most bytes of all keys and values together, so that they fit one cross-shard record.
+pub const METADATA_BYTES_MAX: usize = 2_048;
+
+/// The metadata key that names the payroll or import of a line.
+pub const BATCH_KEY: &str = "batch";
+
+/// A memo for people, and metadata for programs. Either may be empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode)]
+pub struct Annotation {
+    memo: String,
+    metadata: BTreeMap<String, String>,
+}
+
+/// Why a memo or metadata is invalid. The message follows the name of the [field](Self::field).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AnnotationError {
+    /// The memo has this many bytes.
+    #[error("has {0} bytes; use at most {MEMO_BYTES_MAX}")]
+    MemoTooLong(usize),
+    /// The metadata has this many pairs.
+    #[error("has {0} pairs; send at most {METADATA_PAIRS_MAX}")]
+    TooManyPairs(usize),
+    /// The keys and values have this many bytes.
+    #[error("has {0} bytes of keys and values; send at most {METADATA_BYTES_MAX}")]
+    MetadataTooLong(usize),
+    /// A key could not be written as `key=value` in a filter or on the command line.
+    #[error("has a key that is empty or contains `=`; rename that key")]
+    InvalidKey,
+}
+
+impl AnnotationError {
+    /// The field at fault: `memo` or `metadata`.
+    #[must_use]
+    pub const fn field(self) -> &'static str {
+        match self {
+            Self::MemoTooLong(_) => "memo",
+            Self::TooManyPairs(_) | Self::MetadataTooLong(_) | Self::InvalidKey => "metadata",
+        }
+    }
+}
+
+impl Annotation {
+    /// Checks a memo and metadata against the limits.
+    ///
+    /// # Errors
+    /// The first limit that is exceeded. Nothing is truncated.
+    pub fn new(memo: String, metadata: BTreeMap<String, String>) -> Result<Self, AnnotationError> {
+        if memo.len() > MEMO_BYTES_MAX {
+            return Err(AnnotationError::MemoTooLong(memo.len()));
+        }
+        if metadata.len() > METADATA_PAIRS_MAX {
+            return Err(AnnotationError::TooManyPairs(metadata.len()));
+        }
+        if metadata.keys().any(|key| key.is_empty() || key.contains('=')) {
+            return Err(AnnotationError::InvalidKey);
+        }
+        match metadata_bytes(&metadata) {
+            ..=METADATA_BYTES_MAX => Ok(Self { memo, metadata }),
+            bytes => Err(AnnotationError::MetadataTooLong(bytes)),
+        }
+    }
+
+    /// The memo; empty if there is none.
+    #[must_use]
+    pub fn memo(&self) -> &str {
+        &self.memo
+    }
+
+    /// The metadata.
+    #[must_use]
+    pub const fn metadata(&self) -> &BTreeMap<String, String> {
+        &self.metadata
+    }
+
+    /// The value of one metadata key.
+    #[must_use]
+    pub fn get(&self, key: &str) -> Option<&str> {
+        self.metadata.get(key).map(String::as_str)
+    }
+
+    /// Whether it has neither a memo nor metadata.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.memo.is_empty() && self.metadata.is_empty()
+    }
+
+    /// The bytes of the memo, the keys and the values together.
+    #[must_use]
+    pub fn text_bytes(&self) -> usize {
+        self.memo.len().saturating_add(metadata_bytes(&self.metadata))
+    }
+
+    /// The memo alone.
+    #[must_use]
+    pub fn without_metadata(self) -> Self {
+        Self { metadata: BTreeMap::new(), ..self }
+    }
+
+    /// A copy with a batch name under [`BATCH_KEY`].
+    ///
+    /// # Errors
+    /// When the metadata has no room for the pair.
+    pub fn with_batch(&self, batch: &str) -> Result<Self, AnnotationError> {
+        let Self { memo, mut metadata } = self.clone();
+        metadata.insert(BATCH_KEY.to_owned(), batch.to_owned());
+        Self::new(memo, metadata)
+    }
+}
+
+fn metadata_bytes(metadata: &BTreeMap<String, String>) -> usize {
+    metadata.keys().chain(metadata.values()).map(String::len).sum()
+}
+
+impl<C> Decode<C> for Annotation {
+    fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        let (memo, metadata) = Decode::decode(decoder)?;
+        Self::new(memo, metadata)
+            .map_err(|why| DecodeError::OtherString(format!("{} {why}", why.field())))
+    }
+}
+
+bincode::impl_borrow_decode!(Annotation);
