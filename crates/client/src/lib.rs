@@ -42,6 +42,7 @@ mod envelopes;
 mod error;
 mod events;
 mod key;
+mod list_query;
 mod memos;
 mod money;
 mod offers;
@@ -84,6 +85,7 @@ pub use ledger::{
     ReleasedOperation as Operation, ReleasedRejection as Rejection, Side, TenantId, Time,
     TransferId,
 };
+pub use list_query::{ListPage, ListQuery};
 pub use money::Money;
 pub use offers::{NewOffer, Offer, OfferState};
 pub use passwords::PasswordRequest;

@@ -607,6 +607,7 @@ impl Reads {
                 | Failure::LevelTooLow
                 | Failure::BankSilent
                 | Failure::RiskChallenged
+                | Failure::ListsNotReady
                 | Failure::RiskHeld
                 | Failure::InvalidRecord,
             ) => Err(Miss::Final(Box::new(status))),

@@ -82,6 +82,7 @@ impl Ledger {
             answers.push(self.apply_once(position, request, fingerprint, fetched));
             self.unknown_level.map_or(Ok(()), Err)?;
         }
+        self.migrate(batch.requests().len());
         self.expire_due();
         let settled = self.settle_due(batch.requests().len());
         self.tell_due();

@@ -138,10 +138,10 @@ impl Ledger {
     fn old_children(
         &self,
         backfill: &Backfill,
-        _name: &ColdName,
+        name: &ColdName,
         value: &ColdValue,
     ) -> Vec<NewChild> {
-        let ColdValue::Posting(posting) = value else { return Vec::new() };
+        let ColdValue::Posting(posting) = value else { return self.list_children(name, value) };
         let old = Some(posting).filter(|posting| posting.key.index <= backfill.index);
         old.and_then(|posting| self.posting_children(posting)).unwrap_or_default()
     }

@@ -182,9 +182,7 @@ impl Ledger {
 
     /// Writes a backdated child record. [`Self::newest_child`] must not be used on such a parent.
     pub(crate) fn add_child_at(&mut self, parent: Parent, at: Time, value: &[u8]) -> Sequence {
-        let (index, number) = (self.index, self.children_written);
-        let sequence = Sequence { at: at.min(self.now), index, number };
-        self.children_written = number.saturating_add(1);
+        let sequence = self.next_sequence(at);
         self.put_child(parent, sequence, value);
         sequence
     }
@@ -193,6 +191,14 @@ impl Ledger {
     /// future, and the parent must never get the same sequence twice: volumes could not be merged.
     pub(crate) fn put_child(&mut self, parent: Parent, sequence: Sequence, value: &[u8]) {
         self.recent.keep_child(self.now, (parent, sequence), value.into());
+    }
+
+    /// Takes a sequence that no other call returns.
+    pub(crate) fn next_sequence(&mut self, at: Time) -> Sequence {
+        let (index, number) = (self.index, self.children_written);
+        let sequence = Sequence { at: at.min(self.now), index, number };
+        self.children_written = number.saturating_add(1);
+        sequence
     }
 
     /// Asks for a parent's newest child, unless memory has it.

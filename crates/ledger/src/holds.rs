@@ -1,6 +1,7 @@
 //! The active holds, and what falls due: by account for touch, by deadline for the timer. In log time.
 
 use std::collections::BTreeSet;
+use std::ops::Bound;
 
 use crate::hold::{Hold, HoldState};
 use crate::id::{AccountId, HoldId, Time};
@@ -79,6 +80,12 @@ impl Holds {
     pub(crate) fn first_due(&self, now: Time) -> Option<&Hold> {
         let (deadline, id) = self.by_deadline.first()?;
         (*deadline <= now).then(|| self.active.get(id))?
+    }
+
+    /// The next hold by deadline and id.
+    pub(crate) fn next_after(&self, last: (Time, HoldId)) -> Option<&Hold> {
+        let (_, id) = self.by_deadline.range((Bound::Excluded(last), Bound::Unbounded)).next()?;
+        self.active.get(id)
     }
 
     /// Whether both orders have as many holds as there are.

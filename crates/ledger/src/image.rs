@@ -23,6 +23,7 @@ use crate::hold::Hold;
 use crate::id::{AccountId, TenantId, Time, TransferId};
 use crate::journal::LinePlace;
 use crate::ledger::{Books, Ledger, Stored};
+use crate::lists::{LiveEntry, Migration};
 use crate::order::Order;
 use crate::orders::Kept;
 use crate::retention::Retention;
@@ -31,6 +32,7 @@ use crate::slots::Shards;
 use crate::table::{Page, Table};
 
 mod accounts;
+mod lists;
 
 /// The ledger's own facts, beside its records.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -71,6 +73,8 @@ pub struct Image {
     facts: Facts,
     accounts: Vec<Arc<Page<Stored>>>,
     holds: Vec<Arc<Page<Hold>>>,
+    live_index: Vec<Arc<Page<LiveEntry>>>,
+    migration: Migration,
     orders: Vec<Arc<Page<Kept>>>,
     sent: Vec<Arc<Page<Gift>>>,
     bucket_freezes: Arc<BTreeMap<(AccountId, TenantId), FreezeScope>>,
@@ -106,6 +110,8 @@ impl Ledger {
             facts,
             accounts: self.accounts.image(),
             holds: self.holds.image(),
+            live_index: self.live_index.image(),
+            migration: self.migration.clone(),
             orders: self.orders.image(),
             sent: self.sent.image(),
             bucket_freezes: Arc::clone(&self.bucket_freezes),
@@ -207,6 +213,7 @@ impl Image {
             .chain(holds)
             .chain(self.backfill.iter().map(|backfill| (page_name(b'j', 0), page_bytes(backfill))))
             .chain(cuts)
+            .chain(self.list_pages())
             .chain(self.freeze_pages())
             .chain(self.order_pages())
             .chain(self.sent_pages())
@@ -394,6 +401,11 @@ impl Restore {
             Content::Accounts(accounts) => {
                 let parts = accounts.iter().map(|stored| u128::from(stored.part));
                 self.ledger.counted = parts.fold(self.ledger.counted, u128::wrapping_add);
+                let first =
+                    u32::try_from(self.ledger.accounts.len()).expect("a table has fewer rows");
+                self.ledger
+                    .account_index
+                    .extend(first, accounts.iter().map(|stored| &stored.account));
                 self.ledger.accounts.append(accounts);
                 Ok(())
             }
@@ -440,6 +452,7 @@ impl Restore {
             }
             Some(b'd') => self.directory_page(name, value)?,
             Some(b'j') => self.ledger.backfill = Some(read_page(value)?),
+            Some(b'l') => self.list_page(value)?,
             Some(b'k') => self.ledger.cuts = read_page(value)?,
             Some(b'f') => self.facts = Some(read_page(value)?),
             Some(_) | None => return Err(Corrupt::new("page", "its name is of no known kind")),

@@ -20,6 +20,7 @@ use crate::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::image::Image;
 use crate::journal::{BlockWriter, Journal, LinePlace, Links, Posting, PostingKey, Row};
 use crate::key::ScopedKey;
+use crate::lists::{AccountIndex, LiveIndex, Migration};
 use crate::orders::Orders;
 use crate::outcome::Outcome;
 use crate::plant::Plant;
@@ -66,6 +67,9 @@ pub struct Ledger {
     pub(crate) retention: Retention,
     pub(crate) accounts: Table<Stored>,
     pub(crate) holds: Holds,
+    pub(crate) account_index: AccountIndex,
+    pub(crate) live_index: LiveIndex,
+    pub(crate) migration: Migration,
     pub(crate) orders: Orders,
     /// What the business does with them.
     pub(crate) products: &'static dyn Products,
@@ -118,6 +122,9 @@ impl Ledger {
             retention: Retention::default(),
             accounts: Table::new(),
             holds: Holds::new(),
+            account_index: AccountIndex::default(),
+            live_index: LiveIndex::new(),
+            migration: Migration::default(),
             orders: Orders::new(),
             products: &NoProducts,
             sent: Sent::new(),
@@ -342,6 +349,7 @@ impl Ledger {
             .holds
             .next_deadline()
             .into_iter()
+            .chain(self.next_migration())
             .chain(self.orders.next_deadline())
             .chain(self.next_telling());
         timers.min()
@@ -362,7 +370,8 @@ impl Ledger {
         let rest =
             [recent, orders, self.sent.digest(), channels, cuts, self.directory.digest(), facts];
         let freezes = self.bucket_freezes.iter().map(|freeze| hash::part(&freeze));
-        rest.into_iter().chain(freezes).fold(self.sealed, u128::wrapping_add)
+        let lists = [self.live_index.digest(), self.migration.digest()];
+        rest.into_iter().chain(lists).chain(freezes).fold(self.sealed, u128::wrapping_add)
     }
 
     /// Begins to gather what [`Self::missing`] names. Good until something leaves memory.
@@ -422,6 +431,7 @@ impl Ledger {
 
     /// Writes an active hold, and its change into the digest.
     pub(crate) fn write_hold(&mut self, hold: Hold) {
+        self.list_hold(&hold);
         if let Some(before) = self.holds.get(&hold.id) {
             self.counted = self.counted.wrapping_sub(hash::part(before));
         }
@@ -431,6 +441,7 @@ impl Ledger {
 
     /// Ends a hold: it becomes history.
     pub(crate) fn end_hold(&mut self, before: &Hold, ended: Hold) {
+        self.list_hold(&ended);
         self.counted = self.counted.wrapping_sub(hash::part(before));
         self.holds.remove(before);
         self.recent.keep_hold(self.now, ended);

@@ -62,6 +62,7 @@ mod journal;
 mod key;
 mod ledger;
 mod list;
+pub mod lists;
 mod movement;
 mod order;
 mod orders;

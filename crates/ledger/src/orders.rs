@@ -216,6 +216,11 @@ impl Orders {
         (*deadline <= now).then_some(*id)
     }
 
+    /// The next deadline and order, in that order.
+    pub(crate) fn next_after(&self, last: (Time, OrderId)) -> Option<(Time, OrderId)> {
+        self.by_deadline.range((Bound::Excluded(last), Bound::Unbounded)).next().copied()
+    }
+
     /// When the next order falls due.
     pub(crate) fn next_deadline(&self) -> Option<Time> {
         self.by_deadline.first().map(|(deadline, _)| *deadline)

@@ -7,12 +7,13 @@ use std::fmt::Debug;
 use crate::account::{AccountKind, FreezeScope};
 use crate::amount::{Amount, Currency};
 use crate::batch::Command;
-use crate::children::Parent;
+use crate::children::{Family, Parent};
 use crate::directory::{Directory, LEVEL_FIRST};
 use crate::hold::{Hold, HoldChange};
 use crate::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::journal::Posting;
 use crate::ledger::Ledger;
+use crate::lists::Listing;
 use crate::movement::Payout;
 use crate::order::Order;
 use crate::outcome::Posted;
@@ -48,6 +49,21 @@ pub trait Product {
     /// What the ledger indexes an open order by.
     fn links(&self, _order: &Order) -> Links {
         Links::default()
+    }
+
+    /// Where an order appears in its tenant's lists. An order that has ended must be in a final state.
+    fn listing(&self, _order: &Order) -> Option<Listing> {
+        None
+    }
+
+    /// Where an order's child records of a family are listed, in a final state. The order is as it was before the step.
+    fn child_listing(&self, _order: &Order, _family: Family) -> Option<Listing> {
+        None
+    }
+
+    /// When a listed order of feature level 1 was created, as far as its body tells.
+    fn level_1_time(&self, _order: &Order) -> Option<Time> {
+        None
     }
 
     /// The result of creating an existing order under another idempotency key. Nothing changes.

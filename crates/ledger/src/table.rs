@@ -139,8 +139,14 @@ impl<V: Record> Table<V> {
         self.find(id).map(|(row, _)| row)
     }
 
+    pub(crate) fn in_row(&self, row: u32) -> Option<&V> {
+        let (page, inside) = place(row);
+        self.pages.get(page)?.cell(inside)?.as_ref()
+    }
+
+    /// A record and its row.
     #[inline]
-    fn find(&self, id: &V::Id) -> Option<(u32, &V)> {
+    pub(crate) fn find(&self, id: &V::Id) -> Option<(u32, &V)> {
         self.index.find_map(Place::of(id), |row| {
             let (page, inside) = place(row);
             let record = self.pages.get(page)?.cell(inside)?.as_ref()?;

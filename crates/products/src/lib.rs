@@ -17,6 +17,7 @@ pub mod envelope;
 mod event;
 mod external;
 mod level;
+pub mod lists;
 pub mod memo;
 pub mod merchant;
 pub mod offer;

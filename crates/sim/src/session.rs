@@ -338,6 +338,7 @@ impl Session {
             | Failure::LevelTooLow
             | Failure::BankSilent
             | Failure::RiskChallenged
+            | Failure::ListsNotReady
             | Failure::RiskHeld => {
                 self.oracle.accuses(format!("a client was told {failure:?}"));
             }

@@ -62,11 +62,14 @@ pub enum Failure {
     /// No log holds the request. Try again later: somebody has to look at it first.
     #[error("the risk review is still pending")]
     RiskHeld,
+    /// Try again later: the list would be incomplete.
+    #[error("the data of feature level 1 is still being indexed")]
+    ListsNotReady,
 }
 
 impl Failure {
     /// Every failure, in the order of their numbers.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::NoLeader,
         Self::Overloaded,
         Self::DiskFull,
@@ -83,6 +86,7 @@ impl Failure {
         Self::BankSilent,
         Self::RiskChallenged,
         Self::RiskHeld,
+        Self::ListsNotReady,
     ];
 
     /// The code by which everybody outside knows it: stable for ever.
@@ -105,6 +109,7 @@ impl Failure {
             Self::BankSilent => "BANK_SILENT",
             Self::RiskChallenged => "RISK_CHALLENGED",
             Self::RiskHeld => "RISK_HELD",
+            Self::ListsNotReady => "LISTS_NOT_READY",
         }
     }
 
@@ -127,6 +132,7 @@ impl Failure {
             | Self::LevelTooLow
             | Self::BankSilent
             | Self::RiskChallenged
+            | Self::ListsNotReady
             | Self::RiskHeld => false,
         }
     }
@@ -160,6 +166,7 @@ impl Failure {
             Self::BankSilent => 13,
             Self::RiskChallenged => 14,
             Self::RiskHeld => 15,
+            Self::ListsNotReady => 16,
         }
     }
 
@@ -180,7 +187,7 @@ mod tests {
             assert_eq!(failure.number(), number);
             assert_eq!(Failure::from_number(number), Some(failure));
         }
-        assert_eq!(Failure::from_number(16), None);
+        assert_eq!(Failure::from_number(17), None);
         assert_eq!(Failure::from_number(255), None);
     }
 

@@ -16,6 +16,7 @@ pub mod convert;
 mod failure;
 mod fixed_settings;
 pub mod limits;
+pub mod lists;
 mod obstacle;
 pub mod proto;
 pub mod reply;

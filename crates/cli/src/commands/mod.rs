@@ -23,6 +23,7 @@ pub mod event;
 pub mod hold;
 pub mod import;
 pub mod keys;
+pub mod list;
 pub mod log;
 pub mod lookup;
 pub mod multi_transfer;

@@ -82,6 +82,7 @@ const fn is_passing(failure: Failure) -> bool {
         | Failure::LevelTooLow
         | Failure::BankSilent
         | Failure::RiskChallenged
+        | Failure::ListsNotReady
         | Failure::RiskHeld
         | Failure::DeadlinePassed
         | Failure::InvalidRecord => false,

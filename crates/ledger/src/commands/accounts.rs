@@ -30,6 +30,7 @@ impl Ledger {
         let account = Account::new(id, tenant, currency, kind, self.now);
         let Some(amount) = opening else {
             self.write_account(account, None);
+            self.list_account(&id);
             return Ok(());
         };
         let debit =
@@ -38,6 +39,7 @@ impl Ledger {
 
         let legs = [PostedLeg::new(debit, credit, amount)];
         self.write(position, &Journal::new(JournalKind::Opening, &legs));
+        self.list_account(&id);
         Ok(())
     }
 
@@ -101,6 +103,7 @@ impl Ledger {
         }
 
         self.write_account(account.after_close(), None);
+        self.list_account(&id);
         Ok(())
     }
 

@@ -218,6 +218,7 @@ impl Ledger {
                 if level_before < LEVEL_2 && directory.level() >= LEVEL_2 {
                     self.begin_backfill();
                     self.send_earlier_freezes();
+                    self.begin_migration();
                 }
                 self.note_level(record);
                 self.heard_meta = true;

@@ -120,7 +120,9 @@ impl Ledger {
         }
         let place = EventPlace { index: self.index, number: self.numbering.take() };
         let event = Event { order: *order, at: self.now, what: Arc::clone(what) };
-        self.recent.keep_event(EventKey { account: *to, place }, event);
+        let key = EventKey { account: *to, place };
+        self.recent.keep_event(key, event);
+        self.list_event(*tenant, key);
         self.reported.push((*tenant, *to));
     }
 

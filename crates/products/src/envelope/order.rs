@@ -9,6 +9,7 @@
 
 use bincode::{Decode, Encode};
 use ledger::directory::LEVEL_2;
+use ledger::lists::Listing;
 use ledger::{
     AccountId, AccountKind, Amount, Effect, Input, Movement, Order, OrderId, Payout, Present,
     Product, Rejection, Step, Time, Trigger, codec,
@@ -17,7 +18,7 @@ use ledger::{
 use super::{Division, Envelope, OPEN_MS, Opening, Secret, Share};
 use crate::Appended;
 use crate::event::Happened;
-use crate::level;
+use crate::{level, lists};
 
 /// How long an envelope waits to be paid: 15 minutes in log time.
 pub const PAY_MS: u64 = 15 * 60 * 1_000;
@@ -165,6 +166,24 @@ impl Product for Envelopes {
             Input::Action(action) => receiver(action),
         };
         recipient.into_iter().for_each(each);
+    }
+
+    fn listing(&self, order: &Order) -> Option<Listing> {
+        let Body { sender, is_paid, envelope, .. } = Body::of(order);
+        let state = match order.ended_at {
+            Some(_) if envelope.left == 0 => lists::ENVELOPE_EMPTY,
+            Some(_) => lists::ENVELOPE_EXPIRED,
+            None if is_paid => lists::ENVELOPE_OPEN,
+            None => lists::ENVELOPE_UNPAID,
+        };
+        Some(Listing { kind: lists::ENVELOPES, state, accounts: [sender; 2] })
+    }
+
+    /// Level 1 forgets a shorter lifetime on payment, which makes this up to a day too early.
+    fn level_1_time(&self, order: &Order) -> Option<Time> {
+        let body = Body::of(order);
+        let lifetime = if body.is_paid { body.open_ms() } else { PAY_MS };
+        Some(body.envelope.expires_at.minus_ms(lifetime))
     }
 
     fn keeps_payer(&self) -> bool {

@@ -18,6 +18,7 @@
 //! once he was settled with. That is never taken for its payment, nor a payment for that.
 
 use bincode::{Decode, Encode};
+use ledger::lists::Listing;
 use ledger::{
     AccountId, AccountKind, Amount, Clearing, Currency, Draw, Effect, FreezeScope, Input, Links,
     Movement, Order, OrderId, Payout, Present, Product, Purpose, Rejection, Report, Step, Time,
@@ -30,6 +31,7 @@ use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::event::Happened;
 use crate::level;
+use crate::lists;
 use crate::rate::Rate;
 use crate::tables;
 
@@ -266,6 +268,22 @@ impl Product for Charges {
         let is_settled = paid.is_some_and(|(_, payment)| payment.is_finished());
         let bucket = AccountId::in_slot(terms.merchant.to_u128(), order.id.slot());
         Links { awaits: (!is_settled || order.balance > 0).then_some(bucket), ..Links::default() }
+    }
+
+    fn listing(&self, order: &Order) -> Option<Listing> {
+        let Body { terms, paid, .. } = Body::of(order);
+        let state = match paid {
+            Some((_, payment)) if payment.is_finished() => lists::CHARGE_SETTLED,
+            Some(_) => lists::CHARGE_PAID,
+            None if order.ended_at.is_some() => lists::CHARGE_CLOSED,
+            None => lists::CHARGE_UNPAID,
+        };
+        let payer = paid.map_or(terms.merchant, |(payer, _)| payer);
+        Some(Listing { kind: lists::CHARGES, state, accounts: [terms.merchant, payer] })
+    }
+
+    fn level_1_time(&self, order: &Order) -> Option<Time> {
+        Some(Body::of(order).until.minus_ms(PAY_MS))
     }
 
     /// Reusing an order number returns the same charge, if the terms match and it can still be paid.

@@ -61,6 +61,7 @@ fn every_code_is_said_by_somebody() {
             | Failure::RateLimited
             | Failure::TablesStale
             | Failure::BankSilent
+            | Failure::ListsNotReady
             | Failure::RiskHeld => Kind::NotProposed,
         };
         assert_eq!(entry.kind, kind, "{}", entry.code);

@@ -111,10 +111,13 @@ impl Ledger {
             } else if let Effect::Child(parent, value) = effect
                 && self.directory.level() >= LEVEL_2
             {
-                self.add_child(*parent, value);
+                let position = self.add_child(*parent, value);
+                self.list_child(&order, *parent, position);
             }
         }
+        let before = order.clone();
         step.update(&mut order, self.now);
+        self.list_order(&before, &order);
         if step.next == Next::End {
             self.orders.remove(&order.id);
             self.recent.keep_order(self.now, order);

@@ -1,0 +1,3 @@
+//! `paycore list`: a tenant's objects across all shards.
+
+pub mod flags;

@@ -1,0 +1,100 @@
+//! The list of accounts.
+//!
+//! Accounts never leave their table, and images keep its order. An account's row is therefore the same on
+//! every replica, and rows are sorted by opening time. The index is derived, and needs no migration.
+
+use std::collections::BTreeMap;
+
+use super::listing::ListState;
+use super::window::{Slice, Window};
+use crate::account::Account;
+use crate::children::Sequence;
+use crate::id::{AccountId, TenantId};
+use crate::ledger::Ledger;
+
+/// Rows in one bitmap.
+const WORD_ROWS: u32 = u64::BITS;
+
+/// Bitmaps of rows, by tenant, by whether the account is closed, and by first row. None is empty.
+#[derive(Debug, Default)]
+pub(crate) struct AccountIndex(BTreeMap<(TenantId, bool, u32), u64>);
+
+impl AccountIndex {
+    /// Adds consecutive rows. Neighbours mostly share a bitmap, so a restart does few look-ups.
+    pub(crate) fn extend<'a>(&mut self, first: u32, accounts: impl Iterator<Item = &'a Account>) {
+        let rows = accounts.zip(first..).filter(|(account, _)| !account.kind.is_system());
+        let mut bits =
+            rows.map(|(it, row)| ((it.tenant, it.closed, word(row)), bit(row))).peekable();
+        while let Some((key, mut bitmap)) = bits.next() {
+            while let Some((_, bit)) = bits.next_if(|(next, _)| *next == key) {
+                bitmap |= bit;
+            }
+            *self.0.entry(key).or_default() |= bitmap;
+        }
+    }
+
+    fn remove_open(&mut self, tenant: TenantId, row: u32) {
+        let key = (tenant, false, word(row));
+        let rest = self.0.remove(&key).unwrap_or(0) & !bit(row);
+        if rest != 0 {
+            self.0.insert(key, rest);
+        }
+    }
+}
+
+const fn word(row: u32) -> u32 {
+    row & !(WORD_ROWS - 1)
+}
+
+const fn bit(row: u32) -> u64 {
+    1 << (row % WORD_ROWS)
+}
+
+impl Ledger {
+    /// Lists an account that was just opened or closed.
+    pub(crate) fn list_account(&mut self, id: &AccountId) {
+        let Some((row, stored)) = self.accounts.find(id) else { return };
+        if stored.account.closed {
+            self.account_index.remove_open(stored.account.tenant, row);
+        }
+        self.account_index.extend(row, std::iter::once(&stored.account));
+    }
+
+    pub(super) fn scan_accounts(
+        &self,
+        tenant: TenantId,
+        state: ListState,
+        window: Window,
+    ) -> Slice<u128> {
+        let first = self.rows_while(|position| position <= window.after);
+        let end = self.rows_while(|position| position < window.before).max(first);
+        let key = |row| (tenant, state.is_final(), word(row));
+        let bitmaps = self.account_index.0.range(key(first)..=key(end));
+        let rows = bitmaps.flat_map(|(&(.., start), &bitmap)| {
+            (start..start.saturating_add(WORD_ROWS)).filter(move |row| bitmap & bit(*row) != 0)
+        });
+        window.take(
+            rows.filter(|row| (first..end).contains(row)).filter_map(|row| self.account_in(row)),
+        )
+    }
+
+    /// The position and id of the account in a row.
+    fn account_in(&self, row: u32) -> Option<(Sequence, u128)> {
+        let account = &self.accounts.in_row(row)?.account;
+        Some((Sequence { at: account.opened_at, index: 1, number: row }, account.id.to_u128()))
+    }
+
+    /// The number of leading rows whose positions meet a condition, by binary search.
+    fn rows_while(&self, is_early: impl Fn(Sequence) -> bool) -> u32 {
+        let (mut low, mut high) = (0, u32::MAX);
+        while low < high {
+            let middle = u32::midpoint(low, high);
+            if self.account_in(middle).is_some_and(|(position, _)| is_early(position)) {
+                low = middle.saturating_add(1);
+            } else {
+                high = middle;
+            }
+        }
+        low
+    }
+}

@@ -1,0 +1,13 @@
+//! Lists across shards: the cursor, and the merge of the shards' rows into pages.
+//!
+//! Each shard orders its rows by a position that never changes. A cursor holds one position for each shard, so
+//! it depends neither on the shards' clocks agreeing nor on any state in a gateway or leader.
+
+mod cursor;
+mod filters;
+mod pager;
+#[cfg(test)]
+mod tests;
+
+pub use filters::{metadata_pair, not_ready};
+pub use pager::{Page, Pager};
