@@ -50,6 +50,7 @@ pub mod meter;
 mod mutants;
 mod node;
 mod offload;
+mod orders;
 mod placement;
 mod raft;
 mod read_rounds;

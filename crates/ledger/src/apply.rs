@@ -72,6 +72,7 @@ impl Ledger {
         self.cuts.pass(self.now);
         self.pass_image();
         self.begin_blocks();
+        self.wake_orders(batch, fetched);
 
         let mut answers = Vec::with_capacity(batch.requests().len());
         for ((request, fingerprint), position) in batch.items().zip(0_u16..) {
@@ -85,6 +86,7 @@ impl Ledger {
         self.migrate(batch.requests().len());
         self.expire_due();
         let settled = self.settle_due(batch.requests().len());
+        let settled = settled.saturating_add(self.sleep_orders(batch.requests().len()));
         self.tell_due();
         self.answer_peers();
         self.answer_meta();
@@ -114,6 +116,7 @@ impl Ledger {
         may_be_cold: impl Fn(&ScopedKey) -> bool,
         mut ask: impl FnMut(ColdName),
     ) {
+        self.missing_dormant(batch, &mut ask);
         for request in batch.requests() {
             let scoped = request.scoped_key();
             let is_missing = !matches!(scoped.operation, Operation::Deliver | Operation::Report)

@@ -33,7 +33,7 @@ impl Family {
     pub const DORMANT: Self = Self(80);
     /// A page of the dormant orders that fall due in one hour.
     pub const DEADLINES: Self = Self(81);
-    /// The dormant orders that watch one order's refunds to one account.
+    /// The dormant order that watches an order's refunds.
     pub const WATCHERS: Self = Self(82);
 }
 

@@ -17,6 +17,7 @@ use crate::codec;
 use crate::cold::Corrupt;
 use crate::cuts::Cuts;
 use crate::directory::{Directory, Head, Row};
+use crate::dormancy::Deadlines;
 use crate::hash;
 use crate::history::History;
 use crate::hold::Hold;
@@ -76,6 +77,8 @@ pub struct Image {
     live_index: Vec<Arc<Page<LiveEntry>>>,
     migration: Migration,
     orders: Vec<Arc<Page<Kept>>>,
+    dormant_orders: u64,
+    deadlines: Deadlines,
     sent: Vec<Arc<Page<Gift>>>,
     bucket_freezes: Arc<BTreeMap<(AccountId, TenantId), FreezeScope>>,
     channels: Vec<(u16, Channel)>,
@@ -113,6 +116,8 @@ impl Ledger {
             live_index: self.live_index.image(),
             migration: self.migration.clone(),
             orders: self.orders.image(),
+            dormant_orders: self.dormant_orders,
+            deadlines: self.deadlines.clone(),
             sent: self.sent.image(),
             bucket_freezes: Arc::clone(&self.bucket_freezes),
             channels: self
@@ -218,6 +223,18 @@ impl Image {
             .chain(self.order_pages())
             .chain(self.sent_pages())
             .chain(waiting)
+            .chain(self.dormancy_pages())
+    }
+
+    /// The number of dormant orders, then their deadlines.
+    fn dormancy_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let count = Some(self.dormant_orders).filter(|count| *count > 0);
+        let mut hours = self.deadlines.hours();
+        let deadlines = (0_u32..).map_while(move |number| {
+            let page: Vec<_> = hours.by_ref().take(PAGE_ROWS).collect();
+            (!page.is_empty()).then(|| (page_name(b'z', number), page_bytes(&page)))
+        });
+        count.map(|count| (page_name(b'y', 0), page_bytes(&count))).into_iter().chain(deadlines)
     }
 
     fn freeze_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
@@ -440,6 +457,12 @@ impl Restore {
             Some(b'm') => {
                 let freezes: Vec<((AccountId, TenantId), FreezeScope)> = read_page(value)?;
                 Arc::make_mut(&mut self.ledger.bucket_freezes).extend(freezes);
+            }
+            Some(b'y') => self.ledger.dormant_orders = read_page(value)?,
+            Some(b'z') => {
+                for (hour, stack) in read_page::<Vec<_>>(value)? {
+                    self.ledger.deadlines.put(hour, stack);
+                }
             }
             Some(b'c') => self.channel_page(name, value)?,
             Some(b'w') => {

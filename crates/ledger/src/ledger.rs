@@ -11,6 +11,7 @@ use crate::cold::{ColdName, ColdValue, KeptOutcome};
 use crate::cut_image::CutImage;
 use crate::cuts::{Cut, Cuts};
 use crate::directory::{Directory, LevelUnknown};
+use crate::dormancy::Deadlines;
 use crate::event::Numbering;
 use crate::fetched::Fetched;
 use crate::hash;
@@ -71,6 +72,9 @@ pub struct Ledger {
     pub(crate) live_index: LiveIndex,
     pub(crate) migration: Migration,
     pub(crate) orders: Orders,
+    /// How many orders are dormant, and when they are due.
+    pub(crate) dormant_orders: u64,
+    pub(crate) deadlines: Deadlines,
     /// What the business does with them.
     pub(crate) products: &'static dyn Products,
     pub(crate) sent: Sent,
@@ -126,6 +130,8 @@ impl Ledger {
             live_index: LiveIndex::new(),
             migration: Migration::default(),
             orders: Orders::new(),
+            dormant_orders: 0,
+            deadlines: Deadlines::default(),
             products: &NoProducts,
             sent: Sent::new(),
             bucket_freezes: Arc::default(),
@@ -351,6 +357,7 @@ impl Ledger {
             .into_iter()
             .chain(self.next_migration())
             .chain(self.orders.next_deadline())
+            .chain(self.next_dormancy_timer())
             .chain(self.next_telling());
         timers.min()
     }
@@ -366,7 +373,8 @@ impl Ledger {
         let facts = hash::part(&(self.now, &self.retention));
         let facts = facts.wrapping_add(self.backfill.as_ref().map_or(0, hash::part));
         let (channels, cuts) = (self.channels.digest(), self.cuts.digest());
-        let (recent, orders) = (self.recent.digest(), self.orders.digest());
+        let dormant = self.deadlines.digest().wrapping_add(self.dormant_orders.into());
+        let (recent, orders) = (self.recent.digest(), self.orders.digest().wrapping_add(dormant));
         let rest =
             [recent, orders, self.sent.digest(), channels, cuts, self.directory.digest(), facts];
         let freezes = self.bucket_freezes.iter().map(|freeze| hash::part(&freeze));

@@ -46,6 +46,7 @@ mod currencies;
 mod cut_image;
 mod cuts;
 pub mod directory;
+mod dormancy;
 mod event;
 mod events;
 mod extended;

@@ -46,6 +46,8 @@ pub(crate) struct Orders {
     linked: Linked,
     /// Those that hold unclaimed money, so that listing them scans no others.
     unclaimed: BTreeSet<OrderId>,
+    /// Those that may become dormant, by deadline.
+    idle: BTreeSet<(Time, OrderId)>,
     products: &'static dyn Products,
     digest: u128,
     /// What they have together, in minor units: added up from the orders, and not from what was posted.
@@ -106,6 +108,7 @@ impl Orders {
             by_deadline: BTreeSet::new(),
             linked: Linked::default(),
             unclaimed: BTreeSet::new(),
+            idle: BTreeSet::new(),
             products: &NoProducts,
             digest: 0,
             balances: Balances::new(),
@@ -115,6 +118,46 @@ impl Orders {
     pub(crate) fn set_products(&mut self, products: &'static dyn Products) {
         self.products = products;
         self.linked = self.link_all();
+        self.idle = self.all_idle();
+    }
+
+    fn all_idle(&self) -> BTreeSet<(Time, OrderId)> {
+        self.values().filter(|order| self.is_idle(order)).map(idle_key).collect()
+    }
+
+    fn is_idle(&self, order: &Order) -> bool {
+        let product = self.products.of(order.id);
+        product.filter(|product| order.balance == 0 && product.may_sleep(order)).is_some_and(
+            |product| {
+                let Links { awaits, follows, group, watches, .. } = product.links(order);
+                let is_unlinked = awaits.is_none() && follows.is_none() && group.is_none();
+                is_unlinked
+                    && watches.is_none_or(|it| !it.is_pending && !self.open.contains(&it.of))
+            },
+        )
+    }
+
+    /// An order has entered or left memory, which decides whether its watchers may sleep.
+    fn review_watchers(&mut self, of: OrderId) {
+        let first = RefundWatch { of, to: AccountId::from_u128(0), is_pending: false };
+        let later = self.linked.watching.range((first, OrderId::from_u128(0))..);
+        for (_, id) in later.take_while(|(watch, _)| watch.of == of) {
+            let Some(Kept { order, .. }) = self.open.get(id) else { continue };
+            if self.is_idle(order) {
+                self.idle.insert(idle_key(order));
+            } else {
+                self.idle.remove(&idle_key(order));
+            }
+        }
+    }
+
+    /// An order that may become dormant, and is not due by a time.
+    pub(crate) fn idle_beyond(&self, time: Time) -> Option<&Order> {
+        self.idle.last().filter(|(due, _)| *due > time).and_then(|(_, id)| self.get(id))
+    }
+
+    pub(crate) const fn len(&self) -> usize {
+        self.open.len()
     }
 
     fn link_all(&self) -> Linked {
@@ -176,7 +219,8 @@ impl Orders {
 
     /// Writes an order that has not ended.
     pub(crate) fn put(&mut self, order: Order) {
-        let Self { open, by_deadline, linked, unclaimed, products, digest, balances } = self;
+        let (id, len, is_idle) = (order.id, self.len(), self.is_idle(&order));
+        let Self { open, idle, by_deadline, linked, unclaimed, products, digest, balances } = self;
         count_balance(balances, &order, i128::saturating_add);
         if order.kind() == AccountKind::Unclaimed {
             unclaimed.insert(order.id);
@@ -184,6 +228,7 @@ impl Orders {
         open.change(order.id, |before| {
             linked.update(*products, before.map(|before| &before.order), Some(&order));
             if let Some(before) = before {
+                idle.remove(&idle_key(&before.order));
                 count_balance(balances, &before.order, i128::saturating_sub);
                 *digest = digest.wrapping_sub(before.part.into());
                 if let Some(due) = before.order.due.filter(|due| Some(*due) != order.due) {
@@ -191,19 +236,25 @@ impl Orders {
                 }
             }
             by_deadline.extend(order.due.map(|due| (due, order.id)));
+            idle.extend(is_idle.then(|| idle_key(&order)));
             let part = hash::word(&order);
             *digest = digest.wrapping_add(part.into());
             Kept { order, part }
         });
+        if self.len() > len {
+            self.review_watchers(id);
+        }
     }
 
-    /// Takes out an order that ends.
+    /// Takes out an order that ends or becomes dormant.
     pub(crate) fn remove(&mut self, id: &OrderId) {
         if let Some(Kept { order, part }) = self.open.remove(id) {
             count_balance(&mut self.balances, &order, i128::saturating_sub);
             self.unclaimed.remove(id);
             self.digest = self.digest.wrapping_sub(part.into());
             self.linked.update(self.products, Some(&order), None);
+            self.idle.remove(&idle_key(&order));
+            self.review_watchers(*id);
             if let Some(due) = order.due {
                 self.by_deadline.remove(&(due, order.id));
             }
@@ -238,13 +289,17 @@ impl Orders {
 
     /// Whether each account that they wait for or follow, each group and each refund that they watch is counted, and no other.
     pub(crate) fn are_counted(&self) -> bool {
-        self.linked == self.link_all()
+        self.linked == self.link_all() && self.idle == self.all_idle()
     }
 
     /// Their part in the digest.
     pub(crate) const fn digest(&self) -> u128 {
         self.digest
     }
+}
+
+fn idle_key(order: &Order) -> (Time, OrderId) {
+    (order.due.unwrap_or(Time(u64::MAX)), order.id)
 }
 
 /// An order has waited for one account, and now waits for another, or for none.

@@ -48,7 +48,7 @@ pub struct Decided {
     pub sent_to: PeerSet,
     /// What orders gave of their own choosing, in minor units, by the place of the request in the batch: shares of envelopes.
     pub shares: Vec<(u16, u32)>,
-    /// Orders that were due and were brought up to date: history that nobody's request has announced in the log.
+    /// Orders that were due or became dormant. They add history that the entry's size does not show.
     pub settled: u16,
     /// Orders whose errands the leader is to run.
     pub errands: Vec<OrderId>,

@@ -66,6 +66,13 @@ pub trait Product {
         None
     }
 
+    /// Whether the order may become dormant, once it has no money, no link but a [`RefundWatch`], and
+    /// no deadline soon. A request, a payment, a watched refund or its deadline wakes it; a message from
+    /// another order does not. Of the watchers of one order, at most one may sleep.
+    fn may_sleep(&self, _order: &Order) -> bool {
+        false
+    }
+
     /// The result of creating an existing order under another idempotency key. Nothing changes.
     ///
     /// # Errors

@@ -119,13 +119,7 @@ async fn order(
     question: &OrderQuestion,
 ) -> Result<Option<ReplyAnswer>, Failure> {
     let id = OrderId::from_u128(read_u128(&question.order)?);
-    let order = match replica.with_ledger(|ledger| ledger.order(&id).cloned()) {
-        Some(order) => Some(order),
-        None => match cold(replica, ColdName::Order(id)).await? {
-            Some(ColdValue::Order(order)) => Some(order),
-            Some(_) | None => None,
-        },
-    };
+    let order = replica.order(id).await.map_err(failure)?;
     let order: Option<Order> = order.filter(|order| order.tenant == TenantId(question.tenant));
     Ok(order.map(|order| {
         let mut bytes = Vec::with_capacity(1_024);

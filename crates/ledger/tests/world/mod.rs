@@ -12,8 +12,8 @@ use std::collections::BTreeMap;
 
 use ledger::{
     AccountId, Answer, Batch, Books, Child, ChildScan, ColdName, ColdValue, Command, Decided,
-    Event, EventFilter, EventPlace, Image, Key, Ledger, Posting, Products, Request, Restore, Said,
-    Shards, Slot, TenantId, Time, cold_digest, event_ranges, made_at, posting_range,
+    Event, EventFilter, EventPlace, Image, Key, Ledger, Order, OrderId, Posting, Products, Request,
+    Restore, Said, Shards, Slot, TenantId, Time, cold_digest, event_ranges, made_at, posting_range,
 };
 
 /// The books of the first of two shards.
@@ -259,6 +259,16 @@ impl World {
         let cold = self.cold.range(from..).take_while(|(key, _)| **key < to);
         scan.merge(&mut found, cold.map(|(key, it)| Child::from_cold(key, &it.value).unwrap()));
         found
+    }
+
+    /// An order: in memory, dormant or ended.
+    pub(crate) fn order(&self, id: &OrderId) -> Option<Order> {
+        let newest = self.children(&ChildScan::newest(id.dormant())).pop();
+        let dormant = newest.and_then(|child| Order::from_dormant(&child.value).unwrap());
+        self.ledger.order(id).cloned().or(dormant).or_else(|| {
+            let ColdValue::Order(ended) = self.cold(&ColdName::Order(*id))? else { return None };
+            Some(ended)
+        })
     }
 
     /// A record in the volumes.

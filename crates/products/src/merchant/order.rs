@@ -286,6 +286,11 @@ impl Product for Charges {
         Some(Body::of(order).until.minus_ms(PAY_MS))
     }
 
+    /// [`Self::links`] keeps a charge awake until it is settled.
+    fn may_sleep(&self, _: &Order) -> bool {
+        true
+    }
+
     /// Reusing an order number returns the same charge, if the terms match and it can still be paid.
     fn made_again(
         &self,

@@ -315,6 +315,10 @@ impl Product for Repayments {
         Links { awaits, watches: refunds::watches(&body), ..Links::default() }
     }
 
+    fn may_sleep(&self, order: &Order) -> bool {
+        refunds::awaits_charge_refunds(&Body::of(order))
+    }
+
     fn made_again(
         &self,
         order: &Order,

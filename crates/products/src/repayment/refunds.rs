@@ -41,6 +41,14 @@ pub(super) fn watches(&Body { ref terms, course, .. }: &Body) -> Option<RefundWa
     })
 }
 
+/// Whether this is the one payment of a charge, with nothing left to do but wait for refunds.
+pub(super) fn awaits_charge_refunds(body: &Body) -> bool {
+    let is_its_payment = |RefundWatch { of, .. }| {
+        of.kind() == Some(AccountKind::Charge) && body.terms.payee == Some(of.payee())
+    };
+    body.refunds.0.is_told && watches(body).is_some_and(is_its_payment)
+}
+
 /// A refund has reached the account. The payment is due now, so the ledger asks at once what to do.
 pub(super) fn arrived(mut body: Body, said: &[u8], now: Time) -> Result<Step, Rejection> {
     let amount: Amount = codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;

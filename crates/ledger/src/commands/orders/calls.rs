@@ -23,7 +23,7 @@ impl Ledger {
         self
     }
 
-    /// An order, if memory has it: an open one always, an ended one until it is in a volume.
+    /// An order, if memory has it: an open one unless it is dormant, an ended one until it is in a volume.
     #[must_use]
     pub fn order(&self, id: &OrderId) -> Option<&Order> {
         self.orders.get(id).or_else(|| self.recent.order(id))

@@ -23,7 +23,7 @@ const DUE_PER_REQUEST: usize = 2;
 
 /// A request waits for all entries before it, so an entry's timer work is in proportion to its
 /// requests. An empty entry is proposed only when no request waits.
-fn due_beside(requests: usize) -> usize {
+pub(crate) fn due_beside(requests: usize) -> usize {
     if requests == 0 {
         return TIMERS_PER_BATCH_MAX;
     }

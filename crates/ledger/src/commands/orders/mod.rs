@@ -10,3 +10,5 @@ mod made;
 mod paid;
 mod post;
 mod run;
+
+pub(crate) use due::due_beside;

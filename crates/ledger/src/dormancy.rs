@@ -1,0 +1,165 @@
+//! Dormant orders: open orders that wait on disk.
+//!
+//! A settled charge can be refunded for a year, and nearly never is. An order that its product
+//! [allows to](crate::Product::may_sleep), and that is not due soon, becomes a child record at the end
+//! of an entry. It is woken at the start of an entry that names it, or in the hour of its deadline.
+//! Everything in between sees an ordinary open order.
+//!
+//! Invariants:
+//! - An order is dormant exactly if its newest [`Family::DORMANT`] child is not empty.
+//! - A dormant order has no money, so control accounts are still audited from memory.
+//! - An order that watches another one's refunds is awake while that one is.
+
+mod deadlines;
+
+use bincode::Encode;
+
+pub(crate) use self::deadlines::Deadlines;
+use crate::apply::TIMERS_PER_BATCH_MAX;
+use crate::batch::{Batch, Command};
+use crate::channels::Message;
+use crate::children::{Family, Parent};
+use crate::codec;
+use crate::cold::{ColdName, Corrupt};
+use crate::directory::LEVEL_2;
+use crate::fetched::Fetched;
+use crate::id::{AccountId, OrderId, Time};
+use crate::journal::JournalKind;
+use crate::ledger::Ledger;
+use crate::order::Order;
+use crate::product::Input;
+
+/// An order stays awake if it is due within two hours. It would be woken up to an hour early.
+const AWAKE_MS: u64 = 2 * deadlines::HOUR_MS;
+
+/// A request or a deadline usually leaves at most two orders idle: a charge and its watcher.
+const SLEEPS_PER_STEP: usize = 2;
+
+impl OrderId {
+    /// The parent of the order's dormant versions.
+    #[must_use]
+    pub const fn dormant(self) -> Parent {
+        Parent { family: Family::DORMANT, owner: self.to_u128() }
+    }
+
+    /// The parent under which the watcher of this order's refunds is kept a second time, so that a
+    /// refund fetches it in one round.
+    const fn dormant_watcher(self) -> Parent {
+        Parent { family: Family::WATCHERS, owner: self.to_u128() }
+    }
+}
+
+impl Order {
+    /// Reads a child of [`OrderId::dormant`]. `None` if it says that the order was woken.
+    ///
+    /// # Errors
+    /// When the bytes are no order.
+    pub fn from_dormant(value: &[u8]) -> Result<Option<Self>, Corrupt> {
+        let order = (!value.is_empty()).then(|| codec::get_cold(value)).transpose();
+        order.map_err(|error| Corrupt::new("dormant order", error.to_string()))
+    }
+}
+
+impl Ledger {
+    /// The numbers of open orders that are in memory, and that are dormant.
+    #[must_use]
+    pub fn open_orders(&self) -> (usize, u64) {
+        (self.orders.len(), self.dormant_orders)
+    }
+
+    /// Asks for everything that [`Self::wake_orders`] reads.
+    pub(crate) fn missing_dormant(&self, batch: &Batch, ask: &mut impl FnMut(ColdName)) {
+        for parent in self.named_sleepers(batch).into_iter().chain(self.due_sleepers(batch)) {
+            self.missing_newest(parent, ask);
+        }
+    }
+
+    /// Wakes the orders that a batch names, and a bounded number whose hour has come.
+    pub(crate) fn wake_orders(&mut self, batch: &Batch, fetched: &Fetched) {
+        for parent in self.named_sleepers(batch) {
+            self.wake(parent, fetched);
+        }
+        self.wake_due(batch, fetched);
+    }
+
+    /// Where the orders that a batch can reach would be, if they were dormant.
+    fn named_sleepers(&self, batch: &Batch) -> Vec<Parent> {
+        let mut parents = Vec::new();
+        if self.dormant_orders == 0 {
+            return parents;
+        }
+        let mut name = |id: AccountId| {
+            if let Some(id) = OrderId::of_payee(id).filter(|id| self.orders.get(id).is_none()) {
+                parents.extend([id.dormant(), id.dormant_watcher()]);
+            }
+        };
+        for command in batch.requests().iter().map(|request| request.command.bare()) {
+            if let Command::Transfer { credit, .. } = command {
+                name(*credit);
+            } else if let Command::Deliver { message: Some((_, Message::Pay(paid))), .. } = command
+            {
+                name(if paid.kind == JournalKind::Refund { paid.debit } else { paid.credit });
+            } else if let Command::Make { order, .. } = command {
+                name(order.payee());
+            } else if let Command::Act { order, action } = command {
+                name(order.payee());
+                if let Some(product) = self.products.of(*order) {
+                    product.recipients(Input::Action(action), &mut name);
+                }
+            }
+        }
+        parents
+    }
+
+    fn sleeper(&self, parent: Parent, fetched: &Fetched) -> Option<Order> {
+        Order::from_dormant(self.newest_child(parent, fetched)?).expect("the ledger wrote it")
+    }
+
+    fn wake(&mut self, parent: Parent, fetched: &Fetched) {
+        let Some(order) = self.sleeper(parent, fetched) else { return };
+        self.write_dormant(&order, &[]);
+        self.dormant_orders = self.dormant_orders.saturating_sub(1);
+        // An order that another one has made may have taken the id of this empty one.
+        if self.orders.get(&order.id).is_none() {
+            self.orders.put(order);
+        }
+    }
+
+    /// Makes a bounded number of idle orders dormant, and returns how many. After an upgrade, this
+    /// is also how the orders of feature level 1 leave memory.
+    pub(crate) fn sleep_orders(&mut self, requests: usize) -> u16 {
+        let mut slept = 0_u16;
+        for _ in 0..requests.saturating_add(TIMERS_PER_BATCH_MAX).saturating_mul(SLEEPS_PER_STEP) {
+            let Some(order) = self.next_sleeper().cloned() else { break };
+            self.orders.remove(&order.id);
+            self.write_dormant(&order, &encode(&order));
+            self.dormant_orders = self.dormant_orders.saturating_add(1);
+            self.file_deadline(&order);
+            slept = slept.saturating_add(1);
+        }
+        slept
+    }
+
+    fn next_sleeper(&self) -> Option<&Order> {
+        let order = self.orders.idle_beyond(self.now.plus_ms(AWAKE_MS))?;
+        (self.directory.level() >= LEVEL_2 && !self.is_migrating()).then_some(order)
+    }
+
+    fn write_dormant(&mut self, order: &Order, value: &[u8]) {
+        self.add_child(order.id.dormant(), value);
+        if let Some(watch) = self.products.of(order.id).and_then(|it| it.links(order).watches) {
+            self.add_child(watch.of.dormant_watcher(), value);
+        }
+    }
+
+    /// When an order is next to be made dormant or woken.
+    pub(crate) fn next_dormancy_timer(&self) -> Option<Time> {
+        self.next_sleeper().map(|_| self.now).or_else(|| self.deadlines.first_hour())
+    }
+}
+
+fn encode(record: &impl Encode) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(256);
+    codec::put_cold(record, &mut bytes);
+    bytes
+}
