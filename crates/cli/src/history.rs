@@ -28,19 +28,19 @@ pub(crate) enum Outcome {
 
 /// A record that is written once.
 #[derive(Clone, Debug)]
-pub(crate) struct Memo {
+pub(crate) struct Bookmark {
     pub(crate) content: String,
     pub(crate) at: Time,
 }
 
-/// The result of writing a memo.
+/// The result of writing a bookmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Written {
-    /// The memo has this content, whether it is new or not.
+    /// The bookmark has this content, whether it is new or not.
     Stored,
-    /// The memo already has other content.
+    /// The bookmark already has other content.
     Conflict,
-    /// The cluster is at feature level 1, which has no memos.
+    /// The cluster is at feature level 1, which has no bookmarks.
     Unsupported,
 }
 
@@ -60,7 +60,7 @@ pub(crate) trait History {
 
     async fn alias(&self, alias: &str) -> Result<Option<AccountId>, Failure>;
 
-    async fn memo(&self, name: &str) -> Result<Option<Memo>, Failure>;
+    async fn bookmark(&self, name: &str) -> Result<Option<Bookmark>, Failure>;
 
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure>;
 
@@ -127,14 +127,17 @@ impl History for ClusterHistory<'_> {
         unless("ALIAS_NOT_FOUND", retry(|| self.0.alias(alias)).await)
     }
 
-    async fn memo(&self, name: &str) -> Result<Option<Memo>, Failure> {
-        Ok(unless("LEVEL_TOO_LOW", retry(|| self.0.memo(name)).await)?.and_then(|memo| {
-            Some(Memo { content: memo.content?, at: wire::convert::read_time(&memo.create_time?)? })
+    async fn bookmark(&self, name: &str) -> Result<Option<Bookmark>, Failure> {
+        Ok(unless("LEVEL_TOO_LOW", retry(|| self.0.bookmark(name)).await)?.and_then(|bookmark| {
+            Some(Bookmark {
+                content: bookmark.content?,
+                at: wire::convert::read_time(&bookmark.create_time?)?,
+            })
         }))
     }
 
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure> {
-        match retry(|| self.0.create_memo(name, content)).await {
+        match retry(|| self.0.create_bookmark(name, content)).await {
             Ok(_) => Ok(Written::Stored),
             Err(why) if why.code() == Some("KEY_REUSED") => Ok(Written::Conflict),
             Err(why) if why.code() == Some("LEVEL_TOO_LOW") => Ok(Written::Unsupported),
@@ -143,7 +146,8 @@ impl History for ClusterHistory<'_> {
     }
 
     async fn tenant(&self) -> Result<Option<u32>, Failure> {
-        Ok(unless("LEVEL_TOO_LOW", retry(|| self.0.memo("import/")).await)?.map(|memo| memo.tenant))
+        Ok(unless("LEVEL_TOO_LOW", retry(|| self.0.bookmark("import/")).await)?
+            .map(|bookmark| bookmark.tenant))
     }
 }
 
@@ -173,7 +177,7 @@ pub(crate) async fn all<T>(
     stream::iter(calls).buffered(CALLS_MAX).try_collect().await
 }
 
-/// A hash as 64 digits, for keys and memo names. It is too long to be taken for a UUID.
+/// A hash as 64 digits, for keys and bookmark names. It is too long to be taken for a UUID.
 pub(crate) fn hex(hash: Sha256) -> String {
     let digits = hash.finalize().into_iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
     digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()

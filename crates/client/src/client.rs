@@ -256,8 +256,8 @@ impl Client {
         self.credentials.clock_over(self.channel.clone())
     }
 
-    pub(crate) fn memos_api(&self) -> crate::credentials::MemosApi {
-        self.credentials.memos_over(self.channel.clone())
+    pub(crate) fn bookmarks_api(&self) -> crate::credentials::BookmarksApi {
+        self.credentials.bookmarks_over(self.channel.clone())
     }
 
     pub(crate) fn inner(&self) -> Door {

@@ -10,13 +10,13 @@ use wire::convert::{CredentialFault, Refusal};
 use wire::limits::MESSAGE_BYTES_MAX;
 use wire::proto::v1::admin_client::AdminClient;
 use wire::proto::v1::bills_client::BillsClient;
+use wire::proto::v1::bookmarks_client::BookmarksClient;
 use wire::proto::v1::charges_client::ChargesClient;
 use wire::proto::v1::clock_client::ClockClient;
 use wire::proto::v1::customers_client::CustomersClient;
 use wire::proto::v1::directory_client::DirectoryClient;
 use wire::proto::v1::envelopes_client::EnvelopesClient;
 use wire::proto::v1::events_client::EventsClient;
-use wire::proto::v1::memos_client::MemosClient;
 use wire::proto::v1::offers_client::OffersClient;
 use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::repayments_client::RepaymentsClient;
@@ -57,8 +57,8 @@ pub(crate) type EventsDoor = EventsClient<InterceptedService<Channel, Credential
 /// The clock service.
 pub(crate) type ClockApi = ClockClient<InterceptedService<Channel, Credentials>>;
 
-/// The memo service.
-pub(crate) type MemosApi = MemosClient<InterceptedService<Channel, Credentials>>;
+/// The bookmark service.
+pub(crate) type BookmarksApi = BookmarksClient<InterceptedService<Channel, Credentials>>;
 
 /// What a client shows with every call. The key is marked as sensitive: nothing writes it into a log.
 #[derive(Clone, Debug, Default)]
@@ -139,9 +139,9 @@ impl Credentials {
         ClockClient::with_interceptor(channel, self.clone())
     }
 
-    /// The memo service there.
-    pub(crate) fn memos_over(&self, channel: Channel) -> MemosApi {
-        MemosClient::with_interceptor(channel, self.clone())
+    /// The bookmark service there.
+    pub(crate) fn bookmarks_over(&self, channel: Channel) -> BookmarksApi {
+        BookmarksClient::with_interceptor(channel, self.clone())
     }
 
     /// The directory's door there.

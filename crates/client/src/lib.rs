@@ -29,6 +29,7 @@
 
 mod audit;
 mod bills;
+mod bookmarks;
 mod buckets;
 mod charges;
 mod client;
@@ -43,7 +44,6 @@ mod error;
 mod events;
 mod key;
 mod list_query;
-mod memos;
 mod money;
 mod offers;
 mod passwords;

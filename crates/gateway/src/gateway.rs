@@ -19,13 +19,13 @@ use wire::proto::DESCRIPTORS;
 use wire::proto::gateway::payments_server::{PaymentsServer, SERVICE_NAME};
 use wire::proto::v1::admin_server::AdminServer;
 use wire::proto::v1::bills_server::BillsServer;
+use wire::proto::v1::bookmarks_server::BookmarksServer;
 use wire::proto::v1::charges_server::ChargesServer;
 use wire::proto::v1::clock_server::ClockServer;
 use wire::proto::v1::customers_server::CustomersServer;
 use wire::proto::v1::directory_server::DirectoryServer;
 use wire::proto::v1::envelopes_server::EnvelopesServer;
 use wire::proto::v1::events_server::EventsServer;
-use wire::proto::v1::memos_server::MemosServer;
 use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::repayments_server::RepaymentsServer;
 
@@ -301,7 +301,7 @@ impl Gateway {
             .add_service(EventsServer::from_arc(Arc::clone(&doors)))
             .add_service(BillsServer::from_arc(Arc::clone(&doors)))
             .add_service(ClockServer::from_arc(Arc::clone(&doors)))
-            .add_service(MemosServer::from_arc(Arc::clone(&doors)))
+            .add_service(BookmarksServer::from_arc(Arc::clone(&doors)))
             .add_service(directory(doors))
             .add_service(admin(&parts))
             .add_service(health)

@@ -175,8 +175,8 @@ pub(crate) fn method<T>() -> String {
         BILLS
     } else if message.contains("Envelope") {
         ENVELOPES
-    } else if message.contains("Memo") {
-        v1::memos_server::SERVICE_NAME
+    } else if message.contains("Bookmark") {
+        v1::bookmarks_server::SERVICE_NAME
     } else if message.contains("Offer") {
         OFFERS
     } else if ["Repayment", "TopUp", "Withdrawal", "WriteDown", "BankDay", "Suspense"]

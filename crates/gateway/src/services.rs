@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod bills;
+mod bookmarks;
 pub(crate) mod buckets;
 pub(crate) mod charges;
 mod clock;
@@ -9,7 +10,6 @@ pub(crate) mod customers;
 mod dispatch;
 pub(crate) mod envelopes;
 pub(crate) mod events;
-mod memos;
 pub(crate) mod offers;
 pub(crate) mod passwords;
 pub(crate) mod payments;

@@ -157,7 +157,7 @@ impl AccountKind {
         Self::Endpoint,
     ];
 
-    /// Its number among the control accounts, if it is one. Written into orders' ids: numbers are only ever added, up to 13.
+    /// Its number among the control accounts, if it is one. Written into orders' ids: numbers are only ever added, up to 12.
     #[must_use]
     pub const fn control(self) -> Option<u8> {
         match self {

@@ -63,8 +63,8 @@ impl Order {
 impl Ledger {
     /// The numbers of open orders that are in memory, and that are dormant.
     #[must_use]
-    pub fn open_orders(&self) -> (usize, u64) {
-        (self.orders.len(), self.dormant_orders)
+    pub fn open_orders(&self) -> (u64, u64) {
+        (u64::try_from(self.orders.len()).unwrap_or(u64::MAX), self.dormant_orders)
     }
 
     /// Asks for everything that [`Self::wake_orders`] reads.

@@ -9,6 +9,7 @@ use std::str::FromStr;
 use bincode::{Decode, Encode};
 
 use crate::account::AccountKind;
+use crate::order_kind::{OrderKind, SubKind};
 use crate::slots::{SLOT_BITS, Slot};
 
 /// Log time: milliseconds since 1970-01-01 UTC, as stamped by leaders and decided by apply.
@@ -133,6 +134,11 @@ const RETURN_MARK: u128 = CONTROL_BITS;
 /// The same where a merchant funds a refund.
 const REFUND_MARK: u128 = 0xe << CONTROL_SHIFT;
 
+/// In the place of a control number: a [`SubKind`] follows.
+const SUB_KIND_MARK: u128 = 0xd << CONTROL_SHIFT;
+const SUB_KIND_SHIFT: u32 = 64;
+const SUB_KIND_BITS: u128 = 0xff << SUB_KIND_SHIFT;
+
 impl OrderId {
     /// The id of an order of this kind that is made of these bits, in a slot.
     ///
@@ -143,6 +149,23 @@ impl OrderId {
         let control = kind.control().expect("only control accounts have orders");
         let bits = bits & !(ORDER_MARK_BITS | CONTROL_BITS);
         Self::in_slot(bits | ORDER_MARK | u128::from(control) << CONTROL_SHIFT, slot)
+    }
+
+    /// As [`Self::new`], for any product.
+    #[must_use]
+    pub fn of_kind(kind: OrderKind, bits: u128, slot: Slot) -> Self {
+        let id = Self::new(kind.control(), bits, slot);
+        let OrderKind::Sub(sub) = kind else { return id };
+        let marks = SUB_KIND_MARK | u128::from(sub as u8) << SUB_KIND_SHIFT;
+        Self(id.0 & !(CONTROL_BITS | SUB_KIND_BITS) | marks)
+    }
+
+    /// Its product. `None` if no order can have this id.
+    #[must_use]
+    pub fn product(self) -> Option<OrderKind> {
+        let is_it = |kind: &OrderKind| Self::of_kind(*kind, self.0, self.slot()) == self;
+        let sub = || SubKind::ALL.into_iter().map(OrderKind::Sub).find(is_it);
+        self.kind().map(OrderKind::Main).or_else(sub)
     }
 
     /// The order that a payee's id names, if it is none of an account.
@@ -173,7 +196,7 @@ impl OrderId {
         AccountId(self.0)
     }
 
-    /// The control account that has its money: it says whose product it is, too. `None`: there can be no such order.
+    /// Its product, if that is an [`OrderKind::Main`].
     #[must_use]
     pub fn kind(self) -> Option<AccountKind> {
         Self::of_payee(self.payee())?;

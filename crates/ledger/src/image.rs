@@ -170,8 +170,7 @@ impl Image {
         self.facts.digest
     }
 
-    /// What was decided before this log time has been forgotten when the image was taken. The checkpoint, and what comes
-    /// after it in the log, need no volume whose last record is older.
+    /// What was decided before this log time has been forgotten when the image was taken.
     #[must_use]
     pub const fn cut_off(&self) -> Time {
         self.facts.retention.cut_off()

@@ -293,8 +293,7 @@ impl Ledger {
         self.channels.get(peer).map_or(0, |channel| channel.backlog())
     }
 
-    /// What was decided before this log time has been forgotten; the beginning of time, when nothing has. Volumes whose
-    /// last record is older decide nothing any more.
+    /// What was decided before this log time has been forgotten; the beginning of time, when nothing has.
     #[must_use]
     pub const fn cut_off(&self) -> Time {
         self.retention.cut_off()

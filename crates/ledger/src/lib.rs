@@ -66,6 +66,7 @@ mod list;
 pub mod lists;
 mod movement;
 mod order;
+mod order_kind;
 mod orders;
 mod outcome;
 pub mod plant;
@@ -122,6 +123,7 @@ pub use key::{KEY_SKEW_MS, Key, Operation, ReleasedOperation, ScopedKey};
 pub use ledger::{Books, Ledger};
 pub use movement::{Clearing, Draw, Movement, Payout};
 pub use order::{BODY_BYTES_MAX, Order};
+pub use order_kind::{OrderKind, SubKind};
 pub use outcome::{Answer, Decided, Outcome, Posted, Said};
 pub use plant::Plant;
 pub use product::{

@@ -66,12 +66,12 @@ impl Order {
         Self { id, tenant, currency, balance: 0, due: None, ended_at: None, body: Arc::default() }
     }
 
-    /// The control account that has its money: it says whose product it is, too.
+    /// The control account that has its money. Products can share one; see [`OrderId::product`].
     ///
     /// # Panics
     /// Never, of an order that a ledger has made.
     #[must_use]
     pub fn kind(&self) -> AccountKind {
-        self.id.kind().expect("no other order was made")
+        self.id.product().expect("no other order was made").control()
     }
 }

@@ -2,12 +2,12 @@
 
 use bincode::{Decode, Encode};
 
-use crate::account::AccountKind;
 use crate::channels::PeerSet;
 use crate::codec;
 use crate::hash;
 use crate::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::key::ScopedKey;
+use crate::order_kind::OrderKind;
 use crate::rejection::Rejection;
 use crate::slots::Slot;
 
@@ -27,10 +27,10 @@ impl Posted {
     /// # Panics
     /// When no order is of this kind.
     #[must_use]
-    pub fn made(&self, kind: AccountKind, slot: Slot) -> OrderId {
+    pub fn made(&self, kind: impl Into<OrderKind>, slot: Slot) -> OrderId {
         let mut name = Vec::with_capacity(32);
         codec::put_hot(self, &mut name);
-        OrderId::new(kind, hash::fingerprint(&name), slot)
+        OrderId::of_kind(kind.into(), hash::fingerprint(&name), slot)
     }
 }
 

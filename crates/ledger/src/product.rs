@@ -16,6 +16,7 @@ use crate::ledger::Ledger;
 use crate::lists::Listing;
 use crate::movement::Payout;
 use crate::order::Order;
+use crate::order_kind::OrderKind;
 use crate::outcome::Posted;
 use crate::rejection::Rejection;
 use crate::step::{Report, Step};
@@ -96,12 +97,12 @@ pub trait Product {
 /// The registry from order kind to product.
 pub trait Products: EventRules + Debug + Send + Sync {
     /// The product that is registered for a kind.
-    fn product(&self, kind: AccountKind) -> Option<&dyn Product>;
+    fn product(&self, kind: OrderKind) -> Option<&dyn Product>;
 
     /// The product of an order. The one for unclaimed money is built in.
     fn of(&self, order: OrderId) -> Option<&dyn Product> {
-        let kind = order.kind()?;
-        if kind == AccountKind::Unclaimed { Some(&Unclaimed) } else { self.product(kind) }
+        let kind = order.product()?;
+        if kind == AccountKind::Unclaimed.into() { Some(&Unclaimed) } else { self.product(kind) }
     }
 
     /// [`Product::level`] for an order's product.
@@ -155,7 +156,7 @@ pub struct NoProducts;
 impl EventRules for NoProducts {}
 
 impl Products for NoProducts {
-    fn product(&self, _: AccountKind) -> Option<&dyn Product> {
+    fn product(&self, _: OrderKind) -> Option<&dyn Product> {
         None
     }
 }

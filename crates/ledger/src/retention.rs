@@ -3,7 +3,7 @@
 //! Keys, ended holds and what a reversal needs are kept for 400 days. Then a logged command may move the *cut-off*
 //! forward: what was decided before it decides nothing any more. That is a rule of the ledger, not of the disk: one
 //! replica's volumes end elsewhere than another's and go at another moment, and both must answer alike. So whoever keeps
-//! the volumes may drop what lies before the cut-off at any time, or never.
+//! the volumes may drop those records at any time, or never. Child records must stay: one can be the current version of something.
 //!
 //! A forgotten UUIDv7 key is refused, because its time says that it may have been used. A forgotten free-form key is a
 //! new key; so is a forgotten hold's id. A forgotten transfer is past retention.

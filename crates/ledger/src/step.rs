@@ -10,6 +10,7 @@ use crate::event::REPORT_BYTES_MAX;
 use crate::id::{AccountId, OrderId, Time};
 use crate::movement::{Draw, Movement};
 use crate::order::{BODY_BYTES_MAX, Order};
+use crate::order_kind::OrderKind;
 use crate::product::Trigger;
 use crate::rejection::Rejection;
 
@@ -80,10 +81,10 @@ pub struct Spending {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Making {
     /// Its kind.
-    pub kind: AccountKind,
+    pub kind: OrderKind,
     /// Its encoded terms.
     pub terms: Vec<u8>,
-    /// Pays it at once: from an account, or from its maker ([`OrderId::payee`]) if both are of one kind.
+    /// Pays it at once: from an account, or from its maker ([`OrderId::payee`]) if they share a control account.
     pub paid: Option<Draw>,
 }
 
@@ -91,7 +92,7 @@ impl Making {
     /// The amount that comes out of the maker's own balance.
     pub(crate) fn handed_over(&self, maker: &Order) -> Option<Amount> {
         let Draw { payer, amount } = self.paid?;
-        (payer == maker.id.payee() && self.kind == maker.kind()).then_some(amount)
+        (payer == maker.id.payee() && self.kind.control() == maker.kind()).then_some(amount)
     }
 }
 
@@ -219,7 +220,9 @@ impl Effect {
             Self::Post(movement) if movement.draw.is_some() => is_asked && movement.is_valid(),
             Self::Post(movement) => has_own_position && movement.is_valid(),
             Self::Spend(spending) => has_own_position && spending.note.len() <= NOTE_BYTES_MAX,
-            Self::Make(making) => has_own_position && making.kind.control().is_some(),
+            Self::Make(making) => {
+                has_own_position && AccountKind::CONTROLS.contains(&making.kind.control())
+            }
             Self::Tell(..) => has_own_position,
             Self::Report(report) => report.what.len() <= REPORT_BYTES_MAX,
             Self::Child(_, value) => value.len() <= CHILD_BYTES_MAX,

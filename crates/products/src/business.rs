@@ -2,20 +2,21 @@
 
 use ledger::{
     AccountId, AccountKind, Amount, Command, EventRules, Hold, HoldChange, Input, Order, OrderId,
-    Payout, Posted, Posting, Product, Products, Report, TransferId,
+    OrderKind, Payout, Posted, Posting, Product, Products, Report, SubKind, TransferId,
 };
 
 use crate::event::Happened;
-use crate::{customer, endpoint, envelope, level, merchant, offer, repayment, risk};
+use crate::{bookmark, customer, endpoint, envelope, level, merchant, offer, repayment, risk};
 
 /// Every product, by the kind of its orders.
-const REGISTRY: &[(AccountKind, &dyn Product)] = &[
-    (AccountKind::Envelope, &envelope::Envelopes),
-    (AccountKind::Offer, &offer::Offers),
-    (AccountKind::Repayment, &repayment::Repayments),
-    (AccountKind::Charge, &merchant::Charges),
-    (AccountKind::Customer, &customer::Customers),
-    (AccountKind::Endpoint, &endpoint::Endpoints),
+const REGISTRY: &[(OrderKind, &dyn Product)] = &[
+    (OrderKind::Main(AccountKind::Envelope), &envelope::Envelopes),
+    (OrderKind::Main(AccountKind::Offer), &offer::Offers),
+    (OrderKind::Main(AccountKind::Repayment), &repayment::Repayments),
+    (OrderKind::Main(AccountKind::Charge), &merchant::Charges),
+    (OrderKind::Main(AccountKind::Customer), &customer::Customers),
+    (OrderKind::Main(AccountKind::Endpoint), &endpoint::Endpoints),
+    (OrderKind::Sub(SubKind::Bookmark), &bookmark::Bookmarks),
 ];
 
 /// The rules that a node passes to its ledgers.
@@ -23,7 +24,7 @@ const REGISTRY: &[(AccountKind, &dyn Product)] = &[
 pub struct Business;
 
 impl Products for Business {
-    fn product(&self, kind: AccountKind) -> Option<&dyn Product> {
+    fn product(&self, kind: OrderKind) -> Option<&dyn Product> {
         REGISTRY.iter().find(|(registered, _)| *registered == kind).map(|(_, product)| *product)
     }
 }

@@ -8,6 +8,7 @@
 
 mod appended;
 pub mod bank;
+pub mod bookmark;
 mod business;
 mod calendar;
 pub mod customer;
@@ -18,7 +19,6 @@ mod event;
 mod external;
 mod level;
 pub mod lists;
-pub mod memo;
 pub mod merchant;
 pub mod offer;
 mod rate;

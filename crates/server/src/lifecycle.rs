@@ -216,6 +216,10 @@ fn read_ledger(replica: &Replica, readings: &mut Vec<Reading>) {
         add(readings, reading);
     }
     readings.push(of(series::ACCOUNTS, float(u64::try_from(accounts).unwrap_or(u64::MAX))));
+    let (awake, dormant) = replica.with_ledger(ledger::Ledger::open_orders);
+    for (place, orders) in [("memory", awake), ("disk", dormant)] {
+        readings.push(of(series::ORDERS, float(orders)).with("place", &place));
+    }
     readings.push(of(series::OUTBOX, float(unread)));
     let seconds = |at: Time| std::time::Duration::from_millis(at.0).as_secs_f64();
     readings.push(of(series::LOG_TIME, seconds(now)));

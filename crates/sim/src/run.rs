@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use ledger::{AccountId, Event, EventFilter, EventPlace, Posting};
+use ledger::{AccountId, Event, EventFilter, EventPlace, Order, OrderId, Posting};
 use runtime::simulated;
 use tracing::subscriber::NoSubscriber;
 
@@ -95,6 +95,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         accounts: &accounts,
         effects: effects.as_ref(),
         statements: &statements,
+        charged: &charged_orders(&cluster, effects.as_ref()).await,
         events: &events,
     };
     let broken = invariants::broken(&view);
@@ -283,4 +284,19 @@ fn note_end(cluster: &Cluster, trace: &Trace) {
             trace.note(format_args!("shard {shard} on node {node}: {digest:032x} at {index}"));
         }
     }
+}
+
+/// Each order that took a fee, as each node has it. A settled charge is dormant, and may be in a volume.
+async fn charged_orders(
+    cluster: &Cluster,
+    effects: Option<&Effects>,
+) -> BTreeMap<(OrderId, u64), Order> {
+    let mut orders = BTreeMap::new();
+    for &id in effects.iter().flat_map(|effects| effects.fees.keys()) {
+        for (node, replica) in cluster.replicas(cluster.plan.shards.shard(id.slot())) {
+            let read = simulated::timeout(LIVENESS, async move { replica.order(id).await.ok()? });
+            orders.extend(read.await.flatten().map(|order| ((id, node), order)));
+        }
+    }
+    orders
 }

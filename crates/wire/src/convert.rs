@@ -8,6 +8,7 @@ mod annotation;
 mod answers;
 mod audit;
 mod behalf;
+mod bookmarks;
 mod buckets;
 mod charges;
 mod clock;
@@ -19,7 +20,6 @@ mod envelopes;
 mod events;
 mod fields;
 pub mod invalid;
-mod memos;
 mod names;
 mod offers;
 mod page;
@@ -49,6 +49,7 @@ pub use charges::{ChargeTariff, charge, charge_id, new_charge};
 pub use clock::advance_target;
 pub use products::customer::{CardId, Portion};
 
+pub use bookmarks::bookmark_id;
 pub use customers::{
     BoundCard, CardNumber, NewCard, bill, customer, customer_intent, named_card, new_card,
     new_customer,
@@ -62,7 +63,6 @@ pub use directory::{api_key_intent, directory, read_bound, read_time, scope, tab
 pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};
 pub use envelopes::{NewOrder, envelope, envelope_id, new_envelope};
 pub use events::{EventPage, event};
-pub use memos::memo_id;
 pub use names::{
     ChargeId, EnvelopeId, OfferId, RepaymentId, UnclaimedId, account_name, card_name, charge_name,
     counter_name, envelope_name, hold_name, key, offer_name, read_counter, repayment_name,

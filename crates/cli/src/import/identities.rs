@@ -65,7 +65,8 @@ impl Import {
         patience: &RetryDeadline,
     ) -> Result<bool, Failure> {
         let (keys, scheme, currency) = (&run.keys, run.scheme, run.plan.reading.currency);
-        let has_memos = history.memo(&keys.memo("spelling", "identities")).await?.is_some();
+        let has_bookmarks =
+            history.bookmark(&keys.bookmark("spelling", "identities")).await?.is_some();
         let mut progress = Progress::begin(self.screen, "checking", run.plan.rows.count());
         let (mut checked, mut conflicts, mut has_new) = (0_u64, 0_u64, false);
         let mut rows = run.plan.rows.read()?;
@@ -75,7 +76,7 @@ impl Import {
                 let Some(&payer) = run.accounts.get(&row.payer) else { return Ok(Outcome::Unused) };
                 let outcome = history.outcome(payer, &keys.payment(scheme, row, 1)).await?;
                 if outcome == Outcome::Unused && !self.map.exact_names {
-                    self.check_new_identity(history, keys, (payer, row), has_memos).await?;
+                    self.check_new_identity(history, keys, (payer, row), has_bookmarks).await?;
                 }
                 Ok(outcome)
             }))

@@ -1,6 +1,6 @@
 //! Catches an `identity` that was added, edited or removed, which gives every paid row a new key.
 //!
-//! The namespace and the file each have a memo with their first `identity`, and one for each that has been accepted.
+//! The namespace and the file each have a bookmark with their first `identity`, and one for each that has been accepted.
 
 use app::exit::Failure;
 use app::output::one_line;
@@ -12,7 +12,7 @@ use crate::history::History;
 
 pub(super) const NO_IDENTITY: &str = "no `identity`";
 
-/// The two memos, and what this run would write to them. Columns may move between files, but not within one.
+/// The two bookmarks, and what this run would write to them. Columns may move between files, but not within one.
 fn keyings(run: &Admitted) -> [(String, String); 2] {
     let describe = |name: fn(&ColumnName) -> String| match &run.plan.reading.identity {
         Some(identity) => format!("the identity `{}`", identity.describe(name)),
@@ -22,13 +22,13 @@ fn keyings(run: &Admitted) -> [(String, String); 2] {
         describe(|column| column.name.as_deref().map_or_else(|| column.number.to_string(), fold));
     let by_number = describe(|column| column.number.to_string());
     [
-        (run.keys.memo("keying", ""), by_name),
-        (run.keys.memo("keying", &run.keys.file_memo()), by_number),
+        (run.keys.bookmark("keying", ""), by_name),
+        (run.keys.bookmark("keying", &run.keys.file_bookmark()), by_number),
     ]
 }
 
-fn accepted_memo(run: &Admitted, first_memo: &str, keying: &str) -> String {
-    run.keys.memo("accepted", &format!("{first_memo} {keying}"))
+fn accepted_bookmark(run: &Admitted, first_bookmark: &str, keying: &str) -> String {
+    run.keys.bookmark("accepted", &format!("{first_bookmark} {keying}"))
 }
 
 impl Import {
@@ -38,9 +38,9 @@ impl Import {
         run: &Admitted,
     ) -> Result<(), Failure> {
         for (name, keying) in keyings(run) {
-            if let Some(first) = history.memo(&name).await?
+            if let Some(first) = history.bookmark(&name).await?
                 && first.content != keying
-                && history.memo(&accepted_memo(run, &name, &keying)).await?.is_none()
+                && history.bookmark(&accepted_bookmark(run, &name, &keying)).await?.is_none()
             {
                 return Err(self.rekeyed(&first.content, &keying));
             }
@@ -57,7 +57,7 @@ impl Import {
         for (name, keying) in keyings(run) {
             history.write(&name, &keying).await?;
             if is_accepted {
-                history.write(&accepted_memo(run, &name, &keying), "").await?;
+                history.write(&accepted_bookmark(run, &name, &keying), "").await?;
             }
         }
         // Another importer may have been first.

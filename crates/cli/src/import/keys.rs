@@ -1,4 +1,4 @@
-//! Idempotency keys and memo names. Each is a hash of what it stands for, so every run computes the same ones.
+//! Idempotency keys and bookmark names. Each is a hash of what it stands for, so every run computes the same ones.
 //!
 //! They are stored in the cluster and must never change: a release that computed other keys would pay everything again.
 
@@ -66,28 +66,31 @@ impl Keys {
     }
 
     /// Holds the fingerprint of the payments that were first read from this file.
-    pub(super) fn file_memo(&self) -> String {
+    pub(super) fn file_bookmark(&self) -> String {
         format!("import/file/{}", hex(self.table()))
     }
 
     /// Exists if this file retries the rejected key.
-    pub(super) fn retry_memo(&self, key: &str) -> String {
-        format!("{}/retry/{key}", self.file_memo())
+    pub(super) fn retry_bookmark(&self, key: &str) -> String {
+        format!("{}/retry/{key}", self.file_bookmark())
     }
 
     /// Exists if the payment had not been made when the label first saw it. It is then made under its ordinary key.
-    pub(super) fn new_row_memo(key: &str, label: &str) -> String {
+    pub(super) fn new_row_bookmark(key: &str, label: &str) -> String {
         format!("import/new/{}", Self::again(key, label))
     }
 
     /// Holds the file name of one run.
-    pub(super) fn run_memo(&self, number: u64) -> String {
+    pub(super) fn run_bookmark(&self, number: u64) -> String {
         format!("import/run/{}/{number}", self.namespace)
     }
 
-    /// The name of a memo of some kind about a subject in this namespace.
-    pub(super) fn memo(&self, kind: &str, subject: &str) -> String {
-        format!("import/{kind}/{}", hex(self.within(b"paycore/import/memo").chain_update(subject)))
+    /// The name of a bookmark of some kind about a subject in this namespace.
+    pub(super) fn bookmark(&self, kind: &str, subject: &str) -> String {
+        format!(
+            "import/{kind}/{}",
+            hex(self.within(b"paycore/import/bookmark").chain_update(subject))
+        )
     }
 
     fn table(&self) -> Sha256 {

@@ -1,7 +1,7 @@
 //! Finds the rows that an earlier import paid, before this one pays anything.
 //!
 //! Content keys alone prevent a second payment. This check exists because a matching row may also be a new payment, such as next
-//! month's rent, which must not be skipped silently. It also stores two decisions as memos, so that a resumed run repeats them:
+//! month's rent, which must not be skipped silently. It also stores two decisions as bookmarks, so that a resumed run repeats them:
 //! which rejected keys this file retries, and which rows were new when `--pay-again` first saw them.
 
 use app::exit::Failure;
@@ -40,7 +40,7 @@ impl Import {
         let (count, currency) = (plan.rows.count(), plan.reading.currency);
         let label_began = match &self.job.on_paid {
             OnPaid::PayAgain(label) => {
-                history.memo(&keys.memo("label", label)).await?.map(|memo| memo.at)
+                history.bookmark(&keys.bookmark("label", label)).await?.map(|bookmark| bookmark.at)
             }
             OnPaid::Stop | OnPaid::Skip => None,
         };
@@ -120,13 +120,17 @@ impl<H: History> Lookup<'_, H> {
                     let again = self.follow(payer, Keys::again(&key, label)).await?;
                     if again == Outcome::Unused
                         && self.label_began.is_some_and(|began| began < at)
-                        && self.history.memo(&Keys::new_row_memo(&key, label)).await?.is_none()
+                        && self
+                            .history
+                            .bookmark(&Keys::new_row_bookmark(&key, label))
+                            .await?
+                            .is_none()
                     {
                         return Ok(paid);
                     }
                 }
                 (OnPaid::PayAgain(label), _) => {
-                    self.history.write(&Keys::new_row_memo(&key, label), "").await?;
+                    self.history.write(&Keys::new_row_bookmark(&key, label), "").await?;
                 }
                 (_, Outcome::Unused) => break,
                 _ => {}
@@ -140,7 +144,9 @@ impl<H: History> Lookup<'_, H> {
         let Some(payer) = payer else { return Ok(Outcome::Unused) };
         for attempt in 0..=RETRIES_MAX {
             match self.history.outcome(payer, &key).await? {
-                Outcome::Rejected => self.history.write(&self.keys.retry_memo(&key), "").await?,
+                Outcome::Rejected => {
+                    self.history.write(&self.keys.retry_bookmark(&key), "").await?
+                }
                 Outcome::Unused if attempt > 0 => break,
                 outcome @ (Outcome::Unused | Outcome::Paid(..)) => return Ok(outcome),
             };

@@ -55,7 +55,7 @@ impl<S: PaymentSink, H: History> Payments<'_, S, H> {
         };
         let mut key = self.keys.payment(self.scheme, row, period);
         if let OnPaid::PayAgain(label) = self.on_paid
-            && self.history.memo(&Keys::new_row_memo(&key, label)).await?.is_none()
+            && self.history.bookmark(&Keys::new_row_bookmark(&key, label)).await?.is_none()
         {
             key = Keys::again(&key, label);
         }
@@ -78,7 +78,7 @@ impl<S: PaymentSink, H: History> Payments<'_, S, H> {
             if let TaskKind::Pay { credit, line, .. } = &mut next.what {
                 *credit = payees.get(line).copied().unwrap_or(*credit);
             }
-        } else if self.history.memo(&self.keys.retry_memo(&task.key)).await?.is_some() {
+        } else if self.history.bookmark(&self.keys.retry_bookmark(&task.key)).await?.is_some() {
             next.key = Keys::retry(&task.key);
         }
         Ok((next != *task).then_some(next))

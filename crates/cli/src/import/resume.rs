@@ -2,7 +2,7 @@
 //!
 //! | begun | recognised by | keys without an `identity` |
 //! | --- | --- | --- |
-//! | at feature level 2 | a memo under the file's hash | content |
+//! | at feature level 2 | a bookmark under the file's hash | content |
 //! | at feature level 1, or by the first release | an outcome under one of its first keys | line |
 
 use app::exit::Failure;
@@ -54,7 +54,8 @@ impl Import {
                 "run the command again",
             ));
         }
-        let recorded = history.memo(&keys.file_memo()).await?.map(|memo| memo.content);
+        let recorded =
+            history.bookmark(&keys.file_bookmark()).await?.map(|bookmark| bookmark.content);
         let may_be_unrecorded =
             recorded.is_none() && !matches!(self.job.on_paid, OnPaid::PayAgain(_));
         let mut by_line = Scheme::Line(keys.table_digest());
@@ -166,7 +167,7 @@ impl Import {
         Ok(())
     }
 
-    /// Records the run, and switches to content keys if the cluster's level has memos.
+    /// Records the run, and switches to content keys if the cluster's level has bookmarks.
     async fn record(
         &self,
         history: &impl History,
@@ -194,9 +195,9 @@ impl Import {
         }
         // Without its label, a run that pays again must not pass for a finished replay.
         if let OnPaid::PayAgain(label) = &self.job.on_paid {
-            history.write(&run.keys.memo("label", label), "").await?;
+            history.write(&run.keys.bookmark("label", label), "").await?;
         } else {
-            history.write(&run.keys.file_memo(), fingerprint).await?;
+            history.write(&run.keys.file_bookmark(), fingerprint).await?;
         }
         run.scheme = Scheme::Content;
         Ok(())

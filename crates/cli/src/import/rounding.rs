@@ -60,11 +60,14 @@ fn shorten(cell: &str, rounds: bool) -> String {
     format!("{}{}", kept.saturating_add((rounds && rest >= "5").into()), "0".repeat(rest.len()))
 }
 
-/// The memos of a row, or those of its counterpart. Each holds the first file that had such a row.
-fn memos(keys: &Keys, row: &Row, of_counterpart: bool) -> Vec<String> {
+/// The bookmarks of a row, or those of its counterpart. Each holds the first file that had such a row.
+fn bookmarks(keys: &Keys, row: &Row, of_counterpart: bool) -> Vec<String> {
     let Some(LongNumbers { saved, is_round }) = &row.long_numbers else { return Vec::new() };
     let kind = if *is_round == of_counterpart { "long" } else { "round" };
-    saved.iter().map(|names| keys.memo(kind, &format!("{} {names}", row.amount.minor()))).collect()
+    saved
+        .iter()
+        .map(|names| keys.bookmark(kind, &format!("{} {names}", row.amount.minor())))
+        .collect()
 }
 
 impl Import {
@@ -77,8 +80,8 @@ impl Import {
         let mut rows = plan.rows.read()?;
         while let Some(chunk) = chunk(&mut rows, CHUNK_ROWS)? {
             all(chunk.iter().filter(|row| row.long_numbers.is_some()).map(async |row| {
-                for name in memos(keys, row, true) {
-                    if history.memo(&name).await?.is_some_and(|memo| memo.content != keys.file_memo())
+                for name in bookmarks(keys, row, true) {
+                    if history.bookmark(&name).await?.is_some_and(|bookmark| bookmark.content != keys.file_bookmark())
                         && !is_used(history, accounts, row, keys.payment(Scheme::Content, row, 1)).await?
                     {
                         let cause = format!("an earlier import had this payment with a number that differs only after {KEPT_DIGITS} digits, as if a spreadsheet had rounded it; nothing was paid");
@@ -95,9 +98,9 @@ impl Import {
 }
 
 pub(super) async fn record(history: &impl History, run: &mut Admitted) -> Result<(), Failure> {
-    let (mut rows, file) = (run.plan.rows.read()?, run.keys.file_memo());
+    let (mut rows, file) = (run.plan.rows.read()?, run.keys.file_bookmark());
     while let Some(chunk) = chunk(&mut rows, CHUNK_ROWS)? {
-        let names: Vec<_> = chunk.iter().flat_map(|row| memos(&run.keys, row, false)).collect();
+        let names: Vec<_> = chunk.iter().flat_map(|row| bookmarks(&run.keys, row, false)).collect();
         all(names.iter().map(|name| history.write(name, &file))).await?;
     }
     Ok(())

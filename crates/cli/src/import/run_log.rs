@@ -1,4 +1,4 @@
-//! The runs of a namespace, as memos numbered from 1. They serve only to name an earlier import in a message.
+//! The runs of a namespace, as bookmarks numbered from 1. They serve only to name an earlier import in a message.
 
 use std::path::Path;
 
@@ -22,7 +22,7 @@ impl<H: History> RunLog<'_, H> {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let next = self.count(Time(u64::MAX)).await?.saturating_add(1);
         for number in (next..).take(ATTEMPTS_MAX) {
-            let written = self.history.write(&self.keys.run_memo(number), &name).await?;
+            let written = self.history.write(&self.keys.run_bookmark(number), &name).await?;
             if written != Written::Conflict {
                 return Ok(written);
             }
@@ -33,7 +33,7 @@ impl<H: History> RunLog<'_, H> {
     /// Names the last run that began before a payment.
     pub(super) async fn describe(&self, paid_at: Time) -> Result<String, Failure> {
         let number = self.count(paid_at).await?.max(1);
-        Ok(match self.history.memo(&self.keys.run_memo(number)).await? {
+        Ok(match self.history.bookmark(&self.keys.run_bookmark(number)).await? {
             Some(run) => format!("{}, begun at {}", one_line(&run.content), time(run.at)),
             None => format!("at {}", time(paid_at)),
         })
@@ -46,7 +46,7 @@ impl<H: History> RunLog<'_, H> {
             let next = count.saturating_add(step);
             if self
                 .history
-                .memo(&self.keys.run_memo(next))
+                .bookmark(&self.keys.run_bookmark(next))
                 .await?
                 .is_some_and(|run| run.at <= until)
             {

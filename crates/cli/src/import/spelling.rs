@@ -1,7 +1,7 @@
 //! Catches one name in two spellings, which would open a second account or pay a row again.
 //!
 //! All spellings of a name share a [plain](app::table::plain) one. A name that was used in its plain spelling is found in the
-//! ledger, as an account or a key. Any other spelling leaves a memo under the plain one.
+//! ledger, as an account or a key. Any other spelling leaves a bookmark under the plain one.
 
 use std::collections::HashMap;
 
@@ -48,7 +48,8 @@ impl Import {
         let others = new().filter(|(id, account)| account.plain != **id);
         let opened =
             find_owned(history, others.map(|(_, account)| account.plain).collect()).await?;
-        let has_memos = history.memo(&run.keys.memo("spelling", "accounts")).await?.is_some();
+        let has_bookmarks =
+            history.bookmark(&run.keys.bookmark("spelling", "accounts")).await?.is_some();
         let checks = new().map(async |(id, NamedAccount { name, plain, row, .. })| {
             if opened.contains_key(plain) {
                 return Err(self.respelled(
@@ -57,10 +58,10 @@ impl Import {
                     "a name of an earlier import, which had capitals and no leading zeros",
                 ));
             }
-            if has_memos
-                && let Some(memo) =
-                    history.memo(&run.keys.memo("account", &plain.to_string())).await?
-                && let Some((earlier_id, earlier)) = memo.content.split_once(' ')
+            if has_bookmarks
+                && let Some(bookmark) =
+                    history.bookmark(&run.keys.bookmark("account", &plain.to_string())).await?
+                && let Some((earlier_id, earlier)) = bookmark.content.split_once(' ')
                 && earlier_id != id.to_string()
             {
                 return Err(self.respelled(
@@ -80,7 +81,7 @@ impl Import {
         history: &impl History,
         keys: &Keys,
         (payer, row): (AccountId, &Row),
-        has_memos: bool,
+        has_bookmarks: bool,
     ) -> Result<(), Failure> {
         let Some(identity) = &row.identity else { return Ok(()) };
         let respelled = |earlier: &str| {
@@ -100,9 +101,9 @@ impl Import {
                 return Err(respelled(plain));
             }
         }
-        if has_memos
-            && let Some(memo) = history.memo(&identity_memo(keys, row)).await?
-            && let Some((key, earlier)) = memo.content.split_once(' ')
+        if has_bookmarks
+            && let Some(bookmark) = history.bookmark(&identity_bookmark(keys, row)).await?
+            && let Some((key, earlier)) = bookmark.content.split_once(' ')
             && key != keys.payment(Scheme::Content, row, 1)
         {
             return Err(respelled(earlier));
@@ -123,36 +124,38 @@ impl Import {
     }
 }
 
-/// Records the names that are not plain. A `spelling` memo tells later runs that there are any to look for.
+/// Records the names that are not plain. A `spelling` bookmark tells later runs that there are any to look for.
 pub(super) async fn record(history: &impl History, run: &mut Admitted) -> Result<(), Failure> {
     let Admitted { plan, keys, .. } = run;
     let accounts = derived(plan).filter(|(id, account)| account.plain != **id);
     let written = all(accounts.map(async |(id, account)| {
-        let name = keys.memo("account", &account.plain.to_string());
+        let name = keys.bookmark("account", &account.plain.to_string());
         history.write(&name, &format!("{id} {}", shown(&account.name))).await
     }));
     if !written.await?.is_empty() {
-        history.write(&keys.memo("spelling", "accounts"), "").await?;
+        history.write(&keys.bookmark("spelling", "accounts"), "").await?;
     }
     let mut rows =
         plan.rows.read()?.filter(|row| !row.as_ref().is_ok_and(|row| row.plain_identity.is_none()));
     while let Some(chunk) = chunk(&mut rows, CHUNK_ROWS)? {
-        history.write(&keys.memo("spelling", "identities"), "").await?;
+        history.write(&keys.bookmark("spelling", "identities"), "").await?;
         all(chunk.iter().map(async |row| {
             let (key, identity) = (
                 keys.payment(Scheme::Content, row, 1),
                 row.identity.as_deref().unwrap_or_default(),
             );
-            history.write(&identity_memo(keys, row), &format!("{key} {}", shown(identity))).await
+            history
+                .write(&identity_bookmark(keys, row), &format!("{key} {}", shown(identity)))
+                .await
         }))
         .await?;
     }
     Ok(())
 }
 
-fn identity_memo(keys: &Keys, row: &Row) -> String {
+fn identity_bookmark(keys: &Keys, row: &Row) -> String {
     let plain = row.plain_identity.as_deref().or(row.identity.as_deref()).unwrap_or_default();
-    keys.memo("identity", &format!("{} {plain}", row.payer))
+    keys.bookmark("identity", &format!("{} {plain}", row.payer))
 }
 
 fn derived(plan: &Plan) -> impl Iterator<Item = (&AccountId, &NamedAccount)> {

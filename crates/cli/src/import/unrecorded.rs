@@ -26,7 +26,7 @@ impl Import {
             return Ok(());
         }
         let Admitted { plan, accounts, keys, .. } = run;
-        let until = history.memo(&keys.run_memo(1)).await?.map(|first| first.at);
+        let until = history.bookmark(&keys.run_bookmark(1)).await?.map(|first| first.at);
         let (mut payers, mut debits, mut alike) = (BTreeSet::new(), HashSet::new(), Vec::new());
         for row in plan.rows.read()? {
             let row = row?;

@@ -29,7 +29,7 @@ impl Release {
 }
 
 impl Products for Release {
-    fn product(&self, _: AccountKind) -> Option<&dyn Product> {
+    fn product(&self, _: ledger::OrderKind) -> Option<&dyn Product> {
         Some(self)
     }
 }

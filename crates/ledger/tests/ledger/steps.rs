@@ -20,7 +20,7 @@ struct Fixed(Step);
 impl EventRules for Fixed {}
 
 impl Products for Fixed {
-    fn product(&self, _: AccountKind) -> Option<&dyn Product> {
+    fn product(&self, _: ledger::OrderKind) -> Option<&dyn Product> {
         Some(self)
     }
 }
@@ -93,7 +93,9 @@ fn over_the_limits(excess: u8) -> [Step; 5] {
 
 fn invalid_steps() -> impl Iterator<Item = Step> {
     let clear = |credit| Movement::clear([Clearing { debit: None, credit, amount: minor(1) }]);
-    let make = |kind, paid| Effect::Make(Making { kind, terms: Vec::new(), paid });
+    let make = |kind: AccountKind, paid| {
+        Effect::Make(Making { kind: kind.into(), terms: Vec::new(), paid })
+    };
     let too_much = Draw { payer: id(1).payee(), amount: minor(BALANCE + 1) };
     over_the_limits(1).into_iter().chain([
         Step::END.post(payouts(1, BALANCE - 1)),

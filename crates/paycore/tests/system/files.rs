@@ -7,11 +7,11 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod bookmarks;
 mod edits;
 mod forms;
 mod import;
 mod limits;
-mod memos;
 mod payroll;
 mod saved;
 mod tables;

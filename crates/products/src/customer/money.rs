@@ -87,5 +87,5 @@ pub(super) fn moves(
     let terms = repayment::Terms { kind, account, amount, fee, from, to, payee, counted };
     let paid = is_paid.then(|| terms.whole()).transpose()?;
     let paid = paid.map(|amount| Draw { payer: account, amount });
-    Ok(Making { kind: AccountKind::Repayment, terms: terms.encode(), paid })
+    Ok(Making { kind: AccountKind::Repayment.into(), terms: terms.encode(), paid })
 }

@@ -97,5 +97,9 @@ pub(super) fn pay(
     let (payee, counted) = (Some(payee), Some((customer.id, note)));
     let terms = repayment::Terms { kind, account, amount, fee, from, to, payee, counted };
     let kind = AccountKind::Repayment;
-    Ok(body.step().with(Effect::Make(Making { kind, terms: terms.encode(), paid: None })))
+    Ok(body.step().with(Effect::Make(Making {
+        kind: kind.into(),
+        terms: terms.encode(),
+        paid: None,
+    })))
 }

@@ -1,7 +1,6 @@
 //! The terms and actions of an endpoint.
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_2;
 use ledger::{
     AccountId, AccountKind, Effect, EventFilter, EventPlace, Input, Links, Order, OrderId, Present,
     Product, Rejection, Step, Time, Trigger, codec,
@@ -12,7 +11,7 @@ use super::{
     State, URL_BYTES_MAX,
 };
 use crate::appended::Appended;
-use crate::{level, memo};
+use crate::level;
 
 /// How long a secret goes on to sign after the next one is in force: a day in log time.
 const OLD_SECRET_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -141,7 +140,7 @@ impl Body {
     }
 }
 
-/// The rules of webhook endpoints, and of the memos that share their kind.
+/// The rules of webhook endpoints.
 pub(crate) struct Endpoints;
 
 impl Product for Endpoints {
@@ -151,9 +150,6 @@ impl Product for Endpoints {
         trigger: Trigger<'_>,
         present: Present<'_>,
     ) -> Result<Step, Rejection> {
-        if let Some(step) = memo::decide(order, trigger) {
-            return step;
-        }
         let now = present.now;
         match trigger {
             Trigger::Made { terms, chance } => make(terms, chance, now),
@@ -175,9 +171,6 @@ impl Product for Endpoints {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        if matches!(input, Input::Terms(terms) if memo::content(terms).is_some()) {
-            return LEVEL_2;
-        }
         level::of_input::<FullTerms, Action>(input)
     }
 

@@ -84,7 +84,7 @@ fn card_refund(payment: &Terms, paid: Draw) -> Effect {
     let (kind, account, to) = (Kind::Refund, payment.account, payment.from.clone());
     let (amount, fee, from, payee, counted) = (paid.amount, 0, None, None, None);
     let terms = Terms { kind, account, amount, fee, from, to, payee, counted }.encode();
-    Effect::Make(Making { kind: AccountKind::Repayment, terms, paid: Some(paid) })
+    Effect::Make(Making { kind: AccountKind::Repayment.into(), terms, paid: Some(paid) })
 }
 
 /// All that has arrived is handled: the payment waits for more, if more can come.

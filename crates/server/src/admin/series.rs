@@ -35,6 +35,7 @@ series! {
 
     IMBALANCE = "paycore_ledger_imbalance_minor", "Debit balances less credit balances, in minor units. Anything but 0 is a bug, or a corruption.";
     TOTAL = "paycore_ledger_total_minor", "The sum of all balances of a kind of account, each on its normal side, in minor units.";
+    ORDERS = "paycore_ledger_open_orders", "Open orders in the shard, by place: memory, or disk for dormant ones.";
     ACCOUNTS = "paycore_ledger_accounts", "Accounts in the shard, closed ones included.";
     LOG_TIME = "paycore_ledger_log_timestamp_seconds", "Log time: the newest stamp that the shard's ledger has seen.";
 

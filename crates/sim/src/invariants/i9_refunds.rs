@@ -20,8 +20,8 @@ fn fees(view: &View<'_>) -> Vec<String> {
     let mut broken = Vec::new();
     for (charge, fee) in fees.filter(|(order, _)| order.kind() == Some(AccountKind::Charge)) {
         let shard = view.cluster.plan.shards.shard(charge.slot());
-        for (node, replica) in view.cluster.replicas(shard) {
-            let body = replica.with_ledger(|ledger| ledger.order(charge).map(Body::of));
+        for (node, _) in view.cluster.replicas(shard) {
+            let body = view.charged.get(&(*charge, node)).map(Body::of);
             let kept = body.map(|body| body.fee_taken);
             if kept != Some(*fee) {
                 broken

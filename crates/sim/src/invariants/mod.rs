@@ -25,7 +25,7 @@ mod statements;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{AccountId, AccountKind, Event, EventPlace, Posting};
+use ledger::{AccountId, AccountKind, Event, EventPlace, Order, OrderId, Posting};
 
 use crate::cluster::Cluster;
 use crate::effects::Effects;
@@ -46,6 +46,8 @@ pub(crate) struct View<'a> {
     pub(crate) effects: Option<&'a Effects>,
     /// Each account's postings, oldest first; without those whose shard could not say.
     pub(crate) statements: &'a BTreeMap<AccountId, Vec<Posting>>,
+    /// The orders that took a fee, by id and node.
+    pub(crate) charged: &'a BTreeMap<(OrderId, u64), Order>,
     /// The events of each account, spare ones included, in the same way.
     pub(crate) events: &'a BTreeMap<AccountId, Vec<(EventPlace, Event)>>,
 }

@@ -15,7 +15,7 @@
 //! Two different requests get the same id only if 62 bits of their hashes agree in the same slot and millisecond;
 //! then the ledger refuses the second (`ACCOUNT_EXISTS`, `HOLD_EXISTS`), and no money is in danger.
 
-use ledger::{AccountId, AccountKind, Currency, HoldId, Key, OrderId, Slot, TenantId};
+use ledger::{AccountId, AccountKind, Currency, HoldId, Key, OrderId, Slot, SubKind, TenantId};
 use products::BusinessDate;
 use products::customer::Owner;
 use products::repayment::Bank;
@@ -131,10 +131,10 @@ pub fn endpoint_of(tenant: TenantId, account: AccountId) -> OrderId {
     OrderId::new(AccountKind::Endpoint, hash, account.slot())
 }
 
-/// The order that holds a tenant's memo. It can be on any shard.
-pub(super) fn derived_memo(tenant: TenantId, name: &str) -> OrderId {
-    let hash = hash(b"paycore/memo", tenant, name.as_bytes());
-    OrderId::new(AccountKind::Endpoint, hash, Slot::of(hash))
+/// The order that holds a tenant's bookmark. It can be on any shard.
+pub(super) fn derived_bookmark(tenant: TenantId, name: &str) -> OrderId {
+    let hash = hash(b"paycore/mark", tenant, name.as_bytes());
+    OrderId::of_kind(SubKind::Bookmark.into(), hash, Slot::of(hash))
 }
 
 /// The charge that a `CreateCharge` makes. It lives in a bucket of its merchant.

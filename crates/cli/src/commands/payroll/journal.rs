@@ -1,6 +1,6 @@
-//! The journal of a batch: every row that any run set out to pay, kept in the cluster as memos.
+//! The journal of a batch: every row that any run set out to pay, kept in the cluster as bookmarks.
 //!
-//! A run writes its new rows before it sends them. Runs are numbered and a memo is written once, so of two runs that read the
+//! A run writes its new rows before it sends them. Runs are numbered and a bookmark is written once, so of two runs that read the
 //! same journal, only one can add to it.
 
 use app::exit::{self, Failure};
@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 
 use crate::history::{History, Written, all, hex};
 
-/// Rows in one memo. A row takes at most 119 of its 3,072 bytes.
+/// Rows in one bookmark. A row takes at most 119 of its 3,072 bytes.
 const ROWS_PER_MEMO: usize = 25;
 
 /// Runs that may add rows to one batch. Each run reads all earlier ones.
@@ -39,7 +39,7 @@ impl Row {
     }
 }
 
-/// The memo of one run. Its rows are in `parts` memos named after their digest.
+/// The bookmark of one run. Its rows are in `parts` bookmarks named after their digest.
 #[derive(Serialize, Deserialize)]
 struct Run {
     total_minor: i64,
@@ -75,9 +75,9 @@ impl Journal {
             total: 0,
             rows: Vec::new(),
         };
-        while let Some(memo) = history.memo(&journal.next_name()).await? {
-            let run: Run = serde_json::from_str(&memo.content).map_err(|_| unreadable())?;
-            for part in all(run.part_names().iter().map(|name| history.memo(name))).await? {
+        while let Some(bookmark) = history.bookmark(&journal.next_name()).await? {
+            let run: Run = serde_json::from_str(&bookmark.content).map_err(|_| unreadable())?;
+            for part in all(run.part_names().iter().map(|name| history.bookmark(name))).await? {
                 for line in part.ok_or_else(unreadable)?.content.lines() {
                     journal.rows.push(Row::parse(line).ok_or_else(unreadable)?);
                 }

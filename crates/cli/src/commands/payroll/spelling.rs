@@ -33,8 +33,11 @@ impl Batch<'_> {
         if !self.args.dry_run {
             history.write(&name, batch).await?;
         }
-        let earlier = history.memo(&name).await?.filter(|memo| !is_begun && memo.content != *batch);
-        let Some(earlier) = earlier.map(|memo| shown(&memo.content)) else { return Ok(()) };
+        let earlier = history
+            .bookmark(&name)
+            .await?
+            .filter(|bookmark| !is_begun && bookmark.content != *batch);
+        let Some(earlier) = earlier.map(|bookmark| shown(&bookmark.content)) else { return Ok(()) };
         Err(Failure::usage(format!(
             "`{}` is another spelling of the earlier batch `{earlier}`; nothing was paid now",
             shown(batch)

@@ -11,7 +11,7 @@ use ledger::{
     TenantId, Time,
 };
 
-use crate::history::{History, Memo, Outcome, Written};
+use crate::history::{Bookmark, History, Outcome, Written};
 use crate::import::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
 use app::exit::Failure;
 
@@ -36,7 +36,7 @@ pub(super) enum Mood {
 
 pub(super) struct Bank {
     ledger: RefCell<Ledger>,
-    memos: RefCell<BTreeMap<String, Memo>>,
+    bookmarks: RefCell<BTreeMap<String, Bookmark>>,
     calls: Cell<usize>,
     mood: Box<dyn Fn(usize) -> Mood>,
 }
@@ -46,7 +46,7 @@ impl Bank {
         let books = Books { shard: 0, shards: Shards::new(1).unwrap() };
         Self {
             ledger: RefCell::new(Ledger::new(books)),
-            memos: RefCell::default(),
+            bookmarks: RefCell::default(),
             calls: Cell::new(0),
             mood: Box::new(mood),
         }
@@ -162,14 +162,15 @@ impl History for Bank {
         Ok(None)
     }
 
-    async fn memo(&self, name: &str) -> Result<Option<Memo>, Failure> {
-        Ok(self.memos.borrow().get(name).cloned())
+    async fn bookmark(&self, name: &str) -> Result<Option<Bookmark>, Failure> {
+        Ok(self.bookmarks.borrow().get(name).cloned())
     }
 
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure> {
-        let memo = Memo { content: content.to_owned(), at: self.ledger.borrow().now() };
+        let bookmark = Bookmark { content: content.to_owned(), at: self.ledger.borrow().now() };
         let is_same =
-            self.memos.borrow_mut().entry(name.to_owned()).or_insert(memo).content == content;
+            self.bookmarks.borrow_mut().entry(name.to_owned()).or_insert(bookmark).content
+                == content;
         Ok(if is_same { Written::Stored } else { Written::Conflict })
     }
 

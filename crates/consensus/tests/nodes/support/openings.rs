@@ -1,13 +1,13 @@
 //! Product rules for tests of consensus, which does not depend on the real ones.
 
-use ledger::{AccountKind, Command, EventRules, Order, Posted, Product, Products, Report};
+use ledger::{Command, EventRules, Order, Posted, Product, Products, Report};
 
 /// Has no orders, and reports the opening of each account, so that there are events beside postings.
 #[derive(Debug)]
 pub(crate) struct ReportsOpenings;
 
 impl Products for ReportsOpenings {
-    fn product(&self, _: AccountKind) -> Option<&dyn Product> {
+    fn product(&self, _: ledger::OrderKind) -> Option<&dyn Product> {
         None
     }
 }

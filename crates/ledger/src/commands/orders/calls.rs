@@ -77,7 +77,7 @@ impl Ledger {
         (terms, chance): (&[u8], &[u8; 32]),
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
-        let is_products = id.kind().is_some_and(|kind| kind != AccountKind::Unclaimed);
+        let is_products = id.product().is_some_and(|kind| kind != AccountKind::Unclaimed.into());
         if !is_products || !self.is_here(&id.payee()) {
             return Err(Rejection::InvalidCommand);
         }

@@ -48,7 +48,7 @@ fn runs_at_the_same_time_pay_a_batch_once() {
     let home = Workspace::start();
     home.open_accounts();
     let start = |run: u8| {
-        // The longest ids, in more rows than one memo holds.
+        // The longest ids, in more rows than one bookmark holds.
         let rows: String = (0..60).map(|row| format!("{run}{row:063},acc_a,1\n")).collect();
         home.write(&format!("{run}.csv"), format!("id,account,amount\n{rows}"));
         let words = format!("payroll acc_firm {run}.csv --batch march --total 60 --currency CNY");

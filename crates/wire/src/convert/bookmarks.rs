@@ -1,37 +1,37 @@
-//! Memos: the order that holds one, and the command that creates it.
+//! Bookmarks: the order that holds one, and the command that creates it.
 
 use ledger::{Command, Currency, Key, OrderId, TenantId};
-use products::memo::{self, CONTENT_BYTES_MAX};
+use products::bookmark::{self, CONTENT_BYTES_MAX};
 
 use super::behalf::Behalf;
-use super::derive::derived_memo;
+use super::derive::derived_bookmark;
 use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent};
 use crate::limits::TEXT_BYTES_MAX;
 use crate::proto::v1;
 
-/// The order that holds a tenant's memo of this name.
+/// The order that holds a tenant's bookmark of this name.
 ///
 /// # Errors
 /// When the name is empty or too long.
-pub fn memo_id(tenant: TenantId, name: &str) -> Result<OrderId, Refusal> {
+pub fn bookmark_id(tenant: TenantId, name: &str) -> Result<OrderId, Refusal> {
     if !(1..=TEXT_BYTES_MAX).contains(&name.len()) {
         let why = format!("has {} bytes; use 1 to {TEXT_BYTES_MAX}", name.len());
         return Err(Refusal::field("name", why));
     }
-    Ok(derived_memo(tenant, name))
+    Ok(derived_bookmark(tenant, name))
 }
 
-impl ToIntent for v1::CreateMemoRequest {
+impl ToIntent for v1::CreateBookmarkRequest {
     fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
         let tenant = behalf.into().tenant;
-        let order = memo_id(tenant, &self.name)?;
+        let order = bookmark_id(tenant, &self.name)?;
         if self.content.len() > CONTENT_BYTES_MAX {
             let why = format!("has {} bytes; use at most {CONTENT_BYTES_MAX}", self.content.len());
             return Err(Refusal::field("content", why));
         }
-        // Every order has a currency, although a memo never holds money.
-        let (currency, terms) = (Currency::CNY, memo::terms(&self.content));
+        // Every order has a currency, although a bookmark never holds money.
+        let (currency, terms) = (Currency::CNY, bookmark::terms(&self.content));
         let key = Key::from_digest(order.to_u128().to_be_bytes());
         Ok(intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] }))
     }

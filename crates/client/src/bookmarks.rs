@@ -1,0 +1,43 @@
+//! Bookmarks: short texts that a tenant writes once under a name.
+
+use tonic::{Code, Status};
+use wire::proto::v1;
+use wire::{Failure, status};
+
+use crate::client::Client;
+use crate::error::Error;
+use crate::posted::Posted;
+
+impl Client {
+    /// Creates a bookmark of up to 3,072 bytes. Creating it again with the same content is a replay.
+    ///
+    /// # Errors
+    /// `KEY_REUSED` if the bookmark exists with other content, and `LEVEL_TOO_LOW` below feature level 2.
+    pub async fn create_bookmark(&self, name: &str, content: &str) -> Result<Posted, Error> {
+        let request =
+            v1::CreateBookmarkRequest { name: name.to_owned(), content: content.to_owned() };
+        let ask = |client: Self, request| async move {
+            client.bookmarks_api().create_bookmark(request).await.map_err(explain)
+        };
+        Posted::read(&self.read(request, ask).await?)
+    }
+
+    /// Reads a bookmark. The answer has no content if there is no bookmark of that name.
+    ///
+    /// # Errors
+    /// When the cluster does not answer, and `LEVEL_TOO_LOW` if the gateway's release has no bookmarks.
+    pub async fn bookmark(&self, name: &str) -> Result<v1::GetBookmarkResponse, Error> {
+        let ask = |client: Self, request| async move {
+            client.bookmarks_api().get_bookmark(request).await.map_err(explain)
+        };
+        self.read(v1::GetBookmarkRequest { name: name.to_owned() }, ask).await
+    }
+}
+
+/// A gateway of the first release does not know the service. Retrying would not help.
+fn explain(status: Status) -> Status {
+    if status.code() == Code::Unimplemented {
+        return status::failure(Failure::LevelTooLow, None);
+    }
+    status
+}
