@@ -28,6 +28,7 @@ use wire::proto::v1::envelopes_server::EnvelopesServer;
 use wire::proto::v1::events_server::EventsServer;
 use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::repayments_server::RepaymentsServer;
+use wire::proto::v1::wallets_server::WalletsServer;
 
 use crate::auth::Access;
 use crate::budget::Budget;
@@ -298,6 +299,7 @@ impl Gateway {
             .add_service(RepaymentsServer::from_arc(Arc::clone(&doors)))
             .add_service(ChargesServer::from_arc(Arc::clone(&doors)))
             .add_service(CustomersServer::from_arc(Arc::clone(&doors)))
+            .add_service(WalletsServer::from_arc(Arc::clone(&doors)))
             .add_service(EventsServer::from_arc(Arc::clone(&doors)))
             .add_service(BillsServer::from_arc(Arc::clone(&doors)))
             .add_service(ClockServer::from_arc(Arc::clone(&doors)))

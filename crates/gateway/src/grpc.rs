@@ -177,6 +177,8 @@ pub(crate) fn method<T>() -> String {
         ENVELOPES
     } else if message.contains("Bookmark") {
         v1::bookmarks_server::SERVICE_NAME
+    } else if ["Wallet", "Authorization", "Protection"].iter().any(|word| message.contains(word)) {
+        v1::wallets_server::SERVICE_NAME
     } else if message.contains("Offer") {
         OFFERS
     } else if ["Repayment", "TopUp", "Withdrawal", "WriteDown", "BankDay", "Suspense"]

@@ -165,6 +165,7 @@ impl Part {
             | customer::Action::Password { .. }
             | customer::Action::Prove(_)
             | customer::Action::Identify(_)
+            | customer::Action::Wallet(_)
             | customer::Action::IdentifyAs(..)
             | customer::Action::Remind(..) => None,
         }

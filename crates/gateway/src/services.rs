@@ -18,5 +18,6 @@ pub(crate) mod read_all;
 pub(crate) mod repayments;
 pub(crate) mod suspense;
 pub(crate) mod turn;
+mod wallets;
 
 pub(crate) use dispatch::Services;

@@ -6,6 +6,8 @@
 //! - `available = posted − held ≥ 0` for every bounded account, at every log index (I4).
 //! - A closed account has neither balance nor holds, and never changes again (I12).
 
+mod encoding;
+
 use bincode::{Decode, Encode};
 
 use crate::amount::{Amount, Currency};
@@ -313,8 +315,8 @@ impl Freezes {
     }
 }
 
-/// An account as the ledger keeps it: at most 128 bytes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
+/// An account as the ledger keeps it: 80 bytes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Account {
     /// Its id.
     pub id: AccountId,
@@ -338,6 +340,8 @@ pub struct Account {
     pub freezes: Freezes,
     /// Whether it is closed, for ever.
     pub closed: bool,
+    /// Whether every debit needs the approval of the [`crate::Guard`].
+    pub protected: bool,
 }
 
 impl Account {
@@ -362,6 +366,7 @@ impl Account {
             kind,
             freezes: Freezes { user: None, risk: None, judicial: None, operator: None },
             closed: false,
+            protected: false,
         }
     }
 
@@ -456,6 +461,11 @@ impl Account {
         Self { freezes: self.freezes.with_operator_risk(scope), ..self.changed() }
     }
 
+    /// The account with its protection switched on or off.
+    pub(crate) fn after_protect(&self, protected: bool) -> Self {
+        Self { protected, ..self.changed() }
+    }
+
     /// The account, closed: whoever does that has seen that nothing keeps it open.
     #[must_use]
     pub fn after_close(&self) -> Self {
@@ -501,6 +511,6 @@ mod tests {
 
     #[test]
     fn an_account_fits_its_budget() {
-        assert!(size_of::<Account>() <= 128, "{} bytes", size_of::<Account>());
+        assert!(size_of::<Account>() <= 80, "{} bytes", size_of::<Account>());
     }
 }

@@ -13,13 +13,14 @@ use crate::directory::LevelUnknown;
 use crate::event::Numbering;
 use crate::fetched::Fetched;
 use crate::hold::{HoldChange, HoldState};
-use crate::id::{AccountId, HoldId, Time};
+use crate::id::{AccountId, HoldId, OrderId, Time};
 use crate::index::Place;
 use crate::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
 use crate::ledger::Ledger;
 use crate::outcome::{Answer, Decided, Posted, Said};
 use crate::plant::Plant;
 use crate::product::Input;
+use crate::protection::Approval;
 use crate::rejection::Rejection;
 
 /// Due records that one batch touches although nobody asked for them: a bounded piece of work beside the requests.
@@ -287,7 +288,8 @@ impl Ledger {
         self.touch(command);
         match command {
             Command::Open { account, currency, kind, opening } => {
-                self.open(position, *tenant, (*account, *currency, *kind), *opening)?;
+                let protected = request.command.attachments().and_then(|it| it.protected);
+                self.open(position, *tenant, (*account, *currency, *kind), (*opening, protected))?;
             }
             Command::Freeze { account, scope, authority } => {
                 self.freeze_account(*tenant, *account, *authority, *scope)?;
@@ -301,7 +303,7 @@ impl Ledger {
             Command::Close { account } => self.close(*tenant, *account)?,
             Command::Transfer { debit, credit, amount, currency } => {
                 let leg = crate::batch::Leg { debit: *debit, credit: *credit, amount: *amount };
-                return self.transfer(position, (*tenant, None), *currency, leg);
+                return self.transfer(position, (*tenant, None, Approval::Needed), *currency, leg);
             }
             Command::MultiTransfer { initiator, currency, legs } => {
                 return self.multi_transfer(position, *tenant, (*initiator, *currency), legs);
@@ -349,9 +351,9 @@ impl Ledger {
             | Operation::Direct
             | Operation::Report
             | Operation::Make
-            | Operation::Act
             | Operation::Challenge
             | Operation::Review => {}
+            Operation::Act => self.touch_record(OrderId::from_u128(command.subject())),
             Operation::Post | Operation::Void => {
                 self.touch_hold(HoldId::from_u128(command.subject()));
             }

@@ -371,6 +371,8 @@ impl Command {
             }
             Self::OperatorFreeze { .. }
             | Self::Backfill { .. }
+            | Self::Direct { name: Name::ProtectedByDefault(_), .. }
+            | Self::Direct { record: Record::Switch(_), .. }
             | Self::Direct { name: Name::AllTenants | Name::TenantPair(..), .. }
             | Self::Direct { record: Record::Allowed | Record::AllowedUntil(_), .. } => LEVEL_2,
             Self::Open { .. }

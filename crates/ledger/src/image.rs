@@ -59,7 +59,7 @@ const PAGE_ACCOUNT_PAGES: usize = 16;
 /// Messages, or waiting requests, in one page.
 const PAGE_MESSAGES: usize = 128;
 
-/// Orders in one page: with the longest bodies it takes a quarter of a mebibyte.
+/// Orders in one page: with the longest bodies it takes three quarters of a mebibyte.
 const PAGE_ORDERS: usize = 32;
 
 /// Rows of the directory in one page: with the longest tables it takes a fifth of a mebibyte.

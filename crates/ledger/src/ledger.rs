@@ -26,6 +26,7 @@ use crate::orders::Orders;
 use crate::outcome::Outcome;
 use crate::plant::Plant;
 use crate::product::{NoProducts, Products};
+use crate::protection::DebitId;
 use crate::recent::Recent;
 use crate::rejection::Rejection;
 use crate::retention::Retention;
@@ -451,6 +452,8 @@ impl Ledger {
         self.list_hold(&ended);
         self.counted = self.counted.wrapping_sub(hash::part(before));
         self.holds.remove(before);
+        let released = ended.amount.minor().saturating_sub(ended.posted);
+        self.release_debit(ended.debit, DebitId::Hold(ended.id), released);
         self.recent.keep_hold(self.now, ended);
     }
 

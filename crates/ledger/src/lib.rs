@@ -71,6 +71,7 @@ mod orders;
 mod outcome;
 pub mod plant;
 mod product;
+mod protection;
 mod recent;
 mod rejection;
 mod released;
@@ -129,6 +130,7 @@ pub use plant::Plant;
 pub use product::{
     EventRules, Input, Links, NoProducts, Present, Product, Products, Purpose, RefundWatch, Trigger,
 };
+pub use protection::{Debit, DebitId, Guard};
 pub use rejection::{Limit, Rejection, ReleasedRejection};
 pub use retention::RETENTION_MS;
 pub use slots::{SHARDS_MAX, SLOTS, Shards, Slot};

@@ -88,6 +88,12 @@ impl Movement {
         if self.is_refund { JournalKind::Refund } else { JournalKind::Order }
     }
 
+    /// The amount that the caller asked for: a draw may only make up a larger payout.
+    pub(crate) fn requested(&self, drawn: Amount) -> Amount {
+        let payout = self.payouts.first().map(|payout| payout.amount);
+        payout.filter(|payout| payout.minor() > drawn.minor()).unwrap_or(drawn)
+    }
+
     pub(crate) fn legs(&self) -> usize {
         let draws = usize::from(self.draw.is_some());
         draws.saturating_add(self.clearings.len()).saturating_add(self.payouts.len())

@@ -27,7 +27,7 @@ use crate::amount::Currency;
 use crate::id::{OrderId, TenantId, Time};
 
 /// Maximum bytes of an order's body.
-pub const BODY_BYTES_MAX: usize = 8 << 10;
+pub const BODY_BYTES_MAX: usize = 24 << 10;
 
 /// How long until a due order that could not take its step tries again: a day.
 pub(crate) const RETRY_MS: u64 = 24 * 60 * 60 * 1_000;

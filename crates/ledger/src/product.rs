@@ -18,6 +18,7 @@ use crate::movement::Payout;
 use crate::order::Order;
 use crate::order_kind::OrderKind;
 use crate::outcome::Posted;
+use crate::protection::Guard;
 use crate::rejection::Rejection;
 use crate::step::{Report, Step};
 use crate::unclaimed::Unclaimed;
@@ -98,6 +99,11 @@ pub trait Product {
 pub trait Products: EventRules + Debug + Send + Sync {
     /// The product that is registered for a kind.
     fn product(&self, kind: OrderKind) -> Option<&dyn Product>;
+
+    /// The rules of protected wallets. Without any, such a wallet cannot pay.
+    fn guard(&self) -> Option<&dyn Guard> {
+        None
+    }
 
     /// The product of an order. The one for unclaimed money is built in.
     fn of(&self, order: OrderId) -> Option<&dyn Product> {

@@ -260,10 +260,19 @@ growing_enum! {
         #[error("the account has another owner, or this one has too many accounts")]
         OwnerConflict,
         /// Check the customer's payment password, then send the payment under a new key.
-        #[error("this payment needs the payer's payment password")]
+        #[error("this request needs the customer's payment password")]
         PasswordNeeded,
     }
     added {
+        /// Authorize this payee and amount, then send the payment with a new key.
+        #[error("the wallet is protected, and has no authorization for this payee and amount")]
+        AuthorizationNeeded,
+        /// Check the name. It may have been used, revoked or expired.
+        #[error("no such authorization")]
+        AuthorizationNotFound,
+        /// Revoke some, or wait until they are used or expire.
+        #[error("a wallet has at most 64 authorized payments and 16 standing authorizations")]
+        TooManyAuthorizations,
     }
 }
 
@@ -401,6 +410,9 @@ impl Rejection {
             Self::ChargeClosed => "CHARGE_CLOSED",
             Self::OwnerConflict => "OWNER_CONFLICT",
             Self::PasswordNeeded => "PASSWORD_NEEDED",
+            Self::AuthorizationNeeded => "AUTHORIZATION_NEEDED",
+            Self::AuthorizationNotFound => "AUTHORIZATION_NOT_FOUND",
+            Self::TooManyAuthorizations => "TOO_MANY_AUTHORIZATIONS",
         }
     }
 }

@@ -42,6 +42,8 @@ pub enum Next {
 pub enum Effect {
     /// Rejects the step unless this account is open, and has the order's shard, tenant and currency.
     RequireOwner(AccountId),
+    /// Switches an account's protection on or off, after the check of [`Self::RequireOwner`].
+    Protect(AccountId, bool),
     /// Moves money into and out of the order.
     Post(Movement),
     /// Makes an ordinary transfer. Its outcome comes back as [`Trigger::Spent`].
@@ -227,7 +229,7 @@ impl Effect {
             Self::Report(report) => report.what.len() <= REPORT_BYTES_MAX,
             Self::Child(_, value) => value.len() <= CHILD_BYTES_MAX,
             Self::ExternalCall => true,
-            Self::Share(_) | Self::Reject(_) => is_asked,
+            Self::Share(_) | Self::Reject(_) | Self::Protect(..) => is_asked,
         }
     }
 }

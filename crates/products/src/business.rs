@@ -1,8 +1,8 @@
 //! The registry of products, and the events that belong to no step.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Command, EventRules, Hold, HoldChange, Input, Order, OrderId,
-    OrderKind, Payout, Posted, Posting, Product, Products, Report, SubKind, TransferId,
+    AccountId, AccountKind, Amount, Command, EventRules, Guard, Hold, HoldChange, Input, Order,
+    OrderId, OrderKind, Payout, Posted, Posting, Product, Products, Report, SubKind, TransferId,
 };
 
 use crate::event::Happened;
@@ -24,6 +24,10 @@ const REGISTRY: &[(OrderKind, &dyn Product)] = &[
 pub struct Business;
 
 impl Products for Business {
+    fn guard(&self) -> Option<&dyn Guard> {
+        Some(&customer::wallet::WalletGuard)
+    }
+
     fn product(&self, kind: OrderKind) -> Option<&dyn Product> {
         REGISTRY.iter().find(|(registered, _)| *registered == kind).map(|(_, product)| *product)
     }

@@ -10,6 +10,7 @@ use ledger::{
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::customer::CardId;
+use crate::customer::wallet::WalletEvent;
 use crate::repayment::{Kind, State};
 use crate::risk::Judged;
 
@@ -247,6 +248,8 @@ pub enum Happened {
         /// How much it is about.
         amount: Amount,
     },
+    /// A wallet's protection or one of its authorizations changed.
+    Wallet(WalletEvent),
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

@@ -146,6 +146,7 @@ impl Leveled for customer::Action {
             | Self::Remind(..)
             | Self::IdentifyAs(..)
             | Self::Repay(..) => LEVEL_FIRST,
+            Self::Wallet(_) => LEVEL_2,
         }
     }
 }
@@ -208,6 +209,7 @@ impl Leveled for Happened {
             | Self::EnvelopeCreated { .. }
             | Self::OfferCreated { .. }
             | Self::RepaymentCreated { .. } => LEVEL_FIRST,
+            Self::Wallet(_) => LEVEL_2,
             #[cfg(next_level)]
             Self::OfferWaiting { .. } => LEVEL_NEXT,
         }

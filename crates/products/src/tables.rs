@@ -25,6 +25,7 @@
 //! ```
 
 mod applied;
+mod authorizations;
 
 use std::collections::BTreeSet;
 
@@ -39,6 +40,7 @@ use crate::rate::{Fee, Rate};
 use crate::repayment::{ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat};
 
 pub use applied::applied;
+pub use authorizations::{AUTHORIZATIONS, Authorizations};
 
 /// The name of the table of [`Cards`].
 pub const CARDS: &str = "cards";
@@ -318,6 +320,10 @@ pub fn check(name: &str, content: &str) -> Result<(), String> {
         }
         PAYMENTS => {
             let table: Payments = read(content).map_err(|why| why.to_string())?;
+            wrong(table.is_sound())
+        }
+        AUTHORIZATIONS => {
+            let table: Authorizations = read(content).map_err(|why| why.to_string())?;
             wrong(table.is_sound())
         }
         BANK_DAYS => {

@@ -62,6 +62,11 @@ impl Used {
         Self { reserved, committed: committed.saturating_add(minor) }
     }
 
+    /// Without money of a done order that came back.
+    pub(crate) const fn give_back(self, minor: u64) -> Self {
+        Self { committed: self.committed.saturating_sub(minor), ..self }
+    }
+
     /// Without one of the open orders.
     ///
     /// # Panics

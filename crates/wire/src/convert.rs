@@ -39,6 +39,7 @@ mod suspense;
 #[cfg(test)]
 mod tests;
 mod unclaimed;
+mod wallets;
 
 pub use annotation::{Metadata, annotation_fields, read_annotation};
 pub use answers::{Made, outcome, posted, timestamp};
@@ -92,3 +93,4 @@ pub use statement::{Page, WantedPostings, get_cursor, sixteen};
 pub use statements::{WantedStatements, batch_page_size};
 pub use suspense::{NewClearing, NewCorrection, suspense_case};
 pub use unclaimed::{unclaimed, unclaimed_id};
+pub use wallets::{NewAuthorization, NewStanding, protection, unprotect_wallet};

@@ -54,6 +54,24 @@ impl Doors {
         Ok(posted)
     }
 
+    /// Waits until every shard has applied the last change of a record.
+    pub(crate) async fn await_shards(
+        &self,
+        name: &Name,
+        deadline: runtime::Instant,
+    ) -> Result<(), Status> {
+        while runtime::Instant::now() < deadline && self.follower.look(deadline).await.is_ok() {
+            let known = self.follower.known();
+            let heard = |shard| known.heard().get(&shard).map_or(0, |heard| heard.version);
+            if (0..self.router.shards().count()).all(|shard| heard(shard) >= known.version_of(name))
+            {
+                return Ok(());
+            }
+            tokio::time::sleep(SHARDS_POLL).await;
+        }
+        Err(status::failure(wire::Failure::OutcomeUnknown, None))
+    }
+
     /// Resolves one of the caller's aliases.
     pub(crate) async fn alias(&self, grant: &Grant, alias: String) -> Result<v1::Alias, Status> {
         if read_alias(&alias).is_none() {
@@ -117,18 +135,7 @@ impl DirectoryDoors {
     ) -> Result<Response<v1::Posted>, Status> {
         let deadline = deadline::of_call(call.metadata());
         let posted = self.change(&self.operator(call)?, call).await?;
-        while runtime::Instant::now() < deadline && self.doors.follower.look(deadline).await.is_ok()
-        {
-            let known = self.doors.follower.known();
-            let heard = |shard| known.heard().get(&shard).map_or(0, |heard| heard.version);
-            if (0..self.doors.router.shards().count())
-                .all(|shard| heard(shard) >= known.version_of(name))
-            {
-                return Ok(posted);
-            }
-            tokio::time::sleep(SHARDS_POLL).await;
-        }
-        Err(status::failure(wire::Failure::OutcomeUnknown, None))
+        self.doors.await_shards(name, deadline).await.map(|()| posted)
     }
 }
 

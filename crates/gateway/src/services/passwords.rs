@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use argon2::{Algorithm, Argon2, Params, Version};
 use ledger::{AccountId, Rejection, TenantId};
-use products::customer::Proof;
+use products::customer::{Action, Proof};
 use runtime::{Instant, timeout_at};
 use tonic::Status;
-use wire::convert::{NewPassword, Password, PasswordIntent, Refusal, new_password, shown_password};
+use wire::convert::{
+    NewPassword, Password, PasswordIntent, PasswordOwner, Refusal, new_password, shown_password,
+};
 use wire::proto::v1;
-use wire::status::Said;
 use wire::{Failure, status};
 
 use crate::api_key::MacKey;
@@ -18,6 +19,7 @@ use crate::auth::Grant;
 use crate::call::Caller;
 use crate::grpc::{Doors, refused};
 use crate::pool::TenantPool;
+use crate::services::payments::is_rejected;
 
 /// What one look at a password costs, as OWASP's Password Storage Cheat Sheet has it for Argon2id: 19 MiB, twice.
 const MEMORY_KIB: u32 = 19 << 10;
@@ -74,6 +76,17 @@ fn hash((TenantId(tenant), account): (TenantId, AccountId), password: &Password)
     hash
 }
 
+/// Says what it means for a call that the account has no customer record.
+pub(crate) fn no_record_as(
+    meaning: Rejection,
+    result: Result<v1::Posted, Status>,
+) -> Result<v1::Posted, Status> {
+    if is_rejected(&result) == Some(Rejection::OrderNotFound.code()) {
+        return Err(status::rejection(&meaning, false));
+    }
+    result
+}
+
 impl Doors {
     /// Sets a payment password. An operator needs not know the one so far.
     pub(crate) async fn set_password(
@@ -112,20 +125,25 @@ impl Doors {
         asked: &v1::CheckPasswordRequest,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
+        self.passwords()?;
+        let shown = shown_password(asked, grant.behalf()).map_err(refused)?;
+        self.ask_with_password(shown, Action::Prove, caller).await
+    }
+
+    /// Sends an action that carries the proof of a password.
+    pub(crate) async fn ask_with_password(
+        &self,
+        (owner, password): (PasswordOwner, Password),
+        action: impl FnOnce(Proof) -> Action,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
         let passwords = self.passwords()?;
-        let (owner, password) = shown_password(asked, grant.behalf()).map_err(refused)?;
         let whose = (owner.tenant, owner.account);
         let proof = passwords.proof(whose, password, caller.deadline).await;
         let proof = proof.map_err(|failure| status::failure(failure, None))?;
         let now = self.now(caller.deadline).await?;
-        let checked = self.ask_once(owner.proves(proof, now), caller).await;
-        checked.map_err(|status| {
-            let unknown = Rejection::OrderNotFound.code();
-            let is_unknown =
-                matches!(Said::read(&status), Said::Coded { entry, .. } if entry.code == unknown);
-            // Of whom nothing is known, he has no password.
-            if is_unknown { status::rejection(&Rejection::PasswordNotSet, false) } else { status }
-        })
+        let asked = owner.asks(&action(proof), now);
+        no_record_as(Rejection::PasswordNotSet, self.ask_once(asked, caller).await)
     }
 
     /// Sends a request under the key that its first attempt had, if there was one.
@@ -139,7 +157,7 @@ impl Doors {
         self.carry_out(Ok(now), caller).await
     }
 
-    fn passwords(&self) -> Result<&Passwords, Status> {
+    pub(crate) fn passwords(&self) -> Result<&Passwords, Status> {
         self.passwords.as_ref().ok_or_else(|| refused(Refusal::NotConfigured("passwords")))
     }
 }

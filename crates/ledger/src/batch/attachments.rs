@@ -3,7 +3,7 @@
 //! Attachments wrap the command, so a request without them keeps its bytes, its size in memory and
 //! its fingerprint. The wrapper is always the outermost layer: `Attached(Allow(command))`.
 //!
-//! Only the annotation is part of the fingerprint. A retry may differ in every other attachment.
+//! Only the annotation and `protected` are part of the fingerprint. A retry may differ in every other attachment.
 
 use bincode::de::Decoder;
 use bincode::de::read::Reader;
@@ -27,6 +27,8 @@ pub struct Attachments {
     pub annotation: Annotation,
     /// The payroll or import that the request is a line of. It is stored as metadata.
     pub batch: Option<String>,
+    /// Whether a new account is a protected wallet, in place of its tenant's default.
+    pub protected: Option<bool>,
 }
 
 impl Attachments {
@@ -54,17 +56,18 @@ impl Attached {
         Self { subject: command.subject(), operation: command.operation(), attachments, command }
     }
 
-    /// The fingerprint of the bare command, combined with the annotation if there is one.
+    /// The fingerprint of the bare command, combined with the annotation and `protected` if either is set.
     #[cold]
     pub(super) fn fingerprint(&self) -> u128 {
         let mut bytes = Vec::with_capacity(256);
         codec::put_hot(&self.command, &mut bytes);
         let plain = super::command_fingerprint(&self.command, &bytes);
-        if self.attachments.annotation.is_empty() {
+        let Attachments { annotation, protected, .. } = &self.attachments;
+        if annotation.is_empty() && protected.is_none() {
             return plain;
         }
         bytes.clear();
-        codec::put_hot(&(ATTACHED, plain, &self.attachments.annotation), &mut bytes);
+        codec::put_hot(&(ATTACHED, plain, annotation, protected), &mut bytes);
         hash::fingerprint(&bytes)
     }
 }

@@ -18,7 +18,7 @@ impl Ledger {
         position: u16,
         tenant: TenantId,
         (id, currency, kind): (AccountId, Currency, AccountKind),
-        opening: Option<Amount>,
+        (opening, protected): (Option<Amount>, Option<bool>),
     ) -> Result<(), Rejection> {
         let is_reserved = AccountKind::reserves(id) || OrderId::of_payee(id).is_some();
         if kind.is_system() || is_reserved || !self.is_here(&id) {
@@ -27,7 +27,8 @@ impl Ledger {
         if self.accounts.contains(&id) {
             return Err(Rejection::AccountExists);
         }
-        let account = Account::new(id, tenant, currency, kind, self.now);
+        let protected = protected.unwrap_or_else(|| self.directory.protects_by_default(tenant));
+        let account = Account { protected, ..Account::new(id, tenant, currency, kind, self.now) };
         let Some(amount) = opening else {
             self.write_account(account, None);
             self.list_account(&id);

@@ -15,6 +15,7 @@ use crate::movement::Payout;
 use crate::outcome::{Answer, Posted};
 use crate::plant::Plant;
 use crate::product::Trigger;
+use crate::protection::DebitId;
 use crate::rejection::Rejection;
 
 impl Ledger {
@@ -182,7 +183,8 @@ impl Ledger {
             legs.push(PostedLeg { debit: due, credit: payee, amount, remote });
         }
         self.write(position, &Journal::new(JournalKind::Return, &legs));
-        for (Payment { debit, credit, kind, .. }, _) in returned {
+        for (Payment { debit, credit, kind, transfer, leg, amount, .. }, _) in returned {
+            self.release_debit(*debit, DebitId::Leg(*transfer, *leg), amount.minor());
             if let Some(order) = OrderId::of_payee(*credit).filter(|_| *kind == JournalKind::Order)
             {
                 self.sent.refused(*debit, order);

@@ -44,7 +44,7 @@ impl Ledger {
         if !self.is_meta() || !name.takes(record) {
             return Err(Rejection::InvalidCommand);
         }
-        let is_own = matches!(name, Name::Alias(owner, _) if *owner == tenant);
+        let is_own = matches!(name, Name::Alias(owner, _) | Name::ProtectedByDefault(owner) if *owner == tenant);
         if tenant != TenantId(0) && !is_own {
             return Err(Rejection::InvalidCommand);
         }
@@ -73,7 +73,13 @@ impl Ledger {
         match name {
             // Nodes and shards speak for themselves.
             Name::Node(_) | Name::Shard(_) => Err(Rejection::InvalidCommand),
-            Name::Tenant(_) | Name::AllTenants | Name::TenantPair(..) => Ok(()),
+            Name::ProtectedByDefault(_) if self.directory.level() < LEVEL_2 => {
+                Err(Rejection::InvalidCommand)
+            }
+            Name::Tenant(_)
+            | Name::AllTenants
+            | Name::ProtectedByDefault(_)
+            | Name::TenantPair(..) => Ok(()),
             // Whoever wants another account or key under a name first takes the old one away.
             Name::ApiKey(_) | Name::Alias(..) => {
                 if is_taken {

@@ -9,6 +9,7 @@ use crate::hold::{Hold, HoldChange, HoldState};
 use crate::id::{HoldId, TenantId};
 use crate::journal::{Journal, JournalKind, PostedLeg};
 use crate::ledger::Ledger;
+use crate::protection::{Approval, Debit, DebitId};
 use crate::rejection::Rejection;
 
 impl Ledger {
@@ -46,6 +47,9 @@ impl Ledger {
             return Err(Rejection::AccountNotFound);
         }
         let payer = payer.after_hold(*amount)?;
+        let revocable = Some((DebitId::Hold(*hold), self.now.plus_ms(*timeout_ms)));
+        let held = Debit { revocable, ..Debit::new(*credit, *amount) };
+        self.approve_debit(&payer, held, Approval::Needed)?;
 
         self.write_account(payer, None);
         let placed = Hold {

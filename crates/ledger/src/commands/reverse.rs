@@ -9,6 +9,7 @@ use crate::fetched::Fetched;
 use crate::id::{AccountId, TenantId, Time, TransferId};
 use crate::journal::{Journal, JournalKind, PostedLeg, Row};
 use crate::ledger::{Ledger, single_credit};
+use crate::protection::Approval;
 use crate::rejection::Rejection;
 use crate::retention::RETENTION_MS;
 
@@ -61,6 +62,7 @@ impl Ledger {
             self.touch_account(leg.credit);
         }
         let posted = self.undoing(tenant, &undo.legs)?;
+        self.approve_legs(position, &posted, Approval::Needed)?;
 
         let mut journal = Journal::new(JournalKind::Reversal, &posted);
         journal.reverses = Some(transfer);
@@ -97,6 +99,7 @@ impl Ledger {
         let currency = payee.currency;
         let debited = payee.after_debit(amount)?;
         let leg = self.leg_away(debited, &self.due_to(&payer, currency), amount, payer)?;
+        self.approve_legs(position, &[leg], Approval::Needed)?;
 
         let (kind, legs, reverses) = (JournalKind::Reversal, [leg], Some(transfer));
         self.write(position, &Journal { kind, legs: &legs, reverses });

@@ -8,6 +8,7 @@ use crate::id::{AccountId, OrderId, TenantId, Time};
 use crate::isolation::Origin;
 use crate::journal::{Journal, JournalKind, PostedLeg};
 use crate::ledger::Ledger;
+use crate::protection::Approval;
 use crate::rejection::Rejection;
 
 impl Ledger {
@@ -15,7 +16,7 @@ impl Ledger {
     pub(crate) fn transfer(
         &mut self,
         position: u16,
-        (tenant, agreed_at): (TenantId, Option<Time>),
+        (tenant, agreed_at, approval): (TenantId, Option<Time>, Approval),
         currency: Currency,
         leg: Leg,
     ) -> Result<Option<Dispatch>, Rejection> {
@@ -27,12 +28,12 @@ impl Ledger {
         let origin = self.origin(tenant, agreed_at);
         if !self.is_here(&credit) {
             return self
-                .transfer_away(position, currency, (payer, origin), (credit, amount))
+                .transfer_away(position, currency, (payer, origin, approval), (credit, amount))
                 .map(Some);
         }
         if let Some(order) = OrderId::of_payee(credit) {
             return self
-                .pay_order(position, (payer, currency), (order, credit, amount), origin)
+                .pay_order(position, (payer, currency), (order, credit, amount), (origin, approval))
                 .map(|()| None);
         }
         let payee = self.payee(&credit)?;
@@ -42,8 +43,9 @@ impl Ledger {
         }
         let debit = payer.after_debit(amount)?;
         let credit = payee.after_credit(amount)?;
-
         let legs = [PostedLeg::new(debit, credit, amount)];
+        self.approve_legs(position, &legs, approval)?;
+
         self.write(position, &Journal::new(JournalKind::Transfer, &legs));
         Ok(None)
     }
@@ -53,14 +55,15 @@ impl Ledger {
         &mut self,
         position: u16,
         currency: Currency,
-        (payer, origin): (Account, Option<Origin>),
+        (payer, origin, approval): (Account, Option<Origin>, Approval),
         (credit, amount): (AccountId, Amount),
     ) -> Result<Dispatch, Rejection> {
         if payer.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
         let debit = payer.after_debit(amount)?;
-        let leg = self.leg_away(debit, &self.due_to(&credit, currency), amount, credit)?;
+        let legs = [self.leg_away(debit, &self.due_to(&credit, currency), amount, credit)?];
+        self.approve_legs(position, &legs, approval)?;
 
         let kind = if let Some(order) = OrderId::of_payee(credit) {
             self.keep_payer(payer.id, order);
@@ -68,7 +71,7 @@ impl Ledger {
         } else {
             JournalKind::Transfer
         };
-        self.write(position, &Journal::new(kind, &[leg]));
+        self.write(position, &Journal::new(kind, &legs));
         let away = vec![Away { leg: 0, debit: payer.id, credit, amount }];
         Ok(Dispatch { currency, kind, legs: 1, away, reverses: None, spent_by: None, origin })
     }
@@ -120,6 +123,7 @@ impl Ledger {
             let credit = draft.put(payee.after_credit(*amount)?);
             posted.push(PostedLeg::new(debit, credit, *amount));
         }
+        self.approve_legs(position, &posted, Approval::Needed)?;
 
         let kind = JournalKind::Transfer;
         self.write(position, &Journal::new(kind, &posted));

@@ -37,6 +37,8 @@ pub enum Name {
     AllTenants,
     /// The permission for two tenants to pay each other, the lower number first.
     TenantPair(TenantId, TenantId),
+    /// Whether a tenant's new accounts are protected wallets. The tenant sets it.
+    ProtectedByDefault(TenantId),
 }
 
 /// What is known under a name. Encoded: variants are only ever added at the end (A10).
@@ -62,6 +64,8 @@ pub enum Record {
     Allowed,
     /// A permission that was withdrawn at this log time.
     AllowedUntil(Time),
+    /// A setting that is on or off.
+    Switch(bool),
 }
 
 /// A node, as it reports itself.
@@ -129,6 +133,7 @@ impl Name {
                 | (Self::ApiKey(_), Record::ApiKey(_))
                 | (Self::Alias(..), Record::Alias(_))
                 | (Self::AllTenants | Self::TenantPair(..), Record::Allowed | Record::Gone)
+                | (Self::ProtectedByDefault(_), Record::Switch(_))
                 | (Self::Level, Record::Level(_)) => true,
                 (Self::Node(_), Record::Node(node)) => {
                     (1..=ADDRESS_BYTES_MAX).contains(&node.address.len()) && node.level_max > 0
@@ -145,7 +150,11 @@ impl Name {
 
     fn is_sound(&self) -> bool {
         match self {
-            Self::Node(_) | Self::Shard(_) | Self::Level | Self::AllTenants => true,
+            Self::Node(_)
+            | Self::Shard(_)
+            | Self::Level
+            | Self::AllTenants
+            | Self::ProtectedByDefault(_) => true,
             Self::TenantPair(low, high) => low < high,
             Self::Tenant(tenant) => *tenant != TenantId(0),
             Self::ApiKey(name) | Self::Alias(_, name) | Self::Table(name, _) => is_name(name),
@@ -161,6 +170,7 @@ impl Name {
             | Self::Table(..)
             | Self::Level
             | Self::AllTenants
+            | Self::ProtectedByDefault(_)
             | Self::TenantPair(..) => true,
             Self::Tenant(_) | Self::ApiKey(_) | Self::Alias(..) => false,
         }

@@ -9,7 +9,7 @@
 //!           version
 //!           opened at   signed, less that of the one before
 //!           holds       how much is held, and in how many holds; left out where nothing is
-//!           traits      tenant, currency, kind, freezes, closed; left out where they are those of the one before
+//!           traits      tenant, currency, kind, freezes, flags; left out where they are those of the one before
 //! ```
 //!
 //! Numbers are LEB128, signed ones after the zigzag mapping of Protocol Buffers. An account takes about 20 bytes, and took 46 in the
@@ -30,7 +30,7 @@ const HAS_HOLDS: u8 = 0x10;
 const HAS_TRAITS: u8 = 0x20;
 
 /// What of an account hardly ever differs from its neighbour's.
-type Traits = (TenantId, Currency, AccountKind, Freezes, bool);
+type Traits = (TenantId, Currency, AccountKind, Freezes, u8);
 
 /// What is known of the account before.
 #[derive(Default)]
@@ -42,11 +42,11 @@ struct Before {
 
 impl Before {
     const fn of(account: &Account) -> Self {
-        let Account { id, opened_at, tenant, currency, kind, freezes, closed, .. } = *account;
+        let Account { id, opened_at, tenant, currency, kind, freezes, .. } = *account;
         Self {
             id: id.to_u128(),
             opened_at,
-            traits: Some((tenant, currency, kind, freezes, closed)),
+            traits: Some((tenant, currency, kind, freezes, account.flags())),
         }
     }
 }
@@ -108,7 +108,7 @@ fn take_account(bytes: &mut &[u8], before: &Before) -> Option<Account> {
     let (posted, version) = (signed(take(bytes)?), take(bytes)?);
     let later = i64::try_from(signed(take(bytes)?)).ok()?;
     let (held, holds) = if head & HAS_HOLDS == 0 { (0, 0) } else { (take(bytes)?, take(bytes)?) };
-    let (tenant, currency, kind, freezes, closed) = if head & HAS_TRAITS == 0 {
+    let (tenant, currency, kind, freezes, flags) = if head & HAS_TRAITS == 0 {
         before.traits?
     } else {
         let (traits, len) = codec::take_cold(bytes).ok()?;
@@ -117,6 +117,7 @@ fn take_account(bytes: &mut &[u8], before: &Before) -> Option<Account> {
     };
     let id = AccountId::from_u128(u128::from_be_bytes(id));
     let opened_at = Time(before.opened_at.0.wrapping_add_signed(later));
+    let (closed, protected) = Account::read_flags(flags)?;
     Some(Account {
         id,
         posted,
@@ -129,6 +130,7 @@ fn take_account(bytes: &mut &[u8], before: &Before) -> Option<Account> {
         kind,
         freezes,
         closed,
+        protected,
     })
 }
 
@@ -206,6 +208,7 @@ mod tests {
                     2 => Account { kind: AccountKind::DueTo(63), ..plain },
                     3 => Account { freezes: frozen, ..plain },
                     4 => Account { closed: true, ..plain },
+                    5 => Account { protected: true, ..plain },
                     _ => plain,
                 }
             },

@@ -222,6 +222,7 @@ fn name(command: &Command) -> &'static str {
             Record::Level(_) => "direct-level",
             Record::Allowed => "direct-allowed",
             Record::AllowedUntil(_) => "direct-allowed-until",
+            Record::Switch(_) => "direct-switch",
         },
         Command::WholeCut { .. } => "whole-cut",
         Command::StateCut { .. } => "state-cut",
@@ -311,6 +312,9 @@ pub(crate) fn rejections() -> Vec<Rejection> {
         Rejection::ChargeClosed,
         Rejection::OwnerConflict,
         Rejection::PasswordNeeded,
+        Rejection::AuthorizationNeeded,
+        Rejection::AuthorizationNotFound,
+        Rejection::TooManyAuthorizations,
     ]
 }
 

@@ -6,6 +6,7 @@ use ledger::{Limit, codec};
 
 use super::cycle::Attempt;
 use super::order::Portion;
+use super::wallet::AuthorizationId;
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::refused::Refused;
@@ -30,16 +31,42 @@ pub enum Count {
     Year,
     /// What he has ever paid out of his account.
     Ever,
+    /// Top-ups of a protected wallet in a year.
+    TopUpsYear,
+    /// All top-ups of a protected wallet.
+    TopUpsEver,
+    /// Payments verified by a one-time code in a day.
+    OneTimeCode,
+    /// Payments verified by face or fingerprint in a day.
+    Biometric,
+    /// Payments under a standing authorization in a day.
+    Standing(AuthorizationId),
+}
+
+/// A counter, with the name and the size of its limit.
+pub(super) type Cap = (Count, (Limit, u64));
+
+/// Where a completed debit was counted.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Committed {
+    on: BusinessDate,
+    counts: Vec<Count>,
 }
 
 impl Count {
     /// Whether two dates lie in one of its periods.
     fn is_same(self, one: BusinessDate, other: BusinessDate) -> bool {
         match self {
-            Self::Out | Self::Moved | Self::StaticCodes | Self::Codes => one == other,
+            Self::Out
+            | Self::Moved
+            | Self::StaticCodes
+            | Self::Codes
+            | Self::OneTimeCode
+            | Self::Biometric
+            | Self::Standing(_) => one == other,
             Self::ByCard | Self::Others => one.month() == other.month(),
-            Self::Year => one.year() == other.year(),
-            Self::Ever => true,
+            Self::Year | Self::TopUpsYear => one.year() == other.year(),
+            Self::Ever | Self::TopUpsEver => true,
         }
     }
 }
@@ -107,6 +134,25 @@ impl Counters {
         }
         let counts = limits.iter().map(|(count, _)| *count).collect();
         Ok(Counted { on: today, minor, counts, origin: Appended::default() })
+    }
+
+    /// Completes a debit at once.
+    pub(super) fn commit(&mut self, counted: Counted) -> Committed {
+        self.end(&counted, true);
+        Committed { on: counted.on, counts: counted.counts }
+    }
+
+    /// Takes a part of a completed debit off the periods in which it was made.
+    pub(super) fn give_back(&mut self, Committed { on, counts }: &Committed, minor: u64) {
+        for one in &mut self.0 {
+            if counts.contains(&one.count) && one.count.is_same(one.on, *on) {
+                one.used = one.used.give_back(minor);
+            }
+        }
+    }
+
+    pub(super) fn remove(&mut self, count: Count) {
+        self.0.retain(|one| one.count != count);
     }
 
     /// An order has ended. If it has moved its money it goes on to count, in the periods in which it was made.

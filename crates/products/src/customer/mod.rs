@@ -14,6 +14,7 @@ mod owner;
 mod password;
 mod payment;
 mod reminder;
+pub mod wallet;
 
 use std::fmt;
 use std::str::FromStr;
@@ -131,11 +132,49 @@ struct Added {
     cycles: Vec<cycle::Cycle>,
     /// One for each card at the most.
     reminders: Vec<reminder::Reminder>,
-    /// Until when his password, which he has shown, lets him pay once; 0 when it does not.
-    shown_until: Appended<ledger::Time>,
+    /// Until when a password check can be used, or 0. The fields of feature level 2 follow it.
+    shown_until: Appended<(ledger::Time, Appended<Level2>)>,
+}
+
+/// The fields of feature level 2. They take no bytes while all are empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+struct Level2 {
+    wallet: wallet::Wallet,
 }
 
 impl Body {
+    /// The record of an account of which nothing is known yet.
+    #[must_use]
+    pub fn new(account: AccountId) -> Self {
+        Self {
+            owner: None,
+            account,
+            level: 1,
+            day_max: None,
+            cards: Vec::new(),
+            autopays: Vec::new(),
+            counters: Counters::default(),
+            password: None,
+            identity: Identity::UNKNOWN,
+            added: Appended::default(),
+        }
+    }
+
+    const fn shown_until(&mut self) -> &mut ledger::Time {
+        let Appended((until, _)) = &mut self.added.0.shown_until;
+        until
+    }
+
+    const fn level_2(&self) -> &Level2 {
+        let Appended((_, Appended(fields))) = &self.added.0.shown_until;
+        fields
+    }
+
+    const fn level_2_mut(&mut self) -> &mut Level2 {
+        let Appended((_, Appended(fields))) = &mut self.added.0.shown_until;
+        fields
+    }
+
     /// Reads the customer in an order.
     ///
     /// # Panics

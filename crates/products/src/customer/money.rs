@@ -2,13 +2,13 @@
 
 use ledger::{AccountKind, Draw, Limit, Making, Order, Present, Rejection};
 
-use super::counters::{Count, Origin};
+use super::counters::{Cap, Count, Origin};
 use super::order::Wanted;
 use super::owner::Others;
 use super::{Body, Card, CardId};
 use crate::calendar::BusinessDate;
 use crate::repayment::{self, BankCard, Funding, Kind};
-use crate::tables::Cards;
+use crate::tables::{Cards, Payments};
 
 impl Body {
     fn bank_card(&self, id: CardId) -> Result<(BankCard, bool), Rejection> {
@@ -26,11 +26,24 @@ pub(super) fn payers_card(body: &Body, card: CardId) -> Result<BankCard, Rejecti
     }
 }
 
-/// What moves the money. What goes to a card is counted against his limits, and against the month's quota if another card pays it: the
-/// ledger does all of that, or nothing.
+/// A scheduled repayment, which its schedule has authorized. It waits while a protected wallet is locked.
 pub(super) fn moves(
     body: &mut Body,
     wanted: Wanted,
+    origin: Origin,
+    (customer, present): (&Order, Present<'_>),
+) -> Result<Making, Rejection> {
+    if present.is_protected(body.account) {
+        body.check_unlocked(present.now)?;
+    }
+    moves_within(body, (wanted, None), origin, (customer, present))
+}
+
+/// What moves the money. What goes to a card is counted against his limits, and against the month's quota if another card pays it: the
+/// ledger does all of that, or nothing.
+pub(super) fn moves_within(
+    body: &mut Body,
+    (wanted, consent_limit): (Wanted, Option<Cap>),
     origin: Origin,
     (customer, present): (&Order, Present<'_>),
 ) -> Result<Making, Rejection> {
@@ -71,13 +84,17 @@ pub(super) fn moves(
     let (_, by_level) = body.allowed(&table.day_max_minor);
     let others_max = (Limit::Month, table.others_month_max_minor);
     let limits = [
-        (to.is_some(), (Count::Out, (Limit::User, body.day_max.unwrap_or(u64::MAX)))),
+        (to.is_some(), body.own_limit()),
         (to.is_some(), (Count::Moved, (Limit::Day, by_level))),
         (to.is_some() && from.is_some(), (Count::ByCard, (Limit::Month, u64::MAX))),
         (to.is_some() && is_others, (Count::Others, others_max)),
     ];
     let limits = limits.into_iter().filter_map(|(counts, limit)| counts.then_some(limit));
-    let limits: Vec<_> = limits.collect();
+    let mut limits: Vec<_> = limits.chain(consent_limit).collect();
+    if present.is_protected(account) {
+        let of_class = if to.is_some() { Body::class_limits } else { Body::top_up_limits };
+        limits.extend(of_class(body, &Payments::at(directory, now)));
+    }
     let mut counted = body.count((today, requested), &limits, &others)?;
     counted.origin.0 = origin;
 

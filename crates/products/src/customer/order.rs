@@ -7,11 +7,12 @@ use ledger::{
 };
 
 use super::autopay::{Autopay, Bill, End, Part, Schedule};
-use super::counters::{Counted, Counters, Origin};
+use super::counters::{Counted, Origin};
 use super::identity::Identity;
 use super::owner::owner_of;
 use super::password::{self, Proof};
-use super::payment::{self, Payment};
+use super::payment::{self, Payment, Way};
+use super::wallet::{Payee, WalletAction};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
 use crate::appended::Appended;
 use crate::event::Happened;
@@ -68,6 +69,8 @@ pub enum Action {
     IdentifyAs(Identity, Owner),
     /// As [`Self::Move`], and to keep with a repayment how he came to its amount.
     Repay(Wanted, Portion),
+    /// Changes the wallet's protection or its authorizations.
+    Wallet(WalletAction),
 }
 
 /// How a customer came to the amount of a repayment 全额或部分还款. It is his word: a bill may have changed since he saw it.
@@ -122,7 +125,7 @@ impl Action {
     }
 }
 
-fn encode(content: &impl Encode) -> Vec<u8> {
+pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(256);
     codec::put_hot(content, &mut bytes);
     bytes
@@ -176,6 +179,7 @@ fn payee(action: &[u8]) -> Option<AccountId> {
         | Action::Prove(_)
         | Action::Identify(_)
         | Action::IdentifyAs(..)
+        | Action::Wallet(_)
         | Action::Remind(..) => None,
     }
 }
@@ -237,19 +241,7 @@ fn make(terms: &[u8]) -> Result<Step, Rejection> {
     if AccountKind::reserves(account) || OrderId::of_payee(account).is_some() {
         return Err(Rejection::AccountNotFound);
     }
-    let body = Body {
-        owner: None,
-        account,
-        level: 1,
-        day_max: None,
-        cards: Vec::new(),
-        autopays: Vec::new(),
-        counters: Counters::default(),
-        password: None,
-        identity: Identity::UNKNOWN,
-        added: Appended::default(),
-    };
-    Ok(body.step().with(Effect::RequireOwner(account)))
+    Ok(Body::new(account).step().with(Effect::RequireOwner(account)))
 }
 
 fn ask(
@@ -259,6 +251,9 @@ fn ask(
 ) -> Result<Step, Rejection> {
     let now = present.now;
     let changed = changed(&action);
+    if loosens(&body, &action) {
+        body.confirm_loosening(present)?;
+    }
     match action {
         Action::Bind(card) => bind(&mut body, card)?,
         Action::Label { card, label } => {
@@ -280,12 +275,13 @@ fn ask(
             body.level = level;
         }
         Action::Limit(day_max) => body.day_max = day_max,
-        Action::Autopay(card, schedule) => reschedule(&mut body, card, schedule, now)?,
+        Action::Autopay(card, schedule) => reschedule(&mut body, card, schedule, present)?,
         Action::Move(wanted) => return moved(body, (wanted, None), (order, present)),
         Action::Repay(wanted, portion) => {
             return moved(body, (wanted, Some(portion)), (order, present));
         }
         Action::Password { old, new } => return Ok(password::change(body, (old, new), now)),
+        Action::Wallet(action) => return action.run(body, (order, present)),
         Action::Prove(proof) => return password::prove(body, proof, now),
         Action::Pay(wanted) => return payment::pay(&mut body, wanted, (order, present)),
         Action::Identify(identity) => {
@@ -312,15 +308,23 @@ fn ask(
     Ok(body.step().report(changed.and_then(|changed| changed.to(body.account))))
 }
 
+/// Whether an action binds a card, or raises or removes the owner's limit.
+fn loosens(body: &Body, action: &Action) -> bool {
+    let size = |limit: Option<u64>| limit.unwrap_or(u64::MAX);
+    matches!(action, Action::Bind(_))
+        || matches!(action, Action::Limit(new) if size(*new) > size(body.day_max))
+}
+
 fn moved(
     mut body: Body,
     (wanted, portion): (Wanted, Option<Portion>),
     (order, present): (&Order, Present<'_>),
 ) -> Result<Step, Rejection> {
-    body.use_password(present.now)?;
+    let payee = if wanted.kind == Kind::TopUp { Payee::TopUp } else { Payee::Card };
+    let consent = body.authorize((payee(wanted.card), wanted.amount), Way::Online, present)?;
     let origin = Origin { attempt: None, portion: Appended(portion) };
-    let makes = money::moves(&mut body, wanted, origin, (order, present))?;
-    Ok(body.step().with(Effect::Make(makes)))
+    let makes = money::moves_within(&mut body, (wanted, consent.limit), origin, (order, present))?;
+    Ok(body.step().with(Effect::Make(makes)).report(consent.event))
 }
 
 /// What a customer hears of an action that only sets something.
@@ -339,6 +343,7 @@ const fn changed(action: &Action) -> Option<Happened> {
         | Action::Owes(..)
         | Action::Password { .. }
         | Action::Prove(_)
+        | Action::Wallet(_)
         | Action::Pay(_) => None,
     }
 }
@@ -348,12 +353,12 @@ fn reschedule(
     body: &mut Body,
     card: CardId,
     schedule: Option<Schedule>,
-    now: Time,
+    present: Present<'_>,
 ) -> Result<(), Rejection> {
+    let now = present.now;
     body.card_mut(card)?;
-    // It will move money without asking again.
     if schedule.is_some_and(|schedule| schedule.part != Part::Nothing) {
-        body.use_password(now)?;
+        body.confirm_schedule(present)?;
     }
     if let Some(other) = schedule.and_then(|schedule| schedule.or_card)
         && body.card_mut(other)?.is_others

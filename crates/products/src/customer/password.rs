@@ -75,7 +75,7 @@ impl Body {
     /// Uses up the password that he has shown, and says whether he has one. A payment that is refused in its entry uses up nothing.
     pub(super) fn use_password(&mut self, now: Time) -> Result<bool, Rejection> {
         self.check_unlocked(now)?;
-        let shown_until = std::mem::take(&mut self.added.0.shown_until.0);
+        let shown_until = std::mem::take(self.shown_until());
         if self.password.is_some() && shown_until <= now {
             return Err(Rejection::PasswordNeeded);
         }
@@ -83,13 +83,25 @@ impl Body {
     }
 }
 
-/// A customer shows his password.
-pub(super) fn prove(mut body: Body, proof: Proof, now: Time) -> Result<Step, Rejection> {
-    let (password, said) = body.password.ok_or(Rejection::PasswordNotSet)?.shown(proof, now);
-    if said.is_ok() {
-        body.added.0.shown_until.0 = now.plus_ms(SHOWN_MS);
+/// Checks the password. A right one can be used once within [`SHOWN_MS`].
+pub(super) fn prove(body: Body, proof: Proof, now: Time) -> Result<Step, Rejection> {
+    verify(body, proof, now, |mut body| {
+        *body.shown_until() = now.plus_ms(SHOWN_MS);
+        Ok(body.step())
+    })
+}
+
+/// Runs `then` if the password is right, and counts the attempt if it is wrong.
+pub(super) fn verify(
+    body: Body,
+    proof: Proof,
+    now: Time,
+    then: impl FnOnce(Body) -> Result<Step, Rejection>,
+) -> Result<Step, Rejection> {
+    match body.password.ok_or(Rejection::PasswordNotSet)?.shown(proof, now) {
+        (password, Ok(())) => then(Body { password: Some(password), ..body }),
+        (password, Err(why)) => Ok(tried(body, password, Some(why))),
     }
-    Ok(tried(body, password, said.err()))
 }
 
 /// A customer has another password from now on, or none. He shows the one before it, unless it is an operator who says so.
@@ -105,7 +117,8 @@ pub(super) fn change(
         }
     }
     body.password = new.map(Password::new);
-    body.added.0.shown_until.0 = Time(0);
+    *body.shown_until() = Time(0);
+    body.revoke_all();
     body.step().report(Happened::PasswordChanged.to(body.account))
 }
 

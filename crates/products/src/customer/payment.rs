@@ -8,6 +8,7 @@ use ledger::{
 
 use super::counters::Count;
 use super::owner::Others;
+use super::wallet::Payee;
 use super::{Body, CardId, money};
 use crate::calendar::BusinessDate;
 use crate::repayment::{self, Kind};
@@ -63,15 +64,11 @@ pub(super) fn pay(
     if AccountKind::reserves(payee) {
         return Err(Rejection::AccountNotFound);
     }
-    let is_confirmed = if way == Way::PaymentCode {
-        // He has shown his code instead, and may pay less.
-        body.check_unlocked(now)?;
-        is_confirmed
-    } else {
-        body.use_password(now)? || is_confirmed
-    };
+    let is_protected = present.is_protected(body.account);
+    let consent = body.authorize((Payee::of(payee), amount), way, present)?;
+    let is_confirmed = consent.is_verified || (is_confirmed && !is_protected);
     let table = Payments::at(directory, now);
-    let mut limits = vec![(Count::Out, (Limit::User, body.day_max.unwrap_or(u64::MAX)))];
+    let mut limits = vec![body.own_limit()];
     limits.extend(match way {
         Way::Online => None,
         Way::StaticCode => {
@@ -81,25 +78,22 @@ pub(super) fn pay(
             Some((Count::Codes, (Limit::Code, table.code_day_max(is_confirmed))))
         }
     });
-    if from.is_none() {
-        let (ever, year) = table.balance_max(body.identity.class);
-        limits.extend([(Count::Ever, (Limit::Ever, ever)), (Count::Year, (Limit::Year, year))]);
+    if from.is_none() || is_protected {
+        limits.extend(body.class_limits(&table));
     }
+    limits.extend(consent.limit);
     let counted = body.count((BusinessDate::at(now), amount.minor()), &limits, &others)?;
 
     let (account, note) = (body.account, counted.encode());
+    let step = body.step().report(consent.event);
     let Some(card) = from else {
         let spending = Spending { payer: account, payee, amount, agreed_at: None, note };
-        return Ok(body.step().with(Effect::Spend(spending)));
+        return Ok(step.with(Effect::Spend(spending)));
     };
     let from = Some(money::payers_card(body, card)?);
     let (kind, fee, to) = (Kind::Payment, 0, None);
     let (payee, counted) = (Some(payee), Some((customer.id, note)));
     let terms = repayment::Terms { kind, account, amount, fee, from, to, payee, counted };
     let kind = AccountKind::Repayment;
-    Ok(body.step().with(Effect::Make(Making {
-        kind: kind.into(),
-        terms: terms.encode(),
-        paid: None,
-    })))
+    Ok(step.with(Effect::Make(Making { kind: kind.into(), terms: terms.encode(), paid: None })))
 }

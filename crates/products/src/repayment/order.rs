@@ -516,7 +516,13 @@ fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step,
         Move::ToWallet if body.course.is_some_and(|course| course.paying().is_some()) => {
             body.step(now).post(Movement::pay(pays).after_clearing([comes_in]))
         }
-        Move::ToWallet => body.step(due).post(Movement::pay(pays).after_clearing([comes_in])).end(),
+        Move::ToWallet => {
+            // A top-up is counted only for a protected wallet. One that is paid late was released before.
+            let is_late = body.progress.iter().any(|(state, _)| *state == State::NotFunded);
+            let is_counted = body.terms.kind == Kind::TopUp && !is_late;
+            let told = tell_customer(&body, true).filter(|_| is_counted);
+            body.step(due).post(Movement::pay(pays).after_clearing([comes_in])).with(told).end()
+        }
         Move::ToCard => {
             let fee = Amount::from_minor(body.terms.fee).ok();
             let fee = fee.map(|fee| (Some(AccountKind::Fees), fee));

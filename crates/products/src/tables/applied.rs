@@ -3,7 +3,10 @@
 use ledger::Time;
 use serde_json::{Map, Value, to_value};
 
-use super::{BANK_DAYS, BankDays, CARDS, CHARGES, Cards, Charges, Cost, PAYMENTS, Payments};
+use super::{
+    AUTHORIZATIONS, Authorizations, BANK_DAYS, BankDays, CARDS, CHARGES, Cards, Charges, Cost,
+    PAYMENTS, Payments,
+};
 use crate::calendar::BusinessDate;
 use crate::rate::Rate;
 use crate::repayment::wechat;
@@ -32,6 +35,7 @@ fn built_in(name: &str, at: Time, (fee, share_cap): (Rate, Rate)) -> Option<Valu
         PAYMENTS => to_value(Payments::default()),
         CHARGES => to_value(Charges { fee_ppm: fee.ppm(), share_cap_ppm: share_cap.ppm() }),
         BANK_DAYS => to_value(BankDays::default()),
+        AUTHORIZATIONS => to_value(Authorizations::default()),
         _ => return None,
     };
     values.ok()
@@ -77,7 +81,7 @@ mod tests {
 
     #[test]
     fn what_is_built_in_can_be_published() {
-        for name in [CARDS, PAYMENTS, CHARGES, BANK_DAYS] {
+        for name in [CARDS, PAYMENTS, CHARGES, BANK_DAYS, AUTHORIZATIONS] {
             let content = applied((name, None), Time(0), FREE).unwrap();
             assert_eq!(check(name, &content), Ok(()), "{content}");
         }

@@ -103,6 +103,7 @@ fn of_customer(action: Action) -> Option<Happened> {
         | Action::Repay(..)
         | Action::Pay(_)
         | Action::Prove(_)
+        | Action::Wallet(_)
         | Action::Owes(..) => None,
     }
 }

@@ -120,8 +120,7 @@ pub fn settlement_id((bank, side): (u16, Bank), date: BusinessDate, currency: Cu
 /// Where a tenant's ledger keeps what is known of an account's customer: beside the account.
 #[must_use]
 pub fn customer_of(tenant: TenantId, account: AccountId) -> OrderId {
-    let hash = hash(b"paycore/cust", tenant, &account.to_u128().to_be_bytes());
-    OrderId::new(AccountKind::Customer, hash, account.slot())
+    products::customer::wallet::record_id(tenant, account)
 }
 
 /// Where a tenant's ledger keeps where an account's events are sent: beside the account.

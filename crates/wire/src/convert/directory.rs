@@ -22,7 +22,7 @@ pub(super) const TIME: &str =
     "missing or not a valid timestamp; give seconds since 1970 and nanos from 0 to 999999999";
 
 /// A change of the directory. Everything but a tenant's own aliases is the operator's.
-fn direct(key: Key, tenant: TenantId, name: Name, record: Record) -> Intent {
+pub(super) fn direct(key: Key, tenant: TenantId, name: Name, record: Record) -> Intent {
     let command = Command::Direct { books: AccountId::from_u128(0), name, record };
     Intent { request: Request { key, tenant, command }, made: None, payer: None }
 }

@@ -10,6 +10,7 @@ use super::answers::timestamp;
 use super::envelopes::money;
 use super::names::{account_name, card_name, counter_name, hold_name, transfer_name};
 use super::posting_kind::PostingKind;
+use super::wallets;
 use crate::proto::{cluster, v1};
 
 /// A page of an account's events.
@@ -85,6 +86,7 @@ fn with_details(
             v1::Event { amount, payer_account, ..shown }
         }
         Happened::ChargeClosed => shown,
+        Happened::Wallet(event) => wallets::event(shown, event, (account, currency)),
         #[cfg(next_level)]
         Happened::OfferWaiting { amount } => v1::Event { amount: money(amount.minor()), ..shown },
         Happened::ChargeRefunded { amount, refunded } => {
@@ -177,6 +179,7 @@ fn word(happened: &Happened) -> String {
         Happened::ChargeShared { .. } => "charge.shared",
         Happened::ShareReturned { .. } => "charge.share_returned",
         Happened::ChargeSettled { .. } => "charge.settled",
+        Happened::Wallet(event) => wallets::event_word(event),
         Happened::CardOwes { .. } => "card.owes",
         Happened::AutopayMissed { .. } => "card.autopay_missed",
         Happened::EnvelopeEmptied { .. } => "envelope.emptied",

@@ -43,7 +43,7 @@ pub struct PasswordOwner {
     pub tenant: TenantId,
     /// The account.
     pub account: AccountId,
-    key: Key,
+    pub(super) key: Key,
 }
 
 /// For how long whoever repeats a request about a password hears the same at the least.
@@ -70,19 +70,15 @@ pub struct NewPassword {
 }
 
 impl PasswordOwner {
-    /// Asks whether a password is right.
-    #[must_use]
-    pub fn proves(self, proof: Proof, now: Time) -> PasswordIntent {
-        self.asks(&Action::Prove(proof), now)
-    }
-
     /// Sets another password, or takes it away. Without the one so far, nobody asks for it.
     #[must_use]
     pub fn changes(self, old: Option<Proof>, new: Option<Proof>, now: Time) -> PasswordIntent {
         self.asks(&Action::Password { old, new }, now)
     }
 
-    fn asks(self, action: &Action, now: Time) -> PasswordIntent {
+    /// The request for an action that carries the proof of a password.
+    #[must_use]
+    pub fn asks(self, action: &Action, now: Time) -> PasswordIntent {
         let now = Duration::from_millis(now.0);
         let (period, before) = (self.period(now), self.period(now.saturating_sub(SAME_FOR)));
         let before = (before != period).then(|| self.asks_in(action, before));
@@ -113,7 +109,7 @@ impl PasswordOwner {
     }
 }
 
-fn read<'a, T>(
+pub(super) fn read<'a, T>(
     (idempotency_key, account): (&str, &str),
     behalf: impl Into<Behalf<'a>>,
     read: impl FnOnce(&mut Fields<'a>) -> Option<T>,
@@ -128,7 +124,11 @@ fn read<'a, T>(
     Ok((PasswordOwner { tenant, account, key }, read))
 }
 
-fn password(fields: &mut Fields<'_>, field: &'static str, text: &str) -> Option<Password> {
+pub(super) fn password(
+    fields: &mut Fields<'_>,
+    field: &'static str,
+    text: &str,
+) -> Option<Password> {
     let is_one = (6..=64).contains(&text.len()) && !text.chars().any(char::is_control);
     if !is_one {
         fields.wrong(field, PASSWORD);
@@ -179,7 +179,7 @@ mod tests {
     fn asked(key: Key, later_ms: u64) -> PasswordIntent {
         let owner = PasswordOwner { tenant: TenantId(1), account: AccountId::from_u128(1), key };
         let since = Duration::from_millis(FIRST_MS.saturating_add(later_ms));
-        owner.proves(Proof([1; 32]), Time(u64::try_from(since.as_millis()).unwrap()))
+        owner.asks(&Action::Prove(Proof([1; 32])), Time(u64::try_from(since.as_millis()).unwrap()))
     }
 
     #[test]

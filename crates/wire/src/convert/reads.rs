@@ -192,6 +192,7 @@ pub fn account(account: &Account, position: v1::Position) -> Result<v1::Account,
     };
     let state = if account.closed { v1::AccountState::Closed } else { v1::AccountState::Open };
     Ok(v1::Account {
+        is_protected: account.protected,
         name: account_name(account.id),
         kind: kind.into(),
         state: state.into(),

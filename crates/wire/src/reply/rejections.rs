@@ -217,4 +217,7 @@ numbered! {
     60 ChargeClosed;
     61 OwnerConflict;
     62 PasswordNeeded;
+    145 AuthorizationNeeded;
+    146 AuthorizationNotFound;
+    147 TooManyAuthorizations;
 }

@@ -38,6 +38,7 @@ impl Ledger {
         for position in (first..).take(due_beside(requests)) {
             let Some(id) = self.orders.first_due(self.now) else { break };
             settled = settled.saturating_add(1);
+            self.touch_record(id);
             let order = self.orders.get(&id).expect("only open orders fall due").clone();
             if self.run_due(position, &order).is_err() {
                 self.write_order(order, &Step::wait(self.now.plus_ms(RETRY_MS)));

@@ -8,6 +8,7 @@ use crate::movement::Draw;
 use crate::order::Order;
 use crate::outcome::Posted;
 use crate::product::{Purpose, Trigger};
+use crate::protection::Debit;
 use crate::rejection::Rejection;
 use crate::step::{Making, Step};
 
@@ -50,6 +51,10 @@ impl Ledger {
         // Ids are predictable, so this one may be taken. Replacing that order would lose its money.
         if self.orders.get(&id).is_some_and(|taken| taken.balance > 0) {
             return Err(Rejection::OrderExists);
+        }
+        if let Some((payer, amount)) = &paid {
+            let approval = self.approval_of(maker, payer.id);
+            self.approve_debit(payer, Debit::new(id.payee(), *amount), approval)?;
         }
         Ok(Made { order, step, paid })
     }

@@ -9,6 +9,7 @@ use crate::journal::{Journal, JournalKind, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::order::Order;
 use crate::product::{Purpose, Trigger};
+use crate::protection::{Approval, Debit};
 use crate::rejection::Rejection;
 use crate::step::Step;
 
@@ -19,13 +20,14 @@ impl Ledger {
         position: u16,
         (payer, currency): (Account, Currency),
         (id, credit, amount): (OrderId, AccountId, Amount),
-        origin: Option<Origin>,
+        (origin, approval): (Option<Origin>, Approval),
     ) -> Result<(), Rejection> {
         if payer.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
         let (order, step) = self.paid((id, credit), payer.id, (amount, currency), origin)?;
         let debit = payer.after_debit(amount)?;
+        self.approve_debit(&payer, Debit::new(credit, amount), approval)?;
 
         self.keep_payer(payer.id, id);
         let remote = Remote { account: id.payee(), transfer: None };

@@ -13,6 +13,7 @@ use crate::ledger::Ledger;
 use crate::movement::{Clearing, Draw, Movement, Payout};
 use crate::order::Order;
 use crate::product::Trigger;
+use crate::protection::Debit;
 use crate::rejection::Rejection;
 
 /// A journal that is not written yet, and where its payouts go.
@@ -77,6 +78,13 @@ impl Ledger {
     ) -> Result<(), Rejection> {
         let Routed { legs, credited, away, unclaimed } = self.route(order, movement)?;
         let (kind, transfer) = (movement.journal_kind(), self.transfer_at(position));
+        if let Some((Draw { payer, amount }, leg)) = movement.draw.zip(legs.first()) {
+            let debit = Debit {
+                requested: movement.requested(amount),
+                ..Debit::new(order.id.payee(), amount)
+            };
+            self.approve_debit(&leg.debit, debit, self.approval_of(order, payer))?;
+        }
 
         if !legs.is_empty() {
             self.write(position, &Journal::new(kind, &legs));

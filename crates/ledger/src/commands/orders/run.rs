@@ -15,7 +15,7 @@ impl Ledger {
         self.products.of(order.id).ok_or(Rejection::InvalidCommand)
     }
 
-    pub(super) fn present(&self) -> Present<'_> {
+    pub(crate) fn present(&self) -> Present<'_> {
         Present { now: self.now, directory: &self.directory, ledger: self, children: &[] }
     }
 
@@ -35,7 +35,9 @@ impl Ledger {
             return Err(Rejection::InvalidCommand);
         }
         for effect in &step.effects {
-            let Effect::RequireOwner(owner) = effect else { continue };
+            let (Effect::RequireOwner(owner) | Effect::Protect(owner, _)) = effect else {
+                continue;
+            };
             let owner = self.owned(owner, order.tenant)?;
             owner.check_open()?;
             if owner.currency != order.currency {
@@ -88,7 +90,8 @@ impl Ledger {
         }
         self.touch_account(payer);
         let leg = Leg { debit: payer, credit: payee, amount };
-        let dispatch = self.transfer(position, (order.tenant, agreed_at), order.currency, leg)?;
+        let by = (order.tenant, agreed_at, self.approval_of(order, payer));
+        let dispatch = self.transfer(position, by, order.currency, leg)?;
         let spent_by = || Some(Box::new((order.id, note.clone())));
         Ok(dispatch.map(|dispatch| Dispatch { spent_by: spent_by(), ..dispatch }))
     }
@@ -106,6 +109,8 @@ impl Ledger {
         for effect in &step.effects {
             if let Effect::Report(report) = effect {
                 self.send_report(&order, report);
+            } else if let Effect::Protect(account, is_on) = *effect {
+                self.set_protected(account, is_on);
             } else if matches!(effect, Effect::ExternalCall) {
                 self.errands.push(order.id);
             } else if let Effect::Child(parent, value) = effect

@@ -1,0 +1,126 @@
+//! The `Wallets` service.
+
+use ledger::Rejection;
+use ledger::directory::{LEVEL_2, Name};
+use products::customer::Action;
+use products::customer::wallet::WalletAction;
+use tonic::{Code, Request, Response, Status};
+use wire::convert::{self, NewAuthorization, NewStanding};
+use wire::proto::v1;
+use wire::proto::v1::wallets_server::Wallets;
+use wire::{Failure, status};
+
+use crate::grpc::{Doors, refused};
+use crate::services::passwords::no_record_as;
+
+#[tonic::async_trait]
+impl Wallets for Doors {
+    async fn protect_wallet(
+        &self,
+        call: Request<v1::ProtectWalletRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        // Without passwords the wallet could neither pay nor be unprotected.
+        self.passwords()?;
+        let asked = call.get_ref();
+        let about = (asked, asked.idempotency_key.as_str(), asked.account.as_str());
+        self.change_customer(&grant, about, caller).await.map(Response::new)
+    }
+
+    async fn unprotect_wallet(
+        &self,
+        call: Request<v1::UnprotectWalletRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        let shown = convert::unprotect_wallet(call.get_ref(), grant.behalf()).map_err(refused)?;
+        let action = |proof| Action::Wallet(WalletAction::Unprotect(proof));
+        self.ask_with_password(shown, action, caller).await.map(Response::new)
+    }
+
+    async fn create_authorization(
+        &self,
+        call: Request<v1::CreateAuthorizationRequest>,
+    ) -> Result<Response<v1::Authorization>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        let new =
+            NewAuthorization::read(call.get_ref(), grant.behalf(), &self.banks).map_err(refused)?;
+        if !new.orders.is_empty() && self.follower.known().level() < LEVEL_2 {
+            return Err(status::failure(Failure::LevelTooLow, None));
+        }
+        for order in &new.orders {
+            self.send(order.clone(), caller.deadline.into()).await?;
+        }
+        let posted = if let Some(password) = new.password.clone() {
+            let action = |proof| Action::Wallet(new.action(Some(proof)));
+            self.ask_with_password((new.owner, password), action, caller).await?
+        } else {
+            no_record_as(
+                Rejection::PasswordNotSet,
+                self.carry_out(Ok(new.attested()), caller).await,
+            )?
+        };
+        Ok(Response::new(new.created(&posted)))
+    }
+
+    async fn create_standing_authorization(
+        &self,
+        call: Request<v1::CreateStandingAuthorizationRequest>,
+    ) -> Result<Response<v1::StandingAuthorization>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        let new = NewStanding::read(call.get_ref(), grant.behalf()).map_err(refused)?;
+        let action = |proof| Action::Wallet(new.action(proof));
+        let posted =
+            self.ask_with_password((new.owner, new.password.clone()), action, caller).await?;
+        Ok(Response::new(new.created(&posted)))
+    }
+
+    async fn revoke_authorization(
+        &self,
+        call: Request<v1::RevokeAuthorizationRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let revoked = self.one(call).await.map(Response::into_inner);
+        no_record_as(Rejection::AuthorizationNotFound, revoked).map(Response::new)
+    }
+
+    async fn get_protection(
+        &self,
+        call: Request<v1::GetProtectionRequest>,
+    ) -> Result<Response<v1::Protection>, Status> {
+        let (grant, caller) = self.reader(&call)?;
+        let (behalf, how) = (grant.behalf(), (false, caller.deadline));
+        let id =
+            convert::named_account("account", &call.get_ref().account, behalf).map_err(refused)?;
+        let (account, _) = self.reads.account_by_id((behalf.tenant, id), how).await?;
+        let record =
+            match self.reads.order(behalf, convert::customer_of(behalf.tenant, id), how).await {
+                Ok((record, ..)) => Some(record),
+                Err(status) if status.code() == Code::NotFound => None,
+                Err(status) => return Err(status),
+            };
+        // Not the shard's log time, which stands still while it is idle.
+        let now = self.now(caller.deadline).await?;
+        let directory = self.reads.known(behalf)?;
+        Ok(Response::new(convert::protection(&account, record.as_ref(), &directory, now)))
+    }
+
+    async fn set_wallet_defaults(
+        &self,
+        call: Request<v1::SetWalletDefaultsRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        let deadline = caller.deadline;
+        let posted = self.change_directory(grant.read(call.get_ref()), caller).await?;
+        self.await_shards(&Name::ProtectedByDefault(grant.behalf().tenant), deadline).await?;
+        Ok(Response::new(posted))
+    }
+
+    async fn get_wallet_defaults(
+        &self,
+        call: Request<v1::GetWalletDefaultsRequest>,
+    ) -> Result<Response<v1::WalletDefaults>, Status> {
+        let (grant, caller) = self.reader(&call)?;
+        self.follower.look(caller.deadline).await?;
+        let is_protected = self.follower.known().protects_by_default(grant.behalf().tenant);
+        Ok(Response::new(v1::WalletDefaults { is_protected }))
+    }
+}

@@ -1,0 +1,59 @@
+//! An account's bytes and digest. `protected` shares the byte of `closed`, so an unprotected account
+//! has those of feature level 1.
+
+use std::hash::{Hash, Hasher};
+
+use bincode::de::Decoder;
+use bincode::enc::Encoder;
+use bincode::error::{DecodeError, EncodeError};
+use bincode::{Decode, Encode};
+
+use super::Account;
+
+const CLOSED: u8 = 0b01;
+const PROTECTED: u8 = 0b10;
+
+impl Account {
+    #[inline]
+    pub(crate) const fn flags(&self) -> u8 {
+        (if self.closed { CLOSED } else { 0 }) | (if self.protected { PROTECTED } else { 0 })
+    }
+
+    /// `closed` and `protected`, or `None` if another bit is set.
+    pub(crate) fn read_flags(flags: u8) -> Option<(bool, bool)> {
+        (flags <= CLOSED | PROTECTED).then_some((flags & CLOSED != 0, flags & PROTECTED != 0))
+    }
+
+    #[inline]
+    fn fields(&self) -> impl Encode + Hash {
+        let Self { id, posted, held, version, opened_at, tenant, holds, .. } = self;
+        let rest = (&self.currency, &self.kind, &self.freezes, self.flags());
+        (id, posted, held, version, opened_at, tenant, holds, rest)
+    }
+}
+
+impl Hash for Account {
+    #[inline]
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.fields().hash(state);
+    }
+}
+
+impl Encode for Account {
+    fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
+        self.fields().encode(encoder)
+    }
+}
+
+impl<C> Decode<C> for Account {
+    fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        let (id, posted, held, version, opened_at, tenant, holds) = Decode::decode(decoder)?;
+        let (currency, kind, freezes, flags) = Decode::decode(decoder)?;
+        let (closed, protected) =
+            Self::read_flags(flags).ok_or(DecodeError::Other("unknown account flag"))?;
+        let empty = Self::new(id, tenant, currency, kind, opened_at);
+        Ok(Self { posted, held, version, holds, freezes, closed, protected, ..empty })
+    }
+}
+
+bincode::impl_borrow_decode!(Account);

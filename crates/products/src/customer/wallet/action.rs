@@ -1,0 +1,207 @@
+//! What an owner asks of the wallet's protection, and the events of that.
+
+use bincode::{Decode, Encode};
+use ledger::{
+    AccountId, Amount, Currency, Effect, Limit, Order, Present, Rejection, Report, Step, Time,
+};
+
+use super::{
+    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Method, Payee, STANDING_MAX,
+    STANDING_MS_MAX, Standing, StandingTerms,
+};
+use crate::customer::{Body, Proof, password};
+use crate::event::Happened;
+use crate::tables::Authorizations;
+
+/// How a request shows that the payer was verified.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Verification {
+    /// By the proof of the password.
+    Password(Proof),
+    /// By the tenant's word, for any other method.
+    Attested(Method),
+}
+
+/// A change to a wallet's protection.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum WalletAction {
+    /// Switches protection on.
+    Protect,
+    /// Switches protection off.
+    Unprotect(Proof),
+    /// Authorizes each of some payments once.
+    Authorize {
+        /// See [`AuthorizationId::new`].
+        nonce: u64,
+        /// How the payer was verified.
+        verification: Verification,
+        /// The payees and their amounts.
+        payments: Vec<(Payee, Amount)>,
+        /// The wallet's currency.
+        currency: Currency,
+        /// Its life, up to [`AUTHORIZED_MS_MAX`].
+        ttl_ms: u64,
+    },
+    /// Creates a standing authorization, in place of any with the same scope.
+    AuthorizeStanding {
+        /// See [`AuthorizationId::new`].
+        nonce: u64,
+        /// The proof of the password.
+        proof: Proof,
+        /// Its bounds.
+        terms: StandingTerms,
+        /// The wallet's currency.
+        currency: Currency,
+        /// Its life, up to [`STANDING_MS_MAX`].
+        ttl_ms: u64,
+    },
+    /// Ends an authorization of any kind.
+    Revoke(AuthorizationId),
+}
+
+/// What happened to a wallet's protection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum WalletEvent {
+    /// Protection was switched on.
+    Protected,
+    /// Protection was switched off.
+    Unprotected,
+    /// An authorization was created after this verification.
+    Created(AuthorizationId, Method),
+    /// A payment used an authorization.
+    Used {
+        /// The authorization.
+        id: AuthorizationId,
+        /// How the payer was verified for this payment. `None` under a standing authorization.
+        method: Option<Method>,
+        /// The payee.
+        payee: Payee,
+        /// The amount.
+        amount: Amount,
+    },
+    /// An authorization was revoked.
+    Revoked(AuthorizationId),
+}
+
+impl WalletEvent {
+    pub(super) fn to(self, account: AccountId) -> Option<Report> {
+        Happened::Wallet(self).to(account)
+    }
+}
+
+impl WalletAction {
+    const fn proof(&self) -> Option<Proof> {
+        match *self {
+            Self::Unprotect(proof)
+            | Self::AuthorizeStanding { proof, .. }
+            | Self::Authorize { verification: Verification::Password(proof), .. } => Some(proof),
+            Self::Protect | Self::Revoke(_) | Self::Authorize { .. } => None,
+        }
+    }
+
+    /// A wrong password is counted, and nothing else changes.
+    pub(in crate::customer) fn run(
+        self,
+        mut body: Body,
+        at: (&Order, Present<'_>),
+    ) -> Result<Step, Rejection> {
+        body.drop_expired(at.1.now);
+        match self.proof() {
+            Some(proof) => password::verify(body, proof, at.1.now, |body| self.change(body, at)),
+            None => self.change(body, at),
+        }
+    }
+
+    fn change(
+        self,
+        mut body: Body,
+        (record, present): (&Order, Present<'_>),
+    ) -> Result<Step, Rejection> {
+        let now = present.now;
+        let expiry = |currency, ttl_ms, max| {
+            if currency != record.currency {
+                return Err(Rejection::CurrencyMismatch);
+            }
+            (1..=max)
+                .contains(&ttl_ms)
+                .then(|| now.plus_ms(ttl_ms))
+                .ok_or(Rejection::InvalidCommand)
+        };
+        let event = match self {
+            Self::Protect => return Ok(switch(&body, true, present)),
+            Self::Unprotect(_) => {
+                body.revoke_all();
+                return Ok(switch(&body, false, present));
+            }
+            Self::Authorize { nonce, verification, payments, currency, ttl_ms } => {
+                let expires = expiry(currency, ttl_ms, AUTHORIZED_MS_MAX)?;
+                let (id, method) =
+                    (AuthorizationId::new(nonce, now), method(&body, verification, now)?);
+                let bound = |(payee, amount)| Authorized { id, method, payee, amount, expires };
+                add_bound(&mut body, payments.into_iter().map(bound).collect())?;
+                WalletEvent::Created(id, method)
+            }
+            Self::AuthorizeStanding { nonce, proof: _, terms, currency, ttl_ms } => {
+                let expires = expiry(currency, ttl_ms, STANDING_MS_MAX)?;
+                let id = AuthorizationId::new(nonce, now);
+                add_standing(&mut body, Standing { id, terms, expires }, present)?;
+                WalletEvent::Created(id, Method::Password)
+            }
+            Self::Revoke(id) => {
+                revoke(&mut body, id)?;
+                WalletEvent::Revoked(id)
+            }
+        };
+        Ok(body.step().report(event.to(body.account)))
+    }
+}
+
+fn switch(body: &Body, is_on: bool, present: Present<'_>) -> Step {
+    if present.is_protected(body.account) == is_on {
+        return body.step();
+    }
+    let event = if is_on { WalletEvent::Protected } else { WalletEvent::Unprotected };
+    body.step().with(Effect::Protect(body.account, is_on)).report(event.to(body.account))
+}
+
+/// An attested method stands in for the password, which must be set and not locked.
+fn method(body: &Body, verification: Verification, now: Time) -> Result<Method, Rejection> {
+    body.password.ok_or(Rejection::PasswordNotSet)?;
+    body.check_unlocked(now)?;
+    match verification {
+        Verification::Password(_) => Ok(Method::Password),
+        Verification::Attested(Method::Password) => Err(Rejection::InvalidCommand),
+        Verification::Attested(method) => Ok(method),
+    }
+}
+
+fn add_bound(body: &mut Body, payments: Vec<Authorized>) -> Result<(), Rejection> {
+    payments.first().ok_or(Rejection::InvalidCommand)?;
+    for payment in &payments {
+        if let Payee::Card(card) | Payee::TopUp(card) = payment.payee {
+            body.card(card).ok_or(Rejection::CardNotFound)?;
+        }
+    }
+    let authorized = &mut body.level_2_mut().wallet.authorized;
+    authorized.extend(payments);
+    if authorized.len() > AUTHORIZED_MAX { Err(Rejection::TooManyAuthorizations) } else { Ok(()) }
+}
+
+fn add_standing(body: &mut Body, new: Standing, present: Present<'_>) -> Result<(), Rejection> {
+    let left = Authorizations::at(present.directory, present.now).standing_payment_max_minor;
+    if new.terms.payment_max.minor() > left {
+        return Err(Rejection::LimitExceeded { left, limit: Limit::Single });
+    }
+    body.drop_standing(|old| old.terms.scope == new.terms.scope);
+    let standing = &mut body.level_2_mut().wallet.standing;
+    standing.push(new);
+    if standing.len() > STANDING_MAX { Err(Rejection::TooManyAuthorizations) } else { Ok(()) }
+}
+
+fn revoke(body: &mut Body, id: AuthorizationId) -> Result<(), Rejection> {
+    let before = body.clone();
+    body.level_2_mut().wallet.authorized.retain(|one| one.id != id);
+    body.drop_standing(|one| one.id == id);
+    body.unschedule(id);
+    if *body == before { Err(Rejection::AuthorizationNotFound) } else { Ok(()) }
+}

@@ -1,0 +1,123 @@
+//! Bound and standing authorizations.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Amount, OrderId, Time};
+
+use crate::customer::CardId;
+
+/// Authorized payments that can wait in one wallet: enough for the longest multi-leg transfer.
+pub const AUTHORIZED_MAX: usize = ledger::batch::LEGS_MAX;
+
+/// The longest life of a bound authorization: five minutes.
+pub const AUTHORIZED_MS_MAX: u64 = 5 * 60 * 1_000;
+
+/// Standing authorizations of one wallet, besides its scheduled repayments.
+pub const STANDING_MAX: usize = 16;
+
+/// The longest life of a standing authorization: 366 days.
+pub const STANDING_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1_000;
+
+/// Names an authorization within its wallet. It is not a secret.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct AuthorizationId(pub u64);
+
+impl AuthorizationId {
+    /// The id that a request's nonce gives at a log time, so a replayed outcome gives it again.
+    #[must_use]
+    pub const fn new(nonce: u64, created: Time) -> Self {
+        Self(nonce ^ created.0)
+    }
+
+    /// Reads `auth_` and 16 hexadecimal digits.
+    #[must_use]
+    pub fn read(text: &str) -> Option<Self> {
+        let id = Self(u64::from_str_radix(text.strip_prefix("auth_")?, 16).ok()?);
+        (id.to_string() == text).then_some(id)
+    }
+}
+
+impl fmt::Display for AuthorizationId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "auth_{:016x}", self.0)
+    }
+}
+
+/// How the payer was verified. The tenant attests all but the password.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Method {
+    /// The payment password.
+    Password,
+    /// A one-time code.
+    OneTimeCode,
+    /// Face recognition.
+    Face,
+    /// A fingerprint.
+    Fingerprint,
+}
+
+/// Where an authorized payment goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Payee {
+    /// An account or an order.
+    Account(AccountId),
+    /// A bound card, as a repayment or a withdrawal.
+    Card(CardId),
+    /// The wallet itself, from this card.
+    TopUp(CardId),
+}
+
+impl Payee {
+    /// The payee of a transfer. A charge is one payee under all its ids.
+    #[must_use]
+    pub fn of(credit: AccountId) -> Self {
+        Self::Account(OrderId::of_payee(credit).map_or(credit, OrderId::payee))
+    }
+}
+
+/// One unused payment of a bound authorization.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Authorized {
+    /// The authorization.
+    pub id: AuthorizationId,
+    /// How the payer was verified.
+    pub method: Method,
+    /// The payee.
+    pub payee: Payee,
+    /// The exact amount, without fees.
+    pub amount: Amount,
+    /// The first moment at which it is no longer valid.
+    pub expires: Time,
+}
+
+/// The payments that a standing authorization covers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Scope {
+    /// Charges that a merchant collects with the payer's code.
+    PaymentCode,
+    /// Payments to one account.
+    Account(AccountId),
+}
+
+/// The bounds of a standing authorization.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct StandingTerms {
+    /// What it covers. A wallet has at most one for each scope.
+    pub scope: Scope,
+    /// The largest single payment.
+    pub payment_max: Amount,
+    /// The total in a business day.
+    pub day_max: Amount,
+}
+
+/// A standing authorization.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Standing {
+    /// Its name.
+    pub id: AuthorizationId,
+    /// Its bounds.
+    pub terms: StandingTerms,
+    /// The first moment at which it is no longer valid.
+    pub expires: Time,
+}

@@ -1,0 +1,83 @@
+//! The limits of a wallet, and what is left of them.
+
+use ledger::{Directory, Limit, Time};
+
+use super::Method;
+use crate::calendar::BusinessDate;
+use crate::customer::counters::Cap;
+use crate::customer::{Body, Count};
+use crate::tables::{Authorizations, Cards, Payments};
+
+/// One limit in its current period, in minor units.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Allowance {
+    /// What is counted.
+    pub count: Count,
+    /// The limit.
+    pub max: u64,
+    /// What this account has used.
+    pub used: u64,
+}
+
+/// The daily limit of a method that the tenant attests.
+pub(super) fn attested_limit(method: Method, directory: &Directory, now: Time) -> Option<Cap> {
+    let table = || Authorizations::at(directory, now);
+    let (count, max) = match method {
+        Method::Password => return None,
+        Method::OneTimeCode => (Count::OneTimeCode, table().one_time_code_day_max_minor),
+        Method::Face | Method::Fingerprint => (Count::Biometric, table().biometric_day_max_minor),
+    };
+    Some((count, (Limit::Day, max)))
+}
+
+impl Body {
+    /// The owner's daily limit.
+    pub(in crate::customer) fn own_limit(&self) -> Cap {
+        (Count::Out, (Limit::User, self.day_max.unwrap_or(u64::MAX)))
+    }
+
+    /// What the account's class may spend.
+    pub(in crate::customer) fn class_limits(&self, table: &Payments) -> [Cap; 2] {
+        let (ever, year) = table.balance_max(self.identity.class);
+        [(Count::Ever, (Limit::Ever, ever)), (Count::Year, (Limit::Year, year))]
+    }
+
+    /// Top-ups have the same limits and their own counters, so that money can come in and be spent.
+    pub(in crate::customer) fn top_up_limits(&self, table: &Payments) -> [Cap; 2] {
+        let [(_, ever), (_, year)] = self.class_limits(table);
+        [(Count::TopUpsEver, ever), (Count::TopUpsYear, year)]
+    }
+
+    /// The daily limit for money to cards.
+    pub(super) fn card_limit(&self, directory: &Directory, now: Time) -> Cap {
+        let (_, max) = self.allowed(&Cards::at(directory, now).day_max_minor);
+        (Count::Moved, (Limit::Day, max))
+    }
+
+    /// The limits that apply to the account.
+    #[must_use]
+    pub fn allowances(
+        &self,
+        is_protected: bool,
+        directory: &Directory,
+        now: Time,
+    ) -> Vec<Allowance> {
+        let table = Payments::at(directory, now);
+        let mut limits = vec![self.own_limit()];
+        limits.extend(self.class_limits(&table));
+        if is_protected {
+            limits.extend(self.top_up_limits(&table));
+        }
+        limits.extend([
+            self.card_limit(directory, now),
+            (Count::Others, (Limit::Month, Cards::at(directory, now).others_month_max_minor)),
+            (Count::StaticCodes, (Limit::StaticQr, table.static_code_day_max_minor)),
+            (Count::Codes, (Limit::Code, table.code_day_max(self.password.is_some()))),
+        ]);
+        limits.extend(attested_limit(Method::OneTimeCode, directory, now));
+        limits.extend(attested_limit(Method::Face, directory, now));
+        let used = |count| self.counters.used(count, BusinessDate::at(now)).sum();
+        let finite = limits.into_iter().filter(|(_, (_, max))| *max < u64::MAX);
+        finite.map(|(count, (_, max))| Allowance { count, max, used: used(count) }).collect()
+    }
+}

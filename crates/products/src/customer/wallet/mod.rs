@@ -1,0 +1,26 @@
+//! Protected wallets: every payment needs an authorization and counts against the limits.
+//!
+//! A *bound* authorization names a payee and an amount, lasts a few minutes and is used once. A
+//! *standing* one covers many small payments. A payment does not name its authorization: the record
+//! finds one that matches, so every call that can pay works unchanged.
+//!
+//! The ledger brings each debit to `guard`. The record's own payments may come from a card, which the
+//! ledger never sees, so they call `Body::authorize` directly, and count against the same limits.
+
+mod action;
+mod authorization;
+mod guard;
+mod limits;
+mod scheduled;
+mod state;
+
+pub use action::{Verification, WalletAction, WalletEvent};
+pub use authorization::{
+    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Method, Payee, STANDING_MAX,
+    STANDING_MS_MAX, Scope, Standing, StandingTerms,
+};
+pub(crate) use guard::WalletGuard;
+pub use guard::record_id;
+pub use limits::Allowance;
+pub use scheduled::Scheduled;
+pub(super) use state::Wallet;

@@ -1,0 +1,49 @@
+//! Scheduled repayments as standing authorizations. The schedule itself is the authorization: it was
+//! set with the password, and fixes the card, the dates and the amounts.
+
+use ledger::{Directory, Time};
+
+use super::AuthorizationId;
+use crate::customer::{Autopay, Body, CardId, Part};
+use crate::tables::Cards;
+
+/// A card's autopay or repayment plan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Scheduled {
+    /// The card that it repays.
+    pub card: CardId,
+    /// Whether it is a plan of dated repayments.
+    pub is_plan: bool,
+    /// The largest repayment that it can make, in minor units.
+    pub payment_max: u64,
+}
+
+impl Scheduled {
+    /// Its name, which follows from the card's.
+    #[must_use]
+    pub const fn id(self) -> AuthorizationId {
+        AuthorizationId(if self.is_plan { !self.card.0 } else { self.card.0 })
+    }
+}
+
+impl Body {
+    /// The schedules that will move money.
+    #[must_use]
+    pub fn scheduled(&self, directory: &Directory, now: Time) -> Vec<Scheduled> {
+        let table = Cards::at(directory, now);
+        let autopay = |&Autopay { card, schedule, .. }: &Autopay| {
+            let payment_max = match schedule.part {
+                Part::Fixed(amount) => amount.minor(),
+                Part::Full | Part::Minimum => table.order_max(self.card(card)?.is_others),
+                Part::Nothing => return None,
+            };
+            Some(Scheduled { card, is_plan: false, payment_max })
+        };
+        self.autopays.iter().filter_map(autopay).collect()
+    }
+
+    /// Stops the schedule with this name, if there is one.
+    pub(super) fn unschedule(&mut self, AuthorizationId(id): AuthorizationId) {
+        self.remove_autopay(CardId(id));
+    }
+}

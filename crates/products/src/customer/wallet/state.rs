@@ -1,0 +1,119 @@
+//! A wallet's authorizations, and how a payment or a change of settings uses one.
+
+use bincode::{Decode, Encode};
+use ledger::{Amount, Limit, Present, Rejection, Report, Time};
+
+use super::guard::Revocable;
+use super::limits::attested_limit;
+use super::{Authorized, Payee, Scope, Standing, WalletEvent};
+use crate::customer::counters::Cap;
+use crate::customer::{Body, Count, Way};
+
+/// The part of a customer's record that protects the wallet.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(in crate::customer) struct Wallet {
+    /// The oldest first.
+    pub(super) authorized: Vec<Authorized>,
+    pub(super) standing: Vec<Standing>,
+    pub(super) revocable: Vec<Revocable>,
+}
+
+/// The owner's consent to one payment.
+#[derive(Default)]
+pub(in crate::customer) struct Consent {
+    /// Whether the payer was verified for it.
+    pub(in crate::customer) is_verified: bool,
+    /// The limit that comes with the authorization.
+    pub(in crate::customer) limit: Option<Cap>,
+    /// Says which authorization was used.
+    pub(in crate::customer) event: Option<Report>,
+}
+
+impl Body {
+    /// The payments that are authorized and not yet made, the oldest first.
+    pub fn authorized(&self, now: Time) -> impl Iterator<Item = &Authorized> {
+        self.level_2().wallet.authorized.iter().filter(move |one| now < one.expires)
+    }
+
+    /// The standing authorizations in force, besides scheduled repayments.
+    pub fn standing(&self, now: Time) -> impl Iterator<Item = &Standing> {
+        self.level_2().wallet.standing.iter().filter(move |one| now < one.expires)
+    }
+
+    /// Uses the authorization for a payment. An unprotected account may do without one.
+    pub(in crate::customer) fn authorize(
+        &mut self,
+        (payee, amount): (Payee, Amount),
+        way: Way,
+        present: Present<'_>,
+    ) -> Result<Consent, Rejection> {
+        let (now, account) = (present.now, self.account);
+        self.check_unlocked(now)?;
+        self.drop_expired(now);
+        let used = |id, method| WalletEvent::Used { id, method, payee, amount }.to(account);
+        let authorized = &mut self.level_2_mut().wallet.authorized;
+        // The newest first: a payer who met the limit of one method verifies again by another.
+        let place = authorized.iter().rposition(|one| (one.payee, one.amount) == (payee, amount));
+        if let Some(Authorized { id, method, .. }) = place.map(|place| authorized.remove(place)) {
+            let limit = attested_limit(method, present.directory, now);
+            return Ok(Consent { is_verified: true, limit, event: used(id, Some(method)) });
+        }
+        if !present.is_protected(account) {
+            let is_verified = way != Way::PaymentCode && self.use_password(now)?;
+            return Ok(Consent { is_verified, ..Consent::default() });
+        }
+        self.password.ok_or(Rejection::PasswordNotSet)?;
+        let covers = |Standing { terms, .. }: &&Standing| {
+            amount.minor() <= terms.payment_max.minor()
+                && match terms.scope {
+                    Scope::PaymentCode => way == Way::PaymentCode,
+                    Scope::Account(named) => payee == Payee::Account(named),
+                }
+        };
+        let Standing { id, terms, .. } =
+            *self.standing(now).find(covers).ok_or(Rejection::AuthorizationNeeded)?;
+        let limit = Some((Count::Standing(id), (Limit::Day, terms.day_max.minor())));
+        Ok(Consent { is_verified: false, limit, event: used(id, None) })
+    }
+
+    /// A protected wallet uses up one password check for each change that loosens its protection.
+    pub(in crate::customer) fn confirm_loosening(
+        &mut self,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        if present.is_protected(self.account) { self.confirm_schedule(present) } else { Ok(()) }
+    }
+
+    /// A schedule moves money without asking again, so any account with a password shows it first.
+    pub(in crate::customer) fn confirm_schedule(
+        &mut self,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        if self.use_password(present.now)? || !present.is_protected(self.account) {
+            Ok(())
+        } else {
+            Err(Rejection::PasswordNotSet)
+        }
+    }
+
+    /// The old password may have been stolen, so a new one ends what it has authorized.
+    pub(in crate::customer) fn revoke_all(&mut self) {
+        self.level_2_mut().wallet.authorized.clear();
+        self.drop_standing(|_| true);
+    }
+
+    pub(super) fn drop_expired(&mut self, now: Time) {
+        let wallet = &mut self.level_2_mut().wallet;
+        wallet.authorized.retain(|one| now < one.expires);
+        wallet.revocable.retain(|one| now < one.until);
+        self.drop_standing(|one| one.expires <= now);
+    }
+
+    /// Removes standing authorizations with their counters.
+    pub(super) fn drop_standing(&mut self, is_dropped: impl Fn(&Standing) -> bool) {
+        let all = std::mem::take(&mut self.level_2_mut().wallet.standing);
+        let (dropped, kept): (Vec<_>, _) = all.into_iter().partition(is_dropped);
+        self.level_2_mut().wallet.standing = kept;
+        dropped.iter().for_each(|one| self.counters.remove(Count::Standing(one.id)));
+    }
+}

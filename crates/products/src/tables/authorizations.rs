@@ -1,0 +1,42 @@
+//! The table of limits that depend on how a payer was verified.
+
+use ledger::{AMOUNT_MAX, Directory, Time};
+use serde::{Deserialize, Serialize};
+
+/// The name of [`Authorizations`].
+pub const AUTHORIZATIONS: &str = "authorizations";
+
+/// What may be paid without the password, in minor units. Zero switches a method off.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Authorizations {
+    /// In a day, by one-time codes.
+    pub one_time_code_day_max_minor: u64,
+    /// In a day, by face and fingerprint together.
+    pub biometric_day_max_minor: u64,
+    /// The largest single payment that a new standing authorization may cover.
+    pub standing_payment_max_minor: u64,
+}
+
+impl Default for Authorizations {
+    fn default() -> Self {
+        Self {
+            one_time_code_day_max_minor: 100_000,
+            biometric_day_max_minor: 500_000,
+            standing_payment_max_minor: 100_000,
+        }
+    }
+}
+
+impl Authorizations {
+    /// What is in force at a log time.
+    #[must_use]
+    pub fn at(directory: &Directory, now: Time) -> Self {
+        super::in_force(directory, AUTHORIZATIONS, now).filter(Self::is_sound).unwrap_or_default()
+    }
+
+    pub(super) fn is_sound(&self) -> bool {
+        let day_max = self.one_time_code_day_max_minor.max(self.biometric_day_max_minor);
+        day_max.max(self.standing_payment_max_minor) <= AMOUNT_MAX
+    }
+}

@@ -1,0 +1,9 @@
+//! Protected wallets: requests, the payments that they name, and responses.
+
+mod payment;
+mod requests;
+mod views;
+
+pub use requests::{NewAuthorization, NewStanding, unprotect_wallet};
+pub use views::protection;
+pub(super) use views::{event, event_word};

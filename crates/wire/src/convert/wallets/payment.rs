@@ -1,0 +1,142 @@
+//! Finds the payee that the ledger will see for an authorized payment.
+//!
+//! A call that creates an order pays that order, whose id follows from the call's key. This module
+//! reads the same request as that call will, so the two cannot disagree.
+
+use ledger::{AccountId, Amount, Currency};
+use products::customer::wallet::Payee;
+
+use crate::convert::fields::Fields;
+use crate::convert::{
+    Banks, Behalf, CODE, ChargeTariff, Intent, NewOrder, Refusal, account_name, clearing_id,
+    derived_envelope, invalid, key, new_offer, new_payment, new_repayment,
+};
+use crate::proto::v1::{self, AuthorizedKind as Kind};
+
+/// A payment as the ledger will see it.
+pub(super) struct Payment {
+    pub(super) payee: Payee,
+    pub(super) money: (Amount, Currency),
+    /// Creates its order, if the id alone does not fix who receives the money.
+    pub(super) make: Option<Intent>,
+}
+
+pub(super) fn read(
+    asked: &v1::AuthorizedPayment,
+    (behalf, payer): (Behalf<'_>, AccountId),
+    banks: &Banks,
+) -> Result<Payment, Refusal> {
+    let mut fields = Fields::of(behalf);
+    let money = fields.money(asked.amount.as_ref());
+    if Kind::try_from(asked.kind).is_err() {
+        fields.wrong("kind", invalid::choice(asked.kind, "payment, top_up, offer or envelope"));
+    }
+    if creates_order(asked) {
+        if key(&asked.order_key).is_err() {
+            let why = "missing or too long; send the idempotency key that the payment will have";
+            fields.wrong("order_key", why);
+        }
+        let money = fields.done(money)?;
+        let (order, make) = future_order(asked, (behalf, payer), banks)?;
+        return Ok(Payment { payee: Payee::of(order), money, make });
+    }
+    if !asked.order_key.is_empty() {
+        let why = "is only for an offer, an envelope, a printed code or an unbound card; omit it";
+        fields.wrong("order_key", why);
+    }
+    let payee = existing(&mut fields, asked, payer);
+    let (payee, money) = fields.done(payee.zip(money))?;
+    Ok(Payment { payee, money, make: None })
+}
+
+/// Whether the last part of a name begins with the prefix of a kind of id.
+fn names(text: &str, prefix: &str) -> bool {
+    text.rsplit(['/', ':']).next().is_some_and(|id| id.starts_with(prefix))
+}
+
+fn creates_order(asked: &v1::AuthorizedPayment) -> bool {
+    let payee = asked.payee.as_str();
+    match asked.kind() {
+        Kind::Offer | Kind::Envelope => true,
+        Kind::TopUp => false,
+        Kind::Unspecified | Kind::Payment => {
+            payee.starts_with("banks/") || (payee.starts_with(CODE) && !names(payee, "chg_"))
+        }
+    }
+}
+
+fn existing(
+    fields: &mut Fields<'_>,
+    asked: &v1::AuthorizedPayment,
+    payer: AccountId,
+) -> Option<Payee> {
+    let name = asked.payee.strip_prefix(CODE).unwrap_or(&asked.payee);
+    if name.is_empty() {
+        fields.wrong("payee", "missing; name an account, a charge or a card");
+        None
+    } else if asked.kind() == Kind::TopUp {
+        fields.own_card("payee", name, Some(payer))?.map(Payee::TopUp)
+    } else if names(name, "card_") {
+        fields.own_card("payee", name, Some(payer))?.map(Payee::Card)
+    } else if names(name, "chg_") {
+        fields.charge("payee", name).map(|charge| Payee::of(charge.order().payee()))
+    } else if names(name, "rep_") {
+        fields.repayment("payee", name).map(|case| Payee::of(clearing_id(case.order()).payee()))
+    } else {
+        fields.account("payee", name).map(Payee::of)
+    }
+}
+
+fn future_order(
+    asked: &v1::AuthorizedPayment,
+    (behalf, payer): (Behalf<'_>, AccountId),
+    banks: &Banks,
+) -> Result<(AccountId, Option<Intent>), Refusal> {
+    let v1::AuthorizedPayment { payee, amount, order_key: idempotency_key, .. } = asked.clone();
+    if asked.kind() == Kind::Envelope {
+        if !payee.is_empty() {
+            return Err(Refusal::field("payee", "an envelope has no payee; omit it"));
+        }
+        return Ok((derived_envelope(behalf.tenant, key(&idempotency_key)?, payer).payee(), None));
+    }
+    let (payer_account, is_code) = (account_name(payer), payee.starts_with(CODE));
+    let NewOrder { make, .. } = if asked.kind() == Kind::Offer {
+        let (sender_account, receiver_account) = (payer_account, payee);
+        let offer = v1::CreateOfferRequest {
+            idempotency_key,
+            sender_account,
+            receiver_account,
+            amount,
+            ..Default::default()
+        };
+        new_offer(&offer, behalf)?
+    } else if is_code {
+        let pay =
+            v1::PayRequest { idempotency_key, payer_account, payee, amount, ..Default::default() };
+        new_payment(&pay, behalf, ChargeTariff::default())?.order
+    } else {
+        let repay = v1::CreateRepaymentRequest {
+            idempotency_key,
+            payer_account,
+            card: payee,
+            amount,
+            ..Default::default()
+        };
+        new_repayment(&repay, behalf, banks)?
+    };
+    let make = make.ok_or_else(|| Refusal::field("order_key", "this payee needs none; omit it"))?;
+    // A charge's id is a hash of its merchant, so it need not exist yet.
+    Ok((AccountId::from_u128(make.request.command.subject()), (!is_code).then_some(make)))
+}
+
+/// Puts the fields that a refusal names under `payments[place]`.
+pub(super) fn locate(mut refusal: Refusal, place: usize) -> Refusal {
+    if let Refusal::InvalidField(violations) = &mut refusal {
+        for violation in violations {
+            let is_payee = matches!(&*violation.field, "receiver_account" | "card");
+            let field = if is_payee { "payee" } else { &*violation.field };
+            violation.field = format!("payments[{place}].{field}").into();
+        }
+    }
+    refusal
+}

@@ -1,0 +1,273 @@
+//! Reads the requests of the `Wallets` service.
+
+use ledger::directory::{Name, Record};
+use ledger::{Amount, Command, Currency, Time};
+use products::customer::wallet::{
+    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Method, Payee, STANDING_MS_MAX,
+    Scope, Standing, StandingTerms, Verification, WalletAction,
+};
+use products::customer::{Action, Proof};
+use prost_types::Duration;
+
+use super::{payment, views};
+use crate::convert::directory::direct;
+use crate::convert::fields::Fields;
+use crate::convert::passwords::{password, read};
+use crate::convert::requests::whole_ms;
+use crate::convert::{
+    Banks, Behalf, Intent, Password, PasswordOwner, Refusal, ToIntent, customer_of, intent,
+    invalid, key,
+};
+use crate::proto::v1::{self, StandingScope, VerificationMethod};
+
+/// A valid request for a bound authorization.
+#[derive(Clone, Debug)]
+pub struct NewAuthorization {
+    /// The payer.
+    pub owner: PasswordOwner,
+    /// The password, unless the tenant attests another method.
+    pub password: Option<Password>,
+    /// Orders to create first, so that their keys can no longer be used for another receiver.
+    pub orders: Vec<Intent>,
+    method: Method,
+    payments: Vec<(Payee, Amount)>,
+    currency: Currency,
+    ttl_ms: u64,
+}
+
+impl NewAuthorization {
+    /// Reads a request.
+    ///
+    /// # Errors
+    /// When a field is wrong or the key is missing.
+    pub fn read(
+        asked: &v1::CreateAuthorizationRequest,
+        behalf: Behalf<'_>,
+        banks: &Banks,
+    ) -> Result<Self, Refusal> {
+        let about = (asked.idempotency_key.as_str(), asked.account.as_str());
+        let (owner, ((method, password), ttl_ms)) = read(about, behalf, |fields| {
+            if !(1..=AUTHORIZED_MAX).contains(&asked.payments.len()) {
+                fields.wrong("payments", invalid::list(asked.payments.len(), AUTHORIZED_MAX));
+            }
+            let ttl_ms = ttl(fields, asked.ttl.as_ref(), (AUTHORIZED_MS_MAX, "5 minutes"));
+            verification(fields, asked).zip(ttl_ms)
+        })?;
+        let (mut orders, mut payments, mut currency) = (Vec::new(), Vec::new(), Currency::CNY);
+        for (place, one) in asked.payments.iter().enumerate() {
+            let located = |refusal| payment::locate(refusal, place);
+            let one = payment::read(one, (behalf, owner.account), banks).map_err(located)?;
+            let (amount, own) = one.money;
+            if place > 0 && own != currency {
+                let why =
+                    invalid::text(own.code(), "differs from the first payment's", currency.code());
+                return Err(located(Refusal::field("amount.currency_code", why)));
+            }
+            currency = own;
+            payments.push((one.payee, amount));
+            orders.extend(one.make);
+        }
+        Ok(Self { owner, password, orders, method, payments, currency, ttl_ms })
+    }
+
+    /// The action, given the password's proof if there is a password.
+    #[must_use]
+    pub fn action(&self, proof: Option<Proof>) -> WalletAction {
+        WalletAction::Authorize {
+            nonce: nonce(self.owner),
+            verification: proof.map_or(Verification::Attested(self.method), Verification::Password),
+            payments: self.payments.clone(),
+            currency: self.currency,
+            ttl_ms: self.ttl_ms,
+        }
+    }
+
+    /// The request for an attested method.
+    #[must_use]
+    pub fn attested(&self) -> Intent {
+        act(self.owner, self.action(None))
+    }
+
+    /// The authorization that an outcome stands for.
+    #[must_use]
+    pub fn created(&self, posted: &v1::Posted) -> v1::Authorization {
+        let ((id, expires), method) = (created(self.owner, posted, self.ttl_ms), self.method);
+        let all = self.payments.iter();
+        let all: Vec<_> =
+            all.map(|&(payee, amount)| Authorized { id, method, payee, amount, expires }).collect();
+        let shown = views::authorization(&all, (self.owner.account, self.currency));
+        v1::Authorization { replayed: posted.replayed, ..shown }
+    }
+}
+
+fn verification(
+    fields: &mut Fields<'_>,
+    asked: &v1::CreateAuthorizationRequest,
+) -> Option<(Method, Option<Password>)> {
+    let method = match VerificationMethod::try_from(asked.method) {
+        Ok(VerificationMethod::Unspecified | VerificationMethod::Password) => {
+            return Some((Method::Password, Some(password(fields, "password", &asked.password)?)));
+        }
+        Ok(VerificationMethod::OneTimeCode) => Method::OneTimeCode,
+        Ok(VerificationMethod::Face) => Method::Face,
+        Ok(VerificationMethod::Fingerprint) => Method::Fingerprint,
+        Err(_) => {
+            let expected = "password, one_time_code, face or fingerprint";
+            fields.wrong("method", invalid::choice(asked.method, expected));
+            return None;
+        }
+    };
+    if !asked.password.is_empty() {
+        fields.wrong("password", "cannot be combined with another method; omit one of them");
+    }
+    Some((method, None))
+}
+
+/// A valid request for a standing authorization.
+#[derive(Clone, Debug)]
+pub struct NewStanding {
+    /// The payer.
+    pub owner: PasswordOwner,
+    /// The password.
+    pub password: Password,
+    terms: StandingTerms,
+    currency: Currency,
+    ttl_ms: u64,
+}
+
+impl NewStanding {
+    /// Reads a request.
+    ///
+    /// # Errors
+    /// When a field is wrong or the key is missing.
+    pub fn read(
+        asked: &v1::CreateStandingAuthorizationRequest,
+        behalf: Behalf<'_>,
+    ) -> Result<Self, Refusal> {
+        let about = (asked.idempotency_key.as_str(), asked.account.as_str());
+        let (owner, ((password, ttl_ms), (terms, currency))) = read(about, behalf, |fields| {
+            let ttl_ms = ttl(fields, asked.ttl.as_ref(), (STANDING_MS_MAX, "366 days"));
+            password(fields, "password", &asked.password).zip(ttl_ms).zip(terms(fields, asked))
+        })?;
+        Ok(Self { owner, password, terms, currency, ttl_ms })
+    }
+
+    /// The action, given the password's proof.
+    #[must_use]
+    pub fn action(&self, proof: Proof) -> WalletAction {
+        let Self { owner, terms, currency, ttl_ms, .. } = *self;
+        WalletAction::AuthorizeStanding { nonce: nonce(owner), proof, terms, currency, ttl_ms }
+    }
+
+    /// The authorization that an outcome stands for.
+    #[must_use]
+    pub fn created(&self, posted: &v1::Posted) -> v1::StandingAuthorization {
+        let (id, expires) = created(self.owner, posted, self.ttl_ms);
+        let standing = Standing { id, terms: self.terms, expires };
+        views::standing(&standing, 0, (self.owner.account, self.currency))
+    }
+}
+
+fn terms(
+    fields: &mut Fields<'_>,
+    asked: &v1::CreateStandingAuthorizationRequest,
+) -> Option<(StandingTerms, Currency)> {
+    let scope = match asked.scope() {
+        StandingScope::Account => fields.account("payee", &asked.payee).map(Scope::Account),
+        StandingScope::PaymentCode => Some(Scope::PaymentCode),
+        StandingScope::Unspecified | StandingScope::Autopay | StandingScope::RepaymentPlan => {
+            fields
+                .wrong("scope", "must be payment_code or account; schedule repayments on the card");
+            None
+        }
+    };
+    if scope == Some(Scope::PaymentCode) && !asked.payee.is_empty() {
+        fields.wrong("payee", "a payment code pays any merchant; omit it");
+    }
+    let mut money = |(field, code): (&'static str, &'static str), money: Option<&v1::Money>| {
+        let Some(money) = money else {
+            fields.wrong(field, "missing; send an amount and its currency");
+            return None;
+        };
+        let amount = fields.amount(format!("{field}.units_minor"), money.units_minor);
+        amount.zip(fields.currency(code, &money.currency_code))
+    };
+    let single = money(("payment_max", "payment_max.currency_code"), asked.payment_max.as_ref());
+    let day = money(("day_max", "day_max.currency_code"), asked.day_max.as_ref());
+    let ((payment_max, currency), (day_max, day_currency)) = single.zip(day)?;
+    if day_currency != currency || day_max.minor() < payment_max.minor() {
+        fields.wrong("day_max", "must be at least payment_max, and in the same currency");
+    }
+    Some((StandingTerms { scope: scope?, payment_max, day_max }, currency))
+}
+
+/// The longest life is also the default.
+fn ttl(fields: &mut Fields<'_>, ttl: Option<&Duration>, (max, words): (u64, &str)) -> Option<u64> {
+    ttl.map_or(Some(max), whole_ms).filter(|ms| (1..=max).contains(ms)).or_else(|| {
+        fields.wrong("ttl", invalid::ttl(ttl, words));
+        None
+    })
+}
+
+fn nonce(owner: PasswordOwner) -> u64 {
+    let hash = crate::convert::payments::derived(b"paycore/auth", &[owner.key.to_u128()]);
+    u64::try_from(hash.to_u128() >> 64).unwrap_or_default()
+}
+
+/// The id and the expiry that the ledger has given an authorization.
+fn created(owner: PasswordOwner, posted: &v1::Posted, ttl_ms: u64) -> (AuthorizationId, Time) {
+    let prost_types::Timestamp { seconds, nanos } = posted.post_time.unwrap_or_default();
+    let at = Time(whole_ms(&Duration { seconds, nanos }).unwrap_or_default());
+    (AuthorizationId::new(nonce(owner), at), at.plus_ms(ttl_ms))
+}
+
+/// An action without a password. One with a password goes through [`PasswordOwner::asks`].
+fn act(PasswordOwner { tenant, account, key }: PasswordOwner, action: WalletAction) -> Intent {
+    let (order, action) = (customer_of(tenant, account), Action::Wallet(action).encode());
+    intent(key, tenant, Command::Act { order, action })
+}
+
+/// Reads a request to switch protection off.
+///
+/// # Errors
+/// When a field is wrong or the key is missing.
+pub fn unprotect_wallet(
+    asked: &v1::UnprotectWalletRequest,
+    behalf: Behalf<'_>,
+) -> Result<(PasswordOwner, Password), Refusal> {
+    read((&asked.idempotency_key, &asked.account), behalf, |fields| {
+        password(fields, "password", &asked.password)
+    })
+}
+
+impl ToIntent for v1::ProtectWalletRequest {
+    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+        let (owner, ()) = read((&self.idempotency_key, &self.account), behalf, |_| Some(()))?;
+        Ok(act(owner, WalletAction::Protect))
+    }
+}
+
+impl ToIntent for v1::RevokeAuthorizationRequest {
+    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+        let parts = self.name.rsplit_once("/authorizations/");
+        let parts = parts.and_then(|(account, id)| Some((account, AuthorizationId::read(id)?)));
+        let (account, id) = parts.ok_or_else(|| {
+            let expected = "accounts/acc_…/authorizations/auth_…";
+            Refusal::field(
+                "name",
+                invalid::text(&self.name, "is not an authorization's name", expected),
+            )
+        })?;
+        let (owner, ()) = read((&self.idempotency_key, account), behalf, |_| Some(()))?;
+        Ok(act(owner, WalletAction::Revoke(id)))
+    }
+}
+
+impl ToIntent for v1::SetWalletDefaultsRequest {
+    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+        let (key, tenant) = (key(&self.idempotency_key)?, behalf.into().tenant);
+        let missing = || Refusal::field("is_protected", "missing; send true or false");
+        let record = Record::Switch(self.is_protected.ok_or_else(missing)?);
+        Ok(direct(key, tenant, Name::ProtectedByDefault(tenant), record))
+    }
+}

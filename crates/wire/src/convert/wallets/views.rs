@@ -1,0 +1,165 @@
+//! Authorizations, limits and their events as the API shows them.
+
+use ledger::{Account, AccountId, Currency, Directory, Order, Time};
+use products::BusinessDate;
+use products::customer::wallet::{
+    Allowance, AuthorizationId, Authorized, Method, Payee, Scheduled, Scope, Standing, WalletEvent,
+};
+use products::customer::{Body, Count};
+
+use crate::convert::envelopes::money;
+use crate::convert::{account_name, card_name, counter_name, timestamp};
+use crate::proto::v1::{self, AuthorizedKind, StandingScope, VerificationMethod};
+
+type Wallet = (AccountId, Currency);
+
+/// An account's protection at a log time. `record` is its customer record, if it has one.
+#[must_use]
+pub fn protection(
+    account: &Account,
+    record: Option<&Order>,
+    directory: &Directory,
+    now: Time,
+) -> v1::Protection {
+    let wallet = (account.id, account.currency);
+    let body = record.map_or_else(|| Body::new(account.id), Body::of);
+    let bound: Vec<Authorized> = body.authorized(now).copied().collect();
+    let bound = bound.chunk_by(|one, next| one.id == next.id);
+    let used = |id| body.counters.used(Count::Standing(id), BusinessDate::at(now)).sum();
+    let explicit = body.standing(now).map(|one| standing(one, used(one.id), wallet));
+    let repayments = body.scheduled(directory, now).into_iter().map(|one| scheduled(one, wallet));
+    let limits = body.allowances(account.protected, directory, now);
+    v1::Protection {
+        is_protected: account.protected,
+        authorizations: bound.map(|payments| authorization(payments, wallet)).collect(),
+        standing_authorizations: explicit.chain(repayments).collect(),
+        limits: limits.into_iter().filter_map(|one| limit(one, account.currency)).collect(),
+    }
+}
+
+pub(super) fn authorization(
+    payments: &[Authorized],
+    (account, currency): Wallet,
+) -> v1::Authorization {
+    let Some(first) = payments.first() else { return v1::Authorization::default() };
+    let payment = |one: &Authorized| {
+        let is_top_up = matches!(one.payee, Payee::TopUp(_));
+        v1::AuthorizedPayment {
+            payee: payee_name(account, one.payee),
+            amount: Some(money(currency, one.amount.minor())),
+            kind: if is_top_up { AuthorizedKind::TopUp } else { AuthorizedKind::Payment }.into(),
+            order_key: String::new(),
+        }
+    };
+    v1::Authorization {
+        name: name(account, first.id),
+        payments: payments.iter().map(payment).collect(),
+        method: verification(first.method),
+        expire_time: Some(timestamp(first.expires)),
+        replayed: false,
+    }
+}
+
+pub(super) fn standing(
+    Standing { id, terms, expires }: &Standing,
+    used: u64,
+    (account, currency): Wallet,
+) -> v1::StandingAuthorization {
+    let (scope, payee) = match terms.scope {
+        Scope::PaymentCode => (StandingScope::PaymentCode, String::new()),
+        Scope::Account(payee) => (StandingScope::Account, account_name(payee)),
+    };
+    v1::StandingAuthorization {
+        name: name(account, *id),
+        scope: scope.into(),
+        payee,
+        payment_max: Some(money(currency, terms.payment_max.minor())),
+        day_max: Some(money(currency, terms.day_max.minor())),
+        day_left: Some(money(currency, terms.day_max.minor().saturating_sub(used))),
+        expire_time: Some(timestamp(*expires)),
+    }
+}
+
+fn scheduled(one: Scheduled, (account, currency): Wallet) -> v1::StandingAuthorization {
+    let scope = if one.is_plan { StandingScope::RepaymentPlan } else { StandingScope::Autopay };
+    v1::StandingAuthorization {
+        name: name(account, one.id()),
+        scope: scope.into(),
+        payee: card_name(account, one.card),
+        payment_max: Some(money(currency, one.payment_max)),
+        ..v1::StandingAuthorization::default()
+    }
+}
+
+fn limit(Allowance { count, max, used }: Allowance, currency: Currency) -> Option<v1::WalletLimit> {
+    let name = match count {
+        Count::Out => "own_day",
+        Count::Ever => "class_ever",
+        Count::Year => "class_year",
+        Count::TopUpsEver => "top_up_ever",
+        Count::TopUpsYear => "top_up_year",
+        Count::Moved => "card_day",
+        Count::Others => "others_cards_month",
+        Count::StaticCodes => "static_code_day",
+        Count::Codes => "code_day",
+        Count::OneTimeCode => "one_time_code_day",
+        Count::Biometric => "biometric_day",
+        Count::ByCard | Count::Standing(_) => return None,
+    };
+    let [max, used, left] =
+        [max, used, max.saturating_sub(used)].map(|it| Some(money(currency, it)));
+    Some(v1::WalletLimit { name: name.to_owned(), max, used, left })
+}
+
+pub(in crate::convert) const fn event_word(event: &WalletEvent) -> &'static str {
+    match event {
+        WalletEvent::Protected => "account.protected",
+        WalletEvent::Unprotected => "account.unprotected",
+        WalletEvent::Created(..) => "authorization.created",
+        WalletEvent::Used { .. } => "authorization.used",
+        WalletEvent::Revoked(_) => "authorization.revoked",
+    }
+}
+
+pub(in crate::convert) fn event(
+    shown: v1::Event,
+    event: WalletEvent,
+    (account, currency): Wallet,
+) -> v1::Event {
+    match event {
+        WalletEvent::Protected | WalletEvent::Unprotected => {
+            v1::Event { subject: account_name(account), ..shown }
+        }
+        WalletEvent::Created(id, method) => {
+            v1::Event { subject: name(account, id), method: verification(method), ..shown }
+        }
+        WalletEvent::Used { id, method, payee, amount } => v1::Event {
+            subject: name(account, id),
+            method: method.map_or(0, verification),
+            counter_account: payee_name(account, payee),
+            amount: Some(money(currency, amount.minor())),
+            ..shown
+        },
+        WalletEvent::Revoked(id) => v1::Event { subject: name(account, id), ..shown },
+    }
+}
+
+fn name(account: AccountId, id: AuthorizationId) -> String {
+    format!("{}/authorizations/{id}", account_name(account))
+}
+
+fn payee_name(account: AccountId, payee: Payee) -> String {
+    match payee {
+        Payee::Account(id) => counter_name(id),
+        Payee::Card(card) | Payee::TopUp(card) => card_name(account, card),
+    }
+}
+
+fn verification(method: Method) -> i32 {
+    i32::from(match method {
+        Method::Password => VerificationMethod::Password,
+        Method::OneTimeCode => VerificationMethod::OneTimeCode,
+        Method::Face => VerificationMethod::Face,
+        Method::Fingerprint => VerificationMethod::Fingerprint,
+    })
+}
