@@ -30,10 +30,13 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let mut compiler = protox::Compiler::new(["proto"])?;
         compiler.include_imports(true).include_source_info(true).open_files(roots)?;
         fs::write(out.join(descriptors), compiler.encode_file_descriptor_set())?;
+        let mut config = tonic_prost_build::Config::new();
+        // A type's name leads to its descriptor.
+        config.enable_type_names();
         // Inside the cluster, records and answers stay where the socket put them.
         tonic_prost_build::configure()
             .bytes(".paycore.cluster.v1")
-            .compile_fds(compiler.file_descriptor_set())?;
+            .compile_fds_with_config(compiler.file_descriptor_set(), config)?;
     }
 
     // The same service for gateways, whose sessions have types of their own.

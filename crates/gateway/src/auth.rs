@@ -14,6 +14,7 @@ use tonic::metadata::MetadataMap;
 use wire::convert::{Behalf, CredentialFault, Forbidden, Intent, Refusal, ToIntent, invalid};
 
 use crate::api_key::{ApiKey, KeyMac};
+use crate::in_process::Outer;
 use crate::keyring::{KeyEntry, Keyring, Scope, Scopes};
 use crate::keys::Keys;
 use crate::rate::Bucket;
@@ -180,9 +181,13 @@ impl Grant {
         self.allow(wanted.to_intent(self.behalf())?)
     }
 
-    /// Counts one request against the tenant's rate; or says how long to wait.
+    /// Counts one request against the tenant's rate; or says how long to wait. An HTTP request counts once, whatever
+    /// methods it calls.
     pub(crate) fn charge_one(&self) -> Result<(), Duration> {
-        self.bucket.as_ref().map_or(Ok(()), |bucket| bucket.take_one())
+        self.bucket
+            .as_ref()
+            .filter(|_| Outer::current().is_none())
+            .map_or(Ok(()), |bucket| bucket.take_one())
     }
 
     /// Counts requests against the tenant's rate. So many of them, the first ones, may go on.

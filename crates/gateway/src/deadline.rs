@@ -7,6 +7,8 @@ use tonic::metadata::MetadataMap;
 use wire::convert::{Refusal, invalid};
 use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX};
 
+use crate::in_process::Outer;
+
 /// The header that says how long a caller waits, on both doors.
 pub(crate) const TIMEOUT: &str = "grpc-timeout";
 
@@ -16,6 +18,9 @@ const MARGIN_MAX: Duration = Duration::from_millis(100);
 
 /// The deadline of a call: what its `grpc-timeout` says, 10 s when it says nothing, never more than a minute.
 pub(crate) fn of_call(metadata: &MetadataMap) -> Instant {
+    if let Some(outer) = Outer::current() {
+        return outer.deadline;
+    }
     let said = metadata.get(TIMEOUT).and_then(|said| read(said.as_bytes()));
     within(said.unwrap_or(DEADLINE_DEFAULT))
 }

@@ -281,11 +281,6 @@ impl Gateway {
         parts.tasks.spawn(show(self.standing.clone(), links, draining.clone(), is_read));
 
         let doors = self.doors(&parts, draining.clone());
-        let web = http::serve(
-            self.http.take().map(|listener| (listener, self.door.clone())),
-            Arc::clone(&doors),
-            limits.connections,
-        );
         let grpc = Server::builder()
             .timeout(CALL_MAX)
             .max_concurrent_streams(limits.streams_per_connection)
@@ -304,13 +299,19 @@ impl Gateway {
             .add_service(BillsServer::from_arc(Arc::clone(&doors)))
             .add_service(ClockServer::from_arc(Arc::clone(&doors)))
             .add_service(BookmarksServer::from_arc(Arc::clone(&doors)))
-            .add_service(directory(doors))
+            .add_service(directory(Arc::clone(&doors)))
             .add_service(admin(&parts))
             .add_service(health)
             .add_service(reflection().build_v1()?)
             .add_service(reflection().build_v1alpha()?);
         let services =
             Services { payments, others: others.prepare(), access: parts.access.clone() };
+        let web = http::serve(
+            self.http.take().map(|listener| (listener, self.door.clone())),
+            doors,
+            services.clone(),
+            limits.connections,
+        );
         let incoming = connections(listener, limits.connections, self.door.clone(), Port::Grpc);
         let grpc = grpc.serve_with_incoming_shutdown(services, incoming, told(draining));
         let server = async { tokio::try_join!(grpc, web.map(Ok)).map(|((), ())| ()) };

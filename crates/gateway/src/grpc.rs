@@ -8,15 +8,8 @@ use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status, Streaming};
 use wire::convert::{Banks, ChargeTariff, Intent, NewOrder, Refusal, ToIntent};
 use wire::limits::BATCH_REQUESTS_MAX;
-use wire::proto::gateway::payments_server::{Payments, SERVICE_NAME};
+use wire::proto::gateway::payments_server::Payments;
 use wire::proto::v1;
-use wire::proto::v1::bills_server::SERVICE_NAME as BILLS;
-use wire::proto::v1::charges_server::SERVICE_NAME as CHARGES;
-use wire::proto::v1::customers_server::SERVICE_NAME as CUSTOMERS;
-use wire::proto::v1::envelopes_server::SERVICE_NAME as ENVELOPES;
-use wire::proto::v1::events_server::SERVICE_NAME as EVENTS;
-use wire::proto::v1::offers_server::SERVICE_NAME as OFFERS;
-use wire::proto::v1::repayments_server::SERVICE_NAME as REPAYMENTS;
 use wire::session::Frame;
 use wire::{Failure, status};
 
@@ -25,6 +18,7 @@ use crate::call::Caller;
 use crate::callbacks::Callbacks;
 use crate::deadline;
 use crate::directory::Follower;
+use crate::in_process::Outer;
 use crate::reads::Reads;
 use crate::risk::{PROOF, RiskDesk};
 use crate::router::{Halt, Router};
@@ -159,48 +153,19 @@ impl Doors {
     /// What a call that was let in is owed. Nobody else's is traced.
     pub(crate) fn caller(&self, metadata: &MetadataMap, name: impl FnOnce() -> String) -> Caller {
         let said = |name: &str| metadata.get(name).and_then(|said| said.to_str().ok());
-        let trace = self.router.sampling().begin(said, || About::rpc(name()));
+        let trace = match Outer::current() {
+            Some(outer) => outer.trace,
+            None => self.router.sampling().begin(said, || About::rpc(name())),
+        };
         let proof = said(PROOF).map(Arc::from);
         Caller { deadline: deadline::of_call(metadata), trace, proof }
     }
 }
 
-/// The full name of the method that takes this message: its last part is the message's, without `Request`.
+/// The full name of the method that takes this message.
 pub(crate) fn method<T>() -> String {
     let message = std::any::type_name::<T>().rsplit("::").next().unwrap_or_default();
-    let service = if ["Event", "Endpoint"].iter().any(|word| message.contains(word)) {
-        EVENTS
-    } else if ["GetBalance", "GetSummary", "DownloadBill"].iter().any(|word| message.contains(word))
-    {
-        BILLS
-    } else if message.contains("Envelope") {
-        ENVELOPES
-    } else if message.contains("Bookmark") {
-        v1::bookmarks_server::SERVICE_NAME
-    } else if ["Wallet", "Authorization", "Protection"].iter().any(|word| message.contains(word)) {
-        v1::wallets_server::SERVICE_NAME
-    } else if message.contains("Offer") {
-        OFFERS
-    } else if ["Repayment", "TopUp", "Withdrawal", "WriteDown", "BankDay", "Suspense"]
-        .iter()
-        .any(|word| message.contains(word))
-    {
-        REPAYMENTS
-    } else if ["Charge", "Payroll", "PendingBalance", "ReturnShare"]
-        .iter()
-        .any(|word| message.contains(word))
-    {
-        CHARGES
-    } else if message == "PayRequest"
-        || ["Card", "Autopay", "Customer", "Password", "PaymentCode"]
-            .iter()
-            .any(|word| message.contains(word))
-    {
-        CUSTOMERS
-    } else {
-        SERVICE_NAME
-    };
-    format!("{service}/{}", message.trim_end_matches("Request"))
+    transcode::method_taking(message).unwrap_or_else(|| message.to_owned())
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "it is what `map_err` hands over")]

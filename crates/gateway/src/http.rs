@@ -1,8 +1,8 @@
-//! The HTTP/JSON door: what gRPC offers, for everybody who has no gRPC.
+//! The HTTP/JSON API.
 //!
-//! A path and a body become the same protobuf message that gRPC carries, and go through the same conversion to the same
-//! router. So the two doors cannot disagree about what is right, what is refused, and under which code; a test asks both
-//! and compares. What only HTTP can get wrong (a path, a method, a media type, JSON that is none) is refused here.
+//! Routes, JSON and OpenAPI are derived from the proto files by the `transcode` crate. `derived.rs` turns a request into the
+//! method's message and calls the gRPC service in process, so the two APIs cannot disagree. Only what is specific to HTTP (a
+//! path, a method, a media type, malformed JSON) is refused here. `app.rs` lists the few routes with handlers of their own.
 //!
 //! - **Keys.** Every mutating call carries `Idempotency-Key`, after draft 07 of the IETF's document of that name: a quoted
 //!   string, or a bare token. A replayed answer says `Idempotent-Replayed: true`.
@@ -20,9 +20,8 @@
 //!
 //! Invariants:
 //! - Connections, heads (actix's 128 KiB and 96 fields), bodies, batches being read, and idle time have bounds (A11).
-//! - Whose request it is, is decided in one place: `extract::tenant_of`.
+//! - Every API request is authenticated, by `extract::grant_of`, before its body is read.
 
-mod accounts;
 mod aliases;
 mod amounts;
 mod app;
@@ -30,38 +29,21 @@ mod around;
 mod banks;
 mod batch;
 mod bills;
-mod charges;
 mod clock;
-mod created;
-mod customers;
-mod envelopes;
+mod derived;
 mod events;
 mod extract;
-mod holds;
-mod json;
 mod key;
-mod offers;
 mod openapi;
 mod outcome;
 mod pages;
-mod passwords;
-mod payments;
 mod payroll;
-mod pending;
 mod place;
+mod posted;
 mod problem;
-mod reconciliation;
-mod repayments;
 mod requests;
-mod rfc3339;
 mod server;
-mod statement;
-mod suspense;
-mod tables;
 mod trace;
 mod transfers;
-mod unclaimed;
-mod views;
 
-pub use events::CloudEvent;
 pub(crate) use server::serve;

@@ -321,9 +321,11 @@ impl Reads {
                     let id = EventId { shard, place: *place, at: event.at };
                     convert::event((id, event), (account, currency))
                 };
-                let events = events.iter().map(show).collect();
+                let events: Vec<_> = events.iter().map(show).collect();
                 let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-                Ok((v1::ListEventsResponse { events, position }, limit))
+                let next_after = events.last().map_or(&asked.after, |event| &event.id).clone();
+                let has_more = events.len() >= limit;
+                Ok((v1::ListEventsResponse { events, position, next_after, has_more }, limit))
             }
             None => Err(status::rejection(&Rejection::AccountNotFound, false)),
             Some(_) => read(None),

@@ -12,7 +12,6 @@ use wire::convert::{CredentialFault, Intent, Refusal, invalid};
 
 use super::extract::{Id, Parameters, collect};
 use super::outcome::Answer;
-use super::place::query_field;
 use crate::auth::AUTHORIZATION;
 use crate::deadline;
 use crate::grpc::Doors;
@@ -37,7 +36,7 @@ pub(super) async fn notify(
     let tenant = parameters.text("tenant");
     let tenant = tenant.parse().map(TenantId).map_err(|_| {
         let why = invalid::text(&tenant, "is not a tenant id", "the callback URL unchanged");
-        Refusal::field(query_field("tenant"), why)
+        Refusal::field(transcode::query::marked("tenant"), why)
     })?;
     let deadline = deadline::of_header(None)?;
     let body = collect(&request, payload.into_inner(), NEWS_BYTES_MAX);

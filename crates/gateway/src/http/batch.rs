@@ -12,6 +12,7 @@ use actix_web::web::Data;
 use actix_web::{FromRequest, HttpRequest, HttpResponse};
 use futures::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
+use transcode::strict::{Bounded, object};
 use utoipa::ToSchema;
 use wire::Failure;
 use wire::convert::{Refusal, invalid};
@@ -22,7 +23,6 @@ use wire::status::Said;
 
 use super::amounts::AmountError;
 use super::extract::{Body, Call, Document, grant_of};
-use super::json::{Bounded, object};
 use super::outcome::{Answer, Outcome};
 use super::place::{Place, pointer};
 use super::problem::Problem;

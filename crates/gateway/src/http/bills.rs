@@ -1,4 +1,4 @@
-//! Reports derived from an account's statement.
+//! Daily bills: a streamed CSV file, and its checksum.
 
 use actix_web::http::Method;
 use actix_web::http::header::CONTENT_DISPOSITION;
@@ -16,53 +16,8 @@ use wire::proto::v1;
 use super::extract::{Call, Id, Parameters};
 use super::outcome::Answer;
 use super::problem::Problem;
-use super::repayments::RepaymentKind;
-use super::views::{Balance, JournalKind, Side, time};
 use crate::deadline;
-use crate::services::bills::{Parts, moment};
-
-/// An account's balance at a given time.
-#[derive(Clone, Debug, Serialize, ToSchema)]
-pub(super) struct BalanceAt {
-    /// The account: `accounts/acc_…`.
-    account: String,
-    /// The posted balance. Past held amounts are not recorded.
-    balance: Balance,
-    /// The time of the last posting up to the requested time. Absent if there is none.
-    #[serde(skip_serializing_if = "String::is_empty")]
-    #[schema(required = false, format = DateTime)]
-    post_time: String,
-}
-
-/// The total of the postings of one kind and side.
-#[derive(Clone, Debug, Serialize, ToSchema)]
-pub(super) struct SummaryLine {
-    /// The kind of posting.
-    kind: JournalKind,
-    /// The `repayment_kind` of the postings, if set. Each repayment kind has its own lines.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    repayment_kind: Option<RepaymentKind>,
-    /// Debit or credit.
-    side: Side,
-    /// The number of postings.
-    count: u64,
-    /// The total amount.
-    amount: Balance,
-}
-
-/// An account's activity over a period.
-#[derive(Clone, Debug, Serialize, ToSchema)]
-pub(super) struct Summary {
-    /// The account: `accounts/acc_…`.
-    account: String,
-    /// The balance at the start of the period.
-    opening: Balance,
-    /// The balance at the end of the period.
-    closing: Balance,
-    /// One line for each kind and side that occurred.
-    lines: Vec<SummaryLine>,
-}
+use crate::services::bills::Parts;
 
 /// The kind of bill.
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
@@ -83,62 +38,6 @@ pub(super) struct Bill {
     rows: u64,
     /// The SHA-256 of the file, in hexadecimal.
     sha256: String,
-}
-
-/// Read a current or historical balance
-#[utoipa::path(
-    get, path = "/v1/accounts/{id}/balance", tag = "Accounts",
-    params(
-        ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
-        ("at" = Option<String>, Query, format = DateTime, description = "The log time, inclusive to the millisecond. Omit it for the current balance"),
-    ),
-    responses((status = 200, description = "The balance at that time", body = BalanceAt)),
-)]
-pub(super) async fn balance(call: Call, id: Id, request: HttpRequest) -> Answer {
-    let mut parameters = Parameters::read(&request, &["at"])?;
-    let at = parameters.time("at")?.map(|at| moment("at", Some(&at))).transpose()?;
-    call.charge()?;
-    let asked = (id.0.as_str(), at.map(|at| at.plus_ms(1)));
-    let found = call.doors.balance_before(&call.grant, asked, call.deadline).await?;
-    let v1::Balance { account, balance, post_time } = found;
-    let balance = balance.into();
-    Ok(HttpResponse::Ok().json(BalanceAt { account, balance, post_time: time(post_time) }))
-}
-
-/// Summarize a period
-///
-/// Totals an account's postings by kind and side over a period, such as a month.
-#[utoipa::path(
-    get, path = "/v1/accounts/{id}/summary", tag = "Accounts",
-    params(
-        ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
-        ("since" = String, Query, format = DateTime, description = "Start of the period in log time, inclusive"),
-        ("until" = String, Query, format = DateTime, description = "End of the period in log time, exclusive"),
-    ),
-    responses((status = 200, description = "The totals", body = Summary)),
-)]
-pub(super) async fn summary(call: Call, id: Id, request: HttpRequest) -> Answer {
-    let mut parameters = Parameters::read(&request, &["since", "until"])?;
-    let asked = v1::GetSummaryRequest {
-        account: id.0,
-        since_time: parameters.time("since")?,
-        until_time: parameters.time("until")?,
-    };
-    call.charge()?;
-    let found = call.doors.summary(&call.grant, &asked, call.deadline).await?;
-    let line = |line: v1::SummaryLine| SummaryLine {
-        kind: line.kind.into(),
-        repayment_kind: RepaymentKind::said(line.repayment_kind),
-        side: line.side.into(),
-        count: line.count,
-        amount: line.amount.into(),
-    };
-    Ok(HttpResponse::Ok().json(Summary {
-        account: found.account,
-        opening: found.opening.into(),
-        closing: found.closing.into(),
-        lines: found.lines.into_iter().map(line).collect(),
-    }))
 }
 
 async fn parts(call: &Call, id: &Id, request: &HttpRequest) -> Result<Parts, Problem> {

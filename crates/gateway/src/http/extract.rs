@@ -8,16 +8,14 @@ use actix_web::web::{BytesMut, Data, Query};
 use actix_web::{FromRequest, HttpRequest};
 use futures::future::{LocalBoxFuture, Ready, ready};
 use futures::{FutureExt, StreamExt};
-use prost_types::Timestamp;
 use runtime::{Instant, timeout_at};
 use serde::de::DeserializeOwned;
-use wire::convert::{Refusal, invalid};
+use transcode::query::marked;
+use transcode::strict;
+use wire::convert::Refusal;
 use wire::{Failure, status};
 
-use super::json;
-use super::place::query_field;
 use super::problem::Problem;
-use super::rfc3339;
 use super::trace;
 use crate::auth::{AUTHORIZATION, Grant, TENANT};
 use crate::call::Caller;
@@ -49,7 +47,8 @@ pub(super) struct Call {
     pub(super) doors: Arc<Doors>,
     pub(super) grant: Grant,
     pub(super) deadline: Instant,
-    trace: Option<Arc<Traced>>,
+    pub(super) request: HttpRequest,
+    pub(super) trace: Option<Arc<Traced>>,
     proof: Option<Arc<str>>,
 }
 
@@ -69,7 +68,14 @@ fn call(request: &HttpRequest) -> Result<Call, Problem> {
     // Nobody's call is traced who was not let in.
     let trace = trace::begin(request, doors.router.sampling());
     let proof = request.headers().get(PROOF).and_then(|said| said.to_str().ok()).map(Arc::from);
-    Ok(Call { doors, grant, deadline: deadline_of(request)?, trace, proof })
+    Ok(Call {
+        doors,
+        grant,
+        request: request.clone(),
+        deadline: deadline_of(request)?,
+        trace,
+        proof,
+    })
 }
 
 impl Call {
@@ -95,7 +101,7 @@ fn deadline_of(request: &HttpRequest) -> Result<Instant, Problem> {
     Ok(deadline::of_header(said.map(|said| said.as_bytes()))?)
 }
 
-/// What a path names, as it stands there: an id, or a card of an account.
+/// The path's `id`.
 #[derive(Debug)]
 pub(super) struct Id(pub(super) String);
 
@@ -104,10 +110,7 @@ impl FromRequest for Id {
     type Future = Ready<Result<Self, Problem>>;
 
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
-        let named = request.match_info();
-        let id = named.get("id").unwrap_or_default();
-        let card = named.get("card").map(|card| format!("{id}/cards/{card}"));
-        ready(Ok(Self(card.unwrap_or_else(|| id.to_owned()))))
+        ready(Ok(Self(request.match_info().get("id").unwrap_or_default().to_owned())))
     }
 }
 
@@ -130,10 +133,10 @@ impl Parameters {
             if !known.contains(&name.as_str()) {
                 let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
                 let why = format!("unknown parameter; this route takes {known}");
-                return Err(Refusal::field(query_field(name), why));
+                return Err(Refusal::field(marked(name), why));
             }
             if pairs.iter().take(place).any(|(before, _)| before == name) {
-                return Err(Refusal::field(query_field(name), "is repeated; send it once"));
+                return Err(Refusal::field(marked(name), "is repeated; send it once"));
             }
         }
         Ok(Self(pairs))
@@ -142,53 +145,6 @@ impl Parameters {
     /// One of them; empty when it is absent.
     pub(super) fn text(&mut self, name: &str) -> String {
         self.take(name).unwrap_or_default()
-    }
-
-    /// `true` or `false`; false when it is absent.
-    pub(super) fn flag(&mut self, name: &'static str) -> Result<bool, Refusal> {
-        match self.take(name).as_deref() {
-            None | Some("false") => Ok(false),
-            Some("true") => Ok(true),
-            Some(other) => {
-                Err(Refusal::field(name, invalid::text(other, "is not a boolean", "true or false")))
-            }
-        }
-    }
-
-    /// A number; 0 when it is absent.
-    pub(super) fn number(&mut self, name: &'static str) -> Result<i32, Refusal> {
-        let Some(digits) = self.take(name) else { return Ok(0) };
-        let why = || invalid::text(&digits, "is not a 32-bit integer", "a number such as 100");
-        digits.parse().map_err(|_| Refusal::field(name, why()))
-    }
-
-    /// The number of a protobuf enum's value, named without its prefix; 0 when it is absent. The accepted names and those
-    /// listed in the error both come from the enum, whose numbers must have no gaps.
-    pub(super) fn choice<E: TryFrom<i32>>(
-        &mut self,
-        name: &'static str,
-        prefix: &str,
-        full_name: fn(&E) -> &'static str,
-    ) -> Result<i32, Refusal> {
-        let sent = self.text(name);
-        if sent.is_empty() {
-            return Ok(0);
-        }
-        let values = (0..i32::MAX).map_while(|number| {
-            let full = full_name(&E::try_from(number).ok()?);
-            Some((number, full.strip_prefix(prefix)?))
-        });
-        let found = values.clone().find(|(_, value)| value.eq_ignore_ascii_case(&sent));
-        found.map(|(number, _)| number).ok_or_else(|| {
-            let names: Vec<_> = values.skip(1).map(|(_, value)| value.to_lowercase()).collect();
-            let expected = format!("one of {}", names.join(", "));
-            Refusal::field(name, invalid::text(&sent, "is not a known value", expected))
-        })
-    }
-
-    /// A time, as RFC 3339 has it; none when it is absent.
-    pub(super) fn time(&mut self, name: &'static str) -> Result<Option<Timestamp>, Refusal> {
-        self.take(name).map(|text| rfc3339::read_query(name, &text)).transpose()
     }
 
     fn take(&mut self, name: &str) -> Option<String> {
@@ -215,15 +171,25 @@ impl<T: Document> FromRequest for Body<T> {
         let (request, payload) = (request.clone(), payload.take());
         async move {
             let deadline = deadline_of(&request)?;
-            let body = timeout_at(deadline, collect(&request, payload, T::BYTES_MAX));
-            let body = body.await.map_err(|_| Failure::DeadlinePassed)??;
-            if !body.is_empty() && !is_plain_json(&request) {
-                return Err(Refusal::MediaTypeUnsupported.into());
-            }
-            Ok(Self(json::read(&body)?))
+            Ok(Self(strict::read(&json_body(&request, payload, T::BYTES_MAX, deadline).await?)?))
         }
         .boxed_local()
     }
+}
+
+/// Reads a body that must be empty or declared as JSON.
+pub(super) async fn json_body(
+    request: &HttpRequest,
+    payload: Payload,
+    bytes_max: usize,
+    deadline: Instant,
+) -> Result<BytesMut, Problem> {
+    let body = timeout_at(deadline, collect(request, payload, bytes_max));
+    let body = body.await.map_err(|_| Failure::DeadlinePassed)??;
+    if !body.is_empty() && !is_plain_json(request) {
+        return Err(Refusal::MediaTypeUnsupported.into());
+    }
+    Ok(body)
 }
 
 /// Reads a body of so many bytes at the most.

@@ -22,6 +22,12 @@ impl FromRequest for IdempotencyKey {
     type Future = Ready<Result<Self, Problem>>;
 
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
+        ready(Self::of(request).map_err(Problem::from))
+    }
+}
+
+impl IdempotencyKey {
+    pub(super) fn of(request: &HttpRequest) -> Result<Self, Refusal> {
         let mut said = request.headers().get_all(NAME);
         let read = match (said.next(), said.next()) {
             (None, _) => Err(Refusal::MissingKey),
@@ -29,8 +35,7 @@ impl FromRequest for IdempotencyKey {
             (Some(_), Some(_)) => Err(wrong("is repeated; send one key")),
         };
         // A body is not read for a key that will not do.
-        let read = read.and_then(|key| convert::key(&key).map(|_| Self(key)));
-        ready(read.map_err(Problem::from))
+        read.and_then(|key| convert::key(&key).map(|_| Self(key)))
     }
 }
 

@@ -1,7 +1,9 @@
 //! The API's description of itself: OpenAPI 3.1, and a page to browse it.
 //!
-//! Paths and bodies come from the handlers and types that serve them. An operation's id is its handler's name unless the
-//! handler sets `operation_id`. Generated clients name their methods after these ids, so they must be unique and stable.
+//! Nearly all of it is derived from the proto files. The hand-written routes and the bodies that a batch carries describe
+//! themselves with utoipa. Generated clients name their methods after operation ids, so those must be unique and stable.
+
+#![expect(clippy::indexing_slicing, reason = "indexing a JSON object adds a missing member")]
 
 mod conventions;
 mod webhook;
@@ -9,17 +11,15 @@ mod webhook;
 use std::sync::LazyLock;
 
 use actix_web::HttpResponse;
+use serde_json::{Value, json};
+use transcode::Verb;
 use utoipa::OpenApi;
 use utoipa_swagger_ui::{Config, SwaggerUi};
 
-use self::conventions::Conventions;
+use self::conventions::{Conventions, add_parameter, complete, header, text};
 use self::webhook::Webhook;
-use super::problem;
-use super::{
-    accounts, aliases, batch, bills, charges, clock, customers, envelopes, events, holds, offers,
-    outcome, passwords, payments, payroll, pending, reconciliation, repayments, statement,
-    suspense, tables, transfers, unclaimed,
-};
+use super::events::{EVENT_STREAM, LAST_EVENT_ID};
+use super::{aliases, batch, bills, problem};
 
 #[derive(OpenApi)]
 #[openapi(
@@ -33,37 +33,48 @@ use super::{
         license(name = "Apache-2.0", identifier = "Apache-2.0"),
     ),
     servers((url = "/", description = "This gateway")),
-    paths(
-        accounts::open, accounts::show, accounts::freeze, accounts::unfreeze, accounts::close, statement::postings,
-        statement::batch_list,
-        aliases::create_alias, aliases::show_alias, aliases::delete_alias,
-        transfers::transfer, transfers::multi_transfer, transfers::reverse,
-        holds::place, holds::show, holds::post, holds::void,
-        envelopes::create, envelopes::claim, envelopes::show,
-        offers::create, offers::accept, offers::give_back, offers::show,
-        repayments::create, repayments::top_up, repayments::withdraw, repayments::show, repayments::list_repayments,
-        suspense::resolve_repayment, suspense::list_suspense, suspense::clear_suspense,
-        reconciliation::write_down_payment, reconciliation::correct_repayment, reconciliation::settle_bank_day,
-        customers::bind, customers::label, customers::unbind, customers::autopay, customers::stop_autopay, customers::remind,
-        passwords::set, passwords::check, payments::pay, payments::create_code, payments::collect,
-        customers::set_level, customers::set_identity, customers::set_limit, customers::show, customers::card, customers::bill,
-        charges::create, charges::pay, charges::close, charges::refund, charges::share,
-        charges::return_share, charges::settle, charges::show, pending::pending_balance,
-        bills::balance, bills::summary, bills::describe, bills::download,
-        events::list, events::show, events::secret, events::set, events::stop, events::rotate, events::replay,
-        batch::submit, payroll::pay_all, outcome::look_up,
-        tables::show_table, clock::show_clock, clock::advance_clock,
-        unclaimed::list_unclaimed, unclaimed::release_unclaimed,
-    ),
-    components(schemas(problem::Document, outcome::Operation, bills::BillKind)),
+    paths(aliases::create_alias, batch::submit, bills::describe, bills::download),
+    components(schemas(problem::Document, bills::BillKind)),
     modifiers(&Conventions, &Webhook),
 )]
 struct Api;
 
 /// The description as text, made once.
-static DOCUMENT: LazyLock<String> = LazyLock::new(|| {
-    Api::openapi().to_pretty_json().expect("what is made of strings and numbers can be written")
-});
+static DOCUMENT: LazyLock<String> = LazyLock::new(|| format!("{:#}", describe()));
+
+fn describe() -> Value {
+    let mut api = json!(Api::openapi());
+    for (path, methods) in api["paths"].as_object_mut().into_iter().flatten() {
+        for (_, operation) in methods.as_object_mut().into_iter().flatten() {
+            complete(operation, path == "/v1/aliases");
+        }
+    }
+    let derived = transcode::openapi();
+    for (route, mut operation) in derived.operations {
+        complete(&mut operation, route.takes_key());
+        api["paths"][route.path()][if route.verb == Verb::Get { "get" } else { "post" }] =
+            operation;
+    }
+    let schemas = &mut api["components"]["schemas"];
+    for (name, schema) in derived.schemas {
+        // A hand-written type keeps its own schema, unless that only refers to the derived one.
+        if schemas.get(&name).is_none_or(|own| own.get("$ref").is_some()) {
+            schemas[name] = schema;
+        }
+    }
+    schemas["WebhookEvent"] = webhook::event(schemas["CloudEvent"].clone());
+    add_event_stream(&mut api["paths"]["/v1/accounts/{id}/events"]["get"]);
+    api
+}
+
+fn add_event_stream(list: &mut Value) {
+    let resume = header(LAST_EVENT_ID, "Resume a stream after this event").schema(Some(text()));
+    add_parameter(list, json!(resume.build()));
+    let response = &mut list["responses"]["200"];
+    response["description"] =
+        json!("A page, or with `Accept: text/event-stream` a stream of server-sent events");
+    response["content"][EVENT_STREAM] = json!({ "schema": { "type": "string" } });
+}
 
 /// The description.
 pub(super) async fn document() -> HttpResponse {

@@ -1,21 +1,20 @@
-//! Outcomes: of one call, of each request of a batch, and of a request that is only asked about.
+//! Outcomes: of a transfer, and of each request of a batch.
 
 use std::collections::BTreeMap;
 
-use actix_web::http::header::LOCATION;
-use actix_web::{HttpRequest, HttpResponse};
-use serde::{Deserialize, Serialize};
+use actix_web::HttpResponse;
+use serde::Serialize;
 use utoipa::ToSchema;
 use wire::proto::v1;
 use wire::proto::v1::outcome::Result as Said;
 use wire::{Failure, catalogue};
 
-use super::extract::{Call, Parameters};
+use super::extract::Call;
 use super::key::IdempotencyKey;
 use super::place::Place;
-use super::problem::{Problem, REPLAYED_HEADER, Wrong, describe};
+use super::posted::Posted;
+use super::problem::{Problem, Wrong, describe};
 use super::requests::Wanted;
-use super::views::Posted;
 
 /// What a handler gives.
 pub(super) type Answer = Result<HttpResponse, Problem>;
@@ -32,28 +31,6 @@ impl Call {
         self.charge()?;
         let intent = self.grant.read(&wanted.message(key.0, name));
         self.respond(self.doors.carry_out(intent, self.caller()).await?).await
-    }
-
-    /// The response to a write that was applied, with the object that it created.
-    pub(super) async fn respond(&self, posted: v1::Posted) -> Answer {
-        let mut posted = Posted::from(posted);
-        if let Some(name) = posted.resource.clone() {
-            // Boxed, so that transfers do not carry the state of a read.
-            Box::pin(self.attach_created(&name, &mut posted)).await;
-        }
-        // A replay is the same answer again: it has the same status.
-        let mut response = match &posted.resource {
-            Some(made) => {
-                let mut response = HttpResponse::Created();
-                response.insert_header((LOCATION, format!("/v1/{made}")));
-                response
-            }
-            None => HttpResponse::Ok(),
-        };
-        if posted.replayed {
-            response.insert_header((REPLAYED_HEADER, "true"));
-        }
-        Ok(response.json(posted))
     }
 }
 
@@ -136,64 +113,4 @@ impl Failed {
             errors: Vec::new(),
         }
     }
-}
-
-/// The operation that an idempotency key was used for.
-#[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Operation {
-    /// Subject: the account.
-    OpenAccount,
-    /// Subject: the account.
-    FreezeAccount,
-    /// Subject: the account.
-    UnfreezeAccount,
-    /// Subject: the account.
-    CloseAccount,
-    /// Subject: the debit account, or the initiator of a multi-leg transfer.
-    Transfer,
-    /// Subject: the debit account.
-    PlaceHold,
-    /// Subject: the hold.
-    PostHold,
-    /// Subject: the hold.
-    VoidHold,
-    /// Subject: the credited account.
-    ReverseTransfer,
-    /// Subject: the envelope.
-    ClaimEnvelope,
-    /// Accepting or returning an offer. Subject: the offer.
-    AnswerOffer,
-    /// Closing, refunding, sharing or settling a charge. Subject: the charge.
-    ChangeCharge,
-    /// Any customer or card operation, including top-ups, withdrawals and repayments of bound cards. Subject: the
-    /// account.
-    ChangeCustomer,
-    /// Any webhook endpoint operation. Subject: the account.
-    ChangeEndpoint,
-}
-
-/// Look up an outcome
-///
-/// Returns a request's outcome by idempotency key, without resending the request.
-#[utoipa::path(
-    get, path = "/v1/outcomes", tag = "Outcomes",
-    params(
-        ("subject" = String, Query, description = "The resource that the request acted on: `acc_…`, `hold_…`, `env_…`, `off_…` or `chg_…`. For a transfer or a new hold, the debit account; for a reversal, the credited account"),
-        ("operation" = Operation, Query, description = "The request's operation, which determines the type of `subject`"),
-        ("idempotency_key" = String, Query, min_length = 1, max_length = 255, description = "The request's idempotency key"),
-    ),
-    responses((status = 200, description = "The outcome", body = Outcome)),
-)]
-pub(super) async fn look_up(call: Call, request: HttpRequest) -> Answer {
-    let mut said = Parameters::read(&request, &["subject", "operation", "idempotency_key"])?;
-    let asked = v1::LookupOutcomeRequest {
-        subject: said.text("subject"),
-        operation: said.choice("operation", "OPERATION_", v1::Operation::as_str_name)?,
-        idempotency_key: said.text("idempotency_key"),
-    };
-    call.charge()?;
-    let outcome = call.doors.reads.outcome(call.grant.behalf(), &asked, call.deadline).await?;
-    let shown = Outcome::shown(outcome, |field| Place::of(field, true));
-    Ok(HttpResponse::Ok().json(shown))
 }

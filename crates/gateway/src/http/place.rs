@@ -1,17 +1,9 @@
 //! Where in an HTTP request something is wrong.
 //!
-//! The shared conversion names fields of the protobuf message. Over HTTP the same things stand in other places: a key in
-//! a header, a name in the path, a page size in the query, the rest in the body, which errors point into by RFC 6901.
+//! A derived route reports an invalid field as a JSON pointer (RFC 6901) or a marked parameter. The hand-written routes report
+//! the protobuf message's field, which is translated here.
 
-use wire::convert::{CardId, invalid};
-
-/// Marks a field name as a query parameter's own, which must not be translated like a message field's.
-const QUERY_MARK: char = '?';
-
-/// The field name under which to report a query parameter as the caller spelled it.
-pub(super) fn query_field(name: &str) -> String {
-    format!("{QUERY_MARK}{}", invalid::excerpt(name))
-}
+use transcode::query::MARK;
 
 /// Where something stands.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,26 +17,9 @@ pub(super) enum Place {
 }
 
 impl Place {
-    /// Like [`Self::of`], but also finds the fields that routes under an account take from their path.
-    pub(super) fn on_route(field: &str, path: &str, is_read: bool) -> Self {
-        let Some(rest) = path.strip_prefix("/v1/accounts/") else {
-            return Self::of(field, is_read);
-        };
-        let card = rest.split_once("/cards/").and_then(|(_, rest)| rest.split([':', '/']).next());
-        match (field, card) {
-            ("name" | "card", Some(card)) if card.parse::<CardId>().is_err() => {
-                Self::Parameter("card".to_owned())
-            }
-            ("card", Some(_)) | ("account" | "payer_account", _) => {
-                Self::Parameter("id".to_owned())
-            }
-            _ => Self::of(field, is_read),
-        }
-    }
-
     /// Where a field of the message stands. `is_read` says that the call has no body.
     pub(super) fn of(field: &str, is_read: bool) -> Self {
-        if let Some(name) = field.strip_prefix(QUERY_MARK) {
+        if let Some(name) = field.strip_prefix(MARK) {
             return Self::Parameter(name.to_owned());
         }
         match field {
@@ -54,13 +29,7 @@ impl Place {
             "idempotency_key" if !is_read => Self::Header("Idempotency-Key"),
             "alias.alias" => Self::Body("/alias".to_owned()),
             "alias.account" => Self::Body("/account".to_owned()),
-            "name" | "parent" | "alias" => Self::Parameter("id".to_owned()),
-            "page_size" => Self::Parameter("limit".to_owned()),
-            "page_token" => Self::Parameter("cursor".to_owned()),
-            "after" if is_read => Self::Parameter("cursor".to_owned()),
-            "at_time" | "since_time" | "until_time" if is_read => {
-                Self::Parameter(field.trim_end_matches("_time").to_owned())
-            }
+            "account" | "parent" if is_read => Self::Parameter("id".to_owned()),
             other if is_read => Self::Parameter(other.to_owned()),
             other => Self::Body(pointer(other)),
         }
@@ -90,7 +59,6 @@ pub(super) fn pointer(path: &str) -> String {
             "units_minor" if is_money => "amount",
             "currency_code" if is_money => "currency",
             "ttl" => "ttl_ms",
-            "duration" => "duration_ms",
             other => other,
         };
         pointer.push('/');
@@ -123,8 +91,7 @@ mod tests {
         assert_eq!(Place::of("idempotency_key", false), Place::Header("Idempotency-Key"));
         let parameter = |name: &str| Place::Parameter(name.to_owned());
         assert_eq!(Place::of("idempotency_key", true), parameter("idempotency_key"));
-        assert_eq!(Place::of("name", false), parameter("id"));
-        assert_eq!(Place::of("page_size", true), parameter("limit"));
+        assert_eq!(Place::of("?id", false), parameter("id"));
         assert_eq!(Place::of("subject", true), parameter("subject"));
     }
 }

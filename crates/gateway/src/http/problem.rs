@@ -122,6 +122,16 @@ impl Problem {
         Self { allow: Some(allow), ..Self::from(Refusal::MethodNotAllowed) }
     }
 
+    /// Renames the invalid fields. `locate` takes a field and its description.
+    pub(super) fn relocated(mut self, locate: impl Fn(&str, &str) -> Option<String>) -> Self {
+        for violation in &mut self.violations {
+            if let Some(place) = locate(&violation.field, &violation.description) {
+                violation.field = place.into();
+            }
+        }
+        self
+    }
+
     /// As an answer.
     pub(super) fn response(&self, about: &About<'_>) -> HttpResponse {
         let mut response = HttpResponse::build(self.status_code());
@@ -144,9 +154,10 @@ impl Problem {
     }
 
     fn document(&self, about: &About<'_>) -> Document {
-        let places = self.violations.iter().map(|wrong| {
-            (Place::on_route(&wrong.field, about.path, about.is_read), wrong.description.as_ref())
-        });
+        let places = self
+            .violations
+            .iter()
+            .map(|wrong| (Place::of(&wrong.field, about.is_read), wrong.description.as_ref()));
         let places: Vec<_> = places.collect();
         let mut document = Document::of(self.entry, self.detail(&places));
         document.instance = about.path.to_owned();

@@ -4,6 +4,7 @@
 //! to refuse, so that both doors say the same.
 
 use serde::Deserialize;
+use transcode::strict::{Bounded, minor, object, optional_minor};
 use utoipa::ToSchema;
 use wire::convert::ToIntent;
 use wire::proto::v1;
@@ -11,7 +12,6 @@ use wire::proto::v1::request::Command;
 
 use super::amounts::{AmountFields, Amounts, CurrencyOf};
 use super::extract::Document;
-use super::json::{Bounded, minor, object, optional_minor};
 
 /// Legs of one transfer at the most, as the ledger has it.
 const LEGS_MAX: usize = ledger::batch::LEGS_MAX;

@@ -17,6 +17,7 @@ use super::app::app;
 use super::trace::Scheme;
 use crate::grpc::Doors;
 use crate::incoming::{Connection, Port, connections};
+use crate::services::Services;
 use crate::tls::Door;
 
 /// How long a connection may be silent between two requests: past what load balancers keep theirs, so that they close
@@ -34,23 +35,26 @@ const CLOSE_MAX: Duration = Duration::from_secs(5);
 pub(crate) async fn serve(
     listener: Option<(TcpListener, Door)>,
     doors: Arc<Doors>,
+    services: Services,
     connections_max: usize,
 ) {
     if let Some((listener, door)) = listener {
         let scheme = Scheme(if door.is_tls() { "https" } else { "http" });
         let incoming = connections(listener, connections_max, door, Port::Http);
-        LocalSet::new().run_until(accept_all(incoming, doors, scheme)).await;
+        LocalSet::new().run_until(accept_all(incoming, doors, services, scheme)).await;
     }
 }
 
 async fn accept_all(
     incoming: impl Stream<Item = io::Result<Connection>>,
     doors: Arc<Doors>,
+    services: Services,
     scheme: Scheme,
 ) {
     let draining = doors.draining.clone();
-    let app =
-        app(doors, scheme).into_factory().map_err(|why: actix_web::Error| why.error_response());
+    let app = app(doors, services, scheme)
+        .into_factory()
+        .map_err(|why: actix_web::Error| why.error_response());
     let signal = draining.clone();
     // Left without a drain signal, an idle connection would stay open for as long as it is kept alive. The signal is
     // what actix-web's own server gives; it is not in the documentation, and the tests of draining would miss it.

@@ -307,6 +307,21 @@ impl Customers for Doors {
         Ok(Response::new(found))
     }
 
+    async fn get_card(
+        &self,
+        call: Request<v1::GetCardRequest>,
+    ) -> Result<Response<v1::Card>, Status> {
+        let (grant, caller) = self.reader(&call)?;
+        let behalf = grant.behalf();
+        let (account, card) = named_card("name", &call.get_ref().name, behalf).map_err(refused)?;
+        let owner =
+            v1::GetCustomerRequest { account: convert::account_name(account), stale_ok: false };
+        let owner = self.reads.customer(behalf, &owner, &self.banks, caller.deadline).await?;
+        let name = convert::card_name(account, card);
+        let card = owner.cards.into_iter().find(|card| card.name == name);
+        card.map(Response::new).ok_or_else(|| status::rejection(&Rejection::CardNotFound, false))
+    }
+
     async fn get_card_bill(
         &self,
         call: Request<v1::GetCardBillRequest>,

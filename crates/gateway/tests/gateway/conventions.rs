@@ -33,7 +33,7 @@ async fn head_answers_like_get_without_a_body() {
             assert_eq!(head.header(name), get.header(name), "{path}");
         }
     }
-    assert_eq!(http.send("HEAD", "/v1/transfers", &[], None).await.status, 405);
+    assert_eq!(http.send("HEAD", "/v1/batches", &[], None).await.status, 405);
 }
 
 #[tokio::test]

@@ -38,7 +38,7 @@ async fn paths_methods_and_media_types_are_refused_as_problems() {
         check(&http.get(target, &[]).await, "ROUTE_NOT_FOUND", &[]);
     }
     for (method, target, allow) in [
-        ("GET", "/v1/transfers", "POST"),
+        ("GET", "/v1/batches", "POST"),
         ("DELETE", "/v1/accounts/acc_1", "GET, HEAD"),
         ("GET", "/v1/accounts/acc_1:freeze", "POST"),
         ("PUT", "/v1/accounts/acc_1/postings", "GET, HEAD"),
@@ -265,11 +265,7 @@ async fn the_door_describes_itself_without_a_network() {
             let named =
                 operation["parameters"].as_array().unwrap().iter().map(|one| resolve(&api, one));
             let is_keyed = named.filter(|named| named["name"] == "Idempotency-Key").count() == 1;
-            let has_none = ["/v1/batches", "/v1/payrolls", "/v1/postings:batch-list"]
-                .contains(&path.as_str())
-                || path.ends_with(":create-payment-code")
-                || path == "/v1/clock:advance";
-            assert_eq!(is_keyed, method == "post" && !has_none, "{method} {path}");
+            assert_eq!(is_keyed, code == "MISSING_KEY", "{method} {path}");
         }
     }
 

@@ -85,6 +85,28 @@ async fn what_is_past_the_rate_is_refused_before_anything_is_proposed() {
 }
 
 #[tokio::test]
+async fn an_http_request_counts_once_although_it_calls_two_methods() {
+    let key = ApiKey::random().unwrap();
+    let (_source, keys) = watch::channel(ring(&key, Scope::Tenant, 1));
+    let cluster = Cluster::start_with_keys(keys).await;
+    let mut http = Http::connect(&cluster.http).await;
+    let bearer = format!("Bearer {}", key.reveal());
+    let headers = [
+        ("Authorization", bearer.as_str()),
+        ("Idempotency-Key", "k"),
+        ("Content-Type", "application/json"),
+    ];
+    let body = br#"{"currency_code": "CNY"}"#;
+    let opened = http.send("POST", "/v1/accounts", &headers, Some(body)).await.json();
+    assert_eq!(opened["account"]["state"], "open", "{opened}");
+    let mut statuses = Vec::new();
+    for _ in 0..10 {
+        statuses.push(http.send("POST", "/v1/accounts", &headers, Some(body)).await.status);
+    }
+    assert!(statuses.contains(&429), "{statuses:?}");
+}
+
+#[tokio::test]
 async fn each_of_many_statements_counts_against_the_rate() {
     let key = ApiKey::random().unwrap();
     let (_source, keys) = watch::channel(ring(&key, Scope::Read, 100));

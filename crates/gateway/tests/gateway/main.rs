@@ -15,6 +15,7 @@ mod both_doors;
 mod buckets;
 mod connections;
 mod conventions;
+mod derived;
 mod directory;
 mod doors;
 mod events;

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use futures::{StreamExt, stream};
-use gateway::{Callbacks, CloudEvent, EndpointKeys};
+use gateway::{Callbacks, EndpointKeys};
 use ledger::directory::LEVEL_2;
 use ledger::{Event, EventId, Order, OrderId, Time};
 use products::ExternalResult;
@@ -14,6 +14,7 @@ use reqwest::Url;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use standardwebhooks::Webhook;
 use wire::convert::untimed_key;
+use wire::proto::v1;
 
 use super::encryption::encrypt;
 use super::http::{Http, Response};
@@ -67,8 +68,7 @@ impl Sender {
             let outcomes = match sender.target(order.id, &body, now).await {
                 Ok(target) => {
                     let owner = (body.account, order.currency);
-                    let convert =
-                        |(id, event)| (id, wire::convert::event((id, &event), owner).into());
+                    let convert = |(id, event)| (id, wire::convert::event((id, &event), owner));
                     sender.send_all(&target, events.into_iter().map(convert).collect()).await
                 }
                 Err(failure) => events.iter().map(|(id, _)| (*id, Err(failure))).collect(),
@@ -114,7 +114,7 @@ impl Sender {
     }
 
     /// Sends a prefix of the events, without a gap. The next round picks up the rest.
-    async fn send_all(&self, target: &Target, events: Vec<(EventId, CloudEvent)>) -> Vec<Outcome> {
+    async fn send_all(&self, target: &Target, events: Vec<(EventId, v1::Event)>) -> Vec<Outcome> {
         let (began, is_paused) = (Instant::now(), &AtomicBool::new(false));
         let deliveries = events.into_iter().map_while(move |(id, event)| {
             let goes_on = !is_paused.load(Ordering::Relaxed) && began.elapsed() < ROUND_MAX;
@@ -131,9 +131,9 @@ impl Sender {
         &self,
         target: &Target,
         id: EventId,
-        event: CloudEvent,
+        event: v1::Event,
     ) -> Result<Response, DeliveryFailure> {
-        let message = serialize(event, &target.keys).ok_or(DeliveryFailure::Internal)?;
+        let message = serialize(&event, &target.keys).ok_or(DeliveryFailure::Internal)?;
         let (id, time) = (id.to_string(), real_time_s());
         let signature = sign(&target.keys, (&id, time), &message);
         let mut headers = target.headers.clone();
@@ -166,9 +166,9 @@ fn report(round: u64, outcomes: &[Outcome], level: u32) -> Action {
 }
 
 /// The request body. Only `data` is encrypted.
-fn serialize(event: CloudEvent, keys: &[EndpointKeys]) -> Option<Vec<u8>> {
-    let data = serde_json::to_vec(&event.data).ok()?;
-    let mut event = serde_json::to_value(event).ok()?;
+fn serialize(event: &v1::Event, keys: &[EndpointKeys]) -> Option<Vec<u8>> {
+    let mut event = transcode::to_json(event);
+    let data = serde_json::to_vec(event.get("data")?).ok()?;
     // The older key, so that a receiver that has not fetched the new one can still decrypt.
     let encrypted = encrypt(&keys.last()?.sealing, event.get("type")?.as_str()?, data)?;
     event.as_object_mut()?.insert("data".to_owned(), encrypted);

@@ -2,14 +2,13 @@
 //!
 //! They are declared once under `components` and referenced. A copy in each operation would take several megabytes.
 
+use serde_json::{Value, json};
 use utoipa::Modify;
-use utoipa::openapi::header::HeaderBuilder;
-use utoipa::openapi::path::{Operation, Parameter, ParameterBuilder, ParameterIn};
+use utoipa::openapi::header::{Header, HeaderBuilder};
+use utoipa::openapi::path::{Parameter, ParameterBuilder, ParameterIn};
 use utoipa::openapi::schema::{ObjectBuilder, Type};
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityRequirement, SecurityScheme};
-use utoipa::openapi::{
-    ContentBuilder, OpenApi, PathItem, Ref, RefOr, Required, Response, ResponseBuilder,
-};
+use utoipa::openapi::{ContentBuilder, OpenApi, Ref, Required, Response, ResponseBuilder};
 use wire::catalogue::{CATALOGUE, Entry, Kind};
 
 use crate::http::problem::{self, PROBLEM_JSON};
@@ -35,30 +34,6 @@ pub(super) struct Conventions;
 impl Modify for Conventions {
     fn modify(&self, api: &mut OpenApi) {
         let (headers, proof, key) = (common_headers(), proof(), idempotency_key());
-        for (path, PathItem { get, post, .. }) in &mut api.paths.paths {
-            for operation in get.iter_mut().chain(post.iter_mut()) {
-                add_errors(operation, &ERRORS);
-                for header in &headers {
-                    add_header(operation, header);
-                }
-            }
-            let Some(operation) = post else { continue };
-            add_errors(operation, &BODY_ERRORS);
-            add_header(operation, &proof);
-            if let Some(RefOr::T(body)) = &mut operation.request_body
-                && is_body_optional(path)
-            {
-                body.required = Some(Required::False);
-            }
-            if needs_key(path) {
-                add_header(operation, &key);
-                for response in operation.responses.responses.values_mut() {
-                    if let RefOr::T(response) = response {
-                        add_replayed_header(response);
-                    }
-                }
-            }
-        }
         let components = api.components.get_or_insert_default();
         for header in headers.into_iter().chain([proof, key]) {
             components.parameters.insert(header.name.clone(), header.into());
@@ -83,30 +58,35 @@ fn add_authentication(api: &mut OpenApi) {
     ]);
 }
 
-/// A batch has a key for each request, a payment code is new each time, and reads and the test clock need none.
-fn needs_key(path: &str) -> bool {
-    !["/v1/batches", "/v1/payrolls", "/v1/postings:batch-list", "/v1/clock:advance"].contains(&path)
-        && !path.ends_with(":create-payment-code")
+/// Adds references to the shared headers and errors to an operation.
+pub(super) fn complete(operation: &mut Value, takes_key: bool) {
+    let (mut headers, mut errors) = (common_headers().to_vec(), ERRORS.to_vec());
+    if operation.get("requestBody").is_some() {
+        headers.push(proof());
+        errors.extend(BODY_ERRORS);
+    }
+    if takes_key {
+        headers.push(idempotency_key());
+        for (_, response) in operation["responses"].as_object_mut().into_iter().flatten() {
+            response["headers"][REPLAYED] = json!(replayed());
+        }
+    }
+    for Parameter { name, .. } in headers {
+        add_parameter(operation, json!(Ref::new(format!("#/components/parameters/{name}"))));
+    }
+    for (status, name) in errors {
+        operation["responses"][status.to_string()] = json!(Ref::from_response_name(name));
+    }
 }
 
-fn is_body_optional(path: &str) -> bool {
-    let verbs = [
-        "close",
-        "delete",
-        "post",
-        "void",
-        "return",
-        "settle",
-        "unbind",
-        "stop-autopay",
-        "remind",
-        "stop",
-        "rotate",
-        "replay",
-        "create-payment-code",
-    ];
-    verbs.iter().any(|verb| path.rsplit(':').next() == Some(verb))
+pub(super) fn add_parameter(operation: &mut Value, parameter: Value) {
+    match operation["parameters"].as_array_mut() {
+        Some(parameters) => parameters.push(parameter),
+        None => operation["parameters"] = json!([parameter]),
+    }
 }
+
+const REPLAYED: &str = "Idempotent-Replayed";
 
 const TIMEOUT: &str = "The request timeout: one to eight digits and a unit, which is H, M, S, m (milliseconds), \
     u or n. Defaults to 10S and is capped at one minute";
@@ -136,20 +116,6 @@ fn proof() -> Parameter {
     header("Paycore-Proof", description).schema(Some(text())).build()
 }
 
-fn add_header(operation: &mut Operation, header: &Parameter) {
-    let reference = Ref::new(format!("#/components/parameters/{}", header.name));
-    operation.parameters.get_or_insert_default().push(RefOr::Ref(reference));
-}
-
-fn add_errors(operation: &mut Operation, errors: &[(u16, &str)]) {
-    for (status, name) in errors {
-        operation
-            .responses
-            .responses
-            .insert(status.to_string(), Ref::from_response_name(*name).into());
-    }
-}
-
 pub(super) fn text() -> ObjectBuilder {
     ObjectBuilder::new().schema_type(Type::String)
 }
@@ -177,11 +143,11 @@ fn idempotency_key() -> Parameter {
     .build()
 }
 
-fn add_replayed_header(response: &mut Response) {
-    let header = HeaderBuilder::new()
+fn replayed() -> Header {
+    HeaderBuilder::new()
         .description(Some("`true` if this is the stored outcome of an earlier request"))
-        .schema(Some(text()));
-    response.headers.insert("Idempotent-Replayed".to_owned(), header.build().into());
+        .schema(Some(text()))
+        .build()
 }
 
 /// A status, with one example for each code that has it.
@@ -213,7 +179,7 @@ fn problem_of(status: u16) -> Response {
     }
     let mut response = response.build();
     if entries().any(|entry| entry.kind == Kind::Rejection) {
-        add_replayed_header(&mut response);
+        response.headers.insert(REPLAYED.to_owned(), replayed().into());
     }
     response
 }

@@ -1,13 +1,13 @@
 //! The request that paycore sends to a webhook endpoint.
 
+use serde_json::{Value, json};
+use utoipa::Modify;
 use utoipa::openapi::path::{HttpMethod, Operation, OperationBuilder};
 use utoipa::openapi::request_body::RequestBodyBuilder;
 use utoipa::openapi::schema::{ObjectBuilder, Schema};
 use utoipa::openapi::{Content, OpenApi, PathItem, PathsBuilder, Ref, RefOr, Required, Response};
-use utoipa::{Modify, PartialSchema};
 
 use super::conventions::{header, text};
-use crate::http::CloudEvent;
 
 const HEADERS: [(&str, &str); 3] = [
     ("webhook-id", "The event's id, the same in every attempt"),
@@ -31,7 +31,6 @@ pub(super) struct Webhook;
 impl Modify for Webhook {
     fn modify(&self, api: &mut OpenApi) {
         let schemas = &mut api.components.get_or_insert_default().schemas;
-        schemas.insert("WebhookEvent".to_owned(), event());
         schemas.insert("EncryptedEventData".to_owned(), encrypted_data());
         let delivery = PathItem::new(HttpMethod::Post, delivery());
         api.webhooks = Some(PathsBuilder::new().path("event", delivery).build());
@@ -64,15 +63,10 @@ fn delivery() -> Operation {
 }
 
 /// A listed event's schema, with its `data` replaced.
-fn event() -> RefOr<Schema> {
-    let mut schema = CloudEvent::schema();
-    if let RefOr::T(Schema::Object(event)) = &mut schema {
-        event.description = Some("A CloudEvent whose `data` is encrypted.".to_owned());
-        event
-            .properties
-            .insert("data".to_owned(), Ref::from_schema_name("EncryptedEventData").into());
-    }
-    schema
+pub(super) fn event(mut listed: Value) -> Value {
+    listed["description"] = json!("A CloudEvent whose `data` is encrypted.");
+    listed["properties"]["data"] = json!(Ref::from_schema_name("EncryptedEventData"));
+    listed
 }
 
 fn encrypted_data() -> RefOr<Schema> {

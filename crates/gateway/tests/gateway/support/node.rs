@@ -232,7 +232,7 @@ impl Doors {
                     units_minor,
                 }))
             }
-            Question::Children(scans) => Some(children(ledger, &scans)),
+            Question::Children(scans) => Some(children(&ledger, &scans)),
             Question::Unclaimed(_) => Some(Told::CutPage(CutPage::default())),
             Question::Status(_) => Some(Told::Status(ReplicaStatus {
                 node_id: self.id,

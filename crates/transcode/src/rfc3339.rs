@@ -1,14 +1,15 @@
 //! Reads the times in queries and bodies.
 
 use prost_types::Timestamp;
-use wire::convert::Refusal;
+use wire::convert::invalid;
 
 /// Reads an RFC 3339 time of any precision. A time without a zone is refused, because guessing UTC would shift a Chinese
 /// business day by eight hours.
-pub(super) fn read(field: &'static str, text: &str) -> Result<Timestamp, Refusal> {
-    let wrong = |why: &str| Refusal::field(field, format!("{text:?} {why}"));
+pub(crate) fn read(text: &str) -> Result<Timestamp, String> {
+    let wrong = |why: &str| format!("{text:?} {why}");
     let Ok(time) = text.parse() else {
-        return Err(wrong("is not a time such as 2026-12-31T00:00:00+08:00 (RFC 3339)"));
+        let text = invalid::excerpt(text);
+        return Err(format!("{text:?} is not a time such as 2026-12-31T00:00:00+08:00 (RFC 3339)"));
     };
     match text.split_once(':') {
         Some((_, rest)) if rest.contains(['Z', 'z', '+', '-']) => Ok(time),
@@ -17,10 +18,10 @@ pub(super) fn read(field: &'static str, text: &str) -> Result<Timestamp, Refusal
     }
 }
 
-/// The same in a query, where an offset's unescaped plus sign arrives as a space.
-pub(super) fn read_query(field: &'static str, text: &str) -> Result<Timestamp, Refusal> {
+/// In a query, an offset's unescaped plus sign arrives as a space.
+pub(crate) fn restore_plus(text: &str) -> String {
     match text.split_once(':') {
-        Some((hour, rest)) => read(field, &format!("{hour}:{}", rest.replace(' ', "+"))),
-        None => read(field, text),
+        Some((hour, rest)) => format!("{hour}:{}", rest.replace(' ', "+")),
+        None => text.to_owned(),
     }
 }

@@ -1,4 +1,4 @@
-//! JSON, read strictly: what is wrong is named with its place, and nothing is guessed.
+//! Strict JSON for serde types: the rules of derived bodies, for the transfer and batch bodies that are read without reflection.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -12,7 +12,7 @@ use serde_path_to_error::{Path, Segment};
 use wire::convert::{Refusal, invalid};
 
 /// Reads a whole document; nothing at all is read as `{}`, so that what is missing is named like any other field.
-pub(super) fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Refusal> {
+pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Refusal> {
     let mut json = serde_json::Deserializer::from_slice(match bytes {
         [] => b"{}",
         some => some,
@@ -45,7 +45,7 @@ fn wrong(path: &Path, said: &str) -> Refusal {
 }
 
 /// serde's messages repeat the input in full before they say what was expected.
-fn without_sensitive_input(message: &str) -> String {
+pub(crate) fn without_sensitive_input(message: &str) -> String {
     let end = message.rfind(", expected ").max(message.rfind(", there are no fields"));
     let Some((found, expected)) = end.map(|end| message.split_at(end)) else {
         return message.to_owned();
@@ -57,13 +57,14 @@ fn without_sensitive_input(message: &str) -> String {
     format!("{}{expected}", invalid::excerpt(found))
 }
 
-fn push(pointer: &mut String, segment: &str) {
+/// Appends a segment to a JSON pointer.
+pub(crate) fn push(pointer: &mut String, segment: &str) {
     pointer.push('/');
     pointer.push_str(&segment.replace('~', "~0").replace('/', "~1"));
 }
 
 /// Reads a text where callers may write a card's number by mistake: whatever stands there instead is not repeated.
-pub(super) fn quiet<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+pub fn quiet<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     match serde_json::Value::deserialize(from) {
         Ok(serde_json::Value::String(text)) => Ok(text),
         Ok(_) | Err(_) => Err(de::Error::custom("expected a string")),
@@ -94,7 +95,7 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for ObjectVisitor<T> {
 }
 
 /// Reads an object where it may be absent.
-pub(super) fn object<'de, T, D>(from: D) -> Result<Option<T>, D::Error>
+pub fn object<'de, T, D>(from: D) -> Result<Option<T>, D::Error>
 where
     T: Deserialize<'de>,
     D: Deserializer<'de>,
@@ -105,11 +106,11 @@ where
 /// A list of objects, of which no more than one past `MAX` are kept: a long list of small things would take far more memory than
 /// its text. Whoever reads it sees by `count` that there were too many.
 #[derive(Debug)]
-pub(super) struct Bounded<T, const MAX: usize> {
+pub struct Bounded<T, const MAX: usize> {
     /// The first ones.
-    pub(super) kept: Vec<T>,
+    pub kept: Vec<T>,
     /// How many there were.
-    pub(super) count: usize,
+    pub count: usize,
 }
 
 impl<T, const MAX: usize> Default for Bounded<T, MAX> {
@@ -151,12 +152,12 @@ impl<'de, T: Deserialize<'de>, const MAX: usize> Visitor<'de> for ListVisitor<T,
 }
 
 /// Reads a whole number of minor units: `1.0` is refused like `1.5`, because whoever writes it counts something else.
-pub(super) fn minor<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
+pub fn minor<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
     from.deserialize_i64(MinorVisitor)
 }
 
 /// The same where it may be absent.
-pub(super) fn optional_minor<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> {
+pub fn optional_minor<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> {
     #[derive(Deserialize)]
     struct Minor(#[serde(deserialize_with = "minor")] i64);
     Ok(Option::<Minor>::deserialize(from)?.map(|Minor(units)| units))

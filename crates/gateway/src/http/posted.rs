@@ -1,0 +1,94 @@
+//! The response to a write that the ledger applied, with the object that it created.
+//!
+//! The ledger's outcome has only the resource's name, so the object is read after the write. The write is final by then:
+//! a read that fails leaves the object out, and never turns the response into an error.
+
+use std::time::Duration;
+
+use actix_web::HttpResponse;
+use actix_web::http::header::LOCATION;
+use runtime::{Instant, timeout_at};
+use serde::ser::SerializeMap;
+use serde::{Serialize, Serializer};
+use transcode::Json;
+use utoipa::ToSchema;
+use wire::proto::v1;
+
+use super::extract::Call;
+use super::outcome::Answer;
+use super::problem::REPLAYED_HEADER;
+
+/// How long the read may delay a successful response: as long as one node may take to answer any read.
+const READ_MAX: Duration = Duration::from_secs(2);
+
+/// Written without reflection, because a batch has thousands. Its schema is the derived one.
+#[derive(Clone, Debug)]
+pub(super) struct Posted {
+    outcome: v1::Posted,
+    /// The created object, and its type.
+    created: Option<(String, Json)>,
+}
+
+impl From<v1::Posted> for Posted {
+    fn from(outcome: v1::Posted) -> Self {
+        Self { outcome, created: None }
+    }
+}
+
+impl utoipa::PartialSchema for Posted {
+    fn schema() -> utoipa::openapi::RefOr<utoipa::openapi::Schema> {
+        utoipa::openapi::Ref::from_schema_name("Posted").into()
+    }
+}
+
+impl ToSchema for Posted {}
+
+impl Serialize for Posted {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let v1::Posted { transfer, post_time, replayed, resource, share_minor } = &self.outcome;
+        let mut object = to.serialize_map(None)?;
+        object.serialize_entry("transfer", transfer)?;
+        object.serialize_entry("post_time", &post_time.unwrap_or_default().to_string())?;
+        object.serialize_entry("replayed", replayed)?;
+        if !resource.is_empty() {
+            object.serialize_entry("resource", resource)?;
+        }
+        if *share_minor != 0 {
+            object.serialize_entry("share_minor", share_minor)?;
+        }
+        if let Some((kind, created)) = &self.created {
+            object.serialize_entry(kind, created)?;
+        }
+        object.end()
+    }
+}
+
+impl Call {
+    /// 201 if the write created a resource, and 200 otherwise. A replay has the same status.
+    pub(super) async fn respond(&self, outcome: v1::Posted) -> Answer {
+        let (mut response, mut created) = (HttpResponse::Ok(), None);
+        if !outcome.resource.is_empty() {
+            // Boxed, so that transfers do not carry the state of a read.
+            created = Box::pin(self.read_created(&outcome.resource)).await;
+            response = HttpResponse::Created();
+            response.insert_header((LOCATION, format!("/v1/{}", outcome.resource)));
+        }
+        if outcome.replayed {
+            response.insert_header((REPLAYED_HEADER, "true"));
+        }
+        Ok(response.json(Posted { outcome, created }))
+    }
+
+    async fn read_created(&self, name: &str) -> Option<(String, Json)> {
+        // Half of the remaining time is kept for the response to reach the caller.
+        let remaining = self.deadline.saturating_duration_since(Instant::now());
+        let limit = remaining.checked_div(2).unwrap_or_default().min(READ_MAX);
+        let end = Instant::now().checked_add(limit)?;
+        match timeout_at(end, self.read_resource(name)).await {
+            Ok(Ok(created)) => return created,
+            Ok(Err(why)) => tracing::debug!(name, %why, "a created resource could not be read"),
+            Err(_) => tracing::debug!(name, "reading a created resource timed out"),
+        }
+        None
+    }
+}

@@ -1,0 +1,112 @@
+//! Reads a query string into a message.
+//!
+//! The fields of a nested message are parameters of their own, without a prefix. A list is a repeated parameter, and a map
+//! is written `metadata[key]=value`.
+
+use prost_reflect::{DynamicMessage, MapKey, Value};
+use wire::convert::{Refusal, invalid};
+
+use crate::field::{Field, Form};
+use crate::{rfc3339, text};
+
+/// The most pairs in a query: about three times what any route takes.
+const PAIRS_MAX: usize = 32;
+
+/// Starts the name of an invalid field that is a path or query parameter. A JSON pointer starts with `/`.
+pub const MARK: char = '?';
+
+/// The field name under which an error reports a parameter.
+#[must_use]
+pub fn marked(name: &str) -> String {
+    format!("{MARK}{}", invalid::excerpt(name))
+}
+
+/// A query parameter.
+#[derive(Debug)]
+pub(crate) struct Parameter {
+    /// The nested messages that lead to the field.
+    parents: Vec<&'static Field>,
+    pub(crate) field: &'static Field,
+}
+
+/// The parameters that stand for a field.
+pub(crate) fn flatten(field: &'static Field) -> Vec<Parameter> {
+    if field.children().is_empty() || !field.descriptor.supports_presence() {
+        return vec![Parameter { parents: Vec::new(), field }];
+    }
+    let mut nested: Vec<_> = field.children().iter().flat_map(flatten).collect();
+    for parameter in &mut nested {
+        parameter.parents.insert(0, field);
+    }
+    nested
+}
+
+pub(crate) fn read(
+    message: &mut DynamicMessage,
+    known: &[Parameter],
+    query: &str,
+) -> Result<(), Refusal> {
+    let pairs: Vec<_> = url::form_urlencoded::parse(query.as_bytes()).collect();
+    if pairs.len() > PAIRS_MAX {
+        let why = format!("has {} parameters; send at most {PAIRS_MAX}", pairs.len());
+        return Err(Refusal::field(marked("query"), why));
+    }
+    for (index, (name, text)) in pairs.iter().enumerate() {
+        let keyed = name.strip_suffix(']').and_then(|name| name.split_once('['));
+        let (base, key) = keyed.unwrap_or((name, ""));
+        let found = known.iter().find(|Parameter { field, .. }| {
+            field.parameter() == base && field.descriptor.is_map() == keyed.is_some()
+        });
+        let is_repeated = pairs.iter().take(index).any(|(earlier, _)| earlier == name);
+        let stored = match found {
+            None => Err(unknown(known)),
+            Some(parameter) if is_repeated && !parameter.field.descriptor.is_list() => {
+                Err("is repeated; send it once".to_owned())
+            }
+            Some(parameter) => parameter.store(message, key, text),
+        };
+        stored.map_err(|why| Refusal::field(marked(name), why))?;
+    }
+    Ok(())
+}
+
+fn unknown(known: &[Parameter]) -> String {
+    let names = known.iter().map(|Parameter { field, .. }| {
+        format!("{}{}", field.parameter(), if field.descriptor.is_map() { "[KEY]" } else { "" })
+    });
+    let names = names.reduce(|list, name| format!("{list}, {name}"));
+    format!("unknown parameter; this route takes {}", names.as_deref().unwrap_or("none"))
+}
+
+impl Parameter {
+    fn store(&self, mut message: &mut DynamicMessage, key: &str, sent: &str) -> Result<(), String> {
+        let Field { descriptor, form, .. } = self.field;
+        let value = match (form, sent) {
+            (Form::Enum(..), "") => return Ok(()),
+            (Form::Time, _) => text::parse(form, &rfc3339::restore_plus(sent))?,
+            _ => text::parse(form, sent)?,
+        };
+        for parent in &self.parents {
+            let nested = message.get_field_mut(&parent.descriptor).as_message_mut();
+            message = nested.expect("only single messages are flattened");
+        }
+        if !descriptor.is_list() && !descriptor.is_map() {
+            return self.field.set(message, value);
+        }
+        let collection = message.get_field_mut(descriptor);
+        if let Value::List(items) = collection {
+            items.push(value);
+        } else if let Value::Map(pairs) = collection {
+            pairs.insert(MapKey::String(key.to_owned()), value);
+        }
+        Ok(())
+    }
+}
+
+/// The same query with another cursor.
+#[must_use]
+pub fn with_cursor(query: &str, cursor: &str) -> String {
+    let kept = url::form_urlencoded::parse(query.as_bytes()).filter(|(name, _)| name != "cursor");
+    let mut next = url::form_urlencoded::Serializer::new(String::new());
+    next.extend_pairs(kept).append_pair("cursor", cursor).finish()
+}

@@ -1,0 +1,200 @@
+//! The HTTP route of a method: where each field of its request is sent.
+
+use std::sync::LazyLock;
+
+use prost_reflect::{DynamicMessage, MessageDescriptor, MethodDescriptor, Value};
+use wire::convert::Refusal;
+use wire::proto::v1::{HttpRule, http_rule};
+
+use crate::amount::SentAmount;
+use crate::descriptors::{methods, option, snake_case};
+use crate::field::{Field, fields};
+use crate::path::Template;
+use crate::query::{self, Parameter, marked};
+use crate::{body, strict, text};
+
+/// The default limit of a body. A transfer of 64 legs takes a sixth of it.
+const BODY_KIB_DEFAULT: u32 = 64;
+
+const KEY: &str = "idempotency_key";
+
+static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
+    let route = |method: MethodDescriptor| {
+        Route::new(&method).unwrap_or_else(|why| panic!("route of {}: {why}", method.full_name()))
+    };
+    methods().filter_map(route).collect()
+});
+
+/// Every derived route.
+///
+/// # Panics
+/// If an `(http)` option is malformed. The options are fixed at build time, so no gateway of such a build starts.
+#[must_use]
+pub fn routes() -> &'static [Route] {
+    &ROUTES
+}
+
+/// An HTTP method.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Verb {
+    /// Fields are query parameters.
+    Get,
+    /// Fields are a JSON body.
+    Post,
+}
+
+/// The HTTP route of a unary method.
+#[derive(Debug)]
+pub struct Route {
+    /// The RPC.
+    pub method: MethodDescriptor,
+    /// The HTTP method.
+    pub verb: Verb,
+    pub(crate) rule: HttpRule,
+    pub(crate) template: Template,
+    pub(crate) body: Vec<&'static Field>,
+    pub(crate) query: Vec<Parameter>,
+}
+
+/// A request that was read.
+#[derive(Debug)]
+pub struct Decoded {
+    /// The method's request.
+    pub message: DynamicMessage,
+    /// The amounts that must be checked before the method is called.
+    pub amounts: Vec<SentAmount>,
+}
+
+impl Route {
+    fn new(method: &MethodDescriptor) -> Result<Option<Self>, String> {
+        let rule: HttpRule = option(&method.options(), "http");
+        let (verb, path) = match rule.route.as_ref().filter(|_| !rule.handwritten) {
+            Some(http_rule::Route::Get(path)) => (Verb::Get, path),
+            Some(http_rule::Route::Post(path)) => (Verb::Post, path),
+            Some(http_rule::Route::Exempt(_)) | None => return Ok(None),
+        };
+        if method.is_client_streaming() || method.is_server_streaming() {
+            return Err("a stream must be `exempt` or `handwritten`".to_owned());
+        }
+        let all = fields(&method.input());
+        let template = Template::parse(path, all)?;
+        let rest = all.iter().filter(|field| !template.binds(field));
+        let (body, query) = match verb {
+            Verb::Get => (Vec::new(), rest.flat_map(query::flatten).collect()),
+            Verb::Post => (rest.filter(|field| field.name != KEY).collect(), Vec::new()),
+        };
+        Ok(Some(Self { method: method.clone(), verb, rule, template, body, query }))
+    }
+
+    /// The route that reads a resource such as `charges/chg_…`, and the values of its path parameters.
+    #[must_use]
+    pub fn reading(resource: &str) -> Option<(&'static Self, Vec<&str>)> {
+        let mut reads = routes().iter().filter(|route| route.resource_type().is_some());
+        reads.find_map(|route| Some((route, route.template.match_resource(resource)?)))
+    }
+
+    /// The type of resource that this route reads by name, such as `charge`.
+    #[must_use]
+    pub fn resource_type(&self) -> Option<String> {
+        let is_read = self.verb == Verb::Get && self.path().ends_with('}');
+        is_read.then(|| snake_case(self.method.output().name()))
+    }
+
+    /// The path, such as `/v1/charges/{id}:pay`.
+    #[must_use]
+    pub fn path(&self) -> &str {
+        &self.template.path
+    }
+
+    /// Whether it takes an `Idempotency-Key` header.
+    #[must_use]
+    pub fn takes_key(&self) -> bool {
+        self.verb == Verb::Post && self.method.input().get_field_by_name(KEY).is_some()
+    }
+
+    /// Whether a success is always 201.
+    #[must_use]
+    pub const fn creates(&self) -> bool {
+        self.rule.creates
+    }
+
+    /// Whether the response has a secret, and so must not be cached.
+    #[must_use]
+    pub fn returns_secret(&self) -> bool {
+        fields(&self.method.output()).iter().any(|field| field.rule.sensitive)
+    }
+
+    /// The largest body.
+    #[must_use]
+    pub fn body_bytes_max(&self) -> usize {
+        let kib = Some(self.rule.body_kib_max).filter(|kib| *kib > 0).unwrap_or(BODY_KIB_DEFAULT);
+        (kib as usize).saturating_mul(1_024)
+    }
+
+    /// Reads a request. `path` has the values of the path's parameters, in order.
+    ///
+    /// # Errors
+    /// The first parameter or JSON value that is unknown, repeated or of the wrong type.
+    pub fn decode(
+        &self,
+        path: &[&str],
+        query: &str,
+        key: Option<String>,
+        body: &[u8],
+    ) -> Result<Decoded, Refusal> {
+        let (mut message, amounts) = body::read(self.method.input(), &self.body, body)?;
+        if self.verb == Verb::Get && !self.rule.ignores_query {
+            query::read(&mut message, &self.query, query)?;
+        }
+        for (segment, value) in self.template.segments.iter().zip(path) {
+            let start = message.get_field(&segment.field.descriptor);
+            let whole = [start.as_str().unwrap_or_default(), &segment.prefix, value].concat();
+            text::parse(&segment.field.form, &whole)
+                .and_then(|value| segment.field.set(&mut message, value))
+                .map_err(|why| Refusal::field(marked(&segment.name), why))?;
+        }
+        if let Some(key) = key.filter(|_| self.takes_key()) {
+            message.set_field_by_name(KEY, Value::String(key));
+        }
+        Ok(Decoded { message, amounts })
+    }
+
+    /// Where the caller sent a field that the method refused: a JSON pointer, or a [`marked`] parameter. `None` for a header.
+    #[must_use]
+    pub fn locate(&self, field: &str, description: &str, amounts: &[SentAmount]) -> Option<String> {
+        let parts: Vec<_> = field.split(['.', '[', ']']).filter(|part| !part.is_empty()).collect();
+        if (field == KEY && self.takes_key()) || parts.first()?.contains('-') {
+            return None;
+        }
+        let segments = self.template.segments.iter();
+        let mut segments = segments.filter(|segment| segment.field.descriptor.name() == field);
+        if let Some(first) = segments.next() {
+            // A name may span several segments. The error says which id is malformed.
+            let named =
+                segments.find(|segment| description.contains(&format!("{} id", segment.name)));
+            return Some(marked(&named.unwrap_or(first).name));
+        }
+        if self.verb == Verb::Get {
+            let known =
+                |part: &&str| self.query.iter().find(|one| one.field.descriptor.name() == *part);
+            return Some(marked(
+                parts.iter().find_map(known).map_or(field, |one| one.field.parameter()),
+            ));
+        }
+        let pointer = pointer(&self.method.input(), &parts);
+        let parent = pointer.strip_suffix("/units_minor");
+        let sent = amounts.iter().find(|amount| Some(amount.parent.as_str()) == parent);
+        Some(sent.map_or(pointer, |amount| format!("{}/amount", amount.parent)))
+    }
+}
+
+/// A field path as a JSON pointer. Indexes and map keys stay as they are.
+fn pointer(message: &MessageDescriptor, parts: &[&str]) -> String {
+    let (mut pointer, mut known) = (String::new(), fields(message));
+    for part in parts {
+        let field = known.iter().find(|field| field.descriptor.name() == *part);
+        strict::push(&mut pointer, field.map_or(part, |field| &field.name));
+        known = field.map_or(known, Field::children);
+    }
+    pointer
+}
