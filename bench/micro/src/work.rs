@@ -113,6 +113,7 @@ fn wanted(request: &Request) -> v1::request::Command {
         debit_account: account_name(*debit),
         credit_account: account_name(*credit),
         amount: Some(v1::Money { currency_code: "CNY".into(), units_minor }),
+        ..Default::default()
     })
 }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use ledger::TenantId;
 use prost::Message;
+use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Response, Status};
 use wire::convert::Refusal;
@@ -214,6 +215,11 @@ impl Client {
     #[must_use]
     pub fn session(&self) -> Session {
         Session::over(self.inner.clone(), self.timeout)
+    }
+
+    /// The connection with this client's credentials, for any generated service client.
+    pub(crate) fn transport(&self) -> InterceptedService<Channel, Credentials> {
+        InterceptedService::new(self.channel.clone(), self.credentials.clone())
     }
 
     pub(crate) fn admin(&self) -> AdminDoor {

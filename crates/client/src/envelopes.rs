@@ -6,6 +6,7 @@ use ledger::{AccountId, Amount, Currency, Time};
 use wire::convert::{CardId, EnvelopeId, account_id, account_name, envelope_id, envelope_name};
 use wire::proto::v1;
 
+use crate::annotated::Annotated;
 use crate::client::{Client, timed};
 use crate::error::Error;
 use crate::money::Money;
@@ -53,6 +54,7 @@ impl NewEnvelope {
             from_card: String::new(),
             is_within_limits: false,
             ttl: None,
+            ..Default::default()
         };
         Self { message }
     }
@@ -79,6 +81,23 @@ impl NewEnvelope {
             seconds: i64::try_from(ttl.as_secs()).unwrap_or(i64::MAX),
             nanos: i32::try_from(ttl.subsec_nanos()).unwrap_or(i32::MAX),
         });
+        self
+    }
+
+    /// Sets the greeting (祝福语): at most 256 bytes.
+    #[must_use]
+    pub fn with_greeting(mut self, greeting: impl Into<String>) -> Self {
+        self.message.greeting = greeting.into();
+        self
+    }
+
+    /// Adds metadata: at most 20 pairs and 2,048 bytes.
+    #[must_use]
+    pub fn with_metadata(
+        mut self,
+        pairs: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
+    ) -> Self {
+        self.message.metadata.extend(crate::annotated::metadata(pairs));
         self
     }
 
@@ -190,6 +209,18 @@ impl Client {
     /// # Errors
     /// [`Error::Rejected`] with `ORDER_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn envelope(&self, id: EnvelopeId, freshness: Freshness) -> Result<Envelope, Error> {
+        Ok(self.annotated_envelope(id, freshness).await?.value)
+    }
+
+    /// Like [`Self::envelope`], with the greeting and metadata.
+    ///
+    /// # Errors
+    /// As [`Self::envelope`].
+    pub async fn annotated_envelope(
+        &self,
+        id: EnvelopeId,
+        freshness: Freshness,
+    ) -> Result<Annotated<Envelope>, Error> {
         let name = envelope_name(id);
         let request = v1::GetEnvelopeRequest { name, stale_ok: freshness.stale_ok() };
         let answer = self
@@ -197,6 +228,7 @@ impl Client {
                 client.envelopes_door().get_envelope(request).await
             })
             .await?;
-        Envelope::read(&answer).ok_or(Error::Unreadable("envelope"))
+        let envelope = Envelope::read(&answer).ok_or(Error::Unreadable("envelope"))?;
+        Ok(Annotated::new(envelope, answer.greeting, answer.metadata))
     }
 }

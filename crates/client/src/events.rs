@@ -6,6 +6,7 @@ use tonic::Status;
 use wire::convert::{account_id, account_name};
 use wire::proto::v1;
 
+use crate::annotated::Annotated;
 use crate::client::{Client, timed};
 use crate::endpoint_details::EndpointDetails;
 use crate::error::Error;
@@ -49,6 +50,11 @@ pub struct Event {
 }
 
 impl Event {
+    pub(crate) fn read_annotated(sent: v1::Event) -> Result<Annotated<Self>, Error> {
+        let event = Self::read(&sent).ok_or(Error::Unreadable("event"))?;
+        Ok(Annotated::new(event, sent.memo, sent.metadata))
+    }
+
     fn read(event: &v1::Event) -> Option<Self> {
         Some(Self {
             id: event.id.parse().ok()?,
@@ -332,6 +338,20 @@ impl Client {
         after: Option<EventId>,
         (filter, limit): (EventFilter, u32),
     ) -> Result<Vec<Event>, Error> {
+        let events = self.annotated_events(account, after, (filter, limit)).await?;
+        Ok(events.into_iter().map(|event| event.value).collect())
+    }
+
+    /// Like [`Self::events_of`], with memos and metadata.
+    ///
+    /// # Errors
+    /// As [`Self::events`].
+    pub async fn annotated_events(
+        &self,
+        account: AccountId,
+        after: Option<EventId>,
+        (filter, limit): (EventFilter, u32),
+    ) -> Result<Vec<Annotated<Event>>, Error> {
         let without_postings = filter == EventFilter::WithoutPostings;
         let page_size = i32::try_from(limit).unwrap_or(i32::MAX);
         let (parent, after) = (account_name(account), named(after));
@@ -342,8 +362,7 @@ impl Client {
                 client.events_door().list_events(request).await
             })
             .await?;
-        let events = page.events.iter().map(Event::read);
-        events.collect::<Option<_>>().ok_or(Error::Unreadable("event"))
+        page.events.into_iter().map(Event::read_annotated).collect()
     }
 
     /// Streams an account's events, starting after `after` or from the first. If the stream breaks, call again with
@@ -356,13 +375,24 @@ impl Client {
         account: AccountId,
         after: Option<EventId>,
     ) -> Result<impl Stream<Item = Result<Event, Error>> + Send + use<>, Error> {
+        Ok(self.watch_annotated_events(account, after).await?.map_ok(|event| event.value))
+    }
+
+    /// Like [`Self::watch_events`], with memos and metadata.
+    ///
+    /// # Errors
+    /// As [`Self::events`].
+    pub async fn watch_annotated_events(
+        &self,
+        account: AccountId,
+        after: Option<EventId>,
+    ) -> Result<impl Stream<Item = Result<Annotated<Event>, Error>> + Send + use<>, Error> {
         let (parent, after) = (account_name(account), named(after));
         let request = v1::WatchEventsRequest { parent, after, without_postings: false };
         let told = self.events_door().watch_events(request).await;
         let told = told.map_err(|status| Error::of_status(&status))?.into_inner();
-        let read = |event: v1::Event| Event::read(&event).ok_or(Error::Unreadable("event"));
         let failed = |status: Status| Error::of_status(&status);
-        Ok(told.map_err(failed).and_then(move |event| std::future::ready(read(event))))
+        Ok(told.map_err(failed).and_then(|event| std::future::ready(Event::read_annotated(event))))
     }
 
     /// Returns an account's webhook endpoint and its latest deliveries.

@@ -27,6 +27,7 @@
 //!
 //! Times are in *log time*: the cluster clock as recorded in a shard's log. Balances are in minor units, such as fen.
 
+mod annotated;
 mod audit;
 mod bills;
 mod bookmarks;
@@ -61,6 +62,7 @@ mod tls;
 mod unclaimed;
 mod views;
 
+pub use annotated::{Annotated, MetadataUpdate};
 pub use audit::{Audit, AuditSum};
 pub use bills::{BillKind, BillPart, Summary as StatementSummary, SummaryLine};
 pub use buckets::{Bucket, PendingBalance};

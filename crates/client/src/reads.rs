@@ -8,6 +8,7 @@ use wire::convert::{
 };
 use wire::proto::v1;
 
+use crate::annotated::Annotated;
 use crate::client::{Client, timed};
 use crate::error::Error;
 use crate::posted::Posted;
@@ -58,6 +59,18 @@ impl Client {
     /// # Errors
     /// [`Error::Rejected`] with `ACCOUNT_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn account(&self, id: AccountId, freshness: Freshness) -> Result<Account, Error> {
+        Ok(self.annotated_account(id, freshness).await?.value)
+    }
+
+    /// Like [`Self::account`], with the memo and metadata.
+    ///
+    /// # Errors
+    /// As [`Self::account`].
+    pub async fn annotated_account(
+        &self,
+        id: AccountId,
+        freshness: Freshness,
+    ) -> Result<Annotated<Account>, Error> {
         let name = account_name(id);
         let request = v1::GetAccountRequest { name, stale_ok: freshness.stale_ok() };
         let answer =
@@ -65,7 +78,8 @@ impl Client {
                 client.inner().get_account(request).await
             })
             .await?;
-        Account::read(&answer).ok_or(Error::Unreadable("account"))
+        let account = Account::read(&answer).ok_or(Error::Unreadable("account"))?;
+        Ok(Annotated::new(account, answer.memo, answer.metadata))
     }
 
     /// Reads a hold.
@@ -73,12 +87,25 @@ impl Client {
     /// # Errors
     /// [`Error::Rejected`] with `HOLD_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn hold(&self, id: HoldId, freshness: Freshness) -> Result<Hold, Error> {
+        Ok(self.annotated_hold(id, freshness).await?.value)
+    }
+
+    /// Like [`Self::hold`], with the memo and metadata.
+    ///
+    /// # Errors
+    /// As [`Self::hold`].
+    pub async fn annotated_hold(
+        &self,
+        id: HoldId,
+        freshness: Freshness,
+    ) -> Result<Annotated<Hold>, Error> {
         let name = hold_name(id);
         let request = v1::GetHoldRequest { name, stale_ok: freshness.stale_ok() };
         let answer = self
             .read(request, |client, request| async move { client.inner().get_hold(request).await })
             .await?;
-        Hold::read(&answer).ok_or(Error::Unreadable("hold"))
+        let hold = Hold::read(&answer).ok_or(Error::Unreadable("hold"))?;
+        Ok(Annotated::new(hold, answer.memo, answer.metadata))
     }
 
     /// Streams an account's whole statement, newest first. Pages of `page_size` (1 to 1,000) are fetched on demand.
@@ -89,6 +116,16 @@ impl Client {
         page_size: u32,
         freshness: Freshness,
     ) -> impl Stream<Item = Result<Posting, Error>> + Send + use<> {
+        self.annotated_postings(id, page_size, freshness).map_ok(|posting| posting.value)
+    }
+
+    /// Like [`Self::postings`], with memos and metadata.
+    pub fn annotated_postings(
+        &self,
+        id: AccountId,
+        page_size: u32,
+        freshness: Freshness,
+    ) -> impl Stream<Item = Result<Annotated<Posting>, Error>> + Send + use<> {
         let client = self.clone();
         let request = v1::ListPostingsRequest {
             parent: account_name(id),
@@ -108,11 +145,11 @@ impl Client {
                 } else {
                     Some(v1::ListPostingsRequest { page_token: token, ..request })
                 };
-                let postings = page
-                    .postings
-                    .iter()
-                    .map(|posting| Posting::read(posting).ok_or(Error::Unreadable("posting")));
-                let postings: Vec<_> = postings.collect();
+                let postings = page.postings.into_iter().map(|sent| {
+                    let posting = Posting::read(&sent).ok_or(Error::Unreadable("posting"))?;
+                    Ok(Annotated::new(posting, sent.memo, sent.metadata))
+                });
+                let postings: Vec<Result<_, Error>> = postings.collect();
                 Ok(Some((stream::iter(postings), next)))
             }
         });

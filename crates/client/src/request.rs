@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use ledger::{AccountId, Amount, Authority, Currency, FreezeScope, HoldId, Leg, TransferId};
 use wire::convert::{
-    EnvelopeId, OfferId, account_name, envelope_name, hold_name, offer_name, transfer_name,
+    EnvelopeId, Metadata, OfferId, account_name, envelope_name, hold_name, offer_name,
+    transfer_name,
 };
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
@@ -219,6 +220,49 @@ impl Request {
             place.hold = hold_name(hold);
         }
         self
+    }
+
+    /// Sets the memo of a transfer, a hold or a new account: at most 256 bytes. Has no effect on other requests.
+    #[must_use]
+    pub fn with_memo(mut self, memo: impl Into<String>) -> Self {
+        if let Some((field, _)) = self.annotation_mut() {
+            *field = memo.into();
+        }
+        self
+    }
+
+    /// Adds metadata to a transfer, a hold or a new account: at most 20 pairs and 2,048 bytes. Has no effect on other
+    /// requests.
+    #[must_use]
+    pub fn with_metadata(
+        mut self,
+        pairs: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
+    ) -> Self {
+        if let Some((_, field)) = self.annotation_mut() {
+            field.extend(crate::annotated::metadata(pairs));
+        }
+        self
+    }
+
+    /// Names the payroll or import of a single-leg transfer. The name is stored as the metadata pair `batch`, but may
+    /// differ in a retry, and is ignored below feature level 2. Has no effect on other requests.
+    #[must_use]
+    pub fn with_batch(mut self, batch: impl Into<String>) -> Self {
+        if let Command::Transfer(transfer) = &mut self.command {
+            transfer.batch = batch.into();
+        }
+        self
+    }
+
+    const fn annotation_mut(&mut self) -> Option<(&mut String, &mut Metadata)> {
+        let (Command::Transfer(v1::TransferRequest { memo, metadata, .. })
+        | Command::MultiTransfer(v1::MultiTransferRequest { memo, metadata, .. })
+        | Command::PlaceHold(v1::PlaceHoldRequest { memo, metadata, .. })
+        | Command::OpenAccount(v1::OpenAccountRequest { memo, metadata, .. })) = &mut self.command
+        else {
+            return None;
+        };
+        Some((memo, metadata))
     }
 
     /// Its idempotency key.

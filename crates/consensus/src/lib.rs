@@ -24,6 +24,7 @@
 #[cfg(test)]
 extern crate self as consensus;
 
+mod annotations;
 mod backfill;
 pub mod backup;
 mod beat;

@@ -18,6 +18,7 @@ use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX, MESSAGE_BYTES_MAX};
 use wire::proto::DESCRIPTORS;
 use wire::proto::gateway::payments_server::{PaymentsServer, SERVICE_NAME};
 use wire::proto::v1::admin_server::AdminServer;
+use wire::proto::v1::annotations_server::AnnotationsServer;
 use wire::proto::v1::bills_server::BillsServer;
 use wire::proto::v1::bookmarks_server::BookmarksServer;
 use wire::proto::v1::charges_server::ChargesServer;
@@ -296,6 +297,7 @@ impl Gateway {
             .add_service(CustomersServer::from_arc(Arc::clone(&doors)))
             .add_service(WalletsServer::from_arc(Arc::clone(&doors)))
             .add_service(EventsServer::from_arc(Arc::clone(&doors)))
+            .add_service(AnnotationsServer::from_arc(Arc::clone(&doors)))
             .add_service(BillsServer::from_arc(Arc::clone(&doors)))
             .add_service(ClockServer::from_arc(Arc::clone(&doors)))
             .add_service(BookmarksServer::from_arc(Arc::clone(&doors)))

@@ -34,6 +34,7 @@ mod derived;
 mod events;
 mod extract;
 mod key;
+mod metadata;
 mod openapi;
 mod outcome;
 mod pages;

@@ -3,6 +3,7 @@
 //! A read changes nothing, so it is asked again, at whoever leads now, until somebody answers or its caller stops
 //! waiting.
 
+mod annotations;
 mod children;
 mod repayment_kinds;
 mod repayments;
@@ -13,14 +14,16 @@ use std::time::Duration;
 
 use ledger::directory::{Name, Record};
 use ledger::{
-    Account, AccountId, Cut, Directory, Event, EventId, EventPlace, Hold, HoldId, Order, OrderId,
-    Rejection, ScopedKey, Slot, TenantId, Time,
+    Account, AccountId, Annotation, Cut, Directory, Event, EventId, EventPlace, Hold, HoldId,
+    Order, OrderId, Rejection, ScopedKey, Slot, TenantId, Time,
 };
 use products::customer::{Body, Card, CardId};
 use runtime::{Instant, sleep, timeout, timeout_at};
 use tokio::sync::watch;
 use tonic::{Code, Status};
-use wire::convert::{self, Banks, Behalf, EventPage, Page, PageToken, Refusal, WantedPostings};
+use wire::convert::{
+    self, Annotations, Banks, Behalf, EventPage, Page, PageToken, Refusal, WantedPostings,
+};
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_client::ShardClient;
@@ -87,24 +90,35 @@ impl Reads {
     ) -> Result<v1::Account, Status> {
         let id = convert::named_account("name", &asked.name, behalf).map_err(refused)?;
         let how = (asked.stale_ok, deadline);
-        let (account, position) = self.account_by_id((behalf.tenant, id), how).await?;
-        convert::account(&account, position).map_err(refused)
+        let ((account, position), annotation) =
+            self.annotated_account((behalf.tenant, id), how).await?;
+        let (memo, metadata) = convert::annotation_fields(&annotation);
+        Ok(v1::Account { memo, metadata, ..convert::account(&account, position).map_err(refused)? })
     }
 
     /// An account, and up to where that is true.
     pub(crate) async fn account_by_id(
         &self,
+        account: (TenantId, AccountId),
+        how: (bool, Instant),
+    ) -> Result<(Account, v1::Position), Status> {
+        Ok(self.annotated_account(account, how).await?.0)
+    }
+
+    async fn annotated_account(
+        &self,
         (TenantId(tenant), id): (TenantId, AccountId),
         (stale_ok, deadline): (bool, Instant),
-    ) -> Result<(Account, v1::Position), Status> {
+    ) -> Result<((Account, v1::Position), Annotation), Status> {
         let question =
             Question::Account(AccountQuestion { account: sixteen(id.to_u128()), tenant });
         let reply =
             self.ask(Ask { link: self.link(id.slot()), stale_ok, question, deadline }).await?;
         let position = convert::position(reply.index, Time(reply.time_ms));
+        let annotation = annotations::of_object(&reply)?;
         match reply.answer {
             Some(Answer::Account(bytes)) => {
-                Ok((read(ledger::codec::get_hot(&bytes).ok())?, position))
+                Ok(((read(ledger::codec::get_hot(&bytes).ok())?, position), annotation))
             }
             None => Err(status::rejection(&Rejection::AccountNotFound, false)),
             Some(_) => read(None),
@@ -136,10 +150,11 @@ impl Reads {
         let ask = Ask { link: self.link(id.slot()), stale_ok: asked.stale_ok, question, deadline };
         let reply = self.ask(ask).await?;
         let position = convert::position(reply.index, Time(reply.time_ms));
+        let (memo, metadata) = convert::annotation_fields(&annotations::of_object(&reply)?);
         match reply.answer {
             Some(Answer::Hold(bytes)) => {
                 let hold: Hold = read(ledger::codec::get_hot(&bytes).ok())?;
-                convert::hold(&hold, position).map_err(refused)
+                Ok(v1::Hold { memo, metadata, ..convert::hold(&hold, position).map_err(refused)? })
             }
             None => Err(status::rejection(&Rejection::HoldNotFound, false)),
             Some(_) => read(None),
@@ -153,8 +168,10 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Envelope, Status> {
         let id = convert::envelope_id("name", &asked.name).map_err(refused)?.order();
-        let found = self.order(behalf, id, (asked.stale_ok, deadline)).await?;
-        Ok(convert::envelope(&found.0, found.1, found.2))
+        let (found, annotation) =
+            self.annotated_order(behalf, id, (asked.stale_ok, deadline)).await?;
+        let (greeting, metadata) = convert::annotation_fields(&annotation);
+        Ok(v1::Envelope { greeting, metadata, ..convert::envelope(&found.0, found.1, found.2) })
     }
 
     pub(crate) async fn offer(
@@ -257,8 +274,18 @@ impl Reads {
         &self,
         behalf: Behalf<'_>,
         id: OrderId,
-        (stale_ok, deadline): (bool, Instant),
+        how: (bool, Instant),
     ) -> Result<(Order, Time, v1::Position), Status> {
+        Ok(self.annotated_order(behalf, id, how).await?.0)
+    }
+
+    /// The same with its memo and metadata.
+    pub(crate) async fn annotated_order(
+        &self,
+        behalf: Behalf<'_>,
+        id: OrderId,
+        (stale_ok, deadline): (bool, Instant),
+    ) -> Result<((Order, Time, v1::Position), Annotation), Status> {
         let question = Question::Order(OrderQuestion {
             order: sixteen(id.to_u128()),
             tenant: behalf.tenant.0,
@@ -266,10 +293,11 @@ impl Reads {
         let reply =
             self.ask(Ask { link: self.link(id.slot()), stale_ok, question, deadline }).await?;
         let now = Time(reply.time_ms);
+        let annotation = annotations::of_object(&reply)?;
         match reply.answer {
             Some(Answer::Order(bytes)) => {
                 let order = read(ledger::codec::get_hot(&bytes).ok())?;
-                Ok((order, now, convert::position(reply.index, now)))
+                Ok(((order, now, convert::position(reply.index, now)), annotation))
             }
             None => Err(status::rejection(&Rejection::OrderNotFound, false)),
             Some(_) => read(None),
@@ -314,12 +342,13 @@ impl Reads {
             Ask { link: self.link(account.slot()), stale_ok: asked.stale_ok, question, deadline };
         let reply = self.ask(ask).await?;
         let position = Some(convert::position(reply.index, Time(reply.time_ms)));
+        let annotations = annotations::of_page(&reply)?;
         match reply.answer {
             Some(Answer::Events(page)) => {
                 let EventPage { events, shard, currency } = read(EventPage::read(&page))?;
                 let show = |(place, event): &(EventPlace, Event)| {
                     let id = EventId { shard, place: *place, at: event.at };
-                    convert::event((id, event), (account, currency))
+                    annotations.event((id, event), (account, currency))
                 };
                 let events: Vec<_> = events.iter().map(show).collect();
                 let limit = usize::try_from(limit).unwrap_or(usize::MAX);
@@ -400,6 +429,7 @@ impl Reads {
             Ask { link: self.link(account.slot()), stale_ok: asked.stale_ok, question, deadline };
         let reply = self.ask(ask).await?;
         let position = convert::position(reply.index, Time(reply.time_ms));
+        let annotations = annotations::of_page(&reply)?;
         match reply.answer {
             Some(Answer::Statement(page)) => {
                 let mut next = PageToken { account, cursor: page.next.to_vec() };
@@ -407,7 +437,7 @@ impl Reads {
                 if wanted.take_from(&mut page) {
                     next.cursor.clear();
                 }
-                show(&page, account, &next, position)
+                show(&page, &annotations, account, &next, position)
             }
             None => Err(status::rejection(&Rejection::AccountNotFound, false)),
             Some(_) => read(None),
@@ -647,13 +677,14 @@ fn any(replicas: &[u64]) -> Option<u64> {
 
 fn show(
     page: &Page,
+    annotations: &Annotations,
     account: AccountId,
     next: &PageToken,
     position: v1::Position,
 ) -> Result<v1::ListPostingsResponse, Status> {
     debug_assert!(page.postings.iter().all(|posting| posting.key.account == account));
     let postings =
-        page.postings.iter().map(|posting| convert::posting(posting, page.shard, page.currency));
+        page.postings.iter().map(|posting| annotations.posting(posting, page.shard, page.currency));
     Ok(v1::ListPostingsResponse {
         postings: postings.collect::<Result<_, _>>().map_err(refused)?,
         next_page_token: next.text(),

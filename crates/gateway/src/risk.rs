@@ -229,6 +229,7 @@ fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
         | Command::Deny { .. }
         | Command::Allow(_)
         | Command::Attached(_)
+        | Command::SetMetadata { .. }
         | Command::OperatorFreeze { .. }
         | Command::Defer(_) => Vec::new(),
         #[cfg(next_level)]

@@ -1,5 +1,6 @@
 //! The calls of the public API, one file for each product or family. The gRPC and HTTP listeners share them.
 
+mod annotations;
 pub(crate) mod audit;
 pub(crate) mod bills;
 mod bookmarks;

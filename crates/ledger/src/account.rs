@@ -500,7 +500,7 @@ impl Account {
         Ok(())
     }
 
-    fn changed(&self) -> Self {
+    pub(crate) fn changed(&self) -> Self {
         Self { version: self.version.saturating_add(1), ..*self }
     }
 }

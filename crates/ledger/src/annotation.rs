@@ -113,6 +113,10 @@ impl Annotation {
         Self { metadata: BTreeMap::new(), ..self }
     }
 
+    pub(crate) fn with_memo_of(self, other: &Self) -> Self {
+        Self { memo: other.memo.clone(), ..self }
+    }
+
     /// A copy with a batch name under [`BATCH_KEY`].
     ///
     /// # Errors

@@ -127,6 +127,7 @@ impl Ledger {
             if is_missing {
                 ask(ColdName::Outcome(scoped));
             }
+            self.missing_annotation(&request.command, &mut ask);
             match request.command.bare() {
                 Command::Hold { hold, .. }
                 | Command::Post { hold, .. }
@@ -168,6 +169,7 @@ impl Ledger {
                 | Command::Deny { .. }
                 | Command::Allow(_)
                 | Command::Attached(_)
+                | Command::SetMetadata { .. }
                 | Command::Defer(_) => {}
             }
         }
@@ -211,8 +213,11 @@ impl Ledger {
         fetched: &Fetched,
     ) -> Said {
         if let Command::Deliver { from, acked, message, .. } = &request.command {
-            let from = (*from, *acked);
-            return Said::Now(self.deliver(position, request.tenant, from, message.as_ref()));
+            let answer = self.deliver(position, request.tenant, (*from, *acked), message.as_ref());
+            if answer.outcome.is_ok() && !answer.replayed {
+                self.annotate_payer(*from, &request.command, fetched);
+            }
+            return Said::Now(answer);
         }
         if let Command::Backfill { step, .. } = &request.command {
             return Said::Now(self.apply_backfill(position, step));
@@ -244,7 +249,7 @@ impl Ledger {
                 if let Err(too_old) = self.check_key(request.key) {
                     return now(Err(too_old));
                 }
-                let executed = self.execute(position, request, fetched);
+                let executed = self.execute_annotated(position, request, fetched);
                 if request.command.is_reported() && executed.is_ok() {
                     self.report_done(position, request);
                     if scoped.operation.changes_freeze()
@@ -277,6 +282,21 @@ impl Ledger {
         if key.time().is_some_and(too_old) { Err(Rejection::KeyTooOld { cut_off }) } else { Ok(()) }
     }
 
+    #[inline]
+    fn execute_annotated(
+        &mut self,
+        position: u16,
+        request: &Request,
+        fetched: &Fetched,
+    ) -> Result<Option<Dispatch>, Rejection> {
+        let annotating = self.begin_annotation(position, request, fetched);
+        let executed = self.execute(position, request, fetched);
+        if let Some(annotating) = annotating {
+            self.end_annotation(&annotating, request, &executed);
+        }
+        executed
+    }
+
     /// What a command does. Money that leaves the shard is given back, to be dispatched.
     fn execute(
         &mut self,
@@ -301,6 +321,7 @@ impl Ledger {
                 self.operator_freeze(*tenant, *account, *scope)?;
             }
             Command::Close { account } => self.close(*tenant, *account)?,
+            Command::SetMetadata { .. } => self.set_metadata(position, request, fetched)?,
             Command::Transfer { debit, credit, amount, currency } => {
                 let leg = crate::batch::Leg { debit: *debit, credit: *credit, amount: *amount };
                 return self.transfer(position, (*tenant, None, Approval::Needed), *currency, leg);

@@ -256,6 +256,11 @@ pub enum Command {
     },
     /// Another command with [`Attachments`]. Needs feature level 2.
     Attached(Box<Attached>),
+    /// Replaces an account's metadata with the attached one. Needs feature level 2.
+    SetMetadata {
+        /// The account.
+        account: AccountId,
+    },
     /// Indexes a part of the history of level 1. Only a shard's leader proposes it, without a key.
     Backfill {
         /// Any id, and no account.
@@ -312,7 +317,7 @@ impl Command {
             Self::Direct { .. } => Operation::Direct,
             Self::Report { .. } | Self::Backfill { .. } => Operation::Report,
             Self::Make { .. } => Operation::Make,
-            Self::Act { .. } => Operation::Act,
+            Self::Act { .. } | Self::SetMetadata { .. } => Operation::Act,
             Self::Deny { operation, .. } => *operation,
             Self::Allow(allowed) => allowed.operation,
             Self::Attached(attached) => attached.operation,
@@ -348,6 +353,7 @@ impl Command {
             | Self::Act { .. }
             | Self::Allow(_)
             | Self::Defer(_)
+            | Self::SetMetadata { .. }
             | Self::OperatorFreeze { .. } => false,
             Self::Attached(attached) => attached.command.is_internal(),
             // Nobody is asked about anything else.
@@ -373,6 +379,7 @@ impl Command {
             | Self::Backfill { .. }
             | Self::Direct { name: Name::ProtectedByDefault(_), .. }
             | Self::Direct { record: Record::Switch(_), .. }
+            | Self::SetMetadata { .. }
             | Self::Direct { name: Name::AllTenants | Name::TenantPair(..), .. }
             | Self::Direct { record: Record::Allowed | Record::AllowedUntil(_), .. } => LEVEL_2,
             Self::Open { .. }
@@ -429,6 +436,7 @@ impl Command {
             | Self::StateCut { .. }
             | Self::Deny { .. }
             | Self::Defer(_)
+            | Self::SetMetadata { .. }
             | Self::OperatorFreeze { .. } => false,
             Self::Allow(allowed) => allowed.command.asks_tables(),
             Self::Attached(attached) => attached.command.asks_tables(),
@@ -449,6 +457,7 @@ impl Command {
             | Self::Freeze { account, .. }
             | Self::Unfreeze { account, .. }
             | Self::OperatorFreeze { account, .. }
+            | Self::SetMetadata { account }
             | Self::Close { account } => account.to_u128(),
             Self::Transfer { debit, .. } | Self::Hold { debit, .. } => debit.to_u128(),
             Self::MultiTransfer { initiator, .. } => initiator.to_u128(),

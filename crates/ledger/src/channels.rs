@@ -23,6 +23,7 @@ use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 
 use crate::amount::{Amount, Currency};
+use crate::annotated::{Annotated, StoredAnnotation};
 use crate::batch::LEGS_MAX;
 use crate::bucket_freezes::BucketFreeze;
 use crate::directory::{Name, Record};
@@ -197,12 +198,14 @@ pub enum Message {
     Freeze(BucketFreeze),
     /// The sender has applied the [`Self::Freeze`] of this request.
     FreezeConfirmed(TransferId),
+    /// A copy of an annotation, for the receiver's statements and events. It is settled like a notice.
+    Annotation(Box<(Annotated, StoredAnnotation)>),
 }
 
 impl Message {
     /// Whether it carries no money but counts towards [`UNSETTLED_MAX`].
     const fn is_notice(&self) -> bool {
-        matches!(self, Self::Notice(_) | Self::Freeze(_))
+        matches!(self, Self::Notice(_) | Self::Freeze(_) | Self::Annotation(_))
     }
 }
 
@@ -281,6 +284,7 @@ impl Channel {
             | Message::WholeMarker(_)
             | Message::Freeze(_)
             | Message::FreezeConfirmed(_)
+            | Message::Annotation(_)
             | Message::Notice(_) => None,
         });
         let markers = markers.collect();
@@ -424,6 +428,7 @@ impl Channel {
                 | Message::StateMarker { .. }
                 | Message::Freeze(_)
                 | Message::FreezeConfirmed(_)
+                | Message::Annotation(_)
                 | Message::Notice(_) => None,
             },
         )
@@ -444,6 +449,7 @@ impl Channel {
                 | Message::StateMarker { .. }
                 | Message::Freeze(_)
                 | Message::FreezeConfirmed(_)
+                | Message::Annotation(_)
                 | Message::Notice(_) => true,
             };
             if number > self.cursors.acked || !is_settled {
@@ -505,6 +511,9 @@ pub(crate) struct Channels {
     undoing: BTreeMap<TransferId, TransferId>,
     /// The peers to which something was sent since this was last asked.
     sent_to: PeerSet,
+    /// What goes ahead of the current request's first message to each peer, and the peers that have it.
+    /// Always `None` between requests.
+    preface: Option<(Message, PeerSet)>,
 }
 
 impl Channels {
@@ -558,8 +567,28 @@ impl Channels {
         self.send(peer, Message::Pay(payment));
     }
 
+    /// Sets the message that goes ahead of the next one to each peer.
+    pub(crate) fn set_preface(&mut self, message: Option<Message>) {
+        self.preface = message.map(|message| (message, PeerSet::default()));
+    }
+
+    /// Sends the preface to a peer that does not have it yet.
+    #[cold]
+    pub(crate) fn send_preface(&mut self, peer: u16) {
+        let Some((message, reached)) = &mut self.preface else { return };
+        let before = *reached;
+        reached.insert(peer);
+        if *reached != before {
+            self.sent_to.insert(peer);
+            self.peers.entry(peer).or_default().send(message.clone());
+        }
+    }
+
     /// Sends a message.
     pub(crate) fn send(&mut self, peer: u16, message: Message) {
+        if self.preface.is_some() {
+            self.send_preface(peer);
+        }
         self.sent_to.insert(peer);
         self.peer(peer).send(message);
     }

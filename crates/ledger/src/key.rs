@@ -102,7 +102,7 @@ growing_enum! {
         Report,
         /// Making an order.
         Make,
-        /// Asking something of an order.
+        /// Acting on an order, or setting an account's metadata.
         Act,
         /// Noting that a payment waits for its payer's proof.
         Challenge,

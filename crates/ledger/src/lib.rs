@@ -29,6 +29,7 @@
 
 mod account;
 mod amount;
+mod annotated;
 mod annotation;
 mod apply;
 mod audit;
@@ -88,6 +89,7 @@ pub use account::{
     Account, AccountKind, Authority, BALANCE_MAX, FreezeScope, Freezes, ReleasedAccountKind, Side,
 };
 pub use amount::{AMOUNT_MAX, Amount, Currency};
+pub use annotated::{Annotated, IndexEntry, ObjectType, StoredAnnotation, metadata_index};
 pub use annotation::{
     Annotation, AnnotationError, BATCH_KEY, MEMO_BYTES_MAX, METADATA_BYTES_MAX, METADATA_PAIRS_MAX,
 };

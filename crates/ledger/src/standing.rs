@@ -128,6 +128,7 @@ impl Standing {
                 | Message::Heard { .. }
                 | Message::Freeze(_)
                 | Message::FreezeConfirmed(_)
+                | Message::Annotation(_)
                 | Message::Notice(_) => None,
             },
         )
@@ -146,6 +147,7 @@ impl Standing {
             | Message::Heard { .. }
             | Message::Freeze(_)
             | Message::FreezeConfirmed(_)
+            | Message::Annotation(_)
             | Message::Notice(_) => None,
         })
     }

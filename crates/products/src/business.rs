@@ -47,6 +47,8 @@ impl EventRules for Business {
             Happened::AccountOpened.to(account)
         } else if let Command::Close { account } = *command {
             Happened::AccountClosed.to(account)
+        } else if let Command::SetMetadata { account } = *command {
+            Happened::AccountUpdated { request: posted.transfer }.to(account)
         } else {
             return risk::reports(command, posted, order);
         };

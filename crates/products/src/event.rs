@@ -250,6 +250,11 @@ pub enum Happened {
     },
     /// A wallet's protection or one of its authorizations changed.
     Wallet(WalletEvent),
+    /// An account's metadata was replaced.
+    AccountUpdated {
+        /// The request, whose annotation is the account's new one.
+        request: TransferId,
+    },
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

@@ -209,7 +209,7 @@ impl Leveled for Happened {
             | Self::EnvelopeCreated { .. }
             | Self::OfferCreated { .. }
             | Self::RepaymentCreated { .. } => LEVEL_FIRST,
-            Self::Wallet(_) => LEVEL_2,
+            Self::Wallet(_) | Self::AccountUpdated { .. } => LEVEL_2,
             #[cfg(next_level)]
             Self::OfferWaiting { .. } => LEVEL_NEXT,
         }

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use ledger::{AccountKind, Event, EventId, Order, Time};
+use ledger::{AccountKind, EventId, Order, Time};
 use products::ExternalResult;
 use shard::ExternalCalls;
+use wire::proto::v1::Event;
 
 use crate::webhooks::Sender;
 use app::config::Topology;

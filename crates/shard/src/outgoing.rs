@@ -167,6 +167,7 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         | Command::Deny { .. }
         | Command::Allow(_)
         | Command::Attached(_)
+        | Command::SetMetadata { .. }
         | Command::Defer(_) => {}
         #[cfg(next_level)]
         Command::Extend { .. } => {}

@@ -1,12 +1,14 @@
 //! Reads: linearizable by default, or from this replica's own state when that will do.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use consensus::{ReadError, Replica};
 use ledger::{
-    Account, AccountId, Answer, ChildScan, ColdName, ColdValue, CutImage, EventFilter, EventId,
-    EventPlace, Hold, HoldId, Ledger, Order, OrderId, ScopedKey, TenantId, Time, codec,
+    Account, AccountId, Annotated, Answer, ChildScan, ColdName, ColdValue, CutImage, EventFilter,
+    EventId, EventPlace, Hold, HoldId, Ledger, Order, OrderId, ScopedKey, TenantId, Time, codec,
 };
-use wire::convert::{EventPage, Page, batch_page_size, get_cursor};
+use wire::convert::{Annotations, EventPage, Page, batch_page_size, get_cursor};
 use wire::proto::cluster::read_reply::Answer as ReplyAnswer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{
@@ -32,11 +34,12 @@ pub async fn answer(
         replica.read_index().await.map_err(failure)?;
     }
     let (index, time) = replica.with_ledger(|ledger| (ledger.index(), ledger.now()));
+    let mut mentioned = Mentioned::by(&question)?;
     let answer = match question {
         Question::Account(question) => account(replica, &question)?,
         Question::Hold(question) => hold(replica, &question).await?,
         Question::Outcome(question) => outcome(replica, &question).await?,
-        Question::Statement(question) => statement(replica, &question).await?,
+        Question::Statement(question) => statement(replica, &question, &mut mentioned).await?,
         Question::Status(_) => Some(status(node_id, leader, replica)),
         Question::Cut(CutQuestion { cut }) => replica.with_ledger(|ledger| {
             let mut bytes = Vec::new();
@@ -46,14 +49,38 @@ pub async fn answer(
         Question::Directory(question) => Some(directory(replica, &question)),
         Question::CutPage(question) => cut_page(replica, &question).await?,
         Question::Order(question) => order(replica, &question).await?,
-        Question::Events(question) => events(replica, &question).await?,
+        Question::Events(question) => events(replica, &question, &mut mentioned).await?,
         Question::Unclaimed(question) => Some(unclaimed(replica, &question)?),
         Question::Bucket(question) => Some(bucket(replica, &question)?),
         Question::Children(scans) => Some(children(replica, &scans).await?),
         Question::Clock(question) => Some(clock(replica, question)?),
         Question::Statements(question) => Some(statements(replica, &question).await?),
     };
-    Ok(ReadReply { index, time_ms: time.0, answer })
+    let Mentioned(tenant, objects) =
+        if answer.is_some() { mentioned } else { Mentioned::default() };
+    let annotations = replica.annotations(tenant, objects).await.map_err(failure)?;
+    Ok(ReadReply { index, time_ms: time.0, answer, annotations: Annotations(annotations).encode() })
+}
+
+/// The objects whose annotations go with an answer, and the tenant that reads them.
+#[derive(Default)]
+struct Mentioned(TenantId, BTreeSet<Annotated>);
+
+impl Mentioned {
+    /// The object that a question names. Statements and events add theirs when they have been read.
+    fn by(question: &Question) -> Result<Self, Failure> {
+        let (tenant, object) = if let Question::Account(asked) = question {
+            let id = AccountId::from_u128(read_u128(&asked.account)?);
+            (asked.tenant, Some(Annotated::Account(id)))
+        } else if let Question::Hold(asked) = question {
+            (asked.tenant, Some(Annotated::Hold(HoldId::from_u128(read_u128(&asked.hold)?))))
+        } else if let Question::Order(asked) = question {
+            (asked.tenant, Annotated::order(OrderId::from_u128(read_u128(&asked.order)?)))
+        } else {
+            return Ok(Self::default());
+        };
+        Ok(Self(TenantId(tenant), object.into_iter().collect()))
+    }
 }
 
 /// Moves a test clock forward if that is asked for, and says how far the group has caught up. The leader's next tick logs the
@@ -195,6 +222,7 @@ async fn cold(replica: &Replica, name: ColdName) -> Result<Option<ColdValue>, Fa
 async fn statement(
     replica: &Replica,
     question: &StatementQuestion,
+    mentioned: &mut Mentioned,
 ) -> Result<Option<ReplyAnswer>, Failure> {
     let id = AccountId::from_u128(read_u128(&question.account)?);
     let Some(account) = find_account(replica, id, TenantId(question.tenant)) else {
@@ -210,6 +238,8 @@ async fn statement(
         cursor => Some(get_cursor(id, cursor).ok_or(Failure::InvalidRecord)?),
     };
     let postings = replica.postings(id, before, limit).await.map_err(failure)?;
+    let objects = postings.iter().flat_map(|it| Annotations::of_posting(it, replica.shard()));
+    *mentioned = Mentioned(account.tenant, objects.collect());
     let page = Page {
         more: postings.len() == limit,
         postings,
@@ -249,6 +279,7 @@ async fn statements(
 async fn events(
     replica: &Replica,
     question: &EventsQuestion,
+    mentioned: &mut Mentioned,
 ) -> Result<Option<ReplyAnswer>, Failure> {
     let id = AccountId::from_u128(read_u128(&question.account)?);
     let Some(account) = find_account(replica, id, TenantId(question.tenant)) else {
@@ -266,6 +297,8 @@ async fn events(
         replica.events_since(id, seen, which).await
     };
     let events = events.map_err(failure)?;
+    let objects = events.iter().flat_map(|(_, event)| Annotations::of_event(id, event));
+    *mentioned = Mentioned(account.tenant, objects.collect());
     let page = EventPage { events, shard: replica.shard(), currency: account.currency };
     Ok(Some(ReplyAnswer::Events(EventsPage::from(&page))))
 }

@@ -1,5 +1,6 @@
 //! Clients: each does one piece of work after the other, and asks again until it hears.
 
+mod annotations;
 mod cards;
 mod codes;
 mod directed;
@@ -110,6 +111,7 @@ impl Client {
                 Work::Owner => self.pay_as_one_owner().await,
                 Work::Risk => self.wait_for_verdict().await,
                 Work::BillAutopay => self.autopay_by_bill().await,
+                Work::Annotation => self.annotated_transfer().await,
             }
             let pause = self.session.chance.time(0, 250);
             simulated::sleep(pause).await;
@@ -390,6 +392,7 @@ impl Client {
             | Command::Deny { .. }
             | Command::Allow(_)
             | Command::Attached(_)
+            | Command::SetMetadata { .. }
             | Command::OperatorFreeze { .. }
             | Command::Defer(_) => None,
         };

@@ -193,6 +193,7 @@ impl Effects {
             | Command::Deny { .. }
             | Command::Allow(_)
             | Command::Attached(_)
+            | Command::SetMetadata { .. }
             | Command::OperatorFreeze { .. }
             | Command::Defer(_) => return,
         };
@@ -260,6 +261,7 @@ impl Effects {
             | Command::Deny { .. }
             | Command::Allow(_)
             | Command::Attached(_)
+            | Command::SetMetadata { .. }
             | Command::OperatorFreeze { .. }
             | Command::Defer(_) => {}
         }

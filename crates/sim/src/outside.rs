@@ -2,9 +2,10 @@
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use ledger::{AccountKind, Event, EventId, Order, Time};
+use ledger::{AccountKind, EventId, Order, Time};
 use products::ExternalResult;
 use shard::ExternalCalls;
+use wire::proto::v1::Event;
 
 use crate::bank::Bank;
 use crate::receiver::Receiver;

@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use ledger::{Event, EventId, EventPlace, Order, OrderId};
+use ledger::{EventId, EventPlace, Order, OrderId};
 use products::ExternalResult;
 use products::endpoint::{Action, Attempt, Body};
 use runtime::simulated;
+use wire::proto::v1::Event;
 
 use crate::chance::Chance;
 

@@ -130,6 +130,7 @@ fn wanted(request: &Request) -> client::Request {
         | Command::Deny { .. }
         | Command::Allow(_)
         | Command::Attached(_)
+        | Command::SetMetadata { .. }
         | Command::OperatorFreeze { .. }
         | Command::Defer(_) => unreachable!("no client works with {request:?}"),
     };

@@ -80,11 +80,13 @@ pub enum Work {
     Risk,
     /// Cards are repaid by themselves as their bills say, from another card where the account has too little.
     BillAutopay,
+    /// Transfers carry memos and metadata, which both statements must show.
+    Annotation,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 36] = [
+    pub const ALL: [Self; 37] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -121,6 +123,7 @@ impl Work {
         Self::Owner,
         Self::Risk,
         Self::BillAutopay,
+        Self::Annotation,
     ];
 
     /// Its name, as it is written and read.
@@ -163,6 +166,7 @@ impl Work {
             Self::Owner => "owner",
             Self::Risk => "risk",
             Self::BillAutopay => "bill-autopay",
+            Self::Annotation => "annotation",
         }
     }
 

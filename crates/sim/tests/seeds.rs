@@ -17,7 +17,8 @@ const FAILED_ONCE: &str = include_str!("failed-once.txt");
 /// The work that the first seeds do not draw, and the ends to which it has to come.
 const LATER_WORK: &str = "top-up:1,withdrawal:1,card-repayment:1,directed:1,static-code:1,fee:1";
 const OPERATORS_WORK: &str = "late:4,suspense:1,settlement:1,freeze:1,card-repayment:1";
-const CUSTOMERS_WORK: &str = "payroll:1,payment-code:2,password:1,reminder:1,settings:1";
+const CUSTOMERS_WORK: &str =
+    "payroll:1,payment-code:2,password:1,reminder:1,settings:1,annotation:1";
 const OTHER_WAYS: &str = "expiry:2,card-envelope:1,unclaimed:3,owner:1,risk:1,bill-autopay:3";
 const LATER_DONE: &[&str] = &[
     "top-up:done",
@@ -48,6 +49,7 @@ const LATER_DONE: &[&str] = &[
     "password:locked",
     "password:spared",
     "reminder:told",
+    "annotation:shown",
     "expiry:too-late",
     "expiry:refunded",
     "card-envelope:paid",

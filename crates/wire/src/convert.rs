@@ -4,6 +4,7 @@
 //! that the documentation does not name. Outwards, nothing can go wrong but one thing: a balance of a bank's own
 //! account can outgrow the wire's 64 bits, and is then refused too.
 
+mod annotated;
 mod annotation;
 mod answers;
 mod audit;
@@ -41,6 +42,7 @@ mod tests;
 mod unclaimed;
 mod wallets;
 
+pub use annotated::Annotations;
 pub use annotation::{Metadata, annotation_fields, read_annotation};
 pub use answers::{Made, outcome, posted, timestamp};
 pub use audit::audit;

@@ -41,6 +41,7 @@ fn asked() -> Vec<Command> {
             debit_account: debit_account.clone(),
             credit_account: credit_account.clone(),
             amount: money(),
+            ..Default::default()
         }),
         Command::MultiTransfer(v1::MultiTransferRequest {
             idempotency_key: "rent 2026-11".to_owned(),
@@ -54,6 +55,7 @@ fn asked() -> Vec<Command> {
                 };
                 3
             ],
+            ..Default::default()
         }),
         Command::PlaceHold(v1::PlaceHoldRequest {
             idempotency_key: idempotency_key.clone(),

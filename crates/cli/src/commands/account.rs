@@ -1,9 +1,12 @@
 //! `paycore account`: open, show, freeze, unfreeze, close.
 
 use clap::{Subcommand, ValueEnum};
-use client::{AccountId, Authority, Client, CustomerRequest, FreezeScope, Identity, Request};
+use client::{
+    AccountId, Authority, Client, CustomerRequest, FreezeScope, Identity, MetadataUpdate, Request,
+};
 use ledger::IdError;
 
+use super::annotation::{AnnotationArgs, AnnotationView, MetadataArgs};
 use super::balance::freshness;
 use super::context::{CliContext, Sent, read_currency, read_money};
 use super::views::{AccountView, Done};
@@ -22,6 +25,7 @@ pub struct Args {
 enum Command {
     Open(Open),
     Show(Show),
+    SetMetadata(SetMetadata),
     Freeze(Freeze),
     Unfreeze(Unfreeze),
     Close(Close),
@@ -64,6 +68,8 @@ struct Open {
     #[arg(long, requires = "class")]
     face_checked: bool,
     #[command(flatten)]
+    annotation: AnnotationArgs,
+    #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
     reach: Connection,
@@ -79,6 +85,25 @@ struct Show {
     /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
+    #[command(flatten)]
+    reach: Connection,
+}
+
+/// Replace all of an account's metadata
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore account set-metadata acc_lin --metadata tier=gold")]
+#[command(group = clap::ArgGroup::new("new").args(["metadata", "clear"]).required(true))]
+struct SetMetadata {
+    /// Account alias or id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    #[command(flatten)]
+    metadata: MetadataArgs,
+    /// Remove all pairs
+    #[arg(long)]
+    clear: bool,
+    #[command(flatten)]
+    key: KeyArg,
     #[command(flatten)]
     reach: Connection,
 }
@@ -155,6 +180,7 @@ impl Args {
         match &self.command {
             Command::Open(args) => &args.reach,
             Command::Show(args) => &args.reach,
+            Command::SetMetadata(args) => &args.reach,
             Command::Freeze(args) => &args.reach,
             Command::Unfreeze(args) => &args.reach,
             Command::Close(args) => &args.reach,
@@ -168,6 +194,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::Open(args) => open(args, &context),
         Command::Show(args) => show(args, &context),
+        Command::SetMetadata(args) => set_metadata(args, &context),
         Command::Freeze(Freeze { account, scope, authority, key, .. }) => {
             let request = Request::freeze_account(
                 context.account(account)?,
@@ -189,7 +216,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
     let currency = read_currency(&args.currency)?;
     let identity = identity(args)?;
-    let mut request = Request::open_account(currency);
+    let mut request = args.annotation.add_to(Request::open_account(currency))?;
     if let Some(opening) = &args.opening {
         request = request.with_opening(read_money(opening, currency.code())?.amount);
     }
@@ -270,8 +297,21 @@ async fn identify(
 fn show(args: &Show, context: &CliContext<'_>) -> Result<(), Failure> {
     let id = context.account(&args.account)?;
     app::block_on(async {
-        let account = context.connect().await?.account(id, freshness(args.stale_ok)).await?;
-        context.screen().show(&AccountView::new(&account, context.aliases().alias_of(id)))
+        let account =
+            context.connect().await?.annotated_account(id, freshness(args.stale_ok)).await?;
+        let view = AccountView::new(&account, context.aliases().alias_of(id));
+        context.screen().show(&AnnotationView::of(&account).below(view))
+    })
+}
+
+fn set_metadata(args: &SetMetadata, context: &CliContext<'_>) -> Result<(), Failure> {
+    let update = MetadataUpdate::new(context.account(&args.account)?, args.metadata.pairs()?);
+    app::block_on(async {
+        let send = async |client: &Client, key: &str| {
+            client.set_account_metadata(&update.with_key(key)).await
+        };
+        let sent = context.send_new(None, &args.key, send).await?;
+        context.screen().show(&Done::new(if args.clear { "cleared" } else { "updated" }, &sent))
     })
 }
 

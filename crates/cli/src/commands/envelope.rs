@@ -10,13 +10,14 @@ use client::{
 use ledger::IdError;
 use serde::Serialize;
 
+use super::annotation::{AnnotationView, MetadataArgs};
 use super::balance::freshness;
 use super::context::{CliContext, read_money};
 use super::views::{Amount, Done, units};
 use app::Invocation;
 use app::exit::Failure;
 use app::options::{Connection, KeyArg};
-use app::output::{Paint, Show, duration, time};
+use app::output::{Paint, Show, duration, one_line, time};
 
 /// Send and claim red envelopes
 #[derive(Debug, clap::Args)]
@@ -64,6 +65,11 @@ struct Send {
     /// Time until the envelope expires, such as 10m; at most 24h [default: 24h]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     expires_in: Option<Duration>,
+    /// Greeting (祝福语) for the receivers, up to 256 bytes
+    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+    greeting: String,
+    #[command(flatten)]
+    metadata: MetadataArgs,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -123,7 +129,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::Claim(args) => claim(args, &context),
         Command::Show(ShowOne { envelope, stale_ok, .. }) => app::block_on(async {
             let client = context.connect().await?;
-            let envelope = client.envelope(*envelope, freshness(*stale_ok)).await?;
+            let envelope = client.annotated_envelope(*envelope, freshness(*stale_ok)).await?;
             context.screen().show(&EnvelopeView::new(&envelope, &context))
         }),
     }
@@ -147,7 +153,9 @@ fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
                 Split::Directed(named.iter().map(share).collect::<Result<_, Failure>>()?)
             }
         };
-        let new = NewEnvelope::new(sender, Money { amount, currency }, split);
+        let new = NewEnvelope::new(sender, Money { amount, currency }, split)
+            .with_greeting(&args.greeting)
+            .with_metadata(args.metadata.pairs()?);
         let new = if args.within_limits { new.within_limits() } else { new };
         let new = match args.expires_in {
             Some(ttl) => new.expiring_in(ttl),
@@ -181,7 +189,8 @@ fn claim(args: &Claim, context: &CliContext<'_>) -> Result<(), Failure> {
         let request = Request::claim_envelope(args.envelope, receiver);
         let sent = context.send(request, None, &args.key).await?;
         // Which currency it was, only the envelope knows. What was claimed stays claimed when it cannot be read now.
-        let envelope = sent.client.envelope(args.envelope, Freshness::Linearizable).await.ok();
+        let envelope =
+            sent.client.annotated_envelope(args.envelope, Freshness::Linearizable).await.ok();
         let mut done = Done::new("claimed", &sent);
         if let (Some(share), Some(envelope)) = (sent.posted.share, &envelope) {
             done = done.with_amount(units(share), envelope.currency);
@@ -207,7 +216,9 @@ struct Claimed {
 impl Show for Claimed {
     fn text(&self, paint: Paint) -> String {
         let left = self.envelope.as_ref().map(|envelope| format!("\n  {}", envelope.left()));
-        self.done.text(paint) + &left.unwrap_or_default()
+        let greeting = self.envelope.as_ref().and_then(|envelope| envelope.greeting.as_ref());
+        let greeting = greeting.map(|text| format!("\n  {}", one_line(text))).unwrap_or_default();
+        self.done.text(paint) + &greeting + &left.unwrap_or_default()
     }
 }
 
@@ -223,6 +234,10 @@ struct EnvelopeView {
     expire_time: String,
     shares: Vec<ShareView>,
     position: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    greeting: Option<String>,
+    #[serde(flatten)]
+    metadata: AnnotationView,
     #[serde(skip)]
     sender: String,
 }
@@ -238,7 +253,7 @@ struct ShareView {
 }
 
 impl EnvelopeView {
-    fn new(envelope: &client::Envelope, context: &CliContext<'_>) -> Self {
+    fn new(envelope: &client::Annotated<client::Envelope>, context: &CliContext<'_>) -> Self {
         let amount = |minor: i64| Amount::new(minor, envelope.currency);
         let state = match envelope.state {
             EnvelopeState::Unpaid => "unpaid",
@@ -262,6 +277,8 @@ impl EnvelopeView {
             expire_time: time(envelope.expires_at),
             shares: envelope.shares.iter().map(share).collect(),
             position: envelope.position.index,
+            greeting: Some(envelope.memo.clone()).filter(|greeting| !greeting.is_empty()),
+            metadata: AnnotationView::new("", &envelope.metadata),
             sender: context.name(envelope.sender),
         }
     }
@@ -288,6 +305,8 @@ impl Show for EnvelopeView {
         ];
         let share = |share: &ShareView| format!("  {:>10}  {}", share.amount, share.name);
         lines.extend(self.shares.iter().map(share));
+        lines.extend(self.greeting.as_ref().map(|text| format!("greeting   {}", one_line(text))));
+        lines.extend(self.metadata.lines());
         lines.join("\n")
     }
 }

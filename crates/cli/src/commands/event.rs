@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use clap::{Subcommand, value_parser};
-use client::{Event, EventFilter, EventId};
+use client::{Annotated, Event, EventFilter, EventId};
 use futures::{StreamExt, TryStreamExt};
 use ledger::Currency;
 use serde::Serialize;
 use wire::limits::PAGE_SIZE_MAX;
 
+use super::annotation::AnnotationView;
 use super::context::{CliContext, interrupted};
 use super::views::Amount;
 use super::webhook;
@@ -123,11 +124,12 @@ fn list(args: &List, context: &CliContext<'_>) -> Result<(), Failure> {
     let List { account: named, limit, after, without_postings, .. } = args;
     let (account, filter) = (context.account(named)?, EventFilter::new(*without_postings));
     app::block_on(async {
-        let events = context.connect().await?.events_of(account, *after, (filter, *limit)).await?;
+        let events =
+            context.connect().await?.annotated_events(account, *after, (filter, *limit)).await?;
         let data = events.iter().map(|event| EventView::new(event, context)).collect();
         context.screen().show(&EventsView { data })?;
         let is_full = usize::try_from(*limit).is_ok_and(|limit| events.len() == limit);
-        if let Some(Event { id, .. }) = events.last().filter(|_| is_full) {
+        if let Some(id) = events.last().filter(|_| is_full).map(|event| event.id) {
             let flag = if *without_postings { " --without-postings" } else { "" };
             let more =
                 format_args!("more: paycore event list {named} --limit {limit} --after {id}{flag}");
@@ -143,7 +145,7 @@ fn watch(args: &Watch, context: &CliContext<'_>) -> Result<(), Failure> {
     app::block_on(async {
         let client = context.connect().await?;
         let (mut after, mut left) = (args.after, args.count.unwrap_or(u32::MAX));
-        let mut told = Some(client.watch_events(account, after).await?.boxed());
+        let mut told = Some(client.watch_annotated_events(account, after).await?.boxed());
         while left > 0 {
             let next = async {
                 match &mut told {
@@ -166,7 +168,7 @@ fn watch(args: &Watch, context: &CliContext<'_>) -> Result<(), Failure> {
             tokio::time::sleep(PAUSE).await;
             let again = match broken.filter(|why| !why.is_retryable()) {
                 Some(why) => Err(why),
-                None => client.watch_events(account, after).await,
+                None => client.watch_annotated_events(account, after).await,
             };
             told = match again {
                 Ok(events) => Some(events.boxed()),
@@ -205,12 +207,14 @@ struct EventView {
     counter_account: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     balance: Option<Amount>,
+    #[serde(flatten)]
+    annotation: AnnotationView,
     #[serde(skip)]
     payer: Option<String>,
 }
 
 impl EventView {
-    fn new(event: &Event, context: &CliContext<'_>) -> Self {
+    fn new(event: &Annotated<Event>, context: &CliContext<'_>) -> Self {
         let sum = |sum: Option<(i64, Currency)>| {
             sum.map(|(minor, currency)| Amount::new(minor, currency))
         };
@@ -229,6 +233,7 @@ impl EventView {
             out_trade_no: event.out_trade_no.clone(),
             counter_account: event.counter.clone(),
             balance: sum(event.balance),
+            annotation: AnnotationView::of(event),
             payer: event.payer.map(|payer| context.name(payer)),
         }
     }
@@ -245,7 +250,8 @@ impl Show for EventView {
         let Self { time, subject, id, .. } = self;
         let owed = owed.unwrap_or_default();
         let balance = self.balance.as_ref().map(|it| format!(", balance {it}")).unwrap_or_default();
-        format!("{time} {} {subject}{amount}{balance}{owed}{payer} · {id}", paint.bold(word))
+        let memo = self.annotation.brief().map(|it| format!(" · {it}")).unwrap_or_default();
+        format!("{time} {} {subject}{amount}{balance}{owed}{payer}{memo} · {id}", paint.bold(word))
     }
 }
 

@@ -6,6 +6,7 @@ use clap::Subcommand;
 use client::{HoldId, Money, Request};
 use ledger::IdError;
 
+use super::annotation::{AnnotationArgs, AnnotationView};
 use super::balance::freshness;
 use super::context::{CliContext, read_money};
 use super::views::{Done, HoldView, units};
@@ -53,6 +54,8 @@ struct Place {
     /// Hold id [default: derived from the idempotency key]
     #[arg(long, value_name = "ID", value_parser = read_hold)]
     id: Option<HoldId>,
+    #[command(flatten)]
+    annotation: AnnotationArgs,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -130,8 +133,8 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             context.screen().show(&Done::new("voided", &sent))
         }),
         Command::Show(Show { hold, stale_ok, .. }) => app::block_on(async {
-            let hold = context.connect().await?.hold(*hold, freshness(*stale_ok)).await?;
-            context.screen().show(&HoldView::new(&hold, &context))
+            let hold = context.connect().await?.annotated_hold(*hold, freshness(*stale_ok)).await?;
+            context.screen().show(&AnnotationView::of(&hold).below(HoldView::new(&hold, &context)))
         }),
     }
 }
@@ -139,7 +142,8 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 fn place(args: &Place, context: &CliContext<'_>) -> Result<(), Failure> {
     let (debit, credit) = (context.account(&args.debit)?, context.account(&args.credit)?);
     let money = read_money(&args.amount, &args.currency)?;
-    let mut request = Request::place_hold(debit, credit, money, args.lasts);
+    let mut request =
+        args.annotation.add_to(Request::place_hold(debit, credit, money, args.lasts))?;
     if let Some(id) = args.id {
         request = request.with_hold(id);
     }

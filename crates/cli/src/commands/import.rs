@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use rust_decimal::Decimal;
+use wire::limits::TEXT_BYTES_MAX;
 
 use super::context::{CliContext, interrupted};
 use crate::history::ClusterHistory;
@@ -47,6 +48,10 @@ pub struct Args {
     /// Accept a map whose `identity` differs from that of earlier imports. Rows that they paid are not recognised
     #[arg(long)]
     new_identity: bool,
+    /// Name to store with each payment as the metadata pair `batch`. It does not affect which rows are paid [default: the
+    /// file's name]
+    #[arg(long, value_name = "NAME", value_parser = batch_name)]
+    batch: Option<String>,
     /// Write the problems and the ids of the opened accounts to this CSV file
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
@@ -76,7 +81,20 @@ fn label(text: &str) -> Result<String, &'static str> {
     Some(fold(text)).filter(|label| !label.is_empty()).ok_or("write a name, such as 2027-01")
 }
 
+fn batch_name(text: &str) -> Result<String, &'static str> {
+    let fits = (1..=TEXT_BYTES_MAX).contains(&text.len());
+    fits.then(|| text.to_owned()).ok_or("write a name of 1 to 255 bytes")
+}
+
 impl Args {
+    fn batch(&self) -> String {
+        self.batch.clone().unwrap_or_else(|| {
+            let mut name = self.file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            name.truncate(name.floor_char_boundary(TEXT_BYTES_MAX));
+            name
+        })
+    }
+
     /// The flags that are settings too. The time-out is not: it is of the whole import, not of a call.
     pub fn flags(&self) -> Vec<Flag> {
         let Self { endpoint, credentials, .. } = self;
@@ -113,7 +131,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
                 // A fault in the file is reported first.
                 Err(failure) => return import.rehearse().and(Err(failure)),
             };
-            let cluster = (&SessionSink::new(&client), &ClusterHistory(&client));
+            let cluster = (&SessionSink::new(&client, args.batch()), &ClusterHistory(&client));
             Box::pin(import.carry_out(cluster, args.timeout, interrupted())).await
         })?
     };

@@ -6,6 +6,7 @@
 
 pub mod account;
 pub mod alias;
+mod annotation;
 pub mod audit;
 pub mod balance;
 pub mod bill;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use client::{Currency, Leg, Request};
 use ledger::batch::LEGS_MAX;
 
+use super::annotation::AnnotationArgs;
 use super::context::{CliContext, read_currency, read_money};
 use super::payment_file::{Expected, FileRow, PaymentFile};
 use super::views::{Done, Line, units};
@@ -36,6 +37,8 @@ pub struct Args {
     /// Debited account that the idempotency key belongs to [default: that of the first leg]
     #[arg(long, value_name = "ACCOUNT")]
     initiator: Option<String>,
+    #[command(flatten)]
+    annotation: AnnotationArgs,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -72,7 +75,8 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         (_, None) => return Err(Failure::usage("the file has no legs below its header")),
     };
     app::block_on(async {
-        let request = Request::multi_transfer(initiator, currency, &legs);
+        let request =
+            args.annotation.add_to(Request::multi_transfer(initiator, currency, &legs))?;
         let sent = context.send(request, Some(currency), &args.key).await?;
         let postings = Line::read_back(&context, &sent, currency, &legs).await;
         let sum = legs.iter().fold(0, |sum: i64, leg| sum.saturating_add(units(leg.amount)));

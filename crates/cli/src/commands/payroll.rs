@@ -173,7 +173,9 @@ impl Batch<'_> {
             }
             let request = |Step { row, id, .. }: &Step<'_>| {
                 let money = Money { amount: row.amount, ..self.total };
-                Request::transfer(self.payer, row.account, money).with_key(payroll_key(batch, id))
+                Request::transfer(self.payer, row.account, money)
+                    .with_key(payroll_key(batch, id))
+                    .with_batch(batch)
             };
             results = client.send_batch(&plan.steps.iter().map(request).collect::<Vec<_>>()).await;
         }

@@ -12,6 +12,7 @@ use wire::convert::account_name;
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
 
+use super::annotation::AnnotationView;
 use super::context::CliContext;
 use super::repayment::word_of_kind;
 use super::views::Amount;
@@ -198,6 +199,8 @@ struct Line {
     counter_account: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     reverses: Option<String>,
+    #[serde(flatten)]
+    annotation: AnnotationView,
     #[serde(skip)]
     counter: String,
 }
@@ -258,6 +261,7 @@ impl Line {
             amount: amount(posting.amount.as_ref())?,
             balance: amount(posting.balance.as_ref())?,
             reverses: Some(id(&posting.reverses)).filter(|transfer| !transfer.is_empty()),
+            annotation: AnnotationView::new(&posting.memo, &posting.metadata),
             counter: named.unwrap_or_else(|| counter_account.clone()),
             counter_account,
         })
@@ -271,6 +275,7 @@ impl Show for Statement {
         }
         let mut table = Table::new();
         table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Disabled);
+        let has_memos = self.data.iter().any(|line| line.annotation.brief().is_some());
         table.set_header([
             "time",
             "transfer",
@@ -279,6 +284,7 @@ impl Show for Statement {
             "credit",
             "balance",
             "other account",
+            if has_memos { "memo" } else { "" },
         ]);
         for line in &self.data {
             let amount = line.amount.to_string();
@@ -299,6 +305,7 @@ impl Show for Statement {
                 credit,
                 line.balance.to_string(),
                 line.counter.clone(),
+                line.annotation.brief().unwrap_or_default(),
             ]);
         }
         for column in [3, 4, 5] {

@@ -2,6 +2,7 @@
 
 use client::{Leg, Money, Request};
 
+use super::annotation::AnnotationArgs;
 use super::context::{CliContext, read_money};
 use super::views::{Done, Line, units};
 use app::Invocation;
@@ -25,6 +26,8 @@ pub struct Args {
     #[arg(long, value_name = "CODE")]
     currency: String,
     #[command(flatten)]
+    annotation: AnnotationArgs,
+    #[command(flatten)]
     key: KeyArg,
     /// How to connect to the cluster.
     #[command(flatten)]
@@ -38,6 +41,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let Money { amount, currency } = read_money(&args.amount, &args.currency)?;
     app::block_on(async {
         let request = Request::transfer(debit, credit, Money { amount, currency });
+        let request = args.annotation.add_to(request)?;
         let sent = context.send(request, Some(currency), &args.key).await?;
         let legs = [Leg { debit, credit, amount }];
         let postings = Line::read_back(&context, &sent, currency, &legs).await;

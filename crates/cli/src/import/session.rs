@@ -11,18 +11,20 @@ use super::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
 #[derive(Debug)]
 pub(crate) struct SessionSink {
     session: Session,
+    batch: String,
 }
 
 impl SessionSink {
-    /// A sink over a connection.
-    pub(crate) fn new(client: &Client) -> Self {
-        Self { session: client.session() }
+    /// A sink whose payments carry a batch name.
+    pub(crate) fn new(client: &Client, batch: String) -> Self {
+        Self { session: client.session(), batch }
     }
 }
 
 impl PaymentSink for SessionSink {
     async fn submit(&self, orders: &[Task], wait: Duration) -> Vec<Verdict> {
-        let requests: Vec<Request> = orders.iter().map(request).collect();
+        let requests: Vec<Request> =
+            orders.iter().map(|task| request(task).with_batch(&self.batch)).collect();
         let sent = async { Ok::<_, Error>(self.session.send(&requests).await?.await) };
         match timeout(wait, sent).await {
             Ok(Ok(results)) => results.into_iter().map(verdict).collect(),

@@ -175,6 +175,7 @@ fn part(command: &Command) -> Option<Part> {
         | Message::Heard { .. }
         | Message::Freeze(_)
         | Message::FreezeConfirmed(_)
+        | Message::Annotation(_)
         | Message::Notice(_) => None,
     }
 }

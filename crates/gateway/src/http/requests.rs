@@ -3,6 +3,8 @@
 //! Fields that the message may leave empty may be absent here, and what must not be empty is for the shared conversion
 //! to refuse, so that both doors say the same.
 
+use std::collections::HashMap;
+
 use serde::Deserialize;
 use transcode::strict::{Bounded, minor, object, optional_minor};
 use utoipa::ToSchema;
@@ -117,6 +119,12 @@ pub(super) struct OpenAccount {
     #[serde(default)]
     #[schema(minimum = 1, maximum = 64)]
     buckets: Option<u32>,
+    /// A text that describes the account, at most 256 bytes.
+    #[serde(default)]
+    memo: String,
+    /// Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them.
+    #[serde(default, deserialize_with = "super::metadata::pairs")]
+    metadata: HashMap<String, String>,
 }
 
 impl Wanted for OpenAccount {
@@ -135,6 +143,8 @@ impl Wanted for OpenAccount {
             currency_code: self.currency_code,
             kind: kind.into(),
             opening_balance: self.opening_balance.map(v1::Money::from),
+            memo: self.memo,
+            metadata: self.metadata,
         }
     }
 }
@@ -213,6 +223,16 @@ pub(super) struct Transfer {
     #[serde(default, deserialize_with = "object")]
     #[schema(required = true, nullable = false)]
     amount: Option<Money>,
+    /// A text for payer and payee, at most 256 bytes.
+    #[serde(default)]
+    memo: String,
+    /// Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them.
+    #[serde(default, deserialize_with = "super::metadata::pairs")]
+    metadata: HashMap<String, String>,
+    /// The payroll or import that the transfer belongs to, at most 255 bytes. It is stored as the metadata pair `batch`.
+    /// Unlike `metadata`, it may differ in a retry, and is ignored below feature level 2.
+    #[serde(default)]
+    batch: String,
 }
 
 impl Wanted for Transfer {
@@ -224,6 +244,9 @@ impl Wanted for Transfer {
             debit_account: self.debit_account,
             credit_account: self.credit_account,
             amount: self.amount.map(v1::Money::from),
+            memo: self.memo,
+            metadata: self.metadata,
+            batch: self.batch,
         }
     }
 }
@@ -266,6 +289,12 @@ pub(super) struct MultiTransfer {
     #[serde(default)]
     #[schema(required = true, value_type = Vec<TransferLeg>, min_items = 1, max_items = 64)]
     legs: Bounded<TransferLeg, LEGS_MAX>,
+    /// A text for every payer and payee, at most 256 bytes.
+    #[serde(default)]
+    memo: String,
+    /// Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them.
+    #[serde(default, deserialize_with = "super::metadata::pairs")]
+    metadata: HashMap<String, String>,
 }
 
 impl Amounts for MultiTransfer {
@@ -294,6 +323,8 @@ impl Wanted for MultiTransfer {
             initiator_account: self.initiator_account,
             currency_code: self.currency_code,
             legs: legs.collect(),
+            memo: self.memo,
+            metadata: self.metadata,
         }
     }
 }
@@ -349,6 +380,12 @@ pub(super) struct PlaceHold {
         example = 3_600_000
     )]
     ttl_ms: Option<u64>,
+    /// A text for the hold and the transfers that it posts, at most 256 bytes.
+    #[serde(default)]
+    memo: String,
+    /// Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them.
+    #[serde(default, deserialize_with = "super::metadata::pairs")]
+    metadata: HashMap<String, String>,
 }
 
 impl Wanted for PlaceHold {
@@ -364,6 +401,8 @@ impl Wanted for PlaceHold {
             amount: self.amount.map(v1::Money::from),
             // Every number of milliseconds fits; the shared conversion has the bounds.
             ttl: ttl.and_then(Result::ok),
+            memo: self.memo,
+            metadata: self.metadata,
         }
     }
 }

@@ -6,7 +6,7 @@ use futures::future::try_join_all;
 use ledger::{AccountId, Time};
 use runtime::Instant;
 use tonic::Status;
-use wire::convert::{self, Page, PageToken, WantedStatements};
+use wire::convert::{self, Annotations, Page, PageToken, WantedStatements};
 use wire::proto::cluster::StatementsQuestion;
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
@@ -55,7 +55,9 @@ impl Reads {
                 let Some(page) = read(pages.next())?.page else { continue };
                 for &(account, place) in same {
                     let next = PageToken { account, cursor: page.next.to_vec() };
-                    let shown = show(&read(Page::read(&page, account))?, account, &next, position)?;
+                    let page = read(Page::read(&page, account))?;
+                    // With annotations, so many postings would not fit a message.
+                    let shown = show(&page, &Annotations::default(), account, &next, position)?;
                     statements.get_mut(place).expect("every account has its place").page =
                         Some(shown);
                 }

@@ -30,7 +30,10 @@ pub(crate) type Parts = Pin<Box<dyn Stream<Item = Result<v1::BillPart, Status>> 
 
 /// The columns of each kind of file.
 const TRADE: &str = "time,event,charge,what,amount,payer,refunded,shared,fee,out_trade_no\n";
-const FUNDS: &str = "time,transfer,what,debit,credit,balance,counter\n";
+const FUNDS: &str = "time,transfer,what,debit,credit,balance,counter,memo,metadata\n";
+
+/// Rows in one part. Escaped metadata can make a row 13 kB long, and a part must fit a message.
+const PART_ROWS_MAX: usize = 250;
 
 /// Pages of a statement, newest first, until a time is reached.
 struct Pages {
@@ -268,7 +271,9 @@ fn written(source: Source, columns: &str) -> Parts {
         match source.next().await {
             Ok(Some(rows)) => {
                 writer.rows = writer.rows.saturating_add(u64::try_from(rows.len()).unwrap_or(0));
-                let csv = rows.concat();
+                let mut parts = rows.chunks(PART_ROWS_MAX).map(<[String]>::concat);
+                let csv = parts.next().unwrap_or_default();
+                writer.ready.extend(parts);
                 writer.hash.update(&csv);
                 writer.source = Some(source);
                 Some((Ok(v1::BillPart { csv, ..v1::BillPart::default() }), writer))
@@ -285,7 +290,7 @@ fn written(source: Source, columns: &str) -> Parts {
     parts.boxed()
 }
 
-/// Amounts are written as people write them, and nothing else here can have a comma or a quotation mark.
+/// Amounts are written as people write them, without separators.
 fn amount(money: Option<&v1::Money>) -> String {
     let Some(money) = money else { return String::new() };
     let currency = Currency::from_code(&money.currency_code);
@@ -303,7 +308,8 @@ fn posting_row(posting: &v1::Posting) -> String {
         posting.kind().as_str_name().trim_start_matches("JOURNAL_KIND_").to_ascii_lowercase();
     let v1::Posting { transfer, counter_account, .. } = posting;
     let balance = amount(posting.balance.as_ref());
-    format!("{time},{transfer},{kind},{debit},{credit},{balance},{counter_account}\n")
+    let annotation = wire::spreadsheet::annotation_cells(&posting.memo, &posting.metadata);
+    format!("{time},{transfer},{kind},{debit},{credit},{balance},{counter_account},{annotation}\n")
 }
 
 fn event_row(event: &v1::Event) -> String {

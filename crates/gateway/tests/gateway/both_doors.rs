@@ -90,6 +90,7 @@ fn hold(key: &str, debit: &str, credit: &str, units_minor: i64) -> v1::PlaceHold
         credit_account: credit.into(),
         amount: Some(yuan(units_minor)),
         ttl: Some(prost_types::Duration { seconds: 3_600, nanos: 0 }),
+        ..Default::default()
     }
 }
 
@@ -133,6 +134,7 @@ fn multi(key: &str, initiator: &str, legs: Vec<v1::TransferLeg>) -> Command {
         initiator_account: initiator.into(),
         currency_code: "CNY".into(),
         legs,
+        ..Default::default()
     })
 }
 
@@ -257,6 +259,7 @@ fn envelope(
         from_card: String::new(),
         is_within_limits: false,
         ttl: None,
+        ..Default::default()
     }
 }
 

@@ -107,6 +107,7 @@ async fn error_details_fit_8_kib_of_trailers_and_http_lists_every_field() {
         initiator_account: lin.clone(),
         currency_code: "CNY".into(),
         legs: vec![v1::TransferLeg::default(); 64],
+        ..Default::default()
     };
     let legs = cluster.client.multi_transfer(request).await.unwrap_err();
     let details = legs.get_error_details();

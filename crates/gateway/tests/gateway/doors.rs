@@ -70,6 +70,7 @@ async fn every_kind_of_request_reaches_the_ledger() {
         initiator_account: lin.clone(),
         currency_code: "CNY".into(),
         legs: vec![leg.clone(), leg],
+        ..Default::default()
     };
     client.multi_transfer(multi).await.unwrap();
     let moved = client.transfer(transfer("t1", &lin, &wang, 30)).await.unwrap().into_inner();

@@ -150,6 +150,7 @@ async fn everybody_who_pays_is_judged() {
         initiator_account: lin.clone(),
         currency_code: "CNY".into(),
         legs: legs.into_iter().map(leg).collect(),
+        ..Default::default()
     };
     // They do not live together; but whoever judges is asked before that.
     assert_eq!(code(&cluster.client.multi_transfer(request).await.unwrap_err()), "LEGS_TOO_FAR");
@@ -173,6 +174,7 @@ async fn nothing_is_made_whose_payment_is_not_allowed() {
         from_card: String::new(),
         is_within_limits: false,
         ttl: None,
+        ..Default::default()
     };
     // Under its key the shard sees the verdict, and nothing else.
     for (verdict, said, seen) in

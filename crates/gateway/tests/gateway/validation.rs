@@ -146,6 +146,7 @@ async fn the_errors_of_a_full_batch_fit_in_one_response() {
         debit_account: "x".repeat(80),
         credit_account: "y".repeat(80),
         amount: Some(v1::Money::default()),
+        ..Default::default()
     };
     let request = v1::Request { command: Some(v1::request::Command::Transfer(transfer)) };
     let batch = v1::SubmitBatchRequest { requests: vec![request; BATCH_REQUESTS_MAX] };

@@ -77,6 +77,10 @@ impl Ledger {
                 self.hear(notice);
                 self.unanswered.push((from, *number, None));
             }
+            Message::Annotation(copy) => {
+                self.store_annotation(copy.0, &copy.1);
+                self.unanswered.push((from, *number, None));
+            }
             Message::Freeze(freeze) => self.take_freeze(from, freeze),
             Message::FreezeConfirmed(request) => {
                 if let Some(done) = self.channels.freeze_confirmed(request, from) {

@@ -1,6 +1,7 @@
 //! What each command does: check everything, then change everything.
 
 mod accounts;
+mod annotate;
 mod cut;
 mod deliver;
 mod directory;

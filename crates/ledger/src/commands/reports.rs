@@ -27,6 +27,7 @@ impl Command {
                 | Self::Unfreeze { .. }
                 | Self::OperatorFreeze { .. }
                 | Self::Close { .. }
+                | Self::SetMetadata { .. }
         )
     }
 }

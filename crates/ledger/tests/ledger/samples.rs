@@ -232,6 +232,8 @@ fn name(command: &Command) -> &'static str {
         Command::Deny { .. } => "deny",
         Command::Allow(_) => "allow",
         Command::Attached(_) => "attached",
+        Command::SetMetadata { .. } => "set-metadata",
+        Command::Deliver { message: Some((_, Message::Annotation(_))), .. } => "deliver-annotation",
         Command::Defer(_) => "defer",
         Command::OperatorFreeze { .. } => "operator-freeze",
         #[cfg(next_level)]

@@ -105,6 +105,7 @@ impl Opener<'_> {
             currency_code: CURRENCY.to_owned(),
             kind: v1::AccountKind::Wallet.into(),
             opening_balance: Some(v1::Money { currency_code: CURRENCY.to_owned(), units_minor }),
+            ..Default::default()
         };
         v1::Request { command: Some(v1::request::Command::OpenAccount(open)) }
     }

@@ -185,6 +185,7 @@ fn transfer(transfer: &Transfer) -> v1::Request {
         debit_account: debit.to_string(),
         credit_account: credit.to_string(),
         amount: Some(v1::Money { currency_code: CURRENCY.to_owned(), units_minor }),
+        ..Default::default()
     };
     v1::Request { command: Some(v1::request::Command::Transfer(transfer)) }
 }

@@ -138,6 +138,7 @@ impl EncodedTransfer {
             debit_account: format!("acc_{debit}"),
             credit_account: format!("acc_{credit}"),
             amount: Some(v1::Money { currency_code: CURRENCY.to_owned(), units_minor }),
+            ..Default::default()
         });
         let (before_key, rest) = cut(&model, key.as_bytes());
         let (before_debit, rest) = cut(rest, debit.as_bytes());
@@ -199,6 +200,7 @@ mod tests {
                     currency_code: CURRENCY.to_owned(),
                     units_minor: i64::try_from(amount).unwrap(),
                 }),
+                ..Default::default()
             };
             let mut bytes = Vec::new();
             Template::single().put(&transfer, &mut bytes);

@@ -206,6 +206,7 @@ fn transfer(key: &str, debit: &str, credit: &str, units_minor: i64) -> Command {
         debit_account: debit.into(),
         credit_account: credit.into(),
         amount: yuan(units_minor),
+        ..Default::default()
     })
 }
 
@@ -220,6 +221,7 @@ fn multi(key: &str, initiator: &str, legs: &[(&str, &str, i64)]) -> Command {
         initiator_account: initiator.into(),
         currency_code: "CNY".into(),
         legs: legs.collect(),
+        ..Default::default()
     })
 }
 
@@ -239,6 +241,7 @@ fn place(key: &str, hold: &str, debit: &str, credit: &str) -> Command {
         credit_account: credit.into(),
         amount: yuan(10),
         ttl: Some(prost_types::Duration { seconds: 3_600, nanos: 0 }),
+        ..Default::default()
     })
 }
 

@@ -1,5 +1,6 @@
 //! The product rules on real ledgers, one module for each product.
 
+mod annotations;
 mod bad_inputs;
 mod buckets;
 mod charges;

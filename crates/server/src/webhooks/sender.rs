@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use futures::{StreamExt, stream};
 use gateway::{Callbacks, EndpointKeys};
 use ledger::directory::LEVEL_2;
-use ledger::{Event, EventId, Order, OrderId, Time};
+use ledger::{EventId, Order, OrderId, Time};
 use products::ExternalResult;
 use products::endpoint::{Action, Attempt, Body, DeliveryFailure, DeliveryResult, Header, Round};
 use reqwest::Url;
@@ -55,7 +55,7 @@ impl Sender {
     pub(crate) async fn send(
         &self,
         order: Order,
-        events: Vec<(EventId, Event)>,
+        events: Vec<(EventId, v1::Event)>,
         now: Time,
         level: u32,
     ) -> Vec<ExternalResult> {
@@ -66,11 +66,7 @@ impl Sender {
         let round = async move {
             let body = Body::of(&order);
             let outcomes = match sender.target(order.id, &body, now).await {
-                Ok(target) => {
-                    let owner = (body.account, order.currency);
-                    let convert = |(id, event)| (id, wire::convert::event((id, &event), owner));
-                    sender.send_all(&target, events.into_iter().map(convert).collect()).await
-                }
+                Ok(target) => sender.send_all(&target, events).await,
                 Err(failure) => events.iter().map(|(id, _)| (*id, Err(failure))).collect(),
             };
             // The round's number makes the action idempotent, so any fresh key will do.

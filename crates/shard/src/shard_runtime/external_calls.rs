@@ -16,12 +16,12 @@ use consensus::Replica;
 use futures::future::BoxFuture;
 use ledger::batch::put_record;
 use ledger::{
-    AccountId, AccountKind, Command, Event, EventFilter, EventId, Order, OrderId, Request,
-    TenantId, Time,
+    AccountId, AccountKind, Command, EventFilter, EventId, Order, OrderId, Request, TenantId, Time,
 };
 use products::endpoint::{Wanted, wanted};
 use products::{ExternalResult, repayment};
-use wire::convert::endpoint_of;
+use wire::convert::{Annotations, endpoint_of};
+use wire::proto::v1::Event;
 
 use super::{End, ShardRuntime};
 use crate::leader_state::{FrameIn, SessionId};
@@ -187,7 +187,7 @@ impl ShardRuntime {
             let (replica, wanted) = (self.replica.clone(), wanted(&order, now));
             self.work(async move {
                 let events = match wanted {
-                    Some(wanted) => events(&replica, wanted).await,
+                    Some(wanted) => events(&replica, &order, wanted).await,
                     None => Vec::new(),
                 };
                 let heard = runner.run(order, events, now, level).await;
@@ -269,7 +269,7 @@ impl ShardRuntime {
 }
 
 /// What an endpoint is to be sent now: first what is sent again, and then the new events in their order.
-async fn events(replica: &Replica, wanted: Wanted) -> Vec<(EventId, Event)> {
+async fn events(replica: &Replica, endpoint: &Order, wanted: Wanted) -> Vec<(EventId, Event)> {
     let Wanted { account, late, after, filter, new_max } = wanted;
     let shard = replica.shard();
     let mut found = Vec::with_capacity(late.len().saturating_add(new_max));
@@ -282,7 +282,12 @@ async fn events(replica: &Replica, wanted: Wanted) -> Vec<(EventId, Event)> {
             (id, event)
         }));
     }
-    found
+    let objects = found.iter().flat_map(|(_, it)| Annotations::of_event(account, it)).collect();
+    let Ok(annotations) = replica.annotations(endpoint.tenant, objects).await else {
+        return Vec::new();
+    };
+    let (annotations, owner) = (Annotations(annotations), (account, endpoint.currency));
+    found.into_iter().map(|(id, event)| (id, annotations.event((id, &event), owner))).collect()
 }
 
 #[cfg(test)]

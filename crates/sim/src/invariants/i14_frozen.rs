@@ -15,7 +15,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let mut debits = Vec::new();
     for promise in view.oracle.promises().into_iter().flatten() {
         let Some(Ok(posted)) = promise.outcome else { continue };
-        let (command, place) = (promise.request.command, posted.transfer);
+        let (command, place) = (promise.request.command.detached().clone(), posted.transfer);
         if let Command::Freeze { account, .. } = command {
             frozen.insert(account, place);
         } else if let Command::Unfreeze { account, .. } = command {

@@ -2,10 +2,17 @@
 
 use std::collections::HashMap;
 
-use ledger::Annotation;
+use ledger::directory::LEVEL_2;
+use ledger::{Annotation, BATCH_KEY, Command};
 
+use super::behalf::Behalf;
+use super::invalid;
+use super::names::key;
+use super::reads::named_account;
 use super::refusal::Refusal;
-use super::requests::Intent;
+use super::requests::{Intent, ToIntent, intent};
+use crate::limits::TEXT_BYTES_MAX;
+use crate::proto::v1;
 
 /// A `metadata` field.
 pub type Metadata = HashMap<String, String>;
@@ -37,5 +44,40 @@ impl Intent {
             self.request.attach(|attachments| attachments.annotation = annotation);
         }
         Ok(self)
+    }
+
+    /// Names the payroll or import of a transfer. Unless the cluster is known to be at level 2, the name
+    /// is dropped: a batch must still be paid there, and no fingerprint depends on the name.
+    #[inline]
+    pub(super) fn in_batch(mut self, batch: &str, behalf: Behalf<'_>) -> Result<Self, Refusal> {
+        if !batch.is_empty() {
+            check_batch(batch, &self.request.command)
+                .map_err(|why| Refusal::field("batch", why))?;
+            if behalf.has_level(LEVEL_2) {
+                self.request.attach(|attachments| attachments.batch = Some(batch.to_owned()));
+            }
+        }
+        Ok(self)
+    }
+}
+
+fn check_batch(batch: &str, command: &Command) -> Result<(), String> {
+    if batch.len() > TEXT_BYTES_MAX {
+        return Err(invalid::length(batch, "at most 255"));
+    }
+    let Some(attachments) = command.attachments() else { return Ok(()) };
+    if attachments.annotation.get(BATCH_KEY).is_some() {
+        return Err("cannot be combined with the metadata key `batch`; omit one of them".to_owned());
+    }
+    let stored = attachments.annotation.with_batch(batch);
+    stored.map(drop).map_err(|why| format!("counts as metadata, which then {why}"))
+}
+
+impl ToIntent for v1::SetAccountMetadataRequest {
+    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+        let behalf = behalf.into();
+        let key = key(&self.idempotency_key)?;
+        let account = named_account("name", &self.name, behalf)?;
+        intent(key, behalf.tenant, Command::SetMetadata { account }).annotated("", &self.metadata)
     }
 }

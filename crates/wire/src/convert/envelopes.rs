@@ -49,6 +49,9 @@ pub fn new_envelope<'a>(
     let shares = split.as_ref().and_then(|split| read_count(&mut fields, asked, split));
     let from = fields.own_card("from_card", &asked.from_card, sender);
     let ttl_ms = read_ttl(&mut fields, asked.ttl.as_ref());
+    if asked.greeting.len() > ledger::MEMO_BYTES_MAX {
+        fields.wrong("greeting", invalid::length(&asked.greeting, "at most 256"));
+    }
     let read = sender.zip(money).zip(split.zip(shares)).zip(from.zip(ttl_ms));
     let (((sender, (total, currency)), (split, shares)), (from, ttl_ms)) = fields.done(read)?;
 
@@ -63,7 +66,7 @@ pub fn new_envelope<'a>(
     } else {
         intent(key, tenant, Command::Transfer { debit, credit, amount, currency })
     };
-    let make = Some(make);
+    let make = Some(make.annotated(&asked.greeting, &asked.metadata)?);
     Ok(NewOrder { make, pay: Intent { made: Some(Made::Envelope(order.into())), ..pay } })
 }
 
@@ -169,6 +172,7 @@ pub fn envelope(order: &Order, now: Time, position: v1::Position) -> v1::Envelop
         shares: shares.collect(),
         expire_time: Some(timestamp(envelope.expires_at())),
         position: Some(position),
+        ..Default::default()
     }
 }
 

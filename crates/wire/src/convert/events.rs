@@ -151,6 +151,7 @@ fn with_details(
         | Happened::AccountFrozen { .. }
         | Happened::AccountUnfrozen { .. }
         | Happened::AccountOpened
+        | Happened::AccountUpdated { .. }
         | Happened::AccountClosed => v1::Event { subject: account_name(account), ..shown },
         Happened::AutopayMissed { card }
         | Happened::CardBound { card }
@@ -203,6 +204,7 @@ fn word(happened: &Happened) -> String {
         Happened::AccountFrozen { .. } => "account.frozen",
         Happened::AccountUnfrozen { .. } => "account.unfrozen",
         Happened::AccountClosed => "account.closed",
+        Happened::AccountUpdated { .. } => "account.updated",
         Happened::EnvelopeClosed { .. } => "envelope.closed",
         Happened::OfferClosed { .. } => "offer.closed",
         Happened::UnclaimedKept { .. } => "unclaimed.kept",

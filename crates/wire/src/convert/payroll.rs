@@ -50,7 +50,8 @@ pub fn new_payroll(
         let (credit, amount) = fields.done(credit.zip(amount))?;
         sum = sum.saturating_add(amount.minor());
         let transfer = Command::Transfer { debit, credit, amount, currency };
-        transfers.push(intent(key(&payroll_key(&asked.batch, &row.id))?, behalf.tenant, transfer));
+        let transfer = intent(key(&payroll_key(&asked.batch, &row.id))?, behalf.tenant, transfer);
+        transfers.push(transfer.in_batch(&asked.batch, behalf)?);
     }
     if sum != total.minor() {
         return Err(Refusal::field(

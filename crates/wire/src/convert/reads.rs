@@ -84,6 +84,9 @@ pub fn scoped_key<'a>(
         );
     }
     let subject = match operation {
+        Some(Operation::Act) if asked.operation() == v1::Operation::SetAccountMetadata => {
+            fields.account("subject", &asked.subject).map(AccountId::to_u128)
+        }
         Some(Operation::Act) => {
             let subject = asked.subject.as_str();
             let order = if asked.operation() == v1::Operation::AnswerOffer {
@@ -143,6 +146,7 @@ fn read_operation(operation: i32) -> Option<Operation> {
         | v1::Operation::AnswerOffer
         | v1::Operation::ChangeCharge
         | v1::Operation::ChangeCustomer
+        | v1::Operation::SetAccountMetadata
         | v1::Operation::ChangeEndpoint => Some(Operation::Act),
     }
 }
@@ -204,6 +208,7 @@ pub fn account(account: &Account, position: v1::Position) -> Result<v1::Account,
         freezes: freezes.collect(),
         active_holds: account.holds,
         position: Some(position),
+        ..Default::default()
     })
 }
 
@@ -228,6 +233,7 @@ pub fn hold(hold: &Hold, position: v1::Position) -> Result<v1::Hold, Refusal> {
         state: state.into(),
         expire_time: Some(timestamp(hold.expires_at)),
         position: Some(position),
+        ..Default::default()
     })
 }
 
@@ -251,6 +257,7 @@ pub fn posting(posting: &Posting, shard: u16, currency: Currency) -> Result<v1::
         exact_kind: kind.exact.to_owned(),
         reverses: posting.reverses.map(transfer_name).unwrap_or_default(),
         repayment_kind: v1::RepaymentKind::Unspecified.into(),
+        ..Default::default()
     })
 }
 

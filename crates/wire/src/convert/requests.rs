@@ -75,7 +75,9 @@ impl ToIntent for v1::TransferRequest {
         let money = fields.money(self.amount.as_ref());
         let read = debit.zip(credit).zip(money);
         let ((debit, credit), (amount, currency)) = fields.done(read)?;
-        Ok(intent(key, tenant, Command::Transfer { debit, credit, amount, currency }))
+        intent(key, tenant, Command::Transfer { debit, credit, amount, currency })
+            .annotated(&self.memo, &self.metadata)?
+            .in_batch(&self.batch, behalf)
     }
 }
 
@@ -96,7 +98,8 @@ impl ToIntent for v1::MultiTransferRequest {
             legs.extend(read_leg(&mut fields, place, leg));
         }
         let (initiator, currency) = fields.done(initiator.zip(currency))?;
-        Ok(intent(key, tenant, Command::MultiTransfer { initiator, currency, legs }))
+        intent(key, tenant, Command::MultiTransfer { initiator, currency, legs })
+            .annotated(&self.memo, &self.metadata)
     }
 }
 
@@ -139,7 +142,8 @@ impl ToIntent for v1::PlaceHoldRequest {
         let read = debit.zip(credit).zip(money).zip(timeout_ms.zip(hold));
         let (((debit, credit), (amount, currency)), (timeout_ms, hold)) = fields.done(read)?;
         let command = Command::Hold { debit, hold, credit, amount, currency, timeout_ms };
-        Ok(Intent { made: Some(Made::Hold(hold)), ..intent(key, tenant, command) })
+        Intent { made: Some(Made::Hold(hold)), ..intent(key, tenant, command) }
+            .annotated(&self.memo, &self.metadata)
     }
 }
 
@@ -234,7 +238,8 @@ impl ToIntent for v1::OpenAccountRequest {
         });
         let ((account, currency), kind) = fields.done(account.zip(currency).zip(kind))?;
         let command = Command::Open { account, currency, kind, opening };
-        Ok(Intent { made: Some(Made::Account(account)), ..intent(key, tenant, command) })
+        Intent { made: Some(Made::Account(account)), ..intent(key, tenant, command) }
+            .annotated(&self.memo, &self.metadata)
     }
 }
 

@@ -81,6 +81,7 @@ mod tests {
             reverses: name,
             exact_kind: "x".repeat(16),
             repayment_kind: v1::RepaymentKind::Unspecified.into(),
+            ..Default::default()
         };
         let token = PageToken { account: AccountId::from_u128(1), cursor: vec![0; 11] };
         for (accounts, lines) in [(1, 1_000), (16, 1_000), (17, 941), (BATCH_ACCOUNTS_MAX, 16)] {

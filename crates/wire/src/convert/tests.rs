@@ -31,6 +31,7 @@ fn transfer() -> v1::TransferRequest {
         debit_account: account_name(lin()),
         credit_account: wang().to_string(),
         amount: yuan(888),
+        ..Default::default()
     }
 }
 
@@ -148,6 +149,7 @@ fn many_legs_are_bounded_and_each_is_named() {
         initiator_account: account_name(lin()),
         currency_code: "CNY".into(),
         legs,
+        ..Default::default()
     };
     let read = multi(vec![leg.clone(); 64]).to_intent(TENANT).unwrap();
     let Command::MultiTransfer { legs, .. } = read.request.command else { panic!("not legs") };

@@ -173,6 +173,7 @@ impl Request {
             debit_account: account_name(*debit),
             credit_account: account_name(*credit),
             amount: Some(v1::Money { currency_code: "CNY".to_owned(), units_minor }),
+            ..Default::default()
         };
         v1::Request { command: Some(v1::request::Command::Transfer(transfer)) }
     }

@@ -19,6 +19,7 @@ fn transfer() -> v1::TransferRequest {
         debit_account: account_name(AccountId::from_u128(1 << 90)),
         credit_account: account_name(AccountId::from_u128(u128::MAX)),
         amount: Some(v1::Money { currency_code: "CNY".to_owned(), units_minor: 1_250 }),
+        ..Default::default()
     }
 }
 

@@ -379,6 +379,7 @@ pub(crate) fn transfer(
         debit_account: debit.to_owned(),
         credit_account: credit.to_owned(),
         amount: Some(yuan(units_minor)),
+        ..Default::default()
     }
 }
 

@@ -95,7 +95,12 @@ impl Shard for Doors {
             && self.shared.orders_lag.load(Ordering::SeqCst);
         let answer = if lags { None } else { self.answer(question) };
         let ledger = self.shared.ledger.lock().unwrap();
-        let reply = ReadReply { index: ledger.index(), time_ms: ledger.now().0, answer };
+        let reply = ReadReply {
+            index: ledger.index(),
+            time_ms: ledger.now().0,
+            answer,
+            ..Default::default()
+        };
         Ok(Response::new(reply))
     }
 }

@@ -30,7 +30,7 @@ impl Ledger {
     }
 
     /// An order from memory or a volume, unless its retention is over.
-    fn any_order<'a>(&'a self, id: &OrderId, fetched: &'a Fetched) -> Option<&'a Order> {
+    pub(crate) fn any_order<'a>(&'a self, id: &OrderId, fetched: &'a Fetched) -> Option<&'a Order> {
         let is_known =
             |order: &&Order| order.ended_at.is_some_and(|at| !self.retention.forgets(at));
         self.order(id).or_else(|| fetched.order(id).filter(is_known))

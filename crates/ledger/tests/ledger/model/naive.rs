@@ -214,6 +214,7 @@ impl State {
             | Command::Deny { .. }
             | Command::Allow(_)
             | Command::Attached(_)
+            | Command::SetMetadata { .. }
             | Command::OperatorFreeze { .. }
             | Command::Defer(_) => unreachable!("other test modules cover these"),
             #[cfg(next_level)]

@@ -370,6 +370,7 @@ fn change(command: &mut Command) {
         | Command::Deny { .. }
         | Command::Allow(_)
         | Command::Attached(_)
+        | Command::SetMetadata { .. }
         | Command::OperatorFreeze { .. }
         | Command::Defer(_) => {}
         #[cfg(next_level)]

@@ -105,6 +105,7 @@ impl Sender {
             from_card: String::new(),
             is_within_limits: false,
             ttl: None,
+            ..Default::default()
         })
     }
 }

@@ -1,0 +1,89 @@
+//! Memos and metadata: resources that are read with them, and updates of an account's metadata.
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+
+use ledger::AccountId;
+use wire::convert::{Metadata, account_name};
+use wire::proto::v1;
+use wire::proto::v1::annotations_client::AnnotationsClient;
+
+use crate::client::{Client, timed};
+use crate::error::Error;
+use crate::posted::Posted;
+
+/// A resource with its memo and metadata. It dereferences to the resource.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Annotated<T> {
+    /// The resource.
+    pub value: T,
+    /// Its memo, or an envelope's greeting. Empty if it has none.
+    pub memo: String,
+    /// Its metadata. Empty if another tenant wrote it.
+    pub metadata: BTreeMap<String, String>,
+}
+
+impl<T> Annotated<T> {
+    pub(crate) fn new(value: T, memo: String, metadata: Metadata) -> Self {
+        Self { value, memo, metadata: metadata.into_iter().collect() }
+    }
+}
+
+impl<T> Deref for Annotated<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.value
+    }
+}
+
+/// New metadata for an account. Like a [`crate::Request`], it holds its idempotency key, so resending it is safe.
+#[derive(Clone, Debug, PartialEq)]
+pub struct MetadataUpdate {
+    message: v1::SetAccountMetadataRequest,
+}
+
+impl MetadataUpdate {
+    /// Replaces all of the account's metadata with these pairs.
+    #[must_use]
+    pub fn new(
+        account: AccountId,
+        pairs: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
+    ) -> Self {
+        let message = v1::SetAccountMetadataRequest {
+            idempotency_key: crate::new_key(),
+            name: account_name(account),
+            metadata: metadata(pairs),
+        };
+        Self { message }
+    }
+
+    /// Sets the idempotency key: 1 to 255 bytes, preferably a UUIDv7.
+    #[must_use]
+    pub fn with_key(mut self, key: impl Into<String>) -> Self {
+        self.message.idempotency_key = key.into();
+        self
+    }
+}
+
+impl Client {
+    /// Replaces an account's metadata. Retries like [`Client::send`].
+    ///
+    /// # Errors
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same update again.
+    pub async fn set_account_metadata(&self, update: &MetadataUpdate) -> Result<Posted, Error> {
+        self.insist(|left| {
+            let (mut api, message) =
+                (AnnotationsClient::new(self.transport()), update.message.clone());
+            async move { api.set_account_metadata(timed(message, left)).await }
+        })
+        .await
+    }
+}
+
+pub(crate) fn metadata(
+    pairs: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
+) -> Metadata {
+    pairs.into_iter().map(|(key, value)| (key.into(), value.into())).collect()
+}

@@ -1,0 +1,17 @@
+//! Updates of metadata.
+
+use tonic::{Request, Response, Status};
+use wire::proto::v1;
+use wire::proto::v1::annotations_server::Annotations;
+
+use crate::grpc::Doors;
+
+#[tonic::async_trait]
+impl Annotations for Doors {
+    async fn set_account_metadata(
+        &self,
+        call: Request<v1::SetAccountMetadataRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+}
