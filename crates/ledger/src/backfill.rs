@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
-use crate::batch::{Command, RECORD_BYTES_MAX, Request};
+use crate::batch::{Command, PLAIN_RECORD_BYTES_MAX, Request};
 use crate::children::{Parent, Sequence};
 use crate::cold::{ColdName, ColdValue, Corrupt};
 use crate::id::{AccountId, TenantId, Time};
@@ -22,7 +22,7 @@ use crate::rejection::Rejection;
 const RANGES: [(&[u8], &[u8]); 4] = [(b"e", b"f"), (b"h", b"i"), (b"p", b"q"), (b"s", b"t")];
 
 /// The room for children in a record, beside its head and two cursors.
-const STEP_BYTES_MAX: usize = RECORD_BYTES_MAX - 256;
+const STEP_BYTES_MAX: usize = PLAIN_RECORD_BYTES_MAX - 256;
 
 /// The encoded size of a child without its value.
 const CHILD_HEAD_BYTES: usize = 45;

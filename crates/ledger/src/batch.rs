@@ -45,7 +45,7 @@ pub const LEGS_MAX: usize = 64;
 pub const RECORD_BYTES_MAX: usize = 8_192;
 
 /// The longest encoded request without attachments. The first release reads nothing longer.
-const PLAIN_RECORD_BYTES_MAX: usize = 4_096;
+pub(crate) const PLAIN_RECORD_BYTES_MAX: usize = 4_096;
 
 /// Bytes of chance that an order is made with. They are the last of its record.
 const CHANCE_BYTES: usize = 32;
