@@ -1,7 +1,10 @@
 //! Payments to merchants.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use ledger::{AccountId, Amount, Currency, Time};
-use wire::convert::{ChargeId, account_id, account_name, charge_id, charge_name};
+use wire::convert::{ChargeId, Metadata, account_id, account_name, charge_id, charge_name};
 use wire::proto::v1;
 
 use crate::client::{Client, timed};
@@ -84,6 +87,69 @@ impl ChargeRequest {
             | Wanted::Settle(_) => {}
         }
         self
+    }
+
+    /// Sets how long a created charge can be paid: 1 ms to 30 days. The default is 7 days.
+    #[must_use]
+    pub fn expiring_in(mut self, ttl: Duration) -> Self {
+        if let Wanted::Create(message) = &mut self.wanted {
+            let too_long = prost_types::Duration { seconds: i64::MAX, nanos: 0 };
+            message.ttl = Some(ttl.try_into().unwrap_or(too_long));
+        }
+        self
+    }
+
+    /// Sets a refund's merchant refund number, which refunds once regardless of idempotency key. Repeating it replays
+    /// the first refund, or returns `REFUND_NO_CONFLICT` if the charge or the amount differs.
+    #[must_use]
+    pub fn with_out_refund_no(mut self, number: impl Into<String>) -> Self {
+        if let Wanted::Refund(message) = &mut self.wanted {
+            message.out_refund_no = number.into();
+        }
+        self
+    }
+
+    /// Sets a refund's reason, of up to 80 bytes.
+    #[must_use]
+    pub fn with_reason(mut self, reason: impl Into<String>) -> Self {
+        if let Wanted::Refund(message) = &mut self.wanted {
+            message.reason = reason.into();
+        }
+        self
+    }
+
+    /// Sets the memo of a new charge or a refund, of up to 256 bytes.
+    #[must_use]
+    pub fn with_memo(mut self, text: impl Into<String>) -> Self {
+        if let Some((memo, _)) = self.annotation_mut() {
+            *memo = text.into();
+        }
+        self
+    }
+
+    /// Adds to the metadata of a new charge or a refund: up to 20 pairs and 2 KiB.
+    #[must_use]
+    pub fn with_metadata(
+        mut self,
+        pairs: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
+    ) -> Self {
+        if let Some((_, metadata)) = self.annotation_mut() {
+            metadata.extend(pairs.into_iter().map(|(key, value)| (key.into(), value.into())));
+        }
+        self
+    }
+
+    const fn annotation_mut(&mut self) -> Option<(&mut String, &mut Metadata)> {
+        match &mut self.wanted {
+            Wanted::Create(message) => Some((&mut message.memo, &mut message.metadata)),
+            Wanted::Collect(message) => Some((&mut message.memo, &mut message.metadata)),
+            Wanted::Refund(message) => Some((&mut message.memo, &mut message.metadata)),
+            Wanted::Pay(_)
+            | Wanted::Close(_)
+            | Wanted::Share(_)
+            | Wanted::ReturnShare(_)
+            | Wanted::Settle(_) => None,
+        }
     }
 
     /// Pays a charge. `amount` is what the payer agreed to, and must equal the charge's amount.
@@ -239,6 +305,34 @@ impl Charge {
     }
 }
 
+/// A charge with its times, memo and metadata.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ChargeDetails {
+    /// Its terms and its state.
+    pub charge: Charge,
+    /// When it was created, in log time. A gateway of the first release does not say.
+    pub created_at: Option<Time>,
+    /// When it was paid, in log time. `None` if it is unpaid, or was paid at feature level 1.
+    pub paid_at: Option<Time>,
+    /// The memo, or empty.
+    pub memo: String,
+    /// The metadata.
+    pub metadata: BTreeMap<String, String>,
+}
+
+impl ChargeDetails {
+    pub(crate) fn read(charge: &v1::Charge) -> Option<Self> {
+        Some(Self {
+            charge: Charge::read(charge)?,
+            created_at: time(charge.create_time.as_ref()),
+            paid_at: time(charge.pay_time.as_ref()),
+            memo: charge.memo.clone(),
+            metadata: charge.metadata.clone().into_iter().collect(),
+        })
+    }
+}
+
 impl Client {
     /// Sends a charge operation. Retries like [`Client::send`].
     ///
@@ -268,6 +362,18 @@ impl Client {
     /// # Errors
     /// [`Error::Rejected`] with `ORDER_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn charge(&self, id: ChargeId, freshness: Freshness) -> Result<Charge, Error> {
+        Ok(self.charge_details(id, freshness).await?.charge)
+    }
+
+    /// Reads a charge with its times, memo and metadata.
+    ///
+    /// # Errors
+    /// As [`Self::charge`].
+    pub async fn charge_details(
+        &self,
+        id: ChargeId,
+        freshness: Freshness,
+    ) -> Result<ChargeDetails, Error> {
         let request =
             v1::GetChargeRequest { name: charge_name(id), stale_ok: freshness.stale_ok() };
         let answer = self
@@ -275,6 +381,29 @@ impl Client {
                 client.charges_door().get_charge(request).await
             })
             .await?;
-        Charge::read(&answer).ok_or(Error::Unreadable("charge"))
+        ChargeDetails::read(&answer).ok_or(Error::Unreadable("charge"))
+    }
+
+    /// Finds a charge by the merchant's order number.
+    ///
+    /// # Errors
+    /// As [`Self::charge`].
+    pub async fn find_charge(
+        &self,
+        merchant: AccountId,
+        out_trade_no: &str,
+        freshness: Freshness,
+    ) -> Result<ChargeDetails, Error> {
+        let request = v1::FindChargeRequest {
+            merchant_account: account_name(merchant),
+            out_trade_no: out_trade_no.to_owned(),
+            stale_ok: freshness.stale_ok(),
+        };
+        let answer = self
+            .read(request, |client, request| async move {
+                client.charges_door().find_charge(request).await
+            })
+            .await?;
+        ChargeDetails::read(&answer).ok_or(Error::Unreadable("charge"))
     }
 }

@@ -53,6 +53,7 @@ mod payroll;
 mod posted;
 mod read_all;
 mod reads;
+mod refunds;
 mod repayments;
 mod request;
 mod retry;
@@ -66,7 +67,7 @@ pub use annotated::{Annotated, MetadataUpdate};
 pub use audit::{Audit, AuditSum};
 pub use bills::{BillKind, BillPart, Summary as StatementSummary, SummaryLine};
 pub use buckets::{Bucket, PendingBalance};
-pub use charges::{Charge, ChargeRequest, ChargeState};
+pub use charges::{Charge, ChargeDetails, ChargeRequest, ChargeState};
 pub use client::Client;
 pub use clock::ClockReading;
 pub use customers::{
@@ -96,6 +97,7 @@ pub use payroll::Payroll;
 pub use posted::Posted;
 pub use read_all::{ChannelMoney, Found, Piece, Summary};
 pub use reads::{Freshness, Subject};
+pub use refunds::Refund;
 pub use repayments::{
     NewRepayment, Repayment, RepaymentKind, RepaymentPage, RepaymentStage, RepaymentState,
 };
@@ -106,5 +108,6 @@ pub use tls::Tls;
 pub use unclaimed::Unclaimed;
 pub use views::{Account, Freeze, Hold, JournalKind, Position, Posting};
 pub use wire::convert::{
-    CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, Portion, RepaymentId, UnclaimedId,
+    CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, Portion, RefundId, RefundIdError,
+    RepaymentId, UnclaimedId,
 };

@@ -218,6 +218,11 @@ impl Grant {
         }
     }
 
+    /// The cluster's feature level, once the gateway has read the directory.
+    pub(crate) fn level(&self) -> Option<u32> {
+        self.directory.as_ref().filter(|it| it.version() > 0).map(|it| it.level())
+    }
+
     /// The command that records a risk freeze or unfreeze as the operator's, if it is one.
     fn operator_freeze(&self, command: &Command) -> Option<Command> {
         let (account, scope) =
@@ -229,8 +234,7 @@ impl Grant {
                 return None;
             };
         // Until the directory has been read, a refusal is better than a freeze that a tenant can lift.
-        let is_level_1 =
-            self.directory.as_ref().is_some_and(|it| it.version() > 0 && it.level() < LEVEL_2);
+        let is_level_1 = self.level().is_some_and(|level| level < LEVEL_2);
         (self.scopes.allow(Scope::Admin) && !is_level_1)
             .then_some(Command::OperatorFreeze { account, scope })
     }

@@ -273,6 +273,14 @@ impl Finished {
         }
     }
 
+    /// The ledger's answer to the one request of a call. Here a rejection is not an error.
+    pub(crate) fn only_answer(self) -> Result<Answer, Status> {
+        if let Some(Place::Replied(Reply::Answer(answer))) = self.places.last() {
+            return Ok(*answer);
+        }
+        self.posted().and(Err(status::failure(Failure::OutcomeUnknown, None)))
+    }
+
     /// Whether a ledger has said yes or no to each request.
     pub(crate) fn are_all_answered(&self) -> bool {
         self.places.iter().all(|place| matches!(place, Place::Replied(Reply::Answer(_))))

@@ -4,6 +4,7 @@
 //! waiting.
 
 mod annotations;
+mod charges;
 mod children;
 mod repayment_kinds;
 mod repayments;
@@ -195,17 +196,6 @@ impl Reads {
         let id = convert::repayment_id("name", &asked.name).map_err(refused)?.order();
         let found = self.order(behalf, id, (asked.stale_ok, deadline)).await?;
         Ok(convert::repayment((&found.0, found.1), found.2, (banks, &*self.known(behalf)?)))
-    }
-
-    pub(crate) async fn charge(
-        &self,
-        behalf: Behalf<'_>,
-        asked: &v1::GetChargeRequest,
-        deadline: Instant,
-    ) -> Result<v1::Charge, Status> {
-        let id = convert::charge_id("name", &asked.name).map_err(refused)?.order();
-        let found = self.order(behalf, id, (asked.stale_ok, deadline)).await?;
-        Ok(convert::charge(&found.0, found.1, found.2))
     }
 
     pub(crate) async fn customer(

@@ -16,6 +16,7 @@ pub(crate) mod passwords;
 pub(crate) mod payments;
 pub(crate) mod payroll;
 pub(crate) mod read_all;
+mod refunds;
 pub(crate) mod repayments;
 pub(crate) mod suspense;
 pub(crate) mod turn;

@@ -89,7 +89,7 @@ impl Ledger {
             return parents;
         }
         let mut name = |id: AccountId| {
-            if let Some(id) = OrderId::of_payee(id).filter(|id| self.orders.get(id).is_none()) {
+            if let Some(id) = OrderId::credited_by(id).filter(|id| self.orders.get(id).is_none()) {
                 parents.extend([id.dormant(), id.dormant_watcher()]);
             }
         };

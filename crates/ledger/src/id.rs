@@ -190,6 +190,20 @@ impl OrderId {
         AccountId(self.0 & !CONTROL_BITS | REFUND_MARK)
     }
 
+    /// The payee of a transfer by which its merchant deposits money for a refund. It has the control number 0.
+    #[must_use]
+    pub const fn deposit_payee(self) -> AccountId {
+        AccountId(self.0 & !CONTROL_BITS)
+    }
+
+    /// As [`Self::of_payee`], but it also knows [`Self::deposit_payee`], which names no order at feature level 1.
+    #[must_use]
+    pub fn credited_by(payee: AccountId) -> Option<Self> {
+        let order = Self::of_payee(payee)?;
+        let is_deposit = payee == order.deposit_payee();
+        Some(if is_deposit { Self::new(AccountKind::Charge, payee.0, payee.slot()) } else { order })
+    }
+
     /// What a transfer that pays it names as its payee.
     #[must_use]
     pub const fn payee(self) -> AccountId {

@@ -221,6 +221,8 @@ pub enum Purpose {
     ShareReturn,
     /// [`OrderId::refund_payee`].
     RefundFunding,
+    /// [`OrderId::deposit_payee`].
+    RefundDeposit,
 }
 
 /// An open order's entries in the ledger's indexes. They are derived from the order, and never stored.
@@ -255,6 +257,7 @@ pub struct Present<'a> {
     /// The tables that the operator has published, as far as the shard was told.
     pub directory: &'a Directory,
     pub(crate) ledger: &'a Ledger,
+    pub(crate) position: u16,
     pub(crate) children: &'a [(Parent, &'a [u8])],
 }
 
@@ -263,6 +266,12 @@ impl<'a> Present<'a> {
     #[must_use]
     pub fn level(self) -> u32 {
         self.directory.level()
+    }
+
+    /// The name of the request and of its journal. It has a meaning only for [`Trigger::Asked`].
+    #[must_use]
+    pub fn transfer(self) -> TransferId {
+        self.ledger.transfer_at(self.position)
     }
 
     /// The value of a parent's newest child, if [`Product::reads`] named the parent for the caller's input.

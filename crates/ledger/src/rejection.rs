@@ -264,6 +264,26 @@ growing_enum! {
         PasswordNeeded,
     }
     added {
+        /// Check the refund's id, or its merchant and number.
+        #[error("no such refund")]
+        RefundNotFound,
+        /// Repeat the first request unchanged, or use another refund number.
+        #[error("the merchant has used this refund number for another charge or amount")]
+        RefundNoConflict,
+        /// Treat it as done. A gateway answers with the first refund instead.
+        #[error("the refund with this number was made already")]
+        RefundExists {
+            /// The log index of the first refund, on the charge's shard.
+            index: u64,
+            /// Its position in that entry.
+            position: u64,
+        },
+        /// Deposit the missing amount and ask again. A gateway does both.
+        #[error("the charge lacks {missing} minor units for the refund")]
+        RefundUnfunded {
+            /// What the merchant must deposit, in minor units.
+            missing: u64,
+        },
         /// Authorize this payee and amount, then send the payment with a new key.
         #[error("the wallet is protected, and has no authorization for this payee and amount")]
         AuthorizationNeeded,
@@ -345,6 +365,7 @@ impl fmt::Display for Limit {
 impl Rejection {
     /// The public error code. It never changes.
     #[must_use]
+    #[expect(clippy::too_many_lines, reason = "a table: one arm for each rejection")]
     pub const fn code(&self) -> &'static str {
         match self {
             Self::InvalidAmount => "INVALID_AMOUNT",
@@ -410,6 +431,10 @@ impl Rejection {
             Self::ChargeClosed => "CHARGE_CLOSED",
             Self::OwnerConflict => "OWNER_CONFLICT",
             Self::PasswordNeeded => "PASSWORD_NEEDED",
+            Self::RefundNotFound => "REFUND_NOT_FOUND",
+            Self::RefundNoConflict => "REFUND_NO_CONFLICT",
+            Self::RefundExists { .. } => "REFUND_EXISTS",
+            Self::RefundUnfunded { .. } => "REFUND_UNFUNDED",
             Self::AuthorizationNeeded => "AUTHORIZATION_NEEDED",
             Self::AuthorizationNotFound => "AUTHORIZATION_NOT_FOUND",
             Self::TooManyAuthorizations => "TOO_MANY_AUTHORIZATIONS",

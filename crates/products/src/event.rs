@@ -11,8 +11,10 @@ use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::customer::CardId;
 use crate::customer::wallet::WalletEvent;
+use crate::merchant::EventDetails;
 use crate::repayment::{Kind, State};
 use crate::risk::Judged;
+use crate::versioned::Versioned;
 
 /// What has become of an order. Encoded: words are only ever added at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -284,12 +286,20 @@ impl Happened {
     /// Reads what a report says; `None` when a newer release has written it.
     #[must_use]
     pub fn read(what: &[u8]) -> Option<Self> {
-        Self::read_numbered(what).map(|(happened, _)| happened)
+        Self::read_whole(what).map(|(happened, ..)| happened)
     }
 
-    /// The same with the merchant's order number, which is empty unless the report is of a charge that has one.
+    /// The same with a charge's order number, which may be empty, and its details.
     #[must_use]
-    pub fn read_numbered(what: &[u8]) -> Option<(Self, String)> {
-        codec::get_hot(what).ok().map(|(happened, Appended(number))| (happened, number))
+    pub fn read_whole(what: &[u8]) -> Option<(Self, String, Versioned<EventDetails>)> {
+        let (happened, Appended((number, details))) = codec::get_hot(what).ok()?;
+        Some((happened, number, details))
+    }
+
+    /// The transfer of the refund that an event reports, if it reports one.
+    #[must_use]
+    pub fn refund_transfer(what: &[u8]) -> Option<TransferId> {
+        let (.., details) = Self::read_whole(what)?;
+        details.get()?.refund
     }
 }

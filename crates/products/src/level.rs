@@ -73,8 +73,9 @@ impl Leveled for repayment::Terms {
 
 impl Leveled for merchant::FullTerms {
     fn level(&self) -> u32 {
-        let (merchant::Terms { merchant: _, amount: _, fee: _, share_cap: _ }, _) = self;
-        LEVEL_FIRST
+        let (merchant::Terms { merchant: _, amount: _, fee: _, share_cap: _ }, rest) = self;
+        let Appended((_, ttl_ms)) = rest;
+        if ttl_ms.get().is_some() { LEVEL_2 } else { LEVEL_FIRST }
     }
 }
 
@@ -124,6 +125,7 @@ impl Leveled for merchant::Action {
     fn level(&self) -> u32 {
         match self {
             Self::Close | Self::Refund(..) | Self::Share(..) | Self::Settle => LEVEL_FIRST,
+            Self::RefundWith(..) => LEVEL_2,
         }
     }
 }

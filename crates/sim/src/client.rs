@@ -11,6 +11,7 @@ mod identities;
 mod passwords;
 mod payroll;
 mod products;
+mod refunds;
 mod settings;
 
 use std::sync::Arc;

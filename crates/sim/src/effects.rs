@@ -286,6 +286,10 @@ impl Effects {
                 match charges.get(&order).filter(|terms| terms.amount != *amount) {
                     // A share that came back. It goes on to the merchant, who was settled with before.
                     Some(terms) => self.moves(*credit, terms.merchant, amount.minor()),
+                    // A deposit pays the merchant's part of a refund, or goes back.
+                    None if *credit == order.deposit_payee() => {
+                        self.moves(*credit, *debit, amount.minor());
+                    }
                     None => drop(payers.insert(order, (*debit, amount.minor()))),
                 }
             }
@@ -442,7 +446,8 @@ impl Effects {
         match codec::get_hot(action).expect("a client wrote it") {
             merchant::Action::Close => {}
             merchant::Action::Settle => self.settle_charge(order, terms, has),
-            merchant::Action::Refund(amount) => {
+            merchant::Action::Refund(amount)
+            | merchant::Action::RefundWith(merchant::RefundRequest { amount, .. }) => {
                 let its = amount.minor().min(has);
                 self.moves(order.payee(), payer, its);
                 self.moves(terms.merchant, payer, amount.minor().saturating_sub(its));

@@ -20,6 +20,7 @@ mod endpoints;
 mod envelopes;
 mod events;
 mod fields;
+mod funding;
 pub mod invalid;
 mod names;
 mod offers;
@@ -30,6 +31,7 @@ mod payroll;
 mod posting_kind;
 mod read_all;
 mod reads;
+mod refunds;
 mod refusal;
 mod repayments;
 mod requests;
@@ -47,8 +49,8 @@ pub use annotation::{Metadata, annotation_fields, read_annotation};
 pub use answers::{Made, outcome, posted, timestamp};
 pub use audit::audit;
 pub use behalf::{Behalf, read_alias};
-pub use buckets::{FundedRefund, pending_balance};
-pub use charges::{ChargeTariff, charge, charge_id, new_charge};
+pub use buckets::pending_balance;
+pub use charges::{ChargeTariff, charge, charge_by_number, charge_id, new_charge};
 pub use clock::advance_target;
 pub use products::customer::{CardId, Portion};
 
@@ -66,6 +68,7 @@ pub use directory::{api_key_intent, directory, read_bound, read_time, scope, tab
 pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};
 pub use envelopes::{NewOrder, envelope, envelope_id, new_envelope};
 pub use events::{EventPage, event};
+pub use funding::{FundedRefund, FundingStep};
 pub use names::{
     ChargeId, EnvelopeId, OfferId, RepaymentId, UnclaimedId, account_name, card_name, charge_name,
     counter_name, envelope_name, hold_name, key, offer_name, read_counter, repayment_name,
@@ -82,6 +85,9 @@ pub use payroll::{new_payroll, payroll_key, payroll_name};
 pub use read_all::{all_accounts, all_channels, all_holds, all_summary, wanted_currency};
 pub use reads::{
     account, account_id, hold, hold_id, named_account, page_size, position, posting, scoped_key,
+};
+pub use refunds::{
+    NewRefund, RefundId, RefundIdError, refund, refund_id, refund_name, refund_number,
 };
 pub use refusal::{CredentialFault, FieldViolation, Forbidden, Refusal};
 pub use repayments::{

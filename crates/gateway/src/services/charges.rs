@@ -1,7 +1,7 @@
-//! Charges at the gRPC door.
+//! The `Charges` service.
 
 use tonic::{Request, Response, Status};
-use wire::convert::new_charge;
+use wire::convert::{charge_by_number, new_charge, refund_id};
 use wire::proto::v1;
 use wire::proto::v1::charges_server::Charges;
 
@@ -103,6 +103,33 @@ impl Charges for Doors {
             .pending_balance(grant.behalf(), call.get_ref(), deadline)
             .await
             .map(Response::new)
+    }
+
+    async fn find_charge(
+        &self,
+        call: Request<v1::FindChargeRequest>,
+    ) -> Result<Response<v1::Charge>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let id = charge_by_number(call.get_ref(), grant.behalf()).map_err(refused)?;
+        let how = (call.get_ref().stale_ok, deadline);
+        self.reads.charge_by_id(grant.behalf(), id, how).await.map(Response::new)
+    }
+
+    async fn get_refund(
+        &self,
+        call: Request<v1::GetRefundRequest>,
+    ) -> Result<Response<v1::Refund>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let id = refund_id("name", &call.get_ref().name).map_err(refused)?;
+        self.reads.refund(grant.behalf(), id, deadline).await.map(Response::new)
+    }
+
+    async fn find_refund(
+        &self,
+        call: Request<v1::FindRefundRequest>,
+    ) -> Result<Response<v1::Refund>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        self.reads.find_refund(grant.behalf(), call.get_ref(), deadline).await.map(Response::new)
     }
 
     async fn get_charge(

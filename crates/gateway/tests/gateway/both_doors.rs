@@ -360,6 +360,7 @@ async fn charges(run: &mut Run, lin: &str, wang: &str) {
             amount: Some(yuan(units_minor)),
             is_shared,
             out_trade_no: String::new(),
+            ..Default::default()
         })
     };
     let pay = |key: &str, name: &str, payer: &str, units_minor| {
@@ -372,7 +373,12 @@ async fn charges(run: &mut Run, lin: &str, wang: &str) {
     };
     let refund = |key: &str, name: &str, units_minor| {
         let (idempotency_key, name) = (key.into(), name.into());
-        Ask::Refund(v1::RefundChargeRequest { idempotency_key, name, units_minor })
+        Ask::Refund(v1::RefundChargeRequest {
+            idempotency_key,
+            name,
+            units_minor,
+            ..Default::default()
+        })
     };
     let share = |key: &str, name: &str, account: &str, units_minor| {
         let shares = vec![v1::ChargeShare { account: account.into(), units_minor }];

@@ -1,4 +1,5 @@
-//! Refunds that a merchant funds by a transfer, because their charge lives in one of his buckets and cannot draw on his account.
+//! Refunds that a merchant funds in full, because the charge is in a remote bucket. This is the way of
+//! feature level 1. Later levels use deposits, and keep this for refunds that began before the upgrade.
 //!
 //! ```text
 //! funded  Dr MAV r, Cr MPN r: a transfer to the charge's refund payee. The refund counts from here, or the money goes back
@@ -10,10 +11,13 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Movement, Order, Payout, Rejection, Step, Time,
+    AccountId, AccountKind, Amount, Clearing, Movement, Order, Payout, Present, Rejection, Step,
+    Time,
 };
 
-use super::order::Body;
+use super::body::Body;
+use super::refund::EventDetails;
+use crate::event::Happened;
 
 /// Refunds that are funded and not paid out yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -35,13 +39,15 @@ impl Funded {
 pub(super) fn fund_refund(
     order: &Order,
     (from, amount): (AccountId, Amount),
-    now: Time,
+    present: Present<'_>,
 ) -> Result<Step, Rejection> {
-    let mut body = Body::of(order);
+    let (mut body, now) = (Body::upgraded(order, present), present.now);
     if from != body.terms.merchant {
         return Err(Rejection::OrderNotPayable);
     }
-    let (fee, event) = body.count_refund(amount, now)?;
+    let (fee, refunded) = body.count_refund(amount, now)?;
+    let details = EventDetails::costing(amount.minor().saturating_sub(fee), fee);
+    let event = body.report_with(Happened::ChargeRefunded { amount, refunded }, details);
     let funded = body.funded_mut();
     funded.refunds.push(amount);
     funded.fee = funded.fee.saturating_add(fee);

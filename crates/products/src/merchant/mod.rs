@@ -10,8 +10,12 @@
 //! Invariants (I9): refunds together are not above what was paid, and not more than [`REFUNDS_MAX`]; what is shared is not above the
 //! cap, and with the fee not above what is left of the payment.
 
+mod body;
+mod deposit;
 mod funded;
 mod order;
+mod refund;
+mod terms;
 
 use bincode::{Decode, Encode};
 use ledger::{Amount, Plant};
@@ -20,8 +24,15 @@ use crate::calendar::BusinessDate;
 use crate::rate::{Rate, half_up};
 use crate::refused::Refused;
 
-pub use order::{Action, Body, PAY_MS, SHARE_DAYS, State, Terms, is_trade_no, merchant_of};
-pub(crate) use order::{Charges, FullTerms};
+pub use body::{Body, State};
+pub use deposit::DEPOSIT_MS;
+pub(crate) use order::Charges;
+pub use order::SHARE_DAYS;
+pub use refund::{
+    EventDetails, NumberedRefund, REASON_BYTES_MAX, REFUND_NO_BYTES_MAX, REFUNDS, Refund,
+    RefundNumber, RefundRequest, is_refund_no, refunds_of,
+};
+pub use terms::{Action, FullTerms, PAY_MS, TTL_MS_MAX, Terms, is_trade_no, merchant_of};
 
 /// Parts in which a payment may be refunded at the most.
 pub const REFUNDS_MAX: u32 = 50;

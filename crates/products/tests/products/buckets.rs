@@ -8,6 +8,8 @@
     reason = "a test that panics has said what it had to say"
 )]
 
+mod refunds;
+
 use crate::cluster::{Cluster, SHARDS, person};
 use crate::world::request;
 use ledger::{
@@ -49,6 +51,7 @@ fn make(order: OrderId) -> Command {
 enum Wish {
     Refund(u64),
     Fund(u64),
+    Deposit(u64),
     Share(u64),
     Return(u64),
     Settle,
@@ -76,6 +79,7 @@ impl Run {
         match wish {
             Wish::Refund(units) => act(Action::Refund(minor(units))),
             Wish::Fund(units) => transfer(shop(), self.charge.refund_payee(), units),
+            Wish::Deposit(units) => transfer(shop(), self.charge.deposit_payee(), units),
             Wish::Share(units) => act(Action::Share(vec![(PARTNER, minor(units))])),
             Wish::Return(units) => transfer(PARTNER, self.charge.return_payee(), units),
             Wish::Settle => act(Action::Settle),
@@ -218,7 +222,7 @@ proptest! {
                 Wish::Refund(units) | Wish::Fund(units) => refunded += i128::from(units),
                 Wish::Share(units) => shared += i128::from(units),
                 Wish::Return(units) => shared -= i128::from(units),
-                Wish::Settle => {}
+                Wish::Settle | Wish::Deposit(_) => {}
             }
         }
         let kept = i128::from(PAID) - refunded;

@@ -184,6 +184,9 @@ impl Client {
         if !legs.is_empty() {
             self.pay_settled(order, &legs).await;
         }
+        if self.session.chance.happens(500) {
+            self.refund_by_number(order, merchant, amount).await;
+        }
     }
 
     /// A card pays a charge, while its merchant refunds parts of it. Then he closes it, and so hears for certain whether it was paid.

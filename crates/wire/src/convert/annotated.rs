@@ -38,6 +38,10 @@ impl Annotations {
             Some(Happened::AccountUpdated { request }) => {
                 [Some(Annotated::Transfer(request)), None]
             }
+            Some(Happened::ChargeRefunded { .. }) => {
+                let refund = Happened::refund_transfer(&event.what).map(Annotated::Transfer);
+                [refund, Annotated::order(event.order)]
+            }
             Some(_) | None => [None, Annotated::order(event.order)],
         };
         objects.into_iter().flatten()

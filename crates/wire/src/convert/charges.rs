@@ -2,7 +2,7 @@
 
 use ledger::{AccountId, Amount, Command, Currency, Key, Order, OrderId, TenantId, Time};
 use products::Rate;
-use products::merchant::{Action, Body, RECEIVERS_MAX, State, Terms, is_trade_no};
+use products::merchant::{Action, Body, RECEIVERS_MAX, State, TTL_MS_MAX, Terms, is_trade_no};
 
 use super::answers::{Made, timestamp};
 use super::behalf::Behalf;
@@ -12,7 +12,7 @@ use super::fields::Fields;
 use super::invalid;
 use super::names::{ChargeId, account_name, charge_name, key};
 use super::refusal::Refusal;
-use super::requests::{Intent, ToIntent, intent};
+use super::requests::{Intent, ToIntent, intent, whole_ms};
 use crate::proto::v1;
 
 /// What merchants agree to when they make a charge. A charge keeps what applied when it was made.
@@ -56,19 +56,44 @@ pub fn new_charge<'a>(
     let merchant = fields.account("merchant_account", &asked.merchant_account);
     let money = fields.money(asked.amount.as_ref());
     let number = trade_no(&mut fields, &asked.out_trade_no);
+    let ttl_ms = asked.ttl.as_ref().and_then(whole_ms).filter(|ms| (1..=TTL_MS_MAX).contains(ms));
+    if asked.ttl.is_some() && ttl_ms.is_none() {
+        fields.wrong("ttl", invalid::ttl(asked.ttl.as_ref(), "30 days"));
+    }
     let (merchant, money) = fields.done(merchant.zip(money))?;
     let tariff = if asked.is_shared { tariff } else { tariff.unshared() };
-    Ok(charged((key, tenant), (merchant, number), money, tariff).0)
+    let (make, _) = charged((key, tenant), (merchant, number), money, tariff, ttl_ms);
+    make.annotated(&asked.memo, &asked.metadata)
 }
 
 /// Reads a merchant's order number, which may be empty.
 pub(super) fn trade_no<'a>(fields: &mut Fields<'_>, number: &'a str) -> &'a str {
-    if !number.is_empty() && !is_trade_no(number) {
-        let expected = "1 to 32 letters, digits or _-|*";
-        fields
-            .wrong("out_trade_no", invalid::text(number, "is not a valid order number", expected));
+    if !number.is_empty() {
+        check_trade_no(fields, number);
     }
     number
+}
+
+fn check_trade_no(fields: &mut Fields<'_>, number: &str) {
+    if !is_trade_no(number) {
+        let expected = "1 to 32 letters, digits or _-|*";
+        let why = invalid::text(number, "is not a valid order number", expected);
+        fields.wrong("out_trade_no", why);
+    }
+}
+
+/// The charge that a merchant's order number names. Its id is derived, so no index is needed.
+///
+/// # Errors
+/// When a field is wrong.
+pub fn charge_by_number(
+    asked: &v1::FindChargeRequest,
+    behalf: Behalf<'_>,
+) -> Result<ChargeId, Refusal> {
+    let mut fields = Fields::of(behalf);
+    let merchant = fields.account("merchant_account", &asked.merchant_account);
+    check_trade_no(&mut fields, &asked.out_trade_no);
+    Ok(numbered_charge(behalf.tenant, fields.done(merchant)?, &asked.out_trade_no).into())
 }
 
 /// Makes a charge, and says which. The merchant's order number may be empty.
@@ -77,13 +102,14 @@ pub(super) fn charged(
     (merchant, number): (AccountId, &str),
     (amount, currency): (Amount, Currency),
     ChargeTariff { fee, share_cap }: ChargeTariff,
+    ttl_ms: Option<u64>,
 ) -> (Intent, ChargeId) {
     let order = if number.is_empty() {
         derived_charge(tenant, key, merchant)
     } else {
         numbered_charge(tenant, merchant, number)
     };
-    let terms = Terms { merchant, amount, fee, share_cap }.encode_numbered(number);
+    let terms = Terms { merchant, amount, fee, share_cap }.encode_lasting(number, ttl_ms);
     // Nothing about a charge is left to chance.
     let make = intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] });
     let charge = order.into();
@@ -148,14 +174,6 @@ impl ToIntent for v1::SettleChargeRequest {
     }
 }
 
-impl ToIntent for v1::RefundChargeRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask((&self.idempotency_key, &self.name), behalf, |fields| {
-            fields.amount("units_minor", self.units_minor).map(Action::Refund)
-        })
-    }
-}
-
 impl ToIntent for v1::ShareChargeRequest {
     fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
         ask((&self.idempotency_key, &self.name), behalf, |fields| {
@@ -207,7 +225,7 @@ pub fn charge_id(field: &'static str, name: &str) -> Result<ChargeId, Refusal> {
     fields.done(id)
 }
 
-/// A charge as its reader sees it at a log time.
+/// The view of a charge at a log time, without its memo and metadata.
 #[must_use]
 pub fn charge(order: &Order, now: Time, position: v1::Position) -> v1::Charge {
     let body = Body::of(order);
@@ -231,5 +249,9 @@ pub fn charge(order: &Order, now: Time, position: v1::Position) -> v1::Charge {
         expire_time: Some(timestamp(body.until)),
         position: Some(position),
         out_trade_no: body.out_trade_no().to_owned(),
+        ttl: std::time::Duration::from_millis(body.ttl_ms()).try_into().ok(),
+        create_time: Some(timestamp(body.created_at())),
+        pay_time: body.paid_at().map(timestamp),
+        ..v1::Charge::default()
     }
 }

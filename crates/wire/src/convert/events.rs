@@ -4,12 +4,13 @@ use ledger::{
     AccountId, Currency, Deferral, Event, EventId, EventPlace, HoldChange, JournalKind, codec,
 };
 use products::repayment::{Kind, State};
-use products::{Happened, Judged};
+use products::{Happened, Judged, Versioned};
 
 use super::answers::timestamp;
 use super::envelopes::money;
 use super::names::{account_name, card_name, counter_name, hold_name, transfer_name};
 use super::posting_kind::PostingKind;
+use super::refunds::{RefundId, refund_name};
 use super::wallets;
 use crate::proto::{cluster, v1};
 
@@ -67,10 +68,23 @@ pub fn event(
         time: Some(timestamp(event.at)),
         ..v1::Event::default()
     };
-    let Some((happened, out_trade_no)) = Happened::read_numbered(&event.what) else { return shown };
+    let Some((happened, out_trade_no, details)) = Happened::read_whole(&event.what) else {
+        return shown;
+    };
     let shown =
         v1::Event { r#type: format!("paycore.{}.v1", word(&happened)), out_trade_no, ..shown };
-    with_details(shown, happened, (account, currency))
+    let shown = with_details(shown, happened, (account, currency));
+    let Versioned::V2(details) = details else { return shown };
+    let name = |transfer| refund_name(RefundId::new(event.order.into(), transfer));
+    let is_refund = matches!(happened, Happened::ChargeRefunded { .. });
+    v1::Event {
+        refund: details.refund.map(name).unwrap_or_default(),
+        out_refund_no: details.out_refund_no,
+        reason: details.reason,
+        returned_fee: is_refund.then(|| money(currency, details.returned_fee)),
+        net: Some(v1::Money { units_minor: details.net, ..money(currency, 0) }),
+        ..shown
+    }
 }
 
 #[expect(clippy::too_many_lines, reason = "a table: one arm for each shape of event")]

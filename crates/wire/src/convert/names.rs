@@ -162,7 +162,7 @@ pub fn card_name(account: AccountId, card: CardId) -> String {
 /// What is on the other side of a posting: an account, a product's order, or money that was offered again.
 #[must_use]
 pub fn counter_name(id: AccountId) -> String {
-    let Some(order) = OrderId::of_payee(id) else { return account_name(id) };
+    let Some(order) = OrderId::credited_by(id) else { return account_name(id) };
     if order.kind() == Some(AccountKind::Envelope) {
         envelope_name(order.into())
     } else if order.kind() == Some(AccountKind::Offer) {

@@ -71,7 +71,7 @@ pub fn new_payment<'a>(
             // Another payer may use the same key.
             let own = derived(b"paycore/scan", &[key.to_u128(), payer.to_u128()]);
             let (money, tariff) = ((amount, currency), tariff.unshared());
-            let (make, charge) = charged((own, tenant), (merchant, ""), money, tariff);
+            let (make, charge) = charged((own, tenant), (merchant, ""), money, tariff, None);
             (Some(make), charge.order().payee(), Way::StaticCode)
         }
     };
@@ -116,7 +116,8 @@ pub fn collected_charge<'a>(
     let (merchant, money) = fields.done(merchant.zip(money))?;
 
     let tariff = if asked.is_shared { tariff } else { tariff.unshared() };
-    let (make, charge) = charged((key, tenant), (merchant, number), money, tariff);
+    let (make, charge) = charged((key, tenant), (merchant, number), money, tariff, None);
+    let make = make.annotated(&asked.memo, &asked.metadata)?;
     let (amount, currency): (Amount, Currency) = money;
     let payment = Payment {
         payee: charge.order().payee(),

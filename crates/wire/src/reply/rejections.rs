@@ -217,6 +217,10 @@ numbered! {
     60 ChargeClosed;
     61 OwnerConflict;
     62 PasswordNeeded;
+    135 RefundNotFound;
+    136 RefundNoConflict;
+    137 RefundExists { index, position };
+    138 RefundUnfunded { missing };
     145 AuthorizationNeeded;
     146 AuthorizationNotFound;
     147 TooManyAuthorizations;

@@ -107,7 +107,7 @@ impl Ledger {
     ) -> Result<Option<Dispatch>, Rejection> {
         let order = self.any_order(&id, fetched).filter(|order| order.tenant == tenant);
         let order = order.ok_or(Rejection::OrderNotFound)?.clone();
-        let step = self.decide_action(&order, action, fetched)?;
+        let step = self.decide_action(position, &order, action, fetched)?;
         if let Some(Effect::Post(movement)) = step.exclusive() {
             self.check_movement(&order, movement)?;
         }
@@ -120,12 +120,13 @@ impl Ledger {
 
     fn decide_action(
         &self,
+        position: u16,
         order: &Order,
         action: &[u8],
         fetched: &Fetched,
     ) -> Result<Step, Rejection> {
         let children = &self.read_children(order.id, Input::Action(action), fetched);
-        let present = Present { children, ..self.present() };
+        let present = Present { position, children, ..self.present() };
         self.decide_in(present, order, Trigger::Asked(self.action_in_force(order.id, action)))
     }
 
@@ -142,7 +143,7 @@ impl Ledger {
         if !self.reads(order.id, Input::Action(action)).is_empty() {
             return None;
         }
-        self.decide_action(order, action, &self.begin_fetch()).err()
+        self.decide_action(0, order, action, &self.begin_fetch()).err()
     }
 
     /// A share is not stored with its key's outcome, so a retry asks the order again.
@@ -153,7 +154,7 @@ impl Ledger {
         fetched: &Fetched,
     ) {
         if let Some(order) = self.any_order(&id, fetched)
-            && let Ok(step) = self.decide_action(order, action, fetched)
+            && let Ok(step) = self.decide_action(position, order, action, fetched)
         {
             self.say_share(position, &step);
         }

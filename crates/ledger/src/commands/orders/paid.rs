@@ -3,6 +3,7 @@
 use crate::account::{Account, AccountKind, Side};
 use crate::amount::{Amount, Currency};
 use crate::channels::Payment;
+use crate::directory::LEVEL_2;
 use crate::id::{AccountId, OrderId};
 use crate::isolation::{OPERATOR, Origin};
 use crate::journal::{Journal, JournalKind, PostedLeg, Remote};
@@ -61,6 +62,9 @@ impl Ledger {
         (amount, currency): (Amount, Currency),
         origin: Option<Origin>,
     ) -> Result<(Order, Step), Rejection> {
+        let id = OrderId::credited_by(credit)
+            .filter(|_| self.directory.level() >= LEVEL_2)
+            .unwrap_or(id);
         let order = self.orders.get(&id).ok_or(Rejection::OrderNotPayable)?;
         // Any tenant may return a share, and repay what the operator collects into suspense.
         let is_return = credit != id.payee()
@@ -78,6 +82,8 @@ impl Ledger {
             Purpose::Payment
         } else if credit == id.refund_payee() {
             Purpose::RefundFunding
+        } else if credit == id.deposit_payee() {
+            Purpose::RefundDeposit
         } else {
             Purpose::ShareReturn
         };

@@ -16,7 +16,13 @@ impl Ledger {
     }
 
     pub(crate) fn present(&self) -> Present<'_> {
-        Present { now: self.now, directory: &self.directory, ledger: self, children: &[] }
+        Present {
+            now: self.now,
+            directory: &self.directory,
+            ledger: self,
+            position: 0,
+            children: &[],
+        }
     }
 
     pub(super) fn decide(&self, order: &Order, trigger: Trigger<'_>) -> Result<Step, Rejection> {

@@ -65,6 +65,7 @@ impl Customer {
             amount: Some(money(transfer.amount)),
             is_shared: false,
             out_trade_no: String::new(),
+            ..Default::default()
         };
         let name = self.ask(&self.methods.create, &charge).await?.resource;
         let pay = v1::PayChargeRequest {
@@ -77,8 +78,12 @@ impl Customer {
         // From here on something was done, whatever else is heard.
         if transfer.amount.is_multiple_of(RETURNS) {
             let units_minor = i64::try_from(transfer.amount).map_err(|_| Heard::nonsense())?;
-            let refund =
-                v1::RefundChargeRequest { idempotency_key: key, name: name.clone(), units_minor };
+            let refund = v1::RefundChargeRequest {
+                idempotency_key: key,
+                name: name.clone(),
+                units_minor,
+                ..Default::default()
+            };
             self.ask(&self.methods.refund, &refund).await.map_err(doubtful)?;
             let heard = Heard::Rejected { code: REFUNDED.to_owned(), replayed: paid.replayed };
             return Ok(Made { heard, name });

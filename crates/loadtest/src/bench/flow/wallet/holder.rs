@@ -147,6 +147,7 @@ impl Holder {
                 amount,
                 is_shared: operation.kind == Kind::Sharing,
                 out_trade_no: String::new(),
+                ..Default::default()
             };
             let v1::Posted { resource: name, .. } = self.ask(CHARGE, &charge).await?;
             let read = if operation.kind == Kind::DynamicCode { CODE } else { "" };
@@ -180,7 +181,12 @@ impl Holder {
         if operation.refund() > 0 {
             let ((idempotency_key, name), units_minor) =
                 (keyed("refund"), minor(operation.refund()));
-            let refund = v1::RefundChargeRequest { idempotency_key, name, units_minor };
+            let refund = v1::RefundChargeRequest {
+                idempotency_key,
+                name,
+                units_minor,
+                ..Default::default()
+            };
             self.ask::<v1::Posted>(REFUND, &refund).await?;
         }
         let ([_, partner, _], (given, returned)) = (operation.others, operation.share());

@@ -1,0 +1,224 @@
+//! The stored state of a charge.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Amount, Order, OrderId, Present, Rejection, Report, Step, Time, codec};
+
+use super::Payment;
+use super::deposit::Deposit;
+use super::funded::Funded;
+use super::refund::EventDetails;
+use super::terms::{PAY_MS, Terms, encode};
+use crate::appended::Appended;
+use crate::calendar::BusinessDate;
+use crate::event::Happened;
+use crate::versioned::Versioned;
+
+/// The state of a charge.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    /// Awaiting payment.
+    Unpaid,
+    /// Closed or expired without payment.
+    Closed,
+    /// Paid. The charge holds the money.
+    Paid,
+    /// Settled to the merchant.
+    Settled,
+}
+
+/// What the ledger keeps of a charge.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Body {
+    /// What it was created with.
+    pub terms: Terms,
+    /// The payment deadline, exclusive.
+    pub until: Time,
+    /// The payer and the payment.
+    pub paid: Option<(AccountId, Payment)>,
+    /// The fee that was taken and not returned, in minor units.
+    pub fee_taken: u64,
+    /// Up to [`super::PARTNERS_MAX`] partners and their shares, in minor units.
+    pub partners: Vec<(AccountId, u64)>,
+    /// The order number, and the fields that came after it.
+    rare: Appended<(String, Tail)>,
+}
+
+type Tail = Appended<(Funded, Versioned<Level2>)>;
+
+/// The fields of a version-2 body.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Level2 {
+    /// The time to pay, if the terms set one.
+    ttl_ms: Option<u64>,
+    pub(super) paid_at: Option<Time>,
+    pub(super) deposit: Option<Deposit>,
+}
+
+impl Body {
+    pub(super) fn new(
+        terms: Terms,
+        out_trade_no: String,
+        ttl_ms: Option<u64>,
+        present: Present<'_>,
+    ) -> Self {
+        let mut versioned = Versioned::<Level2>::V1;
+        if let Some(fields) = versioned.upgrade(present.level()) {
+            fields.ttl_ms = ttl_ms;
+        }
+        let until = present.now.plus_ms(ttl_ms.unwrap_or(PAY_MS));
+        let rare = Appended((out_trade_no, Appended((Funded::default(), versioned))));
+        Self { terms, until, paid: None, fee_taken: 0, partners: Vec::new(), rare }
+    }
+
+    /// Reads the charge in an order.
+    ///
+    /// # Panics
+    /// When the order is not a charge.
+    #[must_use]
+    pub fn of(order: &Order) -> Self {
+        codec::get_hot(&order.body).expect("a charge's body was written here")
+    }
+
+    /// Reads it for a step, in the version of the level in force.
+    pub(super) fn upgraded(order: &Order, present: Present<'_>) -> Self {
+        let mut body = Self::of(order);
+        let Appended((_, Appended((_, versioned)))) = &mut body.rare;
+        versioned.upgrade(present.level());
+        body
+    }
+
+    /// The charge's state at a log time.
+    #[must_use]
+    pub fn state(&self, order: &Order, now: Time) -> State {
+        match &self.paid {
+            Some((_, payment)) if payment.is_finished() => State::Settled,
+            Some(_) => State::Paid,
+            // It expires at its deadline, even if the timer is late.
+            None if order.ended_at.is_some() || self.until <= now => State::Closed,
+            None => State::Unpaid,
+        }
+    }
+
+    /// The merchant's order number, or empty.
+    #[must_use]
+    pub fn out_trade_no(&self) -> &str {
+        let Appended((number, _)) = &self.rare;
+        number
+    }
+
+    /// The time from its creation to its payment deadline.
+    #[must_use]
+    pub fn ttl_ms(&self) -> u64 {
+        self.level_2().and_then(|fields| fields.ttl_ms).unwrap_or(PAY_MS)
+    }
+
+    /// When it was created.
+    #[must_use]
+    pub fn created_at(&self) -> Time {
+        self.until.minus_ms(self.ttl_ms())
+    }
+
+    /// When it was paid. A payment at feature level 1 has only its date.
+    #[must_use]
+    pub fn paid_at(&self) -> Option<Time> {
+        self.level_2()?.paid_at
+    }
+
+    const fn level_2(&self) -> Option<&Level2> {
+        let Appended((_, Appended((_, versioned)))) = &self.rare;
+        versioned.get()
+    }
+
+    pub(super) const fn level_2_mut(&mut self) -> Option<&mut Level2> {
+        let Appended((_, Appended((_, versioned)))) = &mut self.rare;
+        versioned.get_mut()
+    }
+
+    pub(super) const fn funded_mut(&mut self) -> &mut Funded {
+        let Appended((_, Appended((funded, _)))) = &mut self.rare;
+        funded
+    }
+
+    /// The funded refunds that the payer is owed, in minor units.
+    pub(super) fn owed(&self) -> u64 {
+        let Appended((_, Appended((funded, _)))) = &self.rare;
+        funded.owed()
+    }
+
+    pub(super) fn deposit(&self) -> Option<Deposit> {
+        self.level_2()?.deposit
+    }
+
+    /// Takes up to `wanted` minor units out of the deposit, and returns how many.
+    pub(super) fn take_deposit(&mut self, wanted: u64) -> u64 {
+        let Some((held, fields)) = self.deposit().zip(self.level_2_mut()) else { return 0 };
+        let minor = held.minor.saturating_sub(wanted);
+        fields.deposit = (minor > 0).then_some(Deposit { minor, ..held });
+        held.minor.min(wanted)
+    }
+
+    /// What the charge holds of its payment, in minor units.
+    pub(super) fn pending(&self, order: &Order) -> u64 {
+        let deposit = self.deposit().map_or(0, |held| held.minor);
+        order.balance.saturating_sub(self.owed()).saturating_sub(deposit)
+    }
+
+    /// The merchant, unless the charge is in a remote bucket. That depends on slots, and not on the number of shards.
+    #[must_use]
+    pub fn merchant_beside(&self, charge: OrderId) -> Option<AccountId> {
+        Some(self.terms.merchant).filter(|merchant| merchant.slot() == charge.slot())
+    }
+
+    /// Pending money is the merchant's, so a freeze holds it like the balance.
+    pub(super) fn check_unfrozen(
+        &self,
+        order: &Order,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let freeze = present.freeze(self.terms.merchant, order.tenant);
+        freeze.map_or(Ok(()), |_| Err(Rejection::AccountFrozen))
+    }
+
+    /// Counts a refund. Returns the fee that goes back with it and the total refunded, in minor units.
+    pub(super) fn count_refund(
+        &mut self,
+        amount: Amount,
+        now: Time,
+    ) -> Result<(u64, u64), Rejection> {
+        let (payer, payment) = self.paid.ok_or(Rejection::ChargeUnpaid)?;
+        // Money that could not be settled can be refunded however late it is.
+        let today = if payment.is_finished() { BusinessDate::at(now) } else { payment.paid_on() };
+        let after = payment.refund(amount, today)?;
+        let fee = after.fee_back().saturating_sub(payment.fee_back());
+        let fee = fee.min(self.fee_taken).min(amount.minor());
+        (self.paid, self.fee_taken) = (Some((payer, after)), self.fee_taken.saturating_sub(fee));
+        Ok((fee, after.refunded()))
+    }
+
+    /// An event for the merchant, with the order number.
+    pub(super) fn report(&self, happened: Happened) -> Option<Report> {
+        self.report_versioned(happened, Versioned::V1)
+    }
+
+    /// The same with details, which feature level 1 leaves out.
+    pub(super) fn report_with(&self, happened: Happened, details: EventDetails) -> Option<Report> {
+        let details = self.level_2().map_or(Versioned::V1, |_| Versioned::V2(details));
+        self.report_versioned(happened, details)
+    }
+
+    fn report_versioned(
+        &self,
+        happened: Happened,
+        details: Versioned<EventDetails>,
+    ) -> Option<Report> {
+        let mut report = happened.to(self.terms.merchant)?;
+        codec::put_hot(&Appended((self.out_trade_no(), details)), &mut report.what);
+        Some(report)
+    }
+
+    /// Stores the body. It is due at `due`, or earlier if a deposit must go back.
+    pub(super) fn step(&self, due: impl Into<Option<Time>>) -> Step {
+        let deadlines = [due.into(), self.deposit().map(|held| held.until)];
+        Step::new(encode(self), deadlines.into_iter().flatten().min())
+    }
+}

@@ -1,0 +1,219 @@
+//! Refunds of a charge.
+//!
+//! From feature level 2 on, each refund is a child record of its charge, and the body keeps only
+//! the totals. A refund number has a record too, which every later refund under that number finds.
+
+use bincode::{Decode, Encode};
+use ledger::directory::LEVEL_2;
+use ledger::{
+    AccountId, AccountKind, Amount, Clearing, Draw, Effect, Family, Movement, Order, OrderId,
+    Parent, Payout, Present, Rejection, Step, TransferId, codec,
+};
+
+use super::body::Body;
+use super::terms::is_number;
+use crate::event::Happened;
+
+/// The [`Refund`]s of a charge.
+pub const REFUNDS: Family = Family(35);
+
+/// The one [`NumberedRefund`] of a refund number.
+const REFUND_NUMBERS: Family = Family(36);
+
+/// Maximum bytes of a refund number.
+pub const REFUND_NO_BYTES_MAX: usize = 64;
+
+/// Maximum bytes of a refund's reason. With the order and refund numbers it fits one event.
+pub const REASON_BYTES_MAX: usize = 80;
+
+/// Whether a text can be a merchant's refund number 商户退款单号: 1 to 64 letters, digits and `_-|*`.
+#[must_use]
+pub fn is_refund_no(text: &str) -> bool {
+    is_number(text, REFUND_NO_BYTES_MAX)
+}
+
+/// The parent of a charge's refunds.
+#[must_use]
+pub const fn refunds_of(charge: OrderId) -> Parent {
+    Parent { family: REFUNDS, owner: charge.to_u128() }
+}
+
+/// A merchant's own number for a refund.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RefundNumber {
+    /// The charge's merchant. A request repeats it, because the number is fetched before the charge is read.
+    pub merchant: AccountId,
+    /// The number.
+    pub out_refund_no: String,
+}
+
+impl RefundNumber {
+    /// The parent of its [`NumberedRefund`], on the shard of the refunded charge.
+    #[must_use]
+    pub fn parent(&self) -> Parent {
+        Parent::named(REFUND_NUMBERS, self)
+    }
+}
+
+/// A request for a refund.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RefundRequest {
+    /// The amount that goes back to the payer.
+    pub amount: Amount,
+    /// The number, which refunds at most once.
+    pub number: Option<RefundNumber>,
+    /// The reason, or empty.
+    pub reason: String,
+}
+
+impl From<Amount> for RefundRequest {
+    fn from(amount: Amount) -> Self {
+        Self { amount, number: None, reason: String::new() }
+    }
+}
+
+/// A completed refund. Its time is that of its child record.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Refund {
+    /// The transfer that paid it.
+    pub transfer: TransferId,
+    /// The amount that went back to the payer.
+    pub amount: Amount,
+    /// The part of it that came out of the fee, in minor units. Before settlement no fee is taken, so none returns.
+    pub returned_fee: u64,
+    /// The merchant's number, or empty.
+    pub out_refund_no: String,
+    /// The reason, or empty.
+    pub reason: String,
+}
+
+impl Refund {
+    /// Decodes a child of [`refunds_of`].
+    #[must_use]
+    pub fn read(value: &[u8]) -> Option<Self> {
+        codec::get_cold(value).ok()
+    }
+}
+
+/// The refund that has used a number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct NumberedRefund {
+    /// Its charge.
+    pub charge: OrderId,
+    /// Its transfer.
+    pub transfer: TransferId,
+    /// Its amount.
+    pub amount: Amount,
+}
+
+impl NumberedRefund {
+    /// Decodes the child of [`RefundNumber::parent`].
+    #[must_use]
+    pub fn read(value: &[u8]) -> Option<Self> {
+        codec::get_cold(value).ok()
+    }
+}
+
+/// What the event of a refund or of a returned share carries from feature level 2 on.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct EventDetails {
+    /// The change to the merchant's account, in minor units.
+    pub net: i64,
+    /// As in [`Refund`].
+    pub returned_fee: u64,
+    /// The transfer of the [`Refund`], if one was recorded.
+    pub refund: Option<TransferId>,
+    /// As in [`Refund`].
+    pub out_refund_no: String,
+    /// As in [`Refund`].
+    pub reason: String,
+}
+
+impl EventDetails {
+    /// The details of a refund of which the merchant's account pays `cost`.
+    pub(super) fn costing(cost: u64, returned_fee: u64) -> Self {
+        Self { net: 0_i64.saturating_sub_unsigned(cost), returned_fee, ..Self::default() }
+    }
+}
+
+/// Pays a refund: first from the fee's part, then from what the charge holds, and last from the merchant's account.
+pub(super) fn refund(
+    order: &Order,
+    mut body: Body,
+    request: RefundRequest,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    check_request(order.id, body.terms.merchant, &request, present)?;
+    let (payer, payment) = body.paid.ok_or(Rejection::ChargeUnpaid)?;
+    if order.ended_at.is_some() {
+        return Err(Rejection::RefundTooLate);
+    }
+    body.check_unfrozen(order, present)?;
+    let RefundRequest { amount, number, reason } = request;
+    let (returned_fee, refunded) = body.count_refund(amount, present.now)?;
+    let less_fee = amount.minor().saturating_sub(returned_fee);
+    let available = body.pending(order);
+    let shortfall = less_fee.saturating_sub(available);
+    let missing = shortfall.saturating_sub(body.take_deposit(shortfall));
+    let draw = match (Amount::from_minor(missing).ok(), body.merchant_beside(order.id)) {
+        (None, _) => None,
+        (Some(amount), Some(payer)) => Some(Draw { payer, amount }),
+        (Some(_), None) if present.level() >= LEVEL_2 => {
+            return Err(Rejection::RefundUnfunded { missing });
+        }
+        (Some(_), None) => {
+            return Err(Rejection::Insufficient { available, requested: amount.minor() });
+        }
+    };
+    let from_fees = |amount| Clearing { debit: Some(AccountKind::Fees), credit: None, amount };
+    let movement = Movement::refund([Payout { receiver: payer, amount }])
+        .after_drawing(draw)
+        .after_clearing(Amount::from_minor(returned_fee).ok().map(from_fees));
+
+    let transfer = present.transfer();
+    let numbered = NumberedRefund { charge: order.id, transfer, amount };
+    let index = number.as_ref().map(|number| child(number.parent(), &numbered));
+    let out_refund_no = number.map(|number| number.out_refund_no).unwrap_or_default();
+    let refund = Refund { transfer, amount, returned_fee, out_refund_no, reason };
+    let record = child(refunds_of(order.id), &refund);
+    // Whatever a settled charge holds has been reported as the merchant's already.
+    let cost = if payment.is_finished() { less_fee } else { shortfall };
+    let details = EventDetails {
+        refund: Some(transfer),
+        out_refund_no: refund.out_refund_no,
+        reason: refund.reason,
+        ..EventDetails::costing(cost, returned_fee)
+    };
+    let event = body.report_with(Happened::ChargeRefunded { amount, refunded }, details);
+    Ok(body.step(order.due).post(movement.strict()).with(record).with(index).report(event))
+}
+
+/// A used number is reported before any other rule, so a repetition gets the same answer for ever.
+fn check_request(
+    charge: OrderId,
+    merchant: AccountId,
+    request: &RefundRequest,
+    present: Present<'_>,
+) -> Result<(), Rejection> {
+    if request.reason.len() > REASON_BYTES_MAX {
+        return Err(Rejection::InvalidCommand);
+    }
+    let Some(number) = &request.number else { return Ok(()) };
+    if number.merchant != merchant || !is_refund_no(&number.out_refund_no) {
+        return Err(Rejection::InvalidCommand);
+    }
+    let Some(used) = present.newest(number.parent()) else { return Ok(()) };
+    match NumberedRefund::read(used) {
+        Some(first) if (first.charge, first.amount) == (charge, request.amount) => {
+            let TransferId { index, position, .. } = first.transfer;
+            Err(Rejection::RefundExists { index, position: position.into() })
+        }
+        Some(_) | None => Err(Rejection::RefundNoConflict),
+    }
+}
+
+fn child(parent: Parent, record: &impl Encode) -> Effect {
+    let mut value = Vec::with_capacity(64);
+    codec::put_cold(record, &mut value);
+    Effect::Child(parent, value)
+}

@@ -1,0 +1,108 @@
+//! What a command says to a charge: its terms, and the actions on it.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, AccountKind, Amount, OrderId, codec};
+
+use super::refund::RefundRequest;
+use crate::appended::Appended;
+use crate::rate::Rate;
+use crate::versioned::Versioned;
+
+/// How long a charge waits to be paid, unless its terms say otherwise: 7 days.
+pub const PAY_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
+
+/// The longest wait that its terms may set: 30 days. An unpaid charge stays in memory.
+pub const TTL_MS_MAX: u64 = 30 * 24 * 60 * 60 * 1_000;
+
+/// Whether a text can be a merchant's order number 商户订单号: 1 to 32 letters, digits and `_-|*`.
+#[must_use]
+pub fn is_trade_no(text: &str) -> bool {
+    is_number(text, 32)
+}
+
+/// None of these characters needs quoting in CSV.
+pub(super) fn is_number(text: &str, bytes_max: usize) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_-|*".contains(&byte);
+    (1..=bytes_max).contains(&text.len()) && text.bytes().all(is_allowed)
+}
+
+/// Terms as they are encoded: followed by the order number, and by the time to pay in milliseconds.
+pub type FullTerms = (Terms, Appended<(String, Versioned<u64>)>);
+
+/// What a charge is created with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Terms {
+    /// The account that is paid. The charge lives in one of its buckets.
+    pub merchant: AccountId,
+    /// The amount.
+    pub amount: Amount,
+    /// The fee rate, unless a table sets another.
+    pub fee: Rate,
+    /// The part that may be shared, unless a table sets another. With zero, the charge is settled on the next day.
+    pub share_cap: Rate,
+}
+
+/// An action on a charge.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Action {
+    /// Closes it unpaid.
+    Close,
+    /// Refunds an amount to the payer.
+    Refund(Amount),
+    /// Pays parts of it to 1 to [`super::RECEIVERS_MAX`] partners.
+    Share(Vec<(AccountId, Amount)>),
+    /// Settles it now.
+    Settle,
+    /// Refunds with a number or a reason.
+    RefundWith(RefundRequest),
+}
+
+impl Terms {
+    /// As a command carries them.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        encode(self)
+    }
+
+    /// The same with the merchant's order number, which may be empty.
+    #[must_use]
+    pub fn encode_numbered(&self, out_trade_no: &str) -> Vec<u8> {
+        self.encode_lasting(out_trade_no, None)
+    }
+
+    /// The same with a time to pay, which needs feature level 2.
+    #[must_use]
+    pub fn encode_lasting(&self, out_trade_no: &str, ttl_ms: Option<u64>) -> Vec<u8> {
+        encode(&(self, Appended((out_trade_no, ttl_ms.map_or(Versioned::V1, Versioned::V2)))))
+    }
+}
+
+impl Action {
+    /// As a command carries it.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        encode(self)
+    }
+}
+
+/// A plain refund keeps its level-1 bytes, so that its retry replays after an upgrade.
+impl From<RefundRequest> for Action {
+    fn from(request: RefundRequest) -> Self {
+        let is_plain = request.number.is_none() && request.reason.is_empty();
+        if is_plain { Self::Refund(request.amount) } else { Self::RefundWith(request) }
+    }
+}
+
+pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(128);
+    codec::put_hot(content, &mut bytes);
+    bytes
+}
+
+/// The merchant in an order's encoded terms. `None` unless the order is a charge.
+#[must_use]
+pub fn merchant_of(order: OrderId, terms: &[u8]) -> Option<AccountId> {
+    order.kind().filter(|kind| *kind == AccountKind::Charge)?;
+    let (terms, _): FullTerms = codec::get_hot(terms).ok()?;
+    Some(terms.merchant)
+}
