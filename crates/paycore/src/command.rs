@@ -12,9 +12,9 @@ use app::exit::{Failure, USAGE};
 use app::options::Global;
 use app::{Invocation, bare_screen};
 use cli::commands::{
-    account, alias, audit, balance, bill, card, charge, clock, cluster, code, config, directory,
-    envelope, event, hold, import, keys, log, lookup, multi_transfer, offer, password, pay,
-    payroll, read_all, repayment, reverse, statement, tables, tenants, transfer, unclaimed,
+    account, alias, audit, balance, bill, card, charge, clock, cluster, code, config, credit,
+    directory, envelope, event, hold, import, keys, log, lookup, multi_transfer, offer, password,
+    pay, payroll, read_all, repayment, reverse, statement, tables, tenants, transfer, unclaimed,
     webhook,
 };
 
@@ -47,6 +47,7 @@ pub(crate) enum Command {
     Code(code::Args),
     Completions(crate::completions::Args),
     Config(config::Args),
+    Credit(credit::Args),
     Customer(card::customer::Args),
     Demo(crate::demo::Args),
     Directory(directory::Args),
@@ -121,6 +122,7 @@ impl Command {
             | Self::Completions(_)
             | Self::Man(_)
             | Self::Reference(_)
+            | Self::Credit(_)
             | Self::Log(_)
             | Self::Demo(_)
             | Self::Gateway(_)
@@ -179,6 +181,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Hold(args) => hold::run(args, around),
         Command::Import(args) => import::run(args, around),
         Command::Keys(args) => keys::run(args, around),
+        Command::Credit(args) => credit::run(args, around),
         Command::Log(args) => log::run(args, around),
         Command::Lookup(args) => lookup::run(args, around),
         Command::Man(args) => crate::man::run(args, Cli::command(), &around.screen),

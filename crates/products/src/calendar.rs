@@ -41,6 +41,17 @@ impl BusinessDate {
         Self(self.0.saturating_add(days).min(DAY_MAX))
     }
 
+    /// The same day of another month, or that month's last day. `None` outside the calendar.
+    #[must_use]
+    pub fn plus_months(self, months: i32) -> Option<Self> {
+        let moved = self.civil().checked_add(Span::new().try_months(months).ok()?).ok()?;
+        (moved >= FIRST).then(|| Self::of(moved))
+    }
+
+    pub(crate) fn is_in_leap_year(self) -> bool {
+        self.civil().in_leap_year()
+    }
+
     /// Days since 1970-01-01.
     #[must_use]
     pub const fn day(self) -> u32 {

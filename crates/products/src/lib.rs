@@ -11,6 +11,7 @@ pub mod bank;
 pub mod bookmark;
 mod business;
 mod calendar;
+pub mod credit;
 pub mod customer;
 pub mod division;
 pub mod endpoint;

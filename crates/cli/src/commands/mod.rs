@@ -18,6 +18,7 @@ pub mod cluster;
 pub mod code;
 pub mod config;
 mod context;
+pub mod credit;
 pub mod directory;
 pub mod envelope;
 pub mod event;

@@ -10,6 +10,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Transfers", &["transfer", "multi-transfer", "hold", "reverse", "lookup", "import"]),
     ("Payment products", &["pay", "charge", "code", "envelope", "offer", "repayment", "payroll"]),
     ("Customers", &["customer", "card", "password"]),
+    ("Credit", &["credit"]),
     ("Events", &["event", "webhook"]),
     ("Administration", &["tenants", "keys", "tables", "unclaimed", "audit", "read-all"]),
     ("Cluster", &["node", "gateway", "cluster", "directory", "clock", "log"]),

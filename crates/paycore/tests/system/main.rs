@@ -13,6 +13,7 @@ mod cli;
 mod cli_cluster;
 mod clock;
 mod cluster_failpoints;
+mod credit_quotes;
 mod deploy;
 mod directory;
 mod disks;

@@ -13,6 +13,7 @@ mod offers;
 mod payments;
 mod repayments;
 mod restrictions;
+mod schedules;
 mod senders;
 mod unclaimed;
 mod worked_examples;

@@ -1,0 +1,68 @@
+//! `paycore credit quote`.
+
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test that panics has failed")]
+
+use serde_json::{Value, json};
+
+use crate::cli::Shell;
+
+fn quote(terms: &str) -> Value {
+    let (code, out, err) =
+        Shell::new().run(&format!("credit quote -o json --currency CNY {terms}"));
+    assert_eq!(code, 0, "{terms}: {err}");
+    serde_json::from_str(&out).unwrap()
+}
+
+#[test]
+fn a_quote_has_its_periods_and_both_annual_rates() {
+    let plan = quote(
+        "--principal 1111.11 --periods 12 --model flat-fee --fee-rate 7.5% --start 2027-01-31",
+    );
+    assert_eq!(plan["periods"][0]["principal"], json!({"amount": 9259, "currency": "CNY"}));
+    assert_eq!(plan["periods"][0]["due_date"], "2027-02-28");
+    assert_eq!([&plan["apr_simple_percent"], &plan["apr_compound_percent"]], ["13.57", "14.45"]);
+}
+
+#[test]
+fn a_bad_term_is_named() {
+    for (terms, named) in [
+        ("--periods 361 --annual-rate 5%", "--periods: 361"),
+        ("--periods 3 --annual-rate 0.05", "such as 4.9%"),
+        ("--periods 3 --fee-rate 5%", "needs --annual-rate"),
+        ("--periods 3 --annual-rate 5% --day-count 360", "actual/365"),
+        ("--periods 3 --annual-rate 5% --first-due 2020-01-01", "--first-due: 2020-01-01"),
+    ] {
+        let line = format!("credit quote --currency CNY --principal 100 --model annuity {terms}");
+        let (code, _, err) = Shell::new().run(&line);
+        assert!(code != 0 && err.contains(named), "{terms}: {err}");
+    }
+}
+
+#[test]
+#[ignore = "needs credit-cases.json in PAYCORE_TEST_DATA; run by `make ignored`"]
+fn published_schedules_are_reproduced() {
+    let data = std::env::var("PAYCORE_TEST_DATA").unwrap();
+    let cases = std::fs::read(format!("{data}/credit-cases.json")).unwrap();
+    let cases: Vec<Value> = serde_json::from_slice(&cases).unwrap();
+    assert!(!cases.is_empty());
+    for case in cases {
+        let terms = case["terms"].as_object().unwrap().iter();
+        let flags: Vec<_> = terms.map(|(name, value)| format!("--{name} {value}")).collect();
+        let plan = quote(&flags.join(" ").replace('"', ""));
+        let periods = plan["periods"].as_array().unwrap();
+        for (name, expected) in case["expected"].as_object().unwrap() {
+            let found = match name.as_str() {
+                "regular_payment" => periods[1]["payment"]["amount"].clone(),
+                "total_fee" => plan["total"]["fee"]["amount"].clone(),
+                // The source gives one decimal.
+                "apr_simple_percent" => {
+                    let digits = plan[name].as_str().unwrap().replace('.', "");
+                    let tenths = digits.parse::<u32>().unwrap().saturating_add(5) / 10;
+                    format!("{}.{}", tenths / 10, tenths % 10).into()
+                }
+                part => periods.iter().map(|period| period[part]["amount"].clone()).collect(),
+            };
+            assert_eq!(&found, expected, "{name} of {}", case["id"]);
+        }
+    }
+}

@@ -1,0 +1,14 @@
+//! Consumer credit 消费信贷.
+//!
+//! [`Terms::schedule`] turns a principal into monthly payments, exact to the minor unit. No floating
+//! point is used, so a quote and every replica get the same figures.
+
+mod annual_rate;
+mod day_count;
+mod rounding;
+mod schedule;
+
+pub use annual_rate::AnnualRate;
+pub use day_count::DayCount;
+pub use rounding::{Division, Parts, Remainder, Rounding};
+pub use schedule::{Model, PERIODS_MAX, Period, Terms, TermsError};
