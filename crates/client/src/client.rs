@@ -142,11 +142,23 @@ impl Client {
     where
         F: Future<Output = Result<Response<v1::Posted>, Status>>,
     {
+        self.insist_and_read(attempt, |posted| Posted::read(&posted)).await
+    }
+
+    /// [`Self::insist`] for a call with another response.
+    pub(crate) async fn insist_and_read<F, M, T>(
+        &self,
+        attempt: impl Fn(Duration) -> F,
+        read: impl Fn(M) -> Result<T, Error>,
+    ) -> Result<T, Error>
+    where
+        F: Future<Output = Result<Response<M>, Status>>,
+    {
         let mut attempts = Attempts::new(self.timeout);
         let mut unknown_before = false;
         loop {
             let error = match attempt(attempts.left()).await {
-                Ok(answer) => match Posted::read(answer.get_ref()) {
+                Ok(answer) => match read(answer.into_inner()) {
                     Ok(posted) => return Ok(posted),
                     Err(error) => error,
                 },

@@ -62,6 +62,7 @@ mod suspense;
 mod tls;
 mod unclaimed;
 mod views;
+mod wallets;
 
 pub use annotated::{Annotated, MetadataUpdate};
 pub use audit::{Audit, AuditSum};
@@ -107,6 +108,10 @@ pub use suspense::SuspenseCase;
 pub use tls::Tls;
 pub use unclaimed::Unclaimed;
 pub use views::{Account, Freeze, Hold, JournalKind, Position, Posting};
+pub use wallets::{
+    Authorization, AuthorizedPayment, NewAuthorization, NewStandingAuthorization, Protection,
+    StandingAuthorization, Verification,
+};
 pub use wire::convert::{
     CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, Portion, RefundId, RefundIdError,
     RepaymentId, UnclaimedId,

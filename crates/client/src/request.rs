@@ -183,6 +183,16 @@ impl Request {
         self
     }
 
+    /// Says whether a new account is a protected wallet, in place of the tenant's default. Has no effect on other
+    /// requests.
+    #[must_use]
+    pub const fn with_protection(mut self, is_protected: bool) -> Self {
+        if let Command::OpenAccount(open) = &mut self.command {
+            open.is_protected = Some(is_protected);
+        }
+        self
+    }
+
     /// Co-locates a new account with this owner's other accounts. Has no effect on other requests.
     #[must_use]
     pub fn with_owner(mut self, owner: impl Into<String>) -> Self {

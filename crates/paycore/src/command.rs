@@ -15,7 +15,7 @@ use cli::commands::{
     account, alias, audit, balance, bill, card, charge, clock, cluster, code, config, credit,
     directory, envelope, event, hold, import, keys, log, lookup, multi_transfer, offer, password,
     pay, payroll, read_all, repayment, reverse, statement, tables, tenants, transfer, unclaimed,
-    webhook,
+    wallet, webhook,
 };
 
 /// A replicated double-entry ledger with exactly-once payments
@@ -76,6 +76,7 @@ pub(crate) enum Command {
     Transfer(transfer::Args),
     Unclaimed(unclaimed::Args),
     Verify(loadtest::verify::Args),
+    Wallet(wallet::Args),
     Webhook(webhook::Args),
 }
 
@@ -116,6 +117,7 @@ impl Command {
             Self::Tenants(args) => Some(args.reach().flags()),
             Self::Transfer(args) => Some(args.reach.flags()),
             Self::Unclaimed(args) => Some(args.reach().flags()),
+            Self::Wallet(args) => Some(args.reach().flags()),
             Self::Webhook(args) => Some(args.reach().flags()),
             Self::BankSim(args) => args.flags(),
             Self::Cluster(_)
@@ -201,6 +203,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Transfer(args) => transfer::run(args, around),
         Command::Unclaimed(args) => unclaimed::run(args, around),
         Command::Verify(args) => loadtest::verify::run(args, around),
+        Command::Wallet(args) => wallet::run(args, around),
         Command::Webhook(args) => webhook::run(args, around),
     }
 }

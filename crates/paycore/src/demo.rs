@@ -4,6 +4,7 @@
 //! shared. Three accounts are opened, a bank stands ready whose cards can be repaid, and the screen shows what to type next.
 
 mod bench;
+mod wallet;
 
 use std::net::TcpListener;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
@@ -123,7 +124,8 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             ready(&topology, &threads, group).await?;
         }
         open_accounts(&topology).await?;
-        show(args, around, &topology, &statuses)?;
+        let has_wallet = Box::pin(wallet::open(gateway_address(&topology))).await?;
+        show(args, around, &topology, &statuses, has_wallet)?;
         if let Some(workload) = args.bench {
             return bench::run(args, workload, Some(gateway_address(&topology))).await;
         }
@@ -378,11 +380,29 @@ async fn open_accounts(topology: &Topology) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Commands for the user to try.
+const COMMANDS: &[&str] = &[
+    "transfer acc_lin acc_wang 8.88 --currency CNY",
+    "balance acc_lin",
+    "statement acc_wang",
+    "hold place acc_lin acc_wang 20.00 --currency CNY --for 1h",
+    "envelope send acc_lin --total 88.88 --shares 10 --random",
+    "envelope claim env_… acc_wang",
+    "offer send acc_lin acc_wang 20.00 --currency CNY",
+    "repayment send acc_lin sim/tok_lin 600.00 --currency CNY",
+    "card list acc_lin",
+    "charge create acc_wang 30.00 --currency CNY",
+    "code merchant acc_wang",
+    "pay acc_lin acc_wang 5.20 --currency CNY",
+    "account open --alias acc_chen --currency CNY",
+];
+
 fn show(
     args: &Args,
     around: &Invocation,
     topology: &Topology,
     statuses: &[ReplicaStatus],
+    has_wallet: bool,
 ) -> Result<(), Failure> {
     let (screen, paint) = (&around.screen, around.screen.paint());
     screen.line(&paint.bold("paycore demo: three replicas and a gateway in one process"))?;
@@ -424,22 +444,11 @@ fn show(
     } else {
         format!(" --endpoint http://{}", gateway_address(topology))
     };
-    for line in [
-        "transfer acc_lin acc_wang 8.88 --currency CNY",
-        "balance acc_lin",
-        "statement acc_wang",
-        "hold place acc_lin acc_wang 20.00 --currency CNY --for 1h",
-        "envelope send acc_lin --total 88.88 --shares 10 --random",
-        "envelope claim env_… acc_wang",
-        "offer send acc_lin acc_wang 20.00 --currency CNY",
-        "repayment send acc_lin sim/tok_lin 600.00 --currency CNY",
-        "card list acc_lin",
-        "charge create acc_wang 30.00 --currency CNY",
-        "code merchant acc_wang",
-        "pay acc_lin acc_wang 5.20 --currency CNY",
-        "account open --alias acc_chen --currency CNY",
-    ] {
+    for line in COMMANDS {
         screen.line(&format!("  {program} {line}{endpoint_flag}"))?;
+    }
+    if has_wallet {
+        wallet::show(screen, &program, &endpoint_flag)?;
     }
     if topology.has_test_clock() {
         screen.line("\nThis demo has a test clock:\n")?;

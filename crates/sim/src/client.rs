@@ -13,6 +13,7 @@ mod payroll;
 mod products;
 mod refunds;
 mod settings;
+mod wallets;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -103,7 +104,7 @@ impl Client {
                 Work::Freeze => self.freeze().await,
                 Work::Payroll => self.payroll().await,
                 Work::PaymentCode => self.collect_by_code().await,
-                Work::Password => self.password().await,
+                Work::Password => self.password_and_wallet().await,
                 Work::Reminder => self.remind().await,
                 Work::Settings => self.change_settings().await,
                 Work::Expiry => self.brief_envelope().await,

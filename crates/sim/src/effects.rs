@@ -4,6 +4,7 @@ mod cards;
 mod envelopes;
 mod fees;
 mod files;
+mod wallets;
 
 use std::collections::BTreeMap;
 
@@ -276,6 +277,7 @@ impl Effects {
         let mut done: Vec<_> = done.collect();
         // All that is asked of an order is done on its shard, in the order of the log.
         done.sort_by_key(|(posted, _)| posted.transfer);
+        self.count_protected(&done);
         let charges = charges_made(&done);
         let mut payers = self.pay_by_cards(promises, bank);
         for (posted, command) in &done {

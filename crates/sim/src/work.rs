@@ -62,7 +62,7 @@ pub enum Work {
     Payroll,
     /// Several merchants collect by one payment code at once, some of them when it is too old.
     PaymentCode,
-    /// Payments race for a password that was shown once, and guesses for its last tries.
+    /// Payments race for a password that was shown once or for a protected wallet's authorizations, and guesses for its last tries.
     Password,
     /// Customers are reminded of their cards' bills.
     Reminder,

@@ -46,6 +46,7 @@ const LATER_DONE: &[&str] = &[
     "payment-code:used",
     "payment-code:expired",
     "password:paid",
+    "password:authorized",
     "password:locked",
     "password:spared",
     "reminder:told",

@@ -54,6 +54,12 @@ struct Open {
     /// be closed
     #[arg(long, value_name = "N", conflicts_with = "id", value_parser = clap::value_parser!(u32).range(1..=64))]
     buckets: Option<u32>,
+    /// Open a protected wallet, whose every debit needs an authorization (see `paycore wallet`)
+    #[arg(long)]
+    protected: bool,
+    /// Open an ordinary account although the tenant's default is protected
+    #[arg(long, conflicts_with = "protected")]
+    unprotected: bool,
     /// Account id [default: derived from the idempotency key]
     #[arg(long, value_name = "ID", value_parser = read_id)]
     id: Option<AccountId>,
@@ -225,6 +231,9 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
     }
     if let Some(buckets) = args.buckets {
         request = request.with_buckets(buckets);
+    }
+    if args.protected || args.unprotected {
+        request = request.with_protection(args.protected);
     }
     if let Some(id) = args.id {
         request = request.with_account(id);

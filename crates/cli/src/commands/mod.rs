@@ -43,4 +43,5 @@ pub mod tenants;
 pub mod transfer;
 pub mod unclaimed;
 mod views;
+pub mod wallet;
 pub mod webhook;

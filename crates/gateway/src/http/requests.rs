@@ -119,6 +119,8 @@ pub(super) struct OpenAccount {
     #[serde(default)]
     #[schema(minimum = 1, maximum = 64)]
     buckets: Option<u32>,
+    #[serde(default)]
+    is_protected: Option<bool>,
     /// A text that describes the account, at most 256 bytes.
     #[serde(default)]
     memo: String,
@@ -140,6 +142,7 @@ impl Wanted for OpenAccount {
             account: self.account,
             owner: self.owner,
             buckets: self.buckets,
+            is_protected: self.is_protected,
             currency_code: self.currency_code,
             kind: kind.into(),
             opening_balance: self.opening_balance.map(v1::Money::from),

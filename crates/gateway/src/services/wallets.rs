@@ -5,7 +5,7 @@ use ledger::directory::{LEVEL_2, Name};
 use products::customer::Action;
 use products::customer::wallet::WalletAction;
 use tonic::{Code, Request, Response, Status};
-use wire::convert::{self, NewAuthorization, NewStanding};
+use wire::convert::{self, Forbidden, NewAuthorization, NewStanding, Refusal};
 use wire::proto::v1;
 use wire::proto::v1::wallets_server::Wallets;
 use wire::{Failure, status};
@@ -44,6 +44,9 @@ impl Wallets for Doors {
         let (grant, caller) = self.moving(&call)?;
         let new =
             NewAuthorization::read(call.get_ref(), grant.behalf(), &self.banks).map_err(refused)?;
+        if new.pays_unbound_card() && grant.check_operates().is_err() {
+            return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
+        }
         if !new.orders.is_empty() && self.follower.known().level() < LEVEL_2 {
             return Err(status::failure(Failure::LevelTooLow, None));
         }

@@ -102,6 +102,7 @@ impl Opener<'_> {
             account: self.intents.account(account).to_string(),
             owner: String::new(),
             buckets: None,
+            is_protected: None,
             currency_code: CURRENCY.to_owned(),
             kind: v1::AccountKind::Wallet.into(),
             opening_balance: Some(v1::Money { currency_code: CURRENCY.to_owned(), units_minor }),

@@ -9,7 +9,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Accounts", &["account", "alias", "balance", "statement", "bill"]),
     ("Transfers", &["transfer", "multi-transfer", "hold", "reverse", "lookup", "import"]),
     ("Payment products", &["pay", "charge", "code", "envelope", "offer", "repayment", "payroll"]),
-    ("Customers", &["customer", "card", "password"]),
+    ("Customers", &["wallet", "customer", "card", "password"]),
     ("Credit", &["credit"]),
     ("Events", &["event", "webhook"]),
     ("Administration", &["tenants", "keys", "tables", "unclaimed", "audit", "read-all"]),

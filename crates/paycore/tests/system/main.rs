@@ -42,6 +42,7 @@ mod tenant_isolation;
 mod tenants;
 mod tls;
 mod traces;
+mod wallets;
 mod watched;
 mod webhooks;
 

@@ -11,6 +11,7 @@
 mod dormancy;
 mod operations;
 mod scene;
+mod wallets;
 
 use ledger::directory::{LEVEL_2, LEVEL_FIRST, Name, Record};
 use ledger::{

@@ -238,8 +238,11 @@ impl ToIntent for v1::OpenAccountRequest {
         });
         let ((account, currency), kind) = fields.done(account.zip(currency).zip(kind))?;
         let command = Command::Open { account, currency, kind, opening };
-        Intent { made: Some(Made::Account(account)), ..intent(key, tenant, command) }
-            .annotated(&self.memo, &self.metadata)
+        let mut open = intent(key, tenant, command);
+        if self.is_protected.is_some() {
+            open.request.attach(|it| it.protected = self.is_protected);
+        }
+        Intent { made: Some(Made::Account(account)), ..open }.annotated(&self.memo, &self.metadata)
     }
 }
 

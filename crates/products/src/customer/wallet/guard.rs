@@ -51,13 +51,13 @@ impl Guard for WalletGuard {
     }
 
     fn wallet(&self, order: &Order) -> Option<AccountId> {
-        (order.kind() == AccountKind::Customer).then(|| Body::of(order).account)
+        (order.id.kind() == Some(AccountKind::Customer)).then(|| Body::of(order).account)
     }
 
     /// A card payment passes the bank's money through the wallet, and its refunds the other way.
     fn has_approved(&self, order: &Order, wallet: AccountId) -> bool {
         let record = record_id(order.tenant, wallet);
-        if order.kind() != AccountKind::Repayment {
+        if order.id.kind() != Some(AccountKind::Repayment) {
             return order.id == record;
         }
         let terms = repayment::Body::of(order).terms;

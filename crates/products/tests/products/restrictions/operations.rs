@@ -85,7 +85,7 @@ pub(super) fn reverse(scene: &mut Scene) -> Step {
     Step::Ask(scene.payer.tenant, Command::Reverse { credit, transfer })
 }
 
-fn charge(scene: &mut Scene, of: Party, units: u64) -> OrderId {
+pub(super) fn charge(scene: &mut Scene, of: Party, units: u64) -> OrderId {
     let (merchant, amount) = (of.account, minor(units));
     let share_cap = Rate::from_ppm(300_000).unwrap();
     let terms = merchant::Terms { merchant, amount, fee: Rate::ZERO, share_cap };
@@ -198,9 +198,10 @@ pub(super) fn return_offer(scene: &mut Scene) -> Step {
 }
 
 /// A customer with cards 1 and 2.
-fn customer(scene: &mut Scene, Party { account, tenant }: Party) -> OrderId {
-    let order =
-        make(scene, tenant, (AccountKind::Customer, account), customer::Terms { account }.encode());
+pub(super) fn customer(scene: &mut Scene, Party { account, tenant }: Party) -> OrderId {
+    let (order, terms) =
+        (customer::wallet::record_id(tenant, account), customer::Terms { account }.encode());
+    scene.submit(tenant, Command::Make { order, currency: CNY, terms, chance: [0; 32] });
     for number in [1, 2] {
         let card = Card {
             id: CardId(number),

@@ -1,7 +1,7 @@
 //! Reads the requests of the `Wallets` service.
 
 use ledger::directory::{Name, Record};
-use ledger::{Amount, Command, Currency, Time};
+use ledger::{AccountKind, Amount, Command, Currency, OrderId, Time};
 use products::customer::wallet::{
     AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Method, Payee, STANDING_MS_MAX,
     Scope, Standing, StandingTerms, Verification, WalletAction,
@@ -68,6 +68,14 @@ impl NewAuthorization {
             orders.extend(one.make);
         }
         Ok(Self { owner, password, orders, method, payments, currency, ttl_ms })
+    }
+
+    /// Whether it creates a repayment by a bank's token, which only the operator may.
+    #[must_use]
+    pub fn pays_unbound_card(&self) -> bool {
+        let mut orders =
+            self.orders.iter().map(|make| OrderId::from_u128(make.request.command.subject()));
+        orders.any(|order| order.kind() == Some(AccountKind::Repayment))
     }
 
     /// The action, given the password's proof if there is a password.

@@ -1,0 +1,225 @@
+//! `paycore wallet`: protection and authorizations.
+
+mod authorize;
+mod view;
+
+use std::time::Duration;
+
+use app::Invocation;
+use app::exit::Failure;
+use app::options::{Connection, KeyArg};
+use app::output::duration;
+use clap::{Subcommand, ValueEnum};
+use client::{Client, NewStandingAuthorization, Posted};
+
+use self::view::View;
+use super::context::{CliContext, read_money, told};
+use super::views::Done;
+
+/// Protect wallets and authorize their payments
+///
+/// Every debit of a protected wallet needs an authorization and counts against its limits. Passwords are read from
+/// standard input.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Make an account a protected wallet
+    #[command(after_help = "Example:\n  paycore wallet protect acc_mei")]
+    Protect(Switch),
+    /// Switch protection off, with the password
+    #[command(after_help = "Example:\n  paycore wallet unprotect acc_mei")]
+    Unprotect(Switch),
+    Authorize(authorize::Args),
+    Allow(Allow),
+    Revoke(Revoke),
+    Show(Show),
+    Default(Defaults),
+}
+
+#[derive(Debug, clap::Args)]
+struct Switch {
+    /// Account alias or id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Connection,
+}
+
+/// Allow small payments without the password: a standing authorization
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Example:\n  paycore wallet allow acc_mei --payment-code --each 50.00 --daily 200.00 --currency CNY"
+)]
+struct Allow {
+    /// Account alias or id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// Cover charges that merchants collect with the payer's code
+    #[arg(long, required_unless_present = "to", conflicts_with = "to")]
+    payment_code: bool,
+    /// Cover transfers and holds to this account
+    #[arg(long, value_name = "PAYEE")]
+    to: Option<String>,
+    /// Largest single payment
+    #[arg(long, value_name = "AMOUNT")]
+    each: String,
+    /// Total in a day
+    #[arg(long, value_name = "AMOUNT")]
+    daily: String,
+    /// ISO 4217 currency code, such as CNY
+    #[arg(long, value_name = "CODE")]
+    currency: String,
+    /// Time until it expires; the default is the maximum
+    #[arg(long = "for", value_name = "TIME", value_parser = duration, default_value = "366d")]
+    lasts: Duration,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Connection,
+}
+
+/// End a bound or standing authorization
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore wallet revoke acc_mei auth_5f0c19a7d2e43b68")]
+struct Revoke {
+    /// Account alias or id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// Id from `paycore wallet show`
+    #[arg(value_name = "AUTHORIZATION")]
+    authorization: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Connection,
+}
+
+/// List a wallet's authorizations and limits
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore wallet show acc_mei")]
+struct Show {
+    /// Account alias or id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    #[command(flatten)]
+    reach: Connection,
+}
+
+/// Show or set whether the tenant's new accounts are protected
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore wallet default protected")]
+struct Defaults {
+    /// The new setting
+    #[arg(value_name = "SETTING", value_enum)]
+    setting: Option<Setting>,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Connection,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Setting {
+    /// Unless opened with --unprotected
+    Protected,
+    /// Unless opened with --protected
+    Unprotected,
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Connection {
+        match &self.command {
+            Command::Protect(args) | Command::Unprotect(args) => &args.reach,
+            Command::Authorize(args) => &args.reach,
+            Command::Allow(args) => &args.reach,
+            Command::Revoke(args) => &args.reach,
+            Command::Show(args) => &args.reach,
+            Command::Default(args) => &args.reach,
+        }
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let context = &CliContext::new(around)?;
+    match &args.command {
+        Command::Protect(args) => {
+            let account = context.account(&args.account)?;
+            send("protected", &args.key, context, async |client, key| {
+                client.protect_wallet(account, key).await
+            })
+        }
+        Command::Unprotect(args) => {
+            let account = context.account(&args.account)?;
+            let password = context.read_secret("the password")?;
+            send("unprotected", &args.key, context, async |client, key| {
+                client.unprotect_wallet(account, &password, key).await
+            })
+        }
+        Command::Authorize(args) => authorize::run(args, context),
+        Command::Allow(args) => allow(args, context),
+        Command::Revoke(args) => {
+            let id = view::id(&args.authorization);
+            let name = format!("accounts/{}/authorizations/{id}", context.account(&args.account)?);
+            send("revoked", &args.key, context, async |client, key| {
+                client.revoke_authorization(&name, key).await
+            })
+        }
+        Command::Show(args) => {
+            let account = context.account(&args.account)?;
+            let found =
+                app::block_on(async { Ok(context.connect().await?.protection(account).await?) })?;
+            context.screen().show(&View::protection(&found))
+        }
+        Command::Default(Defaults { setting: Some(setting), key, .. }) => {
+            let is_on = *setting == Setting::Protected;
+            send("set", key, context, async |client, key| {
+                client.protect_by_default(is_on, key).await
+            })
+        }
+        Command::Default(_) => app::block_on(async {
+            let is_on = context.connect().await?.is_protected_by_default().await?;
+            context.screen().show(&View::defaults(is_on))
+        }),
+    }
+}
+
+fn allow(args: &Allow, context: &CliContext<'_>) -> Result<(), Failure> {
+    let payer = context.account(&args.account)?;
+    let payee = args.to.as_ref().map(|payee| context.account(payee)).transpose()?;
+    let each = read_money(&args.each, &args.currency)?;
+    let daily = read_money(&args.daily, &args.currency)?;
+    let password = context.read_secret("the password")?;
+    let key = args.key.idempotency_key.clone().unwrap_or_else(client::new_key);
+    let mut new = NewStandingAuthorization::new(payer, &password, each, daily.amount)
+        .expiring_in(args.lasts)
+        .with_key(&key);
+    if let Some(payee) = payee {
+        new = new.for_payee(payee);
+    }
+    app::block_on(async {
+        let made = context.connect().await?.authorize_standing(&new).await;
+        let made = made.map_err(|error| told(error, Some(each.currency)).with_key(&key))?;
+        context.screen().show(&View::standing(&made))
+    })
+}
+
+fn send(
+    what: &'static str,
+    key: &KeyArg,
+    context: &CliContext<'_>,
+    call: impl AsyncFnOnce(&Client, &str) -> Result<Posted, client::Error>,
+) -> Result<(), Failure> {
+    app::block_on(async {
+        let sent = context.send_new(None, key, call).await?;
+        context.screen().show(&Done::new(what, &sent))
+    })
+}

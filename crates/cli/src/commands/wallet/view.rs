@@ -1,0 +1,87 @@
+//! What `paycore wallet` prints. Its JSON is that of the HTTP API.
+
+use app::output::{Paint, Show};
+use client::{Authorization, Currency, Protection, StandingAuthorization};
+use serde::Serialize;
+use transcode::to_json;
+use wire::proto::v1::{self, AuthorizedKind};
+
+use crate::commands::views::Amount;
+
+#[derive(Debug, Serialize)]
+#[serde(transparent)]
+pub(super) struct View {
+    json: serde_json::Value,
+    #[serde(skip)]
+    text: String,
+}
+
+impl Show for View {
+    fn text(&self, _: Paint) -> String {
+        self.text.clone()
+    }
+}
+
+impl View {
+    pub(super) fn bound(one: &Authorization) -> Self {
+        let json = to_json(one);
+        let (method, until) = (field(&json, "method"), field(&json, "expire_time"));
+        let replayed = if one.replayed { " (replayed)" } else { "" };
+        let mut lines = vec![format!("{}  by {method}, until {until}{replayed}", id(&one.name))];
+        lines.extend(one.payments.iter().map(|payment| {
+            let way = if payment.kind() == AuthorizedKind::TopUp { "from" } else { "to" };
+            format!("  {} {way} {}", money(payment.amount.as_ref()), id(&payment.payee))
+        }));
+        Self { json, text: lines.join("\n") }
+    }
+
+    pub(super) fn standing(one: &StandingAuthorization) -> Self {
+        let json = to_json(one);
+        let scope = format!("{} {}", field(&json, "scope"), id(&one.payee));
+        let each = money(one.payment_max.as_ref());
+        let mut text = format!("{}  {}: up to {each} each", id(&one.name), scope.trim_end());
+        if one.day_max.is_some() {
+            let (left, max) = (money(one.day_left.as_ref()), money(one.day_max.as_ref()));
+            text = format!(
+                "{text}, {left} of {max} left today, until {}",
+                field(&json, "expire_time")
+            );
+        }
+        Self { json, text }
+    }
+
+    pub(super) fn protection(all: &Protection) -> Self {
+        let mut lines = vec![state(all.is_protected).to_owned()];
+        lines.extend(all.authorizations.iter().map(|one| Self::bound(one).text));
+        lines.extend(all.standing_authorizations.iter().map(|one| Self::standing(one).text));
+        lines.extend(all.limits.iter().map(|v1::WalletLimit { name, max, left, .. }| {
+            format!("{name:<18} {:>16} left of {}", money(left.as_ref()), money(max.as_ref()))
+        }));
+        Self { json: to_json(all), text: lines.join("\n") }
+    }
+
+    pub(super) fn defaults(is_protected: bool) -> Self {
+        let text = format!("new accounts are {}", state(is_protected));
+        Self { json: to_json(&v1::WalletDefaults { is_protected }), text }
+    }
+}
+
+/// The last part of a resource name.
+pub(super) fn id(name: &str) -> &str {
+    name.rsplit('/').next().unwrap_or(name)
+}
+
+const fn state(is_protected: bool) -> &'static str {
+    if is_protected { "protected" } else { "not protected" }
+}
+
+fn field<'a>(json: &'a serde_json::Value, name: &str) -> &'a str {
+    json.get(name).and_then(|value| value.as_str()).unwrap_or_default()
+}
+
+fn money(money: Option<&v1::Money>) -> String {
+    let read = |it: &v1::Money| {
+        Some(Amount::new(it.units_minor, Currency::from_code(&it.currency_code).ok()?))
+    };
+    money.and_then(read).map(|amount| amount.to_string()).unwrap_or_default()
+}

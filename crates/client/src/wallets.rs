@@ -1,0 +1,151 @@
+//! Protected wallets and their authorizations.
+
+mod requests;
+
+use ledger::AccountId;
+use wire::convert::account_name;
+use wire::proto::v1;
+use wire::proto::v1::wallets_client::WalletsClient;
+pub use wire::proto::v1::{Authorization, Protection, StandingAuthorization};
+
+pub use self::requests::{
+    AuthorizedPayment, NewAuthorization, NewStandingAuthorization, Verification,
+};
+use crate::client::{Client, timed};
+use crate::error::Error;
+use crate::posted::Posted;
+
+impl Client {
+    /// Makes an account a protected wallet. `key` is the idempotency key.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn protect_wallet(&self, account: AccountId, key: &str) -> Result<Posted, Error> {
+        let message = &v1::ProtectWalletRequest {
+            idempotency_key: key.to_owned(),
+            account: account_name(account),
+        };
+        self.insist(|left| async move {
+            WalletsClient::new(self.transport()).protect_wallet(timed(message.clone(), left)).await
+        })
+        .await
+    }
+
+    /// Switches a wallet's protection off.
+    ///
+    /// # Errors
+    /// As [`Client::ask_password`].
+    pub async fn unprotect_wallet(
+        &self,
+        account: AccountId,
+        password: &str,
+        key: &str,
+    ) -> Result<Posted, Error> {
+        let message = &v1::UnprotectWalletRequest {
+            idempotency_key: key.to_owned(),
+            account: account_name(account),
+            password: password.to_owned(),
+        };
+        self.insist(|left| async move {
+            WalletsClient::new(self.transport())
+                .unprotect_wallet(timed(message.clone(), left))
+                .await
+        })
+        .await
+    }
+
+    /// Verifies the payer and authorizes payments. Then make them with the usual calls.
+    ///
+    /// ```no_run
+    /// # use client::*;
+    /// # async fn pay(client: Client, lin: AccountId, shop: AccountId, price: Money) -> Result<(), Error> {
+    /// let payment = AuthorizedPayment::to(shop, price);
+    /// client.authorize(&NewAuthorization::new(lin, Verification::Password("834159"), [payment])).await?;
+    /// client.send(&Request::transfer(lin, shop, price)).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// As [`Client::ask_password`], and `TOO_MANY_AUTHORIZATIONS`.
+    pub async fn authorize(&self, new: &NewAuthorization) -> Result<Authorization, Error> {
+        let send = |left| async move {
+            WalletsClient::new(self.transport())
+                .create_authorization(timed(new.message.clone(), left))
+                .await
+        };
+        self.insist_and_read(send, Ok).await
+    }
+
+    /// Allows small payments without the password.
+    ///
+    /// # Errors
+    /// As [`Client::authorize`], and `LIMIT_EXCEEDED` if the largest payment is above the operator's cap.
+    pub async fn authorize_standing(
+        &self,
+        new: &NewStandingAuthorization,
+    ) -> Result<StandingAuthorization, Error> {
+        let send = |left| async move {
+            WalletsClient::new(self.transport())
+                .create_standing_authorization(timed(new.message.clone(), left))
+                .await
+        };
+        self.insist_and_read(send, Ok).await
+    }
+
+    /// Ends the bound or standing authorization with this name.
+    ///
+    /// # Errors
+    /// As [`Client::send`], and `AUTHORIZATION_NOT_FOUND`.
+    pub async fn revoke_authorization(&self, name: &str, key: &str) -> Result<Posted, Error> {
+        let message = &v1::RevokeAuthorizationRequest {
+            idempotency_key: key.to_owned(),
+            name: name.to_owned(),
+        };
+        self.insist(|left| async move {
+            WalletsClient::new(self.transport())
+                .revoke_authorization(timed(message.clone(), left))
+                .await
+        })
+        .await
+    }
+
+    /// Reads whether an account is protected, its authorizations and its limits.
+    ///
+    /// # Errors
+    /// When the account does not exist, or the cluster does not answer.
+    pub async fn protection(&self, account: AccountId) -> Result<Protection, Error> {
+        let ask = |client: Self, request| async move {
+            WalletsClient::new(client.transport()).get_protection(request).await
+        };
+        self.read(v1::GetProtectionRequest { account: account_name(account) }, ask).await
+    }
+
+    /// Sets whether the tenant's new accounts are protected wallets.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn protect_by_default(&self, is_on: bool, key: &str) -> Result<Posted, Error> {
+        let message = &v1::SetWalletDefaultsRequest {
+            idempotency_key: key.to_owned(),
+            is_protected: Some(is_on),
+        };
+        self.insist(|left| async move {
+            WalletsClient::new(self.transport())
+                .set_wallet_defaults(timed(message.clone(), left))
+                .await
+        })
+        .await
+    }
+
+    /// Whether the tenant's new accounts are protected wallets.
+    ///
+    /// # Errors
+    /// When the cluster does not answer.
+    pub async fn is_protected_by_default(&self) -> Result<bool, Error> {
+        let ask = |client: Self, request| async move {
+            WalletsClient::new(client.transport()).get_wallet_defaults(request).await
+        };
+        Ok(self.read(v1::GetWalletDefaultsRequest {}, ask).await?.is_protected)
+    }
+}

@@ -1,0 +1,176 @@
+//! Requests for authorizations. Each holds its idempotency key, and its `Debug` omits the password.
+
+use std::fmt::{self, Display};
+use std::time::Duration;
+
+use ledger::{AccountId, Amount};
+use wire::convert::{CardId, account_name};
+use wire::proto::v1::{self, AuthorizedKind, StandingScope, VerificationMethod};
+
+use crate::money::Money;
+
+/// How the payer was verified. The caller attests all but the password.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub enum Verification<'a> {
+    /// This payment password.
+    Password(&'a str),
+    /// A one-time code.
+    OneTimeCode,
+    /// Face recognition.
+    Face,
+    /// A fingerprint.
+    Fingerprint,
+}
+
+/// One payment to authorize.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[must_use]
+pub struct AuthorizedPayment(v1::AuthorizedPayment);
+
+impl AuthorizedPayment {
+    /// Money to an account, a charge, a card or a scanned code.
+    pub fn to(payee: impl Display, amount: Money) -> Self {
+        Self::of(AuthorizedKind::Payment, payee, amount)
+    }
+
+    /// A top-up from a bound card.
+    pub fn top_up(card: CardId, amount: Money) -> Self {
+        Self::of(AuthorizedKind::TopUp, card, amount)
+    }
+
+    /// The offer that will be sent with this idempotency key.
+    pub fn offer(receiver: AccountId, amount: Money, key: impl Into<String>) -> Self {
+        Self::of(AuthorizedKind::Offer, receiver, amount).with_order_key(key)
+    }
+
+    /// The envelope that will be sent with this idempotency key.
+    pub fn envelope(total: Money, key: impl Into<String>) -> Self {
+        Self::of(AuthorizedKind::Envelope, "", total).with_order_key(key)
+    }
+
+    /// Names the payment's idempotency key, as a merchant's printed code and an unbound card require.
+    pub fn with_order_key(mut self, key: impl Into<String>) -> Self {
+        self.0.order_key = key.into();
+        self
+    }
+
+    fn of(kind: AuthorizedKind, payee: impl Display, amount: Money) -> Self {
+        let (payee, amount) = (payee.to_string(), Some(amount.into()));
+        Self(v1::AuthorizedPayment { payee, amount, kind: kind.into(), order_key: String::new() })
+    }
+}
+
+/// A request to authorize 1 to 64 payments, each once.
+#[derive(Clone, PartialEq)]
+#[must_use]
+pub struct NewAuthorization {
+    pub(super) message: v1::CreateAuthorizationRequest,
+}
+
+impl NewAuthorization {
+    /// An authorization that lasts five minutes.
+    pub fn new(
+        payer: AccountId,
+        verification: Verification<'_>,
+        payments: impl IntoIterator<Item = AuthorizedPayment>,
+    ) -> Self {
+        let (method, password) = match verification {
+            Verification::Password(password) => (VerificationMethod::Password, password),
+            Verification::OneTimeCode => (VerificationMethod::OneTimeCode, ""),
+            Verification::Face => (VerificationMethod::Face, ""),
+            Verification::Fingerprint => (VerificationMethod::Fingerprint, ""),
+        };
+        let message = v1::CreateAuthorizationRequest {
+            idempotency_key: crate::new_key(),
+            account: account_name(payer),
+            payments: payments.into_iter().map(|payment| payment.0).collect(),
+            method: method.into(),
+            password: password.to_owned(),
+            ttl: None,
+        };
+        Self { message }
+    }
+
+    /// Shortens its life.
+    pub fn expiring_in(mut self, ttl: Duration) -> Self {
+        self.message.ttl = Some(duration(ttl));
+        self
+    }
+
+    /// Sets the idempotency key.
+    pub fn with_key(mut self, key: impl Into<String>) -> Self {
+        self.message.idempotency_key = key.into();
+        self
+    }
+}
+
+/// A request to allow small payments without the password.
+#[derive(Clone, PartialEq, Eq)]
+#[must_use]
+pub struct NewStandingAuthorization {
+    pub(super) message: v1::CreateStandingAuthorizationRequest,
+}
+
+impl NewStandingAuthorization {
+    /// For 366 days, merchants may collect up to these amounts with the payer's code.
+    pub fn new(payer: AccountId, password: &str, payment_max: Money, day_max: Amount) -> Self {
+        let message = v1::CreateStandingAuthorizationRequest {
+            idempotency_key: crate::new_key(),
+            account: account_name(payer),
+            password: password.to_owned(),
+            scope: StandingScope::PaymentCode.into(),
+            payment_max: Some(payment_max.into()),
+            day_max: Some(Money { amount: day_max, ..payment_max }.into()),
+            ..Default::default()
+        };
+        Self { message }
+    }
+
+    /// Covers payments to one account instead of payment codes.
+    pub fn for_payee(mut self, payee: AccountId) -> Self {
+        self.message.scope = StandingScope::Account.into();
+        self.message.payee = account_name(payee);
+        self
+    }
+
+    /// Shortens its life.
+    pub fn expiring_in(mut self, ttl: Duration) -> Self {
+        self.message.ttl = Some(duration(ttl));
+        self
+    }
+
+    /// Sets the idempotency key.
+    pub fn with_key(mut self, key: impl Into<String>) -> Self {
+        self.message.idempotency_key = key.into();
+        self
+    }
+}
+
+/// The gateway refuses one that is too long.
+fn duration(ttl: Duration) -> prost_types::Duration {
+    ttl.try_into().unwrap_or(prost_types::Duration { seconds: i64::MAX, nanos: 0 })
+}
+
+impl fmt::Debug for NewAuthorization {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{:?}",
+            v1::CreateAuthorizationRequest { password: String::new(), ..self.message.clone() }
+        )
+    }
+}
+
+impl fmt::Debug for NewStandingAuthorization {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{:?}",
+            v1::CreateStandingAuthorizationRequest {
+                password: String::new(),
+                ..self.message.clone()
+            }
+        )
+    }
+}

@@ -1,0 +1,425 @@
+//! The rules of protected wallets. The system tests have the table of all operations.
+
+use ledger::directory::{LEVEL_2, LEVEL_FIRST, Name, Record};
+use ledger::{
+    AccountId, AccountKind, Command, Currency, EventPlace, HoldId, Leg, Limit, OrderId, Rejection,
+    TenantId,
+};
+use products::bank::Word;
+use products::customer::wallet::{
+    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Method, Payee, Scope, StandingTerms,
+    Verification, WalletAction, WalletEvent, record_id,
+};
+use products::customer::{
+    Action, Body, CardId, Count, Identity, LOCKED_MS, Owner, Part, Payment, Proof, Schedule,
+    Wanted, Way,
+};
+use products::repayment::Kind;
+use products::{BusinessDate, Happened, merchant};
+
+use super::operations::{self as op, CARD, Step, UNITS};
+use super::scene::{BANK, LAYOUTS, Layout, OPENING, Party, Scene, minor};
+use crate::cluster::person;
+
+type Done = Result<(), Rejection>;
+
+const CNY: Currency = Currency::CNY;
+const RIGHT: Proof = Proof([1; 32]);
+const WRONG: Proof = Proof([2; 32]);
+const NEEDED: Done = Err(Rejection::AuthorizationNeeded);
+const HOUR_MS: u64 = 3_600_000;
+
+const fn over(left: u64, limit: Limit) -> Done {
+    Err(Rejection::LimitExceeded { left, limit })
+}
+
+fn protected(layout: Layout) -> Scene {
+    let mut scene = Scene::new(LEVEL_2, layout, 1);
+    scene.protect();
+    scene
+}
+
+fn bound(verification: Verification, payments: &[(Payee, u64)]) -> WalletAction {
+    let payments = payments.iter().map(|(payee, units)| (*payee, minor(*units))).collect();
+    WalletAction::Authorize {
+        nonce: 7,
+        verification,
+        payments,
+        currency: CNY,
+        ttl_ms: AUTHORIZED_MS_MAX,
+    }
+}
+
+fn standing(scope: Scope, each: u64) -> WalletAction {
+    let terms = StandingTerms { scope, payment_max: minor(each), day_max: minor(each + 50) };
+    WalletAction::AuthorizeStanding {
+        nonce: 8,
+        proof: RIGHT,
+        terms,
+        currency: CNY,
+        ttl_ms: 48 * HOUR_MS,
+    }
+}
+
+/// All of these act for the payer.
+impl Scene {
+    fn protect(&mut self) {
+        op::customer(self, self.payer);
+        self.act(&Action::Password { old: None, new: Some(RIGHT) }).unwrap();
+        self.wallet(WalletAction::Protect).unwrap();
+    }
+
+    fn command(&mut self, command: Command) -> Done {
+        self.ask(self.payer.tenant, command).map(drop)
+    }
+
+    fn record(&self) -> OrderId {
+        record_id(self.payer.tenant, self.payer.account)
+    }
+
+    fn act(&mut self, action: &Action) -> Done {
+        self.command(Command::Act { order: self.record(), action: action.encode() })
+    }
+
+    fn wallet(&mut self, action: WalletAction) -> Done {
+        self.act(&Action::Wallet(action))
+    }
+
+    fn authorize(&mut self, payee: AccountId, units: u64) {
+        self.wallet(bound(Verification::Password(RIGHT), &[(Payee::of(payee), units)])).unwrap();
+    }
+
+    fn send(&mut self, payee: AccountId, units: u64) -> Done {
+        self.command(op::pays(self.payer, payee, units))
+    }
+
+    fn pay(&mut self, payee: AccountId, way: Way, from: Option<CardId>) -> Done {
+        let (amount, is_confirmed, until) = (minor(UNITS), false, None);
+        self.act(&Action::Pay(Payment {
+            payee,
+            amount,
+            currency: CNY,
+            way,
+            is_confirmed,
+            from,
+            until,
+        }))
+    }
+
+    fn send_legs(&mut self, legs: &[(AccountId, AccountId)]) -> Done {
+        let legs = legs.iter().map(|&(debit, credit)| Leg { debit, credit, amount: minor(UNITS) });
+        self.command(Command::MultiTransfer {
+            initiator: self.payer.account,
+            currency: CNY,
+            legs: legs.collect(),
+        })
+    }
+
+    fn body(&self) -> Body {
+        Body::of(self.groups[0].ledger.order(&self.record()).unwrap())
+    }
+
+    fn used(&self, count: Count) -> u64 {
+        self.body().counters.used(count, BusinessDate::at(self.groups[0].at)).sum()
+    }
+}
+
+#[test]
+fn an_authorization_pays_its_payee_and_amount_once_and_only_for_a_while() {
+    for layout in LAYOUTS {
+        let mut scene = protected(layout);
+        let payee = scene.payee.account;
+        scene.authorize(payee, 100);
+        scene.restart();
+        assert_eq!(
+            [scene.send(person(2), 100), scene.send(payee, 99), scene.send(payee, 101)],
+            [NEEDED; 3]
+        );
+        assert_eq!([scene.send(payee, 100), scene.send(payee, 100)], [Ok(()), NEEDED]);
+        scene.authorize(payee, 100);
+        scene.pass(AUTHORIZED_MS_MAX - 1);
+        assert_eq!(scene.send(payee, 100), NEEDED);
+        scene.authorize(payee, 100);
+        scene.act(&Action::Password { old: Some(RIGHT), new: Some(WRONG) }).unwrap();
+        assert_eq!(scene.send(payee, 100), NEEDED, "a new password revokes it");
+        assert_eq!(scene.used(Count::Out), 100);
+    }
+}
+
+#[test]
+fn a_rejected_transfer_uses_nothing_and_a_returned_leg_is_not_counted() {
+    let mut scene = protected(Layout::CrossShard);
+    let (payer, payee, absent) = (scene.payer.account, scene.payee.account, person(2));
+    scene.authorize(payee, UNITS);
+    scene.authorize(payee, OPENING + 1);
+    let before = scene.body();
+    assert!(matches!(scene.send(payee, OPENING + 1), Err(Rejection::Insufficient { .. })));
+    assert_eq!(scene.send_legs(&[(payer, payee); 2]), NEEDED);
+    assert_eq!(scene.body(), before);
+
+    scene.authorize(absent, UNITS);
+    let outcome = scene.send_legs(&[(payer, payee), (payer, absent)]);
+    assert!(matches!(outcome, Err(Rejection::Returned { legs: 0b10, .. })));
+    scene.authorize(absent, UNITS);
+    assert!(matches!(scene.pay(absent, Way::Online, None), Err(Rejection::Returned { .. })));
+    assert_eq!([scene.used(Count::Out), scene.used(Count::Ever)], [UNITS; 2]);
+}
+
+#[test]
+fn the_wallets_of_one_owner_share_a_limit_within_one_transfer() {
+    let mut scene = Scene::new(LEVEL_2, Layout::CrossShard, 1);
+    let (first, payee) = (scene.payer, scene.payee.account);
+    let second = Party { account: person(3), ..first };
+    scene.open(second, OPENING);
+    for payer in [second, first] {
+        scene.payer = payer;
+        scene.protect();
+        scene.act(&Action::IdentifyAs(Identity::UNKNOWN, Owner(1))).unwrap();
+        scene.act(&Action::Limit(Some(150))).unwrap();
+        scene.authorize(payee, UNITS);
+    }
+    assert_eq!(
+        scene.send_legs(&[(first.account, payee), (second.account, payee)]),
+        over(50, Limit::User)
+    );
+    assert_eq!(scene.send(payee, UNITS), Ok(()));
+}
+
+#[test]
+fn a_hold_counts_when_placed_and_its_released_part_does_not() {
+    let mut scene = protected(Layout::SameShard);
+    let (debit, credit) = (scene.payer.account, scene.payee.account);
+    let holds = [1, 2, 3].map(|number| HoldId::in_slot(number << 64, debit.slot()));
+    scene.act(&Action::Limit(Some(300))).unwrap();
+    for hold in holds {
+        scene.authorize(credit, 100);
+        let (amount, timeout_ms) = (minor(100), 1_000);
+        scene
+            .command(Command::Hold { debit, hold, credit, amount, currency: CNY, timeout_ms })
+            .unwrap();
+    }
+    assert_eq!(scene.used(Count::Out), 300);
+    scene
+        .command(Command::Post { hold: holds[0], amount: Some(minor(30)), release_rest: true })
+        .unwrap();
+    scene.command(Command::Void { hold: holds[1] }).unwrap();
+    assert_eq!(scene.used(Count::Out), 130);
+    scene.authorize(credit, UNITS);
+    // The last hold expires in the entry of the payment, before any timer.
+    scene.groups[0].at = scene.groups[0].at.plus_ms(1_000);
+    scene.pay(credit, Way::Online, None).unwrap();
+    assert_eq!(scene.used(Count::Out), 130);
+}
+
+#[test]
+fn loosening_needs_the_password_and_tightening_does_not() {
+    let mut scene = protected(Layout::SameShard);
+    scene.act(&Action::Limit(Some(100))).unwrap();
+    for loosen in [Action::Limit(Some(101)), Action::Limit(None), autopay()] {
+        assert_eq!(scene.act(&loosen), Err(Rejection::PasswordNeeded), "{loosen:?}");
+        scene.act(&Action::Prove(RIGHT)).unwrap();
+        scene.act(&loosen).unwrap();
+    }
+    assert!(scene.act(&Action::Bind(scene.body().cards.remove(0))).is_err());
+    let payment = [(Payee::of(scene.payee.account), 1)];
+    assert_eq!(
+        scene.wallet(WalletAction::Unprotect(WRONG)),
+        Err(Rejection::PasswordWrong { left: 4 })
+    );
+    assert_eq!(
+        scene.wallet(bound(Verification::Password(WRONG), &payment)),
+        Err(Rejection::PasswordWrong { left: 3 })
+    );
+    assert_eq!(scene.send(scene.payee.account, 1), NEEDED);
+    scene.wallet(WalletAction::Unprotect(RIGHT)).unwrap();
+    assert_eq!(scene.send(scene.payee.account, 1), Ok(()));
+}
+
+#[test]
+fn the_method_is_recorded_and_has_its_own_limit() {
+    let mut scene = protected(Layout::SameShard);
+    let payee = scene.payee.account;
+    scene.ask(scene.payee.tenant, op::pays(scene.payee, scene.payer.account, OPENING)).unwrap();
+    scene
+        .act(&Action::Identify(Identity {
+            class: 2,
+            is_name_checked: true,
+            is_face_checked: false,
+        }))
+        .unwrap();
+    let by = |method| bound(Verification::Attested(method), &[(Payee::of(payee), 100_001)]);
+    assert_eq!(scene.wallet(by(Method::Password)), Err(Rejection::InvalidCommand));
+    scene.wallet(by(Method::OneTimeCode)).unwrap();
+    assert_eq!(scene.send(payee, 100_001), over(100_000, Limit::Day));
+    scene.wallet(by(Method::Face)).unwrap();
+    assert_eq!(scene.send(payee, 100_001), Ok(()));
+    let events = scene.groups[0].events(scene.payer.account, EventPlace::default());
+    let last = Happened::read(&events.last().unwrap().1.what).unwrap();
+    assert!(matches!(last, Happened::Wallet(WalletEvent::Used { method: Some(Method::Face), .. })));
+}
+
+#[test]
+fn a_standing_authorization_keeps_to_its_scope_and_bounds() {
+    let mut scene = protected(Layout::SameShard);
+    let payee = scene.payee.account;
+    assert_eq!(scene.wallet(standing(Scope::PaymentCode, 100_001)), over(100_000, Limit::Single));
+    scene.wallet(standing(Scope::PaymentCode, UNITS)).unwrap();
+    assert_eq!([scene.send(payee, UNITS), scene.pay(payee, Way::Online, None)], [NEEDED; 2]);
+    assert_eq!(scene.pay(payee, Way::PaymentCode, None), Ok(()));
+    let id = scene.body().standing(scene.groups[0].at).next().unwrap().id;
+    scene.wallet(WalletAction::Revoke(id)).unwrap();
+    assert_eq!(scene.wallet(WalletAction::Revoke(id)), Err(Rejection::AuthorizationNotFound));
+    assert_eq!(scene.pay(payee, Way::PaymentCode, None), NEEDED);
+
+    scene.wallet(standing(Scope::Account(payee), 100)).unwrap();
+    assert_eq!([scene.send(payee, 101), scene.send(person(2), 1)], [NEEDED; 2]);
+    for _day in 0..2 {
+        assert_eq!([scene.send(payee, 100), scene.send(payee, 51)], [Ok(()), over(50, Limit::Day)]);
+        scene.pass(24 * HOUR_MS);
+    }
+    assert_eq!(scene.send(payee, 1), NEEDED);
+}
+
+#[test]
+fn a_wallet_holds_a_bounded_number_of_authorizations() {
+    let mut scene = protected(Layout::CrossShard);
+    let (payer, payee) = (scene.payer.account, scene.payee.account);
+    let many =
+        |count| bound(Verification::Password(RIGHT), &vec![(Payee::of(payee), UNITS); count]);
+    assert_eq!(scene.wallet(many(0)), Err(Rejection::InvalidCommand));
+    for _ in 0..3 {
+        scene.wallet(many(AUTHORIZED_MAX)).unwrap();
+        assert_eq!(scene.wallet(many(1)), Err(Rejection::TooManyAuthorizations));
+        assert!(scene.groups[0].ledger.order(&scene.record()).unwrap().body.len() < 6 << 10);
+        scene.send_legs(&[(payer, payee); AUTHORIZED_MAX]).unwrap();
+    }
+    let results: Vec<_> =
+        (0..17).map(|who| scene.wallet(standing(Scope::Account(person(who)), 1))).collect();
+    assert_eq!(results[15..], [Ok(()), Err(Rejection::TooManyAuthorizations)]);
+}
+
+#[test]
+fn top_ups_count_against_the_class_unless_the_bank_declines() {
+    let mut scene = protected(Layout::SameShard);
+    let card = CardId(1);
+    let top_up = Action::Move(Wanted {
+        kind: Kind::TopUp,
+        card,
+        from: None,
+        amount: minor(60_000),
+        currency: CNY,
+    });
+    scene.wallet(bound(Verification::Password(RIGHT), &[(Payee::Card(card), 60_000)])).unwrap();
+    assert_eq!(scene.act(&top_up), NEEDED);
+    scene.wallet(bound(Verification::Password(RIGHT), &[(Payee::TopUp(card), 60_000); 3])).unwrap();
+    for word in [Word::Declined, Word::Paid] {
+        scene.act(&top_up).unwrap();
+        scene.bank_says(word);
+    }
+    assert_eq!(scene.act(&top_up), over(40_000, Limit::Ever));
+    assert_eq!(scene.used(Count::Ever), 0, "the money can still be spent");
+}
+
+#[test]
+fn card_money_and_its_refund_pass_through_the_wallet_on_one_authorization() {
+    for layout in LAYOUTS {
+        let mut scene = protected(layout);
+        let merchant = scene.payee;
+        let order = op::charge(&mut scene, merchant, UNITS);
+        scene.authorize(order.payee(), UNITS);
+        scene.pay(order.payee(), Way::Online, CARD).unwrap();
+        scene.bank_says(Word::Paid);
+        let action = merchant::Action::Refund(minor(UNITS)).encode();
+        scene.command(Command::Act { order, action }).unwrap();
+        scene.pass(1);
+        scene.bank_says(Word::Paid);
+        assert_eq!(scene.total(AccountKind::BankOut(BANK)), UNITS.into());
+        assert_eq!((scene.balance(scene.payer), scene.used(Count::Ever)), (OPENING.into(), UNITS));
+    }
+}
+
+#[test]
+fn a_protected_merchant_authorizes_the_refund_of_a_settled_charge() {
+    for layout in LAYOUTS {
+        let mut scene = protected(layout);
+        let Step::Ask(_, refund) = op::refund(&mut scene, true) else { unreachable!() };
+        assert_eq!(scene.command(refund.clone()), NEEDED);
+        let bucket = scene.payer.account.bucket(2);
+        let charge = OrderId::new(AccountKind::Charge, bucket.to_u128(), bucket.slot());
+        scene.authorize(charge.payee(), UNITS);
+        assert_eq!(scene.command(refund), Ok(()));
+    }
+}
+
+/// Due an hour after the scene starts.
+fn autopay() -> Action {
+    let schedule =
+        Schedule { day: 1, minute: 9 * 60, part: Part::Fixed(minor(UNITS)), or_card: CARD };
+    Action::Autopay(CardId(1), Some(schedule))
+}
+
+#[test]
+fn scheduled_repayments_meet_every_protection() {
+    for schedule in [autopay()] {
+        for case in ["authorized", "revoked", "locked", "own limit", "class limit"] {
+            let mut scene = protected(Layout::SameShard);
+            let payee = scene.payee.account;
+            scene
+                .ask(scene.payee.tenant, op::pays(scene.payee, scene.payer.account, OPENING))
+                .unwrap();
+            assert_eq!(scene.act(&schedule), Err(Rejection::PasswordNeeded));
+            scene.act(&Action::Prove(RIGHT)).unwrap();
+            scene.act(&schedule).unwrap();
+            let ledger = &scene.groups[0].ledger;
+            let id: AuthorizationId =
+                scene.body().scheduled(ledger.directory(), ledger.now())[0].id();
+            match case {
+                "revoked" => scene.wallet(WalletAction::Revoke(id)).unwrap(),
+                "locked" => (0..5).for_each(|_| _ = scene.act(&Action::Prove(WRONG))),
+                "own limit" => scene.act(&Action::Limit(Some(UNITS - 1))).unwrap(),
+                "class limit" => {
+                    scene.authorize(payee, OPENING);
+                    scene.send(payee, OPENING).unwrap();
+                }
+                _ => {}
+            }
+            let mut is_repaid_after = |ms| {
+                [ms, 1, 1].into_iter().for_each(|ms| scene.pass(ms));
+                scene.used(Count::Moved) == UNITS
+            };
+            assert_eq!(is_repaid_after(HOUR_MS), case == "authorized", "{case}");
+            assert_eq!(
+                is_repaid_after(LOCKED_MS),
+                matches!(case, "authorized" | "locked"),
+                "{case}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_tenant_sets_its_own_default_from_level_2() {
+    let mut scene = Scene::new(LEVEL_FIRST, Layout::SameShard, 1);
+    let (old, books) = (scene.payer, AccountId::from_u128(0));
+    let set = |tenant| Command::Direct {
+        books,
+        name: Name::ProtectedByDefault(TenantId(tenant)),
+        record: Record::Switch(true),
+    };
+    op::customer(&mut scene, old);
+    assert_eq!(
+        [scene.command(set(1)), scene.wallet(WalletAction::Protect)],
+        [Err(Rejection::InvalidCommand); 2]
+    );
+    scene.raise_level();
+    assert_eq!(
+        [scene.command(set(2)), scene.command(set(1))],
+        [Err(Rejection::InvalidCommand), Ok(())]
+    );
+    assert_eq!(scene.send(scene.payee.account, 1), Ok(()));
+    for (who, expected) in [(1, Err(Rejection::PasswordNotSet)), (2, Ok(()))] {
+        scene.payer = Party { account: person(who), tenant: TenantId(who.into()) };
+        scene.open(scene.payer, OPENING);
+        assert_eq!(scene.send(old.account, 1), expected);
+    }
+}
