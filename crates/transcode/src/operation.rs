@@ -9,6 +9,23 @@ use crate::query::Parameter;
 use crate::route::{Route, Verb, routes};
 use crate::schema::{Direction, Schemas, with};
 
+/// The ids of each collection, for tools that generate requests. Other collections get [`SEGMENT_PATTERN`].
+const ID_PATTERNS: [(&str, &str); 9] = [
+    ("accounts", "^acc_[0-9A-Za-z_.-]{1,64}$"),
+    ("cards", "^card_[0-9a-fA-F]{16}$"),
+    ("charges", "^chg_[0-9a-fA-F]{32}$"),
+    ("envelopes", "^env_[0-9a-fA-F]{32}$"),
+    ("holds", "^hold_[0-9a-fA-F]{32}$"),
+    ("offers", "^off_[0-9a-fA-F]{32}$"),
+    ("repayments", "^rep_[0-9a-fA-F]{32}$"),
+    ("transfers", "^tr_[0-9]{1,5}-[0-9]{1,18}-[0-9]{1,5}$"),
+    ("unclaimed", "^ord_[0-9a-fA-F]{32}$"),
+];
+const SEGMENT_PATTERN: &str = "^[0-9A-Za-z_.|*-]+$";
+
+/// Types that can be read by name, but that no write returns as its `resource`.
+const NEVER_CREATED: [&str; 2] = ["table", "transfer_details"];
+
 /// The derived part of an OpenAPI 3.1 document. The gateway adds what all operations share: headers, errors and authentication.
 #[derive(Debug)]
 pub struct OpenApi {
@@ -63,7 +80,9 @@ fn path_parameter(Segment { name, field, prefix }: &Segment) -> Value {
         "" => field.comment(),
         collection => format!("The id that follows `{collection}` in the resource's name."),
     };
-    json!({ "name": name, "in": "path", "required": true, "description": description, "schema": { "type": "string" } })
+    let known = ID_PATTERNS.iter().find(|(collection, _)| *collection == prefix.trim_matches('/'));
+    let schema = json!({ "type": "string", "pattern": known.map_or(SEGMENT_PATTERN, |(_, pattern)| pattern) });
+    json!({ "name": name, "in": "path", "required": true, "description": description, "schema": schema })
 }
 
 fn query_parameter(Parameter { field, .. }: &Parameter, schemas: &mut Schemas) -> Value {
@@ -109,7 +128,8 @@ fn responses(route: &Route, schemas: &mut Schemas) -> Map<String, Value> {
 /// `Posted` has a member for each type of resource that can be read by name.
 fn add_created_objects(schemas: &mut Schemas) {
     for route in routes() {
-        let Some(name) = route.resource_type() else { continue };
+        let name = route.resource_type().filter(|name| !NEVER_CREATED.contains(&name.as_str()));
+        let Some(name) = name else { continue };
         let description = "The created resource, if it has this type. Absent in batches and outcome lookups, and if it could \
             not be read in time.";
         let schema = with(schemas.response(&route.method.output()), "description", description);

@@ -10,7 +10,7 @@ use crate::field::{Field, Form};
 use crate::{rfc3339, text};
 
 /// The most pairs in a query: about three times what any route takes.
-const PAIRS_MAX: usize = 32;
+pub const PAIRS_MAX: usize = 32;
 
 /// Starts the name of an invalid field that is a path or query parameter. A JSON pointer starts with `/`.
 pub const MARK: char = '?';

@@ -28,8 +28,8 @@ use crate::trace::Traced;
 /// Bytes of a body at the most: a transfer of 64 legs has a sixth of it.
 pub(super) const BODY_BYTES_MAX: usize = 64 << 10;
 
-/// Pairs of a query at the most: no call has half as many.
-const PARAMETERS_MAX: usize = 16;
+/// The most pairs in a query, as on derived routes.
+const PARAMETERS_MAX: usize = transcode::query::PAIRS_MAX;
 
 /// What the caller may do, and on whose behalf. Every call over HTTP is decided here, and nowhere else.
 pub(super) fn grant_of(request: &HttpRequest, doors: &Doors) -> Result<Grant, Problem> {

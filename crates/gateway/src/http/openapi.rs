@@ -16,7 +16,7 @@ use transcode::Verb;
 use utoipa::OpenApi;
 use utoipa_swagger_ui::{Config, SwaggerUi};
 
-use self::conventions::{Conventions, add_parameter, complete, header, text};
+use self::conventions::{Conventions, add_parameter, complete, header};
 use self::webhook::Webhook;
 use super::events::{EVENT_STREAM, LAST_EVENT_ID};
 use super::{aliases, batch, bills, problem};
@@ -68,8 +68,10 @@ fn describe() -> Value {
 }
 
 fn add_event_stream(list: &mut Value) {
-    let resume = header(LAST_EVENT_ID, "Resume a stream after this event").schema(Some(text()));
-    add_parameter(list, json!(resume.build()));
+    let mut resume = json!(header(LAST_EVENT_ID, "Resume a stream after this event").build());
+    resume["schema"] =
+        json!({ "type": ["string", "null"], "pattern": "^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$" });
+    add_parameter(list, resume);
     let response = &mut list["responses"]["200"];
     response["description"] =
         json!("A page, or with `Accept: text/event-stream` a stream of server-sent events");

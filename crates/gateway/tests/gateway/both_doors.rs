@@ -715,6 +715,23 @@ async fn script(mut run: Run) -> Vec<(String, Value)> {
     run.heard
 }
 
+/// The gRPC side writes the released fields by hand, as an independent check of the derived JSON. A resource may have more.
+fn is_within(grpc: &Value, http: &Value) -> bool {
+    match (grpc, http) {
+        (Value::Object(grpc), Value::Object(http)) => {
+            (grpc.contains_key("name") || grpc.len() == http.len())
+                && grpc
+                    .iter()
+                    .all(|(name, value)| http.get(name).is_some_and(|sent| is_within(value, sent)))
+        }
+        (Value::Array(grpc), Value::Array(http)) => {
+            grpc.len() == http.len()
+                && grpc.iter().zip(http).all(|(grpc, http)| is_within(grpc, http))
+        }
+        _ => grpc == http,
+    }
+}
+
 #[tokio::test]
 async fn every_call_is_answered_the_same_by_both_doors() {
     let grpc = Cluster::start().await;
@@ -733,7 +750,7 @@ async fn every_call_is_answered_the_same_by_both_doors() {
 
     for ((asked, grpc), (asked_too, http)) in by_grpc.iter().zip(&by_http) {
         assert_eq!(asked, asked_too);
-        assert_eq!(grpc, http, "{asked}");
+        assert!(is_within(grpc, http), "{asked}\n{grpc}\n{http}");
     }
     assert_eq!(by_grpc.len(), by_http.len());
     assert!(by_grpc.len() >= 200, "{} calls", by_grpc.len());

@@ -124,6 +124,7 @@ fn a_body_is_read_strictly() {
         ("PayCharge", r#"{"amount": null, "amount": {}}"#, "/amount", "duplicate"),
         ("PayCharge", r#"{"amount": {"amount": 1.0}}"#, "/amount/amount", "whole number"),
         ("PayCharge", r#"{"amount": [1, "CNY"]}"#, "/amount", "expected an object"),
+        ("PlaceHold", r#"{"metadata": {"a": "1", "a": "2"}}"#, "/metadata/a", "repeated"),
         ("PayCharge", "{} {}", "", "trailing"),
         ("ShareCharge", r#"{"shares": [{}, {"account": 1}]}"#, "/shares/1/account", "a string"),
         ("ShareCharge", &many, "/shares", "at most 50"),

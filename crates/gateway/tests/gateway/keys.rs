@@ -187,7 +187,11 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
         let released = door.release_unclaimed(shown(&key, release)).await.unwrap_err();
         assert_eq!(code(&released), expected.unwrap_or("ORDER_NOT_FOUND"), "{scope:?}");
         let bearer = format!("Bearer {}", key.reveal());
-        let headers = [("Idempotency-Key", "h"), ("Authorization", bearer.as_str())];
+        let headers = [
+            ("Idempotency-Key", "h"),
+            ("Content-Type", "application/json"),
+            ("Authorization", bearer.as_str()),
+        ];
         let mut http = Http::connect(&cluster.http).await;
         for (method, target) in [
             ("GET", "/v1/unclaimed?limit=-1"),
@@ -199,7 +203,9 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
             ("POST", "/v1/repayments/x:correct"),
             ("POST", "/v1/bank-settlements"),
         ] {
-            let answer = http.send(method, target, &headers, Some(b"")).await;
+            // JSON is read before the scope is checked, and this field cannot be left out.
+            let body = if target.ends_with(":correct") { r#"{"listed_minor": 0}"# } else { "" };
+            let answer = http.send(method, target, &headers, Some(body.as_bytes())).await;
             assert_eq!(answer.code(), expected.unwrap_or("INVALID_FIELD"), "{scope:?} {target}");
         }
         let nobody = door.read_all(all).await.unwrap_err();

@@ -428,7 +428,11 @@ async fn send(http: &mut Http, Single { target, key, body }: Single) -> Result<V
     // Only HTTP returns the created object.
     posted.as_object_mut().unwrap().retain(|_, field| field.get("name").is_none());
     let made = posted.get("resource").and_then(Value::as_str);
-    assert_eq!(answer.status, if made.is_some() { 201 } else { 200 });
+    // A refund was released with 200.
+    assert_eq!(
+        answer.status,
+        if made.is_some() && !target.ends_with(":refund") { 201 } else { 200 }
+    );
     let location = made.map(|made| format!("/v1/{made}"));
     assert_eq!(answer.header("location"), location.as_deref());
     let replayed = (posted["replayed"] == true).then_some("true");
