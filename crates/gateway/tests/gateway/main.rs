@@ -36,3 +36,4 @@ mod statements;
 mod support;
 mod trade_numbers;
 mod validation;
+mod wallets;

@@ -72,7 +72,7 @@ impl Payee {
     /// The payee of a transfer. A charge is one payee under all its ids.
     #[must_use]
     pub fn of(credit: AccountId) -> Self {
-        Self::Account(OrderId::of_payee(credit).map_or(credit, OrderId::payee))
+        Self::Account(OrderId::credited_by(credit).map_or(credit, OrderId::payee))
     }
 }
 

@@ -2,8 +2,8 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Debit, DebitId, Guard, Order, OrderId, Present, Rejection, Report,
-    TenantId, Time,
+    AccountId, AccountKind, Amount, Debit, DebitId, Guard, Order, OrderId, Present, Rejection,
+    Report, TenantId, Time,
 };
 use sha2::{Digest, Sha256};
 
@@ -72,7 +72,7 @@ impl Guard for WalletGuard {
     ) -> Result<(Vec<u8>, Option<Report>), Rejection> {
         let Present { now, directory, .. } = present;
         let mut body = Body::of(record);
-        let payment = (Payee::of(debit.payee), debit.requested);
+        let payment = (Payee::of(debit.payee), requested(&body, debit, now));
         let consent = body.authorize(payment, Way::Online, present)?;
         let mut limits = vec![body.own_limit()];
         limits.extend(body.class_limits(&Payments::at(directory, now)));
@@ -100,6 +100,18 @@ impl Guard for WalletGuard {
         body.counters.give_back(&counted, minor);
         Some(encode(&body))
     }
+}
+
+/// The amount that a debit's authorization must have. A merchant authorizes a refund, but deposits only
+/// what a charge on another shard lacks for it, so the smallest refund that covers the deposit is taken.
+fn requested(body: &Body, debit: &Debit, now: Time) -> Amount {
+    if OrderId::credited_by(debit.payee).map(OrderId::deposit_payee) != Some(debit.payee) {
+        return debit.requested;
+    }
+    let refunds = body.authorized(now).filter(|one| one.payee == Payee::of(debit.payee));
+    let covering =
+        refunds.map(|one| one.amount).filter(|amount| amount.minor() >= debit.amount.minor());
+    covering.min_by_key(|amount| amount.minor()).unwrap_or(debit.requested)
 }
 
 fn remember(all: &mut Vec<Revocable>, debit: Revocable) {

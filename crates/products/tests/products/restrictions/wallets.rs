@@ -348,6 +348,12 @@ fn a_protected_merchant_authorizes_the_refund_of_a_settled_charge() {
         let charge = OrderId::new(AccountKind::Charge, bucket.to_u128(), bucket.slot());
         scene.authorize(charge.payee(), UNITS);
         assert_eq!(scene.command(refund), Ok(()));
+        if layout == Layout::Buckets {
+            scene.authorize(charge.payee(), UNITS);
+            let deposits =
+                [UNITS + 1, UNITS - 1, 1].map(|units| scene.send(charge.deposit_payee(), units));
+            assert_eq!(deposits, [NEEDED, Ok(()), NEEDED]);
+        }
     }
 }
 
