@@ -14,6 +14,12 @@ groups:
         annotations:
           summary: "shard {{ $labels.shard }}: no majority of replicas agrees on the ledger"
           action: "The shard writes no more. Find out which replica is right by digests and checkpoints before anything is restarted."
+      - alert: PaycoreSealMismatch
+        expr: paycore_seal_checks_total{result="mismatch"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: a replica's hash of a day differs from the seal"
+          action: "Keep a copy of every node's data. Run `paycore cluster seals` to see which replicas differ."
       - alert: PaycoreScrubFound
         expr: paycore_scrub_findings_total > 0 or max_over_time(paycore_disk_damage_timestamp_seconds[1d]) > 0 > time() - 86400
         labels: {severity: critical}

@@ -26,6 +26,21 @@ tests:
               summary: "shard 0: no majority of replicas agrees on the ledger"
               action: "The shard writes no more. Find out which replica is right by digests and checkpoints before anything is restarted."
 
+  - name: a replica disagrees with a seal
+    interval: 15s
+    input_series:
+      - {series: 'paycore_seal_checks_total{job="paycore",instance="n1",result="match"}', values: '3x4'}
+      - {series: 'paycore_seal_checks_total{job="paycore",instance="n1",result="mismatch"}', values: '0 0 0 0 1'}
+    alert_rule_test:
+      - {eval_time: 45s, alertname: PaycoreSealMismatch, exp_alerts: []}
+      - eval_time: 1m
+        alertname: PaycoreSealMismatch
+        exp_alerts:
+          - exp_labels: {severity: critical, job: paycore, instance: n1, result: mismatch}
+            exp_annotations:
+              summary: "n1: a replica's hash of a day differs from the seal"
+              action: "Keep a copy of every node's data. Run `paycore cluster seals` to see which replicas differ."
+
   - name: an election is no alarm, a shard without a leader is one
     interval: 15s
     input_series:

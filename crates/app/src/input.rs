@@ -3,10 +3,11 @@
 //! Every read has a size limit. Text is UTF-8 or UTF-16, with or without a byte order mark.
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::Path;
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use serde::de::DeserializeOwned;
 
 /// Maximum size of a file that people write. The largest, a context file with 10,000 aliases, takes a quarter of it.
@@ -109,4 +110,27 @@ pub fn parse_json<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, Str
         let cause = if why.is_eof() { "the JSON document ends too early" } else { cause };
         format!("{}, line {line}, column {column}: {cause}", path.display())
     })
+}
+
+/// The lines of a UTF-8 or UTF-16 stream of any length. Malformed bytes become U+FFFD.
+///
+/// # Errors
+/// When the stream cannot be read, or a line is longer than [`DOCUMENT_BYTES_MAX`].
+pub fn lines(mut input: impl Read) -> io::Result<impl Iterator<Item = io::Result<String>>> {
+    let mut head = Vec::new();
+    input.by_ref().take(HEAD_BYTES as u64).read_to_end(&mut head)?;
+    let mut decoder = DecodeReaderBytesBuilder::new();
+    decoder.encoding(unicode_form(&head).or(Some(UTF_8)));
+    let mut text = BufReader::new(decoder.build(io::Cursor::new(head).chain(input)));
+    Ok((1..u64::MAX).map_while(move |number| {
+        let mut line = String::new();
+        match text.by_ref().take(DOCUMENT_BYTES_MAX).read_line(&mut line) {
+            Ok(0) => None,
+            Ok(bytes) if bytes as u64 == DOCUMENT_BYTES_MAX => {
+                let why = format!("line {number} is longer than {} MiB", DOCUMENT_BYTES_MAX >> 20);
+                Some(Err(io::Error::new(ErrorKind::InvalidData, why)))
+            }
+            read => Some(read.map(|_| line)),
+        }
+    }))
 }

@@ -52,6 +52,9 @@ pub struct Credentials {
     /// Act for this tenant (operators only) [default: the client.tenant setting]
     #[arg(long, value_name = "N")]
     pub tenant: Option<u32>,
+    /// Reason to record in the audit log, if the action is privileged
+    #[arg(long, value_name = "TEXT")]
+    pub reason: Option<String>,
 }
 
 /// Flags of a request that changes something.
@@ -103,7 +106,9 @@ impl Credentials {
             self.api_key.iter().map(|key| Flag::new("--api-key", "client.api_key", key.reveal()));
         let tenant =
             self.tenant.iter().map(|tenant| Flag::new("--tenant", "client.tenant", *tenant));
-        api_key.chain(tenant).collect()
+        let reason =
+            self.reason.iter().map(|text| Flag::new("--reason", "client.reason", text.as_str()));
+        api_key.chain(tenant).chain(reason).collect()
     }
 }
 

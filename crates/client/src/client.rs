@@ -121,6 +121,18 @@ impl Client {
         Ok(self)
     }
 
+    /// Gives a reason for every privileged call of this client. The audit log records it.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] unless the reason is one line of at most 256 bytes.
+    pub fn with_reason(mut self, reason: &str) -> Result<Self, Error> {
+        let header = wire::audit_log::reason_header(reason);
+        self.credentials.reason =
+            Some(header.map_err(|why| Error::of_status(&status::refusal(&why)))?);
+        self.inner = self.credentials.over(self.channel.clone());
+        Ok(self)
+    }
+
     /// Sets the timeout of each call, including its retries. The default is 10 s.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {

@@ -66,6 +66,7 @@ pub(crate) struct Credentials {
     authorization: Option<AsciiMetadataValue>,
     tenant: Option<AsciiMetadataValue>,
     proof: Option<AsciiMetadataValue>,
+    pub(crate) reason: Option<AsciiMetadataValue>,
 }
 
 impl Credentials {
@@ -165,6 +166,9 @@ impl Interceptor for Credentials {
         }
         if let Some(tenant) = &self.tenant {
             metadata.insert("paycore-tenant", tenant.clone());
+        }
+        if let Some(reason) = &self.reason {
+            metadata.insert(wire::audit_log::REASON, reason.clone());
         }
         if let Some(proof) = &self.proof {
             metadata.insert("paycore-proof", proof.clone());

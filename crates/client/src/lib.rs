@@ -29,6 +29,7 @@
 
 mod annotated;
 mod audit;
+mod audit_log;
 mod bills;
 mod bookmarks;
 mod buckets;
@@ -66,6 +67,7 @@ mod wallets;
 
 pub use annotated::{Annotated, MetadataUpdate};
 pub use audit::{Audit, AuditSum};
+pub use audit_log::{AuditFilter, BooksExport};
 pub use bills::{BillKind, BillPart, Summary as StatementSummary, SummaryLine};
 pub use buckets::{Bucket, PendingBalance};
 pub use charges::{Charge, ChargeDetails, ChargeRequest, ChargeState};
@@ -116,3 +118,4 @@ pub use wire::convert::{
     CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, Portion, RefundId, RefundIdError,
     RepaymentId, UnclaimedId,
 };
+pub use wire::proto::v1::{AuditAction, AuditRecord, Seal};

@@ -4,13 +4,16 @@
 //! What a [`Grant`] allows is checked before anything is proposed: a tenant's accounts are then the ledger's own affair,
 //! which knows no other tenant's.
 
+mod attribution;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::directory::LEVEL_2;
 use ledger::{Authority, Command, Directory, TenantId};
 use tokio::sync::watch;
-use tonic::metadata::MetadataMap;
+use tonic::Request;
+use wire::audit_log::{Fingerprint, REASON};
 use wire::convert::{Behalf, CredentialFault, Forbidden, Intent, Refusal, ToIntent, invalid};
 
 use crate::api_key::{ApiKey, KeyMac};
@@ -43,7 +46,10 @@ pub(crate) struct Grant {
     /// On whose behalf the call is.
     pub(crate) tenant: TenantId,
     scopes: Scopes,
-    mac: Option<KeyMac>,
+    /// The keyring that knew the API key, and its hash there.
+    key: Option<(Arc<Keyring>, KeyMac)>,
+    certificate: Option<Fingerprint>,
+    reason: String,
     bucket: Option<Arc<Bucket>>,
     /// `None` until the gateway has read it.
     directory: Option<Arc<Directory>>,
@@ -54,9 +60,10 @@ impl Access {
     ///
     /// # Errors
     /// As [`Self::grant`].
-    pub(crate) fn grant_call(&self, metadata: &MetadataMap) -> Result<Grant, Refusal> {
-        let value = |name| metadata.get(name).map(|value| value.as_bytes());
-        self.grant(value(AUTHORIZATION), value(TENANT))
+    pub(crate) fn grant_call<T>(&self, call: &Request<T>) -> Result<Grant, Refusal> {
+        let value = |name| call.metadata().get(name).map(|value| value.as_bytes());
+        self.grant(value(AUTHORIZATION), value(TENANT))?
+            .with_origin(value(REASON), call.extensions().get())
     }
 
     /// What the caller may do who sent these headers.
@@ -75,7 +82,9 @@ impl Access {
             return Ok(Grant {
                 tenant: named.unwrap_or_default(),
                 scopes: [Scope::Admin].into_iter().collect(),
-                mac: None,
+                key: None,
+                certificate: None,
+                reason: String::new(),
                 bucket: None,
                 directory: self.known(),
             });
@@ -91,8 +100,11 @@ impl Access {
     /// # Errors
     /// As [`Self::grant`].
     pub(crate) fn renew(&self, grant: &Grant) -> Result<Grant, Refusal> {
-        match (&self.keys, grant.mac) {
-            (Some(keys), Some(mac)) => self.judge(keys, |_| mac, Some(grant.tenant)),
+        match (&self.keys, &grant.key) {
+            (Some(keys), Some((_, mac))) => {
+                let renewed = self.judge(keys, |_| *mac, Some(grant.tenant))?;
+                Ok(Grant { reason: grant.reason.clone(), ..renewed })
+            }
             (None, _) | (Some(_), None) => Ok(Grant { directory: self.known(), ..grant.clone() }),
         }
     }
@@ -125,7 +137,16 @@ impl Access {
         }
         // Whoever sends is who uses up the gateway, on whosever behalf.
         let bucket = keyring.bucket(key.tenant);
-        Ok(Grant { tenant, scopes: key.scopes.clone(), mac: Some(mac), bucket, directory })
+        let (scopes, key) = (key.scopes.clone(), Some((keyring, mac)));
+        Ok(Grant {
+            tenant,
+            scopes,
+            key,
+            certificate: None,
+            reason: String::new(),
+            bucket,
+            directory,
+        })
     }
 }
 
@@ -212,6 +233,9 @@ impl Grant {
             None => {
                 if let Some(marked) = self.operator_freeze(command) {
                     *intent.request.command.bare_mut() = marked;
+                }
+                if attribution::is_privileged(intent.request.command.bare()) {
+                    return Ok(self.attribute(intent));
                 }
                 Ok(intent)
             }

@@ -19,6 +19,7 @@ use wire::proto::DESCRIPTORS;
 use wire::proto::gateway::payments_server::{PaymentsServer, SERVICE_NAME};
 use wire::proto::v1::admin_server::AdminServer;
 use wire::proto::v1::annotations_server::AnnotationsServer;
+use wire::proto::v1::audit_log_server::AuditLogServer;
 use wire::proto::v1::bills_server::BillsServer;
 use wire::proto::v1::bookmarks_server::BookmarksServer;
 use wire::proto::v1::charges_server::ChargesServer;
@@ -298,6 +299,7 @@ impl Gateway {
             .add_service(WalletsServer::from_arc(Arc::clone(&doors)))
             .add_service(EventsServer::from_arc(Arc::clone(&doors)))
             .add_service(AnnotationsServer::from_arc(Arc::clone(&doors)))
+            .add_service(AuditLogServer::from_arc(Arc::clone(&doors)))
             .add_service(BillsServer::from_arc(Arc::clone(&doors)))
             .add_service(ClockServer::from_arc(Arc::clone(&doors)))
             .add_service(BookmarksServer::from_arc(Arc::clone(&doors)))

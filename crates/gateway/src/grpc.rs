@@ -138,14 +138,14 @@ impl Doors {
 
     /// Who asks for a change.
     pub(crate) fn mover<T>(&self, call: &Request<T>) -> Result<Grant, Status> {
-        let grant = self.access.grant_call(call.metadata()).map_err(refused)?;
+        let grant = self.access.grant_call(call).map_err(refused)?;
         grant.check_moves().map_err(refused)?;
         Ok(grant)
     }
 
     /// Who asks a question: a question counts as a request.
     pub(crate) fn reader<T>(&self, call: &Request<T>) -> Result<(Grant, Caller), Status> {
-        let grant = self.access.grant_call(call.metadata()).map_err(refused)?;
+        let grant = self.access.grant_call(call).map_err(refused)?;
         grant.charge_one().map_err(status::rate_limited)?;
         Ok((grant, self.caller(call.metadata(), method::<T>)))
     }

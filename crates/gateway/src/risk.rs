@@ -220,6 +220,7 @@ fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
         | Command::ForgetKeys { .. }
         | Command::Deliver { .. }
         | Command::Cut { .. }
+        | Command::Audit { .. }
         | Command::Direct { .. }
         | Command::Backfill { .. }
         | Command::Report { .. }

@@ -2,6 +2,7 @@
 
 mod annotations;
 pub(crate) mod audit;
+mod audit_log;
 pub(crate) mod bills;
 mod bookmarks;
 pub(crate) mod buckets;

@@ -325,7 +325,8 @@ impl Door {
             return None;
         }
         let node = leaf.and_then(|leaf| node_of(leaf, &rule.cluster));
-        Some((Carrier::Tls(Box::new(stream)), Shown { role, node }))
+        let certificate = leaf.map(|leaf| wire::audit_log::Fingerprint::of(leaf));
+        Some((Carrier::Tls(Box::new(stream)), Shown { role, node, certificate }))
     }
 }
 

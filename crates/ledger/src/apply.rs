@@ -70,6 +70,7 @@ impl Ledger {
             self.now = self.now.plus_ms(crate::plant::wall_clock_ms());
         }
         self.retention.passes(self.now, index);
+        self.pass_day();
         self.cuts.pass(self.now);
         self.pass_image();
         self.begin_blocks();
@@ -161,6 +162,7 @@ impl Ledger {
                 | Command::ForgetKeys { .. }
                 | Command::Deliver { .. }
                 | Command::Cut { .. }
+                | Command::Audit { .. }
                 | Command::Direct { .. }
                 | Command::Backfill { .. }
                 | Command::Report { .. }
@@ -250,6 +252,9 @@ impl Ledger {
                     return now(Err(too_old));
                 }
                 let executed = self.execute_annotated(position, request, fetched);
+                if !matches!(request.command, Command::Transfer { .. }) && executed.is_ok() {
+                    self.audit_request(request);
+                }
                 if request.command.is_reported() && executed.is_ok() {
                     self.report_done(position, request);
                     if scoped.operation.changes_freeze()
@@ -348,6 +353,7 @@ impl Ledger {
                 return self.ask_order(position, *tenant, (*order, action), fetched);
             }
             Command::Backfill { .. } => return Err(Rejection::InvalidCommand),
+            Command::Audit { entry, .. } => self.write_audit_entry(*tenant, entry)?,
             Command::Deny { .. } => return Err(Rejection::RiskDenied),
             Command::Defer(deferred) => self.check_payer(*tenant, deferred.payer)?,
             Command::Allow(_) | Command::Attached(_) => unreachable!("wrappers do not nest"),

@@ -23,6 +23,7 @@ pub use self::attachments::{Attached, Attachments};
 pub use self::deferred::{Deferral, Deferred};
 use crate::account::{AccountKind, Authority, FreezeScope};
 use crate::amount::{Amount, Currency};
+use crate::audit_log::AuditEntry;
 use crate::backfill::BackfillStep;
 use crate::channels::Message;
 use crate::codec;
@@ -268,6 +269,13 @@ pub enum Command {
         /// The records to add.
         step: Box<BackfillStep>,
     },
+    /// Writes an audit record or a seal, for the operator alone. Needs feature level 2.
+    Audit {
+        /// Any id, and no account. Gateways send it to the meta group, and nodes to any group.
+        books: AccountId,
+        /// What to write.
+        entry: Box<AuditEntry>,
+    },
     /// Gives an active hold another deadline, counted from now. Known from feature level [`LEVEL_EXTEND`] on.
     #[cfg(next_level)]
     Extend {
@@ -314,7 +322,7 @@ impl Command {
             Self::ForgetKeys { .. } => Operation::ForgetKeys,
             Self::Deliver { .. } => Operation::Deliver,
             Self::Cut { .. } | Self::WholeCut { .. } | Self::StateCut { .. } => Operation::Cut,
-            Self::Direct { .. } => Operation::Direct,
+            Self::Direct { .. } | Self::Audit { .. } => Operation::Direct,
             Self::Report { .. } | Self::Backfill { .. } => Operation::Report,
             Self::Make { .. } => Operation::Make,
             Self::Act { .. } | Self::SetMetadata { .. } => Operation::Act,
@@ -335,6 +343,7 @@ impl Command {
             | Self::Deliver { .. }
             | Self::Report { .. }
             | Self::Backfill { .. } => true,
+            Self::Audit { entry, .. } => !matches!(**entry, AuditEntry::Action(..)),
             Self::Open { .. }
             | Self::Freeze { .. }
             | Self::Unfreeze { .. }
@@ -377,6 +386,7 @@ impl Command {
             }
             Self::OperatorFreeze { .. }
             | Self::Backfill { .. }
+            | Self::Audit { .. }
             | Self::Direct { name: Name::ProtectedByDefault(_), .. }
             | Self::Direct { record: Record::Switch(_), .. }
             | Self::SetMetadata { .. }
@@ -409,7 +419,7 @@ impl Command {
     /// Whether the meta group does it, and no shard.
     #[must_use]
     pub const fn is_for_meta(&self) -> bool {
-        matches!(self.detached(), Self::Direct { .. } | Self::Report { .. })
+        matches!(self.detached(), Self::Direct { .. } | Self::Report { .. } | Self::Audit { .. })
     }
 
     /// Whether what it does depends on tables: what charges and money between accounts and cards cost, and how much of it may move.
@@ -432,6 +442,7 @@ impl Command {
             | Self::Direct { .. }
             | Self::Report { .. }
             | Self::Backfill { .. }
+            | Self::Audit { .. }
             | Self::WholeCut { .. }
             | Self::StateCut { .. }
             | Self::Deny { .. }
@@ -476,6 +487,7 @@ impl Command {
             | Self::Direct { books, .. }
             | Self::Report { books, .. }
             | Self::Backfill { books, .. }
+            | Self::Audit { books, .. }
             | Self::WholeCut { books, .. }
             | Self::StateCut { books, .. } => books.to_u128(),
         }

@@ -16,6 +16,7 @@ use crate::channels::{Channel, Cursors, Message, Pending};
 use crate::codec;
 use crate::cold::Corrupt;
 use crate::cuts::Cuts;
+use crate::days::Chain;
 use crate::directory::{Directory, Head, Row};
 use crate::dormancy::Deadlines;
 use crate::hash;
@@ -84,6 +85,7 @@ pub struct Image {
     channels: Vec<(u16, Channel)>,
     pending: Vec<(TransferId, Pending)>,
     cuts: Cuts,
+    chain: Chain,
     backfill: Option<Backfill>,
     directory: Arc<Directory>,
     history: History,
@@ -127,6 +129,7 @@ impl Ledger {
                 .collect(),
             pending: self.channels.all_pending(),
             cuts: self.cuts.clone(),
+            chain: self.chain.clone(),
             backfill: self.backfill.clone(),
             directory: Arc::clone(&self.directory),
             history,
@@ -213,6 +216,7 @@ impl Image {
         let cuts = cuts.map(|cuts| (page_name(b'k', 0), page_bytes(cuts)));
         self.channel_pages()
             .chain(self.directory_pages())
+            .chain((!self.chain.is_empty()).then(|| (page_name(b'e', 0), page_bytes(&self.chain))))
             .chain(facts)
             .chain(holds)
             .chain(self.backfill.iter().map(|backfill| (page_name(b'j', 0), page_bytes(backfill))))
@@ -475,6 +479,7 @@ impl Restore {
             Some(b'd') => self.directory_page(name, value)?,
             Some(b'j') => self.ledger.backfill = Some(read_page(value)?),
             Some(b'l') => self.list_page(value)?,
+            Some(b'e') => self.ledger.chain = read_page(value)?,
             Some(b'k') => self.ledger.cuts = read_page(value)?,
             Some(b'f') => self.facts = Some(read_page(value)?),
             Some(_) | None => return Err(Corrupt::new("page", "its name is of no known kind")),

@@ -10,6 +10,7 @@ use crate::channels::{Channel, Channels, Numbered, PeerSet, Refusal};
 use crate::cold::{ColdName, ColdValue, KeptOutcome};
 use crate::cut_image::CutImage;
 use crate::cuts::{Cut, Cuts};
+use crate::days::Chain;
 use crate::directory::{Directory, LevelUnknown};
 use crate::dormancy::Deadlines;
 use crate::event::Numbering;
@@ -91,6 +92,7 @@ pub struct Ledger {
     pub(crate) evictions: u64,
     pub(crate) channels: Channels,
     pub(crate) cuts: Cuts,
+    pub(crate) chain: Chain,
     /// Shared with images until it changes, which is seldom.
     pub(crate) directory: Arc<Directory>,
     /// Whether the batch that is being applied has heard from the meta group.
@@ -145,6 +147,7 @@ impl Ledger {
             evictions: 0,
             channels: Channels::default(),
             cuts: Cuts::default(),
+            chain: Chain::default(),
             directory: Arc::default(),
             heard_meta: false,
             unknown_level: None,
@@ -370,7 +373,7 @@ impl Ledger {
 
     /// The digest of everything but accounts and active holds.
     pub(crate) fn rest_digest(&self) -> u128 {
-        let facts = hash::part(&(self.now, &self.retention));
+        let facts = hash::part(&(self.now, &self.retention)).wrapping_add(self.chain.digest());
         let facts = facts.wrapping_add(self.backfill.as_ref().map_or(0, hash::part));
         let (channels, cuts) = (self.channels.digest(), self.cuts.digest());
         let dormant = self.deadlines.digest().wrapping_add(self.dormant_orders.into());

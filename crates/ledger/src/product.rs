@@ -6,6 +6,7 @@ use std::fmt::Debug;
 
 use crate::account::{AccountKind, FreezeScope};
 use crate::amount::{Amount, Currency};
+use crate::audit_log::Privileged;
 use crate::batch::Command;
 use crate::children::{Family, Parent};
 use crate::directory::{Directory, LEVEL_FIRST};
@@ -86,6 +87,17 @@ pub trait Product {
         _present: Present<'_>,
     ) -> Result<(), Rejection> {
         Err(Rejection::OrderExists)
+    }
+
+    /// The audit record for an input that succeeded, if only an operator may send it. `is_attributed`
+    /// says that the request names its actor.
+    fn privileged(
+        &self,
+        _order: &Order,
+        _input: Input<'_>,
+        _is_attributed: bool,
+    ) -> Option<Privileged> {
+        None
     }
 
     /// Whether the payer's account, on any shard, stays open until the order ends. Such an order must

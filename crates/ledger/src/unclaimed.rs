@@ -7,6 +7,7 @@ use bincode::{Decode, Encode};
 
 use crate::account::AccountKind;
 use crate::amount::{Amount, Currency};
+use crate::audit_log::{AuditAction, Privileged};
 use crate::codec;
 use crate::directory::LEVEL_FIRST;
 use crate::hash;
@@ -108,6 +109,12 @@ impl Product for Unclaimed {
     /// Money with no retry scheduled does not keep its receiver's account open.
     fn links(&self, order: &Order) -> Links {
         Links { awaits: order.due.and_then(|_| receiver(order)), ..Links::default() }
+    }
+
+    fn privileged(&self, order: &Order, input: Input<'_>, _: bool) -> Option<Privileged> {
+        let Input::Action(action) = input else { return None };
+        let Action::Release(account) = codec::get_hot(action).ok()?;
+        Some(AuditAction::Suspense.on(order.id.to_string(), format!("released to {account}")))
     }
 }
 

@@ -87,7 +87,7 @@ impl Command {
         match self {
             Self::Account(args) => Some(args.reach().flags()),
             Self::Alias(args) => Some(args.reach().flags()),
-            Self::Audit(args) => Some(args.reach.flags()),
+            Self::Audit(args) => Some(args.flags()),
             Self::Balance(args) => Some(args.reach.flags()),
             Self::Bill(args) => Some(args.reach().flags()),
             Self::Card(args) => Some(args.reach().flags()),

@@ -22,6 +22,7 @@ mod level;
 pub mod lists;
 pub mod merchant;
 pub mod offer;
+mod privileged;
 mod rate;
 mod refused;
 pub mod repayment;

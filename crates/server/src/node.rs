@@ -206,7 +206,7 @@ impl Interceptor for NodesOnly {
 
 impl NodesOnly {
     fn admit(&self, mut request: Request<()>, shown: Option<Shown>) -> Result<Request<()>, Status> {
-        let Shown { role, node } = shown.unwrap_or_default();
+        let Shown { role, node, .. } = shown.unwrap_or_default();
         if !self.with_tls || role == Some(Role::Node) {
             request.extensions_mut().insert(Certified { node });
             return Ok(request);
@@ -214,6 +214,15 @@ impl NodesOnly {
         tracing::warn!(?role, "turned a caller away from the lanes between nodes: he is no node");
         Err(Status::unauthenticated("these lanes are for nodes alone"))
     }
+}
+
+/// Passes the caller's certificate on to the audit log.
+fn show_certificate(mut request: Request<()>) -> Result<Request<()>, Status> {
+    let remote = request.extensions().get::<gateway::Remote>();
+    if let Some(certificate) = remote.and_then(|remote| remote.shown.certificate) {
+        request.extensions_mut().insert(certificate);
+    }
+    Ok(request)
 }
 
 /// Runs a node until `asked` is done, or the node must stop. Needs an actix system around it.
@@ -262,10 +271,11 @@ pub async fn serve(
     let (ends, to_end) = watch::channel(false);
     let process = Process::begun(plan.hands_over.then_some(ends));
     let own = (Arc::clone(&node), process);
+    let operations = cluster_server(own, shards, replication, registrar.clone(), settings);
     let server = consensus::tune(Server::builder())
         .add_service(InterceptedService::new(node.peer_service(), alone))
         .add_service(shard_server(plan.id, handles.clone(), node.addresses()))
-        .add_service(cluster_server(own, shards, replication, registrar.clone(), settings));
+        .add_service(InterceptedService::new(operations, show_certificate));
     let connections = gateway::connections(listener, CONNECTIONS_MAX, door, gateway::Port::Node);
     let serving = tokio::spawn(server.serve_with_incoming_shutdown(connections, async {
         let _ = stopped.await;
@@ -455,7 +465,7 @@ mod tests {
             let passed = NodesOnly { with_tls }.admit(Request::new(()), shown).ok()?;
             Some(passed.extensions().get::<Certified>()?.node)
         };
-        let shown = |role| Some(Shown { role, node: Some(2) });
+        let shown = |role| Some(Shown { role, node: Some(2), certificate: None });
         assert_eq!(passes(true, shown(Some(Role::Node))), Some(Some(2)));
         for other in [shown(Some(Role::Gateway)), shown(Some(Role::Client)), shown(None), None] {
             assert_eq!(passes(true, other), None, "{other:?}");

@@ -15,7 +15,7 @@ use consensus::{Leadership, Mail, Replica};
 use hashbrown::HashMap;
 use ledger::Shards;
 use tokio::sync::mpsc;
-use wire::proto::cluster::{Frame, FrameAnswer};
+use wire::proto::cluster::{DayHash, Frame, FrameAnswer};
 
 use crate::account::{AccountActor, Admit, Enqueue, Room};
 use crate::leader_state::SessionId;
@@ -245,5 +245,18 @@ impl Handler<Drain> for Shard {
 
     fn handle(&mut self, _: Drain, _: &mut Self::Context) {
         self.shard_runtime.drain();
+    }
+}
+
+/// Asks for the day hashes that the replica has computed.
+#[derive(Message)]
+#[rtype(result = "Vec<DayHash>")]
+pub(crate) struct ListDayHashes;
+
+impl Handler<ListDayHashes> for Shard {
+    type Result = Vec<DayHash>;
+
+    fn handle(&mut self, _: ListDayHashes, _: &mut Self::Context) -> Self::Result {
+        self.shard_runtime.day_hashes()
     }
 }

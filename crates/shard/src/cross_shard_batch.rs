@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Nodes write to the meta group too, of themselves and of the shards that they lead: such a cross-shard batch has [`REPORTS`] for its
-//! shard, and reports for its records.
+//! shard, and reports for its records. Audit records and seals reach any group in the same way.
 //!
 //! Numbers are little-endian. The records are encoded once, here; the peer's leader checks each of them and proposes
 //! the bytes as they are.
@@ -89,6 +89,13 @@ pub(crate) fn report(reports: &BTreeMap<Name, Record>) -> Bytes {
     seal(REPORTS, count, &records)
 }
 
+/// Writes one [`Command::Audit`], for a group that is at feature level 2.
+pub(crate) fn audit(request: &Request) -> Bytes {
+    let mut record = Vec::new();
+    put_record(request, &mut record).expect("an audit entry is shorter than a record may be");
+    seal(REPORTS, 1, &record)
+}
+
 fn seal(from: u16, count: u32, records: &[u8]) -> Bytes {
     let mut bytes = BytesMut::with_capacity(HEAD_BYTES.saturating_add(records.len()));
     bytes.put_u8(VERSION);
@@ -105,7 +112,7 @@ pub(crate) fn traffic(cross_shard_batch: &[u8]) -> Traffic {
 
 impl CrossShardBatch {
     /// Reads a cross-shard batch to a group. `None` when it is none: every record must be a message from the shard that the cross-shard batch
-    /// says, to this one, and nothing else; or, in the meta group, a node's report.
+    /// says, to this one, and nothing else; or an audit entry; or, in the meta group, a node's report.
     #[must_use]
     pub fn read(bytes: &Bytes, (shards, shard): (Shards, u16)) -> Option<Self> {
         let (version, rest) = bytes.split_first()?;
@@ -130,7 +137,8 @@ impl CrossShardBatch {
                 writer == from && is_ours && message.is_some()
             } else {
                 let is_report = matches!(command, Command::Report { .. });
-                is_report && is_meta && from == REPORTS
+                from == REPORTS
+                    && ((is_report && is_meta) || matches!(command, Command::Audit { .. }))
             };
             if tenant != TenantId(0) || !is_sound {
                 return None;

@@ -33,6 +33,7 @@ mod pending;
 mod places;
 mod proposer;
 mod reads;
+mod recorder;
 mod registrar;
 mod relay;
 mod run;

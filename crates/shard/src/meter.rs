@@ -32,6 +32,7 @@ const CONFLICTS: &str = "paycore_idempotency_conflicts_total";
 const BATCH: &str = "paycore_batch_requests";
 const MANUAL: &str = "paycore_manual_inquiries_total";
 const IGNORED: &str = "paycore_late_bank_answers_total";
+const SEALS: &str = "paycore_seal_checks_total";
 
 /// Every series that a node's shards have, and what it says.
 pub const SERIES: &[(&str, &str)] = &[
@@ -48,6 +49,7 @@ pub const SERIES: &[(&str, &str)] = &[
     (BATCH, "Requests in one entry of the log."),
     (MANUAL, "Inquiries after repayments that need a person: one an hour for each."),
     (IGNORED, "Answers of banks about payments whose fate was final by then: they change nothing."),
+    (SEALS, "Days that a replica has hashed itself, by result: match or mismatch with the seal."),
 ];
 
 /// The buckets of its histograms.
@@ -129,6 +131,8 @@ pub struct Meter {
     batch: Histogram,
     manual: Counter,
     ignored: Counter,
+    seal_matches: Counter,
+    seal_mismatches: Counter,
     depth: Depth,
 }
 
@@ -153,6 +157,9 @@ impl Meter {
             (counter!(HITS), counter!(CONFLICTS), histogram!(BATCH), counter!(MANUAL))
         });
         let ignored = metrics::with_local_recorder(&recorder, || counter!(IGNORED));
+        let [seal_matches, seal_mismatches] = metrics::with_local_recorder(&recorder, || {
+            ["match", "mismatch"].map(|result| counter!(SEALS, "result" => result))
+        });
         Self {
             recorder,
             operations: HashMap::new(),
@@ -162,6 +169,8 @@ impl Meter {
             batch,
             manual,
             ignored,
+            seal_matches,
+            seal_mismatches,
             depth: Depth::default(),
         }
     }
@@ -206,6 +215,12 @@ impl Meter {
     /// A bank has answered about a payment whose fate was final by then.
     pub(crate) fn answered_late(&self) {
         self.ignored.increment(1);
+    }
+
+    /// The replica has compared its own hash of a day with the seal.
+    pub(crate) fn compared_seal(&self, is_match: bool) {
+        let counter = if is_match { &self.seal_matches } else { &self.seal_mismatches };
+        counter.increment(1);
     }
 
     /// A batch with these kinds of requests in it has passed all its stages.

@@ -8,7 +8,7 @@ use consensus::failpoint::Operation;
 use consensus::{
     Change, ChangeError, Changed, DrainError, Node, Overview, PeerOverview, Replica, ReplicaStatus,
 };
-use ledger::{LEVEL_MAX, Ledger, Shards, Time};
+use ledger::{Attribution, AuditAction, LEVEL_MAX, Ledger, Shards, Time};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::sleep;
 use tokio_stream::wrappers::ReceiverStream;
@@ -16,14 +16,16 @@ use tonic::{Request, Response, Status};
 use wire::convert::{Refusal, invalid};
 use wire::proto::cluster::cluster_server::{Cluster as ClusterDoor, ClusterServer};
 use wire::proto::cluster::{
-    AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, GetNodeRequest,
-    Leader, MemberState, NodeStatus, PeerState, ReadStateRequest, RecordSettingsRequest,
+    AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHashes,
+    GetNodeRequest, Leader, ListDayHashesRequest, MemberState, NodeStatus, PeerState,
+    ReadStateRequest, RecordRaiseReply, RecordRaiseRequest, RecordSettingsRequest,
     RemoveLearnerRequest, ReplicaState, RestartNodeRequest, RetireNodeRequest, Role,
     SetDrainedRequest, StatePiece, TransferLeaderRequest, state_piece,
 };
 use wire::{Failure, FixedSettings, Obstacle};
 
-use crate::actor::Addresses;
+use crate::actor::{Addresses, ListDayHashes};
+use crate::recorder::{Recorder, attribution};
 use crate::registrar::Registrar;
 
 /// The longest address that is taken: a host name's 253 bytes, and a port.
@@ -84,6 +86,7 @@ struct Operations {
     shards: Shards,
     replication: u32,
     registrar: Registrar,
+    recorder: Recorder,
     readers: Arc<Semaphore>,
     settings: Arc<dyn SettingsRecord>,
 }
@@ -100,8 +103,18 @@ pub fn cluster_server(
 ) -> ClusterServer<impl ClusterDoor> {
     let addresses = node.addresses();
     let readers = Arc::new(Semaphore::new(STATE_READERS_MAX));
-    let operations =
-        Operations { node, process, addresses, shards, replication, registrar, readers, settings };
+    let recorder = Recorder::new(registrar.shards.clone(), registrar.transport.clone());
+    let operations = Operations {
+        node,
+        process,
+        addresses,
+        shards,
+        replication,
+        registrar,
+        recorder,
+        readers,
+        settings,
+    };
     ClusterServer::new(operations)
 }
 
@@ -133,6 +146,7 @@ impl ClusterDoor for Operations {
         &self,
         request: Request<AddLearnerRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
+        let by = attribution(&request)?;
         let AddLearnerRequest { shard, node_id, address } = request.into_inner();
         let node = node(node_id)?;
         if address.is_empty() || address.len() > ADDRESS_LEN_MAX || !address.contains(':') {
@@ -144,48 +158,56 @@ impl ClusterDoor for Operations {
         if self.registrar.is_retired(node) {
             return Err(wire::status::obstacle(Obstacle::NodeRetired { node }));
         }
-        self.change(shard, Change::AddLearner { node, address }).await
+        self.change(shard, Change::AddLearner { node, address }, by).await
     }
 
     async fn change_voters(
         &self,
         request: Request<ChangeVotersRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
+        let by = attribution(&request)?;
         let ChangeVotersRequest { shard, add, remove } = request.into_inner();
         let named = |node: u64| (node != 0).then_some(node);
         let (add, remove) = (named(add), named(remove));
         if add == remove {
             return Err(wrong("add", "equals `remove`; name different nodes, or only one"));
         }
-        self.change(shard, Change::Voters { add, remove }).await
+        self.change(shard, Change::Voters { add, remove }, by).await
     }
 
     async fn remove_learner(
         &self,
         request: Request<RemoveLearnerRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
+        let by = attribution(&request)?;
         let RemoveLearnerRequest { shard, node_id } = request.into_inner();
-        self.change(shard, Change::Remove { node: node(node_id)? }).await
+        self.change(shard, Change::Remove { node: node(node_id)? }, by).await
     }
 
     async fn transfer_leader(
         &self,
         request: Request<TransferLeaderRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
+        let by = attribution(&request)?;
         let TransferLeaderRequest { shard, node_id } = request.into_inner();
-        self.change(shard, Change::Lead { node: node(node_id)? }).await
+        self.change(shard, Change::Lead { node: node(node_id)? }, by).await
     }
 
     async fn set_drained(
         &self,
         request: Request<SetDrainedRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
+        let by = attribution(&request)?;
         let SetDrainedRequest { is_drained, for_restart } = request.into_inner();
         let drained = if for_restart {
             self.node.set_restarting(is_drained).await
         } else {
             self.node.set_drained(is_drained).await
         };
+        if matches!(drained, Ok(true)) {
+            let detail = if is_drained { "drained" } else { "undrained" };
+            self.record(AuditAction::Membership, self.node.id(), detail, by).await;
+        }
         match drained {
             Ok(is_new) => Ok(Response::new(ChangeReply { is_new })),
             Err(DrainError::NoHeir(shard)) => {
@@ -199,10 +221,16 @@ impl ClusterDoor for Operations {
         &self,
         request: Request<RetireNodeRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
+        let by = attribution(&request)?;
         let node = node(request.into_inner().node_id)?;
         Operation::RetireAsked.reached();
+        let was_retired = self.registrar.is_retired(node);
         let retired = self.registrar.retire(node).await;
         Operation::RetireHeard.reached();
+        if let Some(is_done) = retired.filter(|_| !was_retired) {
+            let detail = if is_done { "retired" } else { "retired (outcome unknown)" };
+            self.record(AuditAction::Membership, node, detail, by).await;
+        }
         match retired {
             Some(true) => Ok(Response::new(ChangeReply { is_new: true })),
             // The meta group has no leader, or still hears that the node keeps something.
@@ -215,6 +243,7 @@ impl ClusterDoor for Operations {
         &self,
         request: Request<RestartNodeRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
+        let by = attribution(&request)?;
         if request.into_inner().run != self.process.run {
             // It is done already.
             return Ok(Response::new(ChangeReply { is_new: false }));
@@ -224,6 +253,7 @@ impl ClusterDoor for Operations {
             return Err(wire::status::obstacle(Obstacle::NodeUnsupervised { node }));
         };
         Operation::RestartAsked.reached();
+        self.record(AuditAction::Membership, self.node.id(), "asked to restart", by).await;
         tracing::info!(node = self.node.id(), "ends, to be started again");
         let ends = ends.clone();
         tokio::spawn(async move {
@@ -237,6 +267,7 @@ impl ClusterDoor for Operations {
         &self,
         request: Request<AcceptClockRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
+        let by = attribution(&request)?;
         let to_ms = request.into_inner().to_ms;
         let is_new = self.node.clock().accept_jump_to(Time(to_ms)).map_err(|_| {
             wrong("to_ms", "the machines' clocks show another time now; look at the jump again")
@@ -247,6 +278,8 @@ impl ClusterDoor for Operations {
                 to_ms,
                 "an operator accepted a jump of the clock"
             );
+            let detail = format!("accepted a jump to {}", wire::convert::timestamp(Time(to_ms)));
+            self.record(AuditAction::Clock, self.node.id(), &detail, by).await;
         }
         Ok(Response::new(ChangeReply { is_new }))
     }
@@ -263,6 +296,32 @@ impl ClusterDoor for Operations {
         let recorded =
             recorded.map_err(|_| wire::status::failure(Failure::OutcomeUnknown, None))?;
         Ok(Response::new(ChangeReply { is_new: recorded.map_err(Status::failed_precondition)? }))
+    }
+
+    async fn record_raise(
+        &self,
+        request: Request<RecordRaiseRequest>,
+    ) -> Result<Response<RecordRaiseReply>, Status> {
+        let (level, in_force) = (request.get_ref().level, self.registrar.level());
+        if level != in_force {
+            return Err(wrong("level", invalid::number(level, in_force)));
+        }
+        let record = wire::audit_log::record_raise(level, attribution(&request)?);
+        self.recorder.write(self.shards.meta(), record).await;
+        Ok(Response::new(RecordRaiseReply {}))
+    }
+
+    async fn list_day_hashes(
+        &self,
+        _: Request<ListDayHashesRequest>,
+    ) -> Result<Response<DayHashes>, Status> {
+        let handles = self.registrar.shards.borrow().clone();
+        let mut days = Vec::new();
+        for handle in handles.values() {
+            // A replica that has just been removed has none.
+            days.extend(handle.actor.send(ListDayHashes).await.unwrap_or_default());
+        }
+        Ok(Response::new(DayHashes { days }))
     }
 
     async fn read_state(
@@ -320,13 +379,38 @@ fn on_the_wire(piece: Piece) -> state_piece::Piece {
 }
 
 impl Operations {
-    async fn change(&self, shard: u32, change: Change) -> Result<Response<ChangeReply>, Status> {
+    async fn record(&self, action: AuditAction, node: u64, detail: &str, by: Attribution) {
+        self.recorder
+            .record(self.shards.meta(), action.on(format!("nodes/{node}"), detail), by)
+            .await;
+    }
+
+    async fn change(
+        &self,
+        shard: u32,
+        change: Change,
+        by: Attribution,
+    ) -> Result<Response<ChangeReply>, Status> {
         let number = u16::try_from(shard).ok().filter(|number| *number <= self.shards.meta());
         let number = number.ok_or_else(|| {
             let expected = format!("0 to {}; the last is the meta group", self.shards.meta());
             wrong("shard", invalid::number(shard, expected))
         })?;
-        match self.node.change(number, change).await {
+        let (node, recorder) = (Arc::clone(&self.node), self.recorder.clone());
+        // In a task, so that a caller cannot avoid the record by disconnecting.
+        let changing = tokio::spawn(async move {
+            let mut detail = describe(&change);
+            let changed = node.change(number, change).await;
+            match changed {
+                Ok(Changed { is_new: true }) => {}
+                Err(ChangeError::Unknown) => detail.push_str(" (outcome unknown)"),
+                Ok(_) | Err(_) => return changed,
+            }
+            let what = AuditAction::Membership.on(format!("shards/{number}"), detail);
+            recorder.record(number, what, by).await;
+            changed
+        });
+        match changing.await.unwrap_or(Err(ChangeError::Unknown)) {
             Ok(Changed { is_new }) => Ok(Response::new(ChangeReply { is_new })),
             Err(error) => Err(self.not_changed(shard, error)),
         }
@@ -355,6 +439,21 @@ impl Operations {
             ChangeError::MustNotLead(node) => Obstacle::NodeMustNotLead { node },
         };
         wire::status::obstacle(obstacle)
+    }
+}
+
+fn describe(change: &Change) -> String {
+    match change {
+        Change::AddLearner { node, address } => {
+            format!("added node {node} at {address} as a learner")
+        }
+        Change::Voters { add, remove } => {
+            let promoted = add.iter().map(|node| format!("promoted node {node}"));
+            let demoted = remove.iter().map(|node| format!("demoted node {node}"));
+            promoted.chain(demoted).collect::<Vec<_>>().join(" and ")
+        }
+        Change::Remove { node } => format!("removed node {node}"),
+        Change::Lead { node } => format!("moved leadership to node {node}"),
     }
 }
 

@@ -159,6 +159,7 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         | Command::ForgetKeys { .. }
         | Command::Deliver { .. }
         | Command::Cut { .. }
+        | Command::Audit { .. }
         | Command::Direct { .. }
         | Command::Backfill { .. }
         | Command::Report { .. }

@@ -32,8 +32,8 @@ const RETURN_LOOK: Duration = Duration::from_millis(100);
 pub struct Registrar {
     node: Arc<Node>,
     meta: u16,
-    transport: ShardTransport,
-    shards: Shards,
+    pub(crate) transport: ShardTransport,
+    pub(crate) shards: Shards,
 }
 
 impl Registrar {

@@ -10,6 +10,7 @@
 
 mod backfill;
 mod external_calls;
+mod sealing;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -90,6 +91,7 @@ enum End {
     Backfilled { leader_term: u64, applied: Option<Applied> },
     TimePassed { leader_term: u64, result: Result<Applied, ProposeError> },
     ExternalCall(external_calls::ExternalCall),
+    Hashed { sealer: Box<books::Sealer>, step: sealing::Stepped },
 }
 
 /// A node's ways out: how leaders are called, how cross-shard batches go, and who runs external calls.
@@ -117,6 +119,7 @@ pub struct ShardRuntime {
     cross_shard_batches: BTreeMap<CrossShardBatchNo, (u16, oneshot::Sender<CrossShardAnswer>)>,
     batches_read: u64,
     external_calls: external_calls::Queues,
+    sealing: sealing::Sealing,
     backfilling: bool,
     ticking: bool,
     draining: bool,
@@ -153,6 +156,7 @@ impl ShardRuntime {
             cross_shard_batches: BTreeMap::new(),
             batches_read: 0,
             external_calls: external_calls::Queues::default(),
+            sealing: sealing::Sealing::default(),
             backfilling: false,
             ticking: false,
             draining: false,
@@ -300,7 +304,10 @@ impl ShardRuntime {
     /// Time has passed. To be told some fifty times a second: a late look delays a notice, never a decision.
     pub fn tick(&mut self) -> Vec<RuntimeEffect> {
         let (now_ms, now) = (self.now_ms(), self.log_now());
-        let Some(leader_state) = self.leader_state.as_mut() else { return Vec::new() };
+        self.continue_sealing();
+        let Some(leader_state) = self.leader_state.as_mut() else {
+            return self.take_runtime_effects();
+        };
         let effects = leader_state.tick(now_ms, now);
         let idle = leader_state.is_idle();
         self.count();
@@ -324,6 +331,7 @@ impl ShardRuntime {
             }
             End::TimePassed { leader_term, result } => self.time_passed(leader_term, result),
             End::ExternalCall(external_call) => self.external_call_ended(external_call),
+            End::Hashed { sealer, step } => self.hashed(sealer, step),
         }
         self.take_runtime_effects()
     }
@@ -522,11 +530,12 @@ impl ShardRuntime {
         refuse(frame, failure)
     }
 
-    /// Proposes an empty batch when something has fallen due or the clock has jumped, and no request carries the time into the log.
+    /// Proposes an empty batch when something has fallen due, a day has ended or the clock has jumped, and no request carries the time.
     fn let_time_pass(&mut self, now: Time) {
         let (timer, log_time) =
             self.replica.with_ledger(|ledger| (ledger.next_timer(), ledger.now()));
-        let is_due = timer.is_some_and(|due| due <= now);
+        let is_due = timer.is_some_and(|due| due <= now)
+            || self.replica.with_ledger(|ledger| ledger.index() > 0 && ledger.is_new_day(now));
         if !is_due && !self.replica.clock().needs_stamp(log_time) {
             return;
         }

@@ -384,6 +384,7 @@ impl Client {
             | Command::ForgetKeys { .. }
             | Command::Deliver { .. }
             | Command::Cut { .. }
+            | Command::Audit { .. }
             | Command::Direct { .. }
             | Command::Backfill { .. }
             | Command::Report { .. }

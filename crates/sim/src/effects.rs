@@ -184,6 +184,7 @@ impl Effects {
             | Command::ForgetKeys { .. }
             | Command::Deliver { .. }
             | Command::Cut { .. }
+            | Command::Audit { .. }
             | Command::Direct { .. }
             | Command::Backfill { .. }
             | Command::Report { .. }
@@ -252,6 +253,7 @@ impl Effects {
             | Command::ForgetKeys { .. }
             | Command::Deliver { .. }
             | Command::Cut { .. }
+            | Command::Audit { .. }
             | Command::Direct { .. }
             | Command::Backfill { .. }
             | Command::Report { .. }

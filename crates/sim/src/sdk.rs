@@ -121,6 +121,7 @@ fn wanted(request: &Request) -> client::Request {
         | Command::ForgetKeys { .. }
         | Command::Deliver { .. }
         | Command::Cut { .. }
+        | Command::Audit { .. }
         | Command::Direct { .. }
         | Command::Backfill { .. }
         | Command::Report { .. }

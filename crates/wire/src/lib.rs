@@ -10,6 +10,7 @@
 //!
 //! Nothing here does IO, and nothing here knows who sends.
 
+pub mod audit_log;
 pub mod catalogue;
 mod codec;
 pub mod convert;

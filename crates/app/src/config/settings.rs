@@ -46,6 +46,8 @@ pub struct Client {
     pub api_key: Option<Secret>,
     /// Tenant to act for (operators only).
     pub tenant: Option<u32>,
+    /// Reason to record in the audit log with privileged actions, up to 256 bytes.
+    pub reason: Option<String>,
     /// A PEM file of the authorities to trust for an `https` endpoint; the system's when absent.
     #[schema(value_type = Option<String>)]
     pub ca: Option<PathBuf>,
@@ -94,6 +96,7 @@ impl Default for Client {
             timeout_ms: TIMEOUT_DEFAULT_MS,
             api_key: None,
             tenant: None,
+            reason: None,
             ca: None,
             cert: None,
             key: None,
@@ -158,6 +161,9 @@ impl Client {
         let mut client = client.with_timeout(self.timeout());
         if let Some(key) = &self.api_key {
             client = client.with_api_key(key.reveal())?;
+        }
+        if let Some(reason) = &self.reason {
+            client = client.with_reason(reason)?;
         }
         if let Some(tenant) = self.tenant {
             client = client.for_tenant(ledger::TenantId(tenant));

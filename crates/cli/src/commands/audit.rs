@@ -1,5 +1,9 @@
 //! `paycore audit`: whether the books of the whole cluster add up, now, while money moves.
 
+mod export;
+mod log;
+mod verify;
+
 use std::time::{Duration, Instant};
 
 use client::{Audit, AuditSum, Client};
@@ -8,6 +12,7 @@ use serde::Serialize;
 use super::context::CliContext;
 use super::views::Amount;
 use app::Invocation;
+use app::config::Flag;
 use app::exit::{Failure, Verdict};
 use app::options::Connection;
 use app::output::{Paint, Show, duration};
@@ -19,9 +24,13 @@ const EVERY_MIN: Duration = Duration::from_millis(100);
 ///
 /// Takes a consistent snapshot without stopping payments. Checks each shard's trial balance, and that what each pair of
 /// shards owe each other matches the money in transit between them. Exits with 1 on a mismatch.
+///
+/// The subcommands list privileged actions, and export and verify the books of past days.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore audit --every 1s --for 1m")]
 pub struct Args {
+    #[command(subcommand)]
+    command: Option<Command>,
     /// Repeat the audit at this interval
     #[arg(long, value_name = "TIME", value_parser = duration, requires = "length")]
     every: Option<Duration>,
@@ -33,8 +42,42 @@ pub struct Args {
     pub reach: Connection,
 }
 
+#[derive(Debug, clap::Subcommand)]
+enum Command {
+    Log(log::Log),
+    Seals(log::Seals),
+    Export(export::Export),
+    Verify(verify::Verify),
+}
+
+impl Args {
+    /// The flags that are settings, before and after a subcommand.
+    pub fn flags(&self) -> Vec<Flag> {
+        let own = match &self.command {
+            Some(Command::Log(log)) => log.reach.flags(),
+            Some(Command::Seals(seals)) => seals.reach.flags(),
+            Some(Command::Export(export)) => export.reach.flags(),
+            Some(Command::Verify(_)) | None => Vec::new(),
+        };
+        self.reach.flags().into_iter().chain(own).collect()
+    }
+}
+
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    match &args.command {
+        None => check(args, around),
+        Some(_) if args.every.is_some() => {
+            Err(Failure::usage("--every repeats plain `paycore audit`; omit it with a subcommand"))
+        }
+        Some(Command::Log(log)) => log.run(around),
+        Some(Command::Seals(seals)) => seals.run(around),
+        Some(Command::Export(export)) => export.run(around),
+        Some(Command::Verify(verify)) => verify.run(around),
+    }
+}
+
+fn check(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     app::block_on(async {
         let client = context.connect().await?;

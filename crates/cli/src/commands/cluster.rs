@@ -14,6 +14,7 @@ mod offline;
 mod plan;
 mod replace;
 mod roll;
+mod seals;
 mod show;
 mod turn;
 mod view;
@@ -56,6 +57,9 @@ struct Around {
     /// Connect without TLS, to nodes that were started with --plaintext
     #[arg(long)]
     plaintext: bool,
+    /// Reason to record in the audit log, if the command changes something
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
 }
 
 /// Flags of commands that change something.
@@ -97,6 +101,16 @@ enum Command {
         after_help = "Example:\n  paycore cluster status --topology cluster-config/dev-3.toml"
     )]
     Status {
+        #[command(flatten)]
+        around: Around,
+    },
+    /// Compare each replica's own hash of a day with the day's seal
+    ///
+    /// Shows up to 31 days that each replica has hashed since its node started. Exits with 1 if one differs.
+    #[command(
+        after_help = "Example:\n  paycore cluster seals --topology cluster-config/dev-3.toml"
+    )]
+    Seals {
         #[command(flatten)]
         around: Around,
     },
@@ -322,7 +336,9 @@ impl Command {
     fn around(&self) -> Option<&Around> {
         let around = match self {
             Self::CheckBackup { .. } | Self::Restore { .. } => return None,
-            Self::Status { around } | Self::Backup { around, .. } => around,
+            Self::Status { around } | Self::Seals { around } | Self::Backup { around, .. } => {
+                around
+            }
             #[cfg(next_level)]
             Self::ExtendHold { around, .. } => around,
             Self::Restart { rolling, .. } | Self::Upgrade { rolling, .. } => &rolling.change.around,
@@ -344,11 +360,12 @@ impl Command {
 /// Does what was asked for.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let Some(around) = args.command.around() else { return offline(&args.command, invocation) };
-    let Around { topology, timeout, process, plaintext } = around;
+    let Around { topology, timeout, process, plaintext, reason } = around;
+    let reason = reason.as_deref().or(invocation.settings.client.reason.as_deref());
     let topology = load(topology.as_ref(), invocation)?;
     let files = app::config::tls::files(&topology, process, *plaintext)?;
     let identity = files.map(|files| files.read()).transpose()?;
-    let admin = AdminClient::new(identity.map(|identity| identity.dialler()));
+    let admin = AdminClient::new(identity.map(|identity| identity.dialler()), reason)?;
     let operator = Operator::new(topology.peers(), admin, invocation.screen, *timeout);
     block_on(dispatch(&args.command, operator, &topology.name))
 }
@@ -368,6 +385,7 @@ fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
             offline::restore(&order, &topology, invocation)
         }
         Command::Status { .. }
+        | Command::Seals { .. }
         | Command::Backup { .. }
         | Command::AddNode { .. }
         | Command::MoveReplica { .. }
@@ -389,6 +407,7 @@ fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
 async fn dispatch(command: &Command, mut operator: Operator, cluster: &str) -> Result<(), Failure> {
     match command {
         Command::Status { .. } => operator.status().await,
+        Command::Seals { .. } => operator.seals().await,
         Command::Backup { dir, .. } => operator.backup(dir, cluster).await,
         Command::CheckBackup { .. } | Command::Restore { .. } => {
             Err(Failure::internal("it needs no cluster"))

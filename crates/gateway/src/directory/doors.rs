@@ -106,7 +106,7 @@ impl Doors {
 
 impl DirectoryDoors {
     fn grant<T>(&self, call: &Request<T>) -> Result<Grant, Status> {
-        let grant = self.doors.access.grant_call(call.metadata()).map_err(refused)?;
+        let grant = self.doors.access.grant_call(call).map_err(refused)?;
         grant.charge_one().map_err(status::rate_limited)?;
         Ok(grant)
     }
@@ -177,7 +177,7 @@ impl Directory for DirectoryDoors {
         &self,
         call: Request<v1::CreateApiKeyRequest>,
     ) -> Result<Response<v1::CreateApiKeyResponse>, Status> {
-        self.operator(&call)?;
+        let grant = self.operator(&call)?;
         let deadline = deadline::of_call(call.metadata());
         let keyring = self.doors.access.keys.as_ref();
         // Without a secret of its own a gateway can make no key that another one would know.
@@ -188,7 +188,7 @@ impl Directory for DirectoryDoors {
         let key = wire::convert::untimed_key();
         let wanted = call.into_inner().api_key.unwrap_or_default();
         let intent = wire::convert::api_key_intent(&wanted, *mac.bytes(), key);
-        self.doors.carry_out(intent, deadline).await?;
+        self.doors.carry_out(intent.map(|it| grant.attribute(it)), deadline).await?;
         self.doors.see(deadline).await;
         Ok(Response::new(v1::CreateApiKeyResponse { secret: secret.reveal() }))
     }
@@ -261,7 +261,15 @@ impl Directory for DirectoryDoors {
         &self,
         call: Request<v1::RaiseLevelRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.change(&self.operator(&call)?, &call).await
+        let (grant, deadline) = (self.operator(&call)?, deadline::of_call(call.metadata()));
+        let raised = self.change(&grant, &call).await?;
+        if !grant.is_audited() {
+            let record = wire::audit_log::record_raise(call.get_ref().level, grant.attribution());
+            if let Err(why) = self.doors.record(record, deadline).await {
+                tracing::error!(%why, "the actor of the raise could not be recorded");
+            }
+        }
+        Ok(raised)
     }
 }
 

@@ -38,7 +38,7 @@ pub(super) fn grant_of(request: &HttpRequest, doors: &Doors) -> Result<Grant, Pr
     if let Some(remote) = request.conn_data::<Remote>() {
         remote.assign(grant.tenant);
     }
-    Ok(grant)
+    Ok(grant.with_origin(said(wire::audit_log::REASON), request.conn_data())?)
 }
 
 /// One call: whose it is, how long its caller waits, its trace if it has one, and where it goes.

@@ -26,6 +26,7 @@ impl Place {
             crate::deadline::TIMEOUT => Self::Header("Grpc-Timeout"),
             "Last-Event-ID" => Self::Header("Last-Event-ID"),
             crate::auth::TENANT => Self::Header("Paycore-Tenant"),
+            wire::audit_log::REASON => Self::Header("Paycore-Reason"),
             "idempotency_key" if !is_read => Self::Header("Idempotency-Key"),
             "alias.alias" => Self::Body("/alias".to_owned()),
             "alias.account" => Self::Body("/account".to_owned()),

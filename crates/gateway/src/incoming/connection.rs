@@ -33,6 +33,8 @@ pub struct Shown {
     pub role: Option<Role>,
     /// The node of the cluster that its certificate names, if it names one and no other.
     pub node: Option<u64>,
+    /// The certificate's fingerprint.
+    pub certificate: Option<wire::audit_log::Fingerprint>,
 }
 
 /// What carries a connection's bytes.

@@ -84,9 +84,9 @@ impl Admin for AdminDoors {
         &self,
         call: Request<v1::ReleaseUnclaimedRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let grant = self.access.grant_call(call.metadata()).map_err(refused)?;
+        let grant = self.access.grant_call(&call).map_err(refused)?;
         grant.check_operates().map_err(refused)?;
-        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        let intent = grant.attribute(grant.read(call.get_ref()).map_err(refused)?);
         self.send(intent, deadline::of_call(call.metadata())).await.map(Response::new)
     }
 }
@@ -100,7 +100,7 @@ fn cut_deadline(asked: Instant) -> Instant {
 impl AdminDoors {
     /// Whether an operator asks.
     fn check<T>(&self, call: &Request<T>) -> Result<(), Status> {
-        let grant = self.access.grant_call(call.metadata());
+        let grant = self.access.grant_call(call);
         grant.and_then(|grant| grant.check_operates()).map_err(refused)
     }
 

@@ -6,9 +6,10 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use ledger::Time;
+use ledger::{AuditAction, Time};
 use runtime::{Instant, sleep};
 use tonic::{Request, Response, Status};
+use wire::audit_log::record_once;
 use wire::convert::{Refusal, advance_target, timestamp};
 use wire::proto::cluster::ClockAnswer;
 use wire::proto::v1;
@@ -55,6 +56,11 @@ impl Doors {
             return Err(refused(Refusal::TestClockAbsent));
         }
         let target = advance_target(request, Time(clock.now_ms)).map_err(refused)?;
+        if grant.is_audited() && target > Time(clock.now_ms) {
+            let detail = format!("advanced the test clock to {}", timestamp(target));
+            self.record(record_once(AuditAction::Clock, detail, grant.attribution()), deadline)
+                .await?;
+        }
         let advanced = async {
             self.catch_up(target, deadline).await?;
             self.read_clock(deadline).await
@@ -102,7 +108,7 @@ impl Clock for Doors {
         &self,
         call: Request<v1::GetClockRequest>,
     ) -> Result<Response<v1::ClockReading>, Status> {
-        let grant = self.access.grant_call(call.metadata()).map_err(refused)?;
+        let grant = self.access.grant_call(&call).map_err(refused)?;
         grant.charge_one().map_err(status::rate_limited)?;
         self.read_clock(deadline::of_call(call.metadata())).await.map(Response::new)
     }
@@ -111,7 +117,7 @@ impl Clock for Doors {
         &self,
         call: Request<v1::AdvanceClockRequest>,
     ) -> Result<Response<v1::ClockReading>, Status> {
-        let grant = self.access.grant_call(call.metadata()).map_err(refused)?;
+        let grant = self.access.grant_call(&call).map_err(refused)?;
         grant.charge_one().map_err(status::rate_limited)?;
         let deadline = deadline::of_call(call.metadata());
         self.advance_test_clock(&grant, call.get_ref(), deadline).await.map(Response::new)

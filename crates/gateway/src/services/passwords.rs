@@ -115,7 +115,11 @@ impl Doors {
         };
         let new = made(new).await?;
         let now = self.now(caller.deadline).await?;
-        self.ask_once(owner.changes(old, new, now), caller).await
+        let mut change = owner.changes(old, new, now);
+        if old.is_none() {
+            change.now = grant.attribute(change.now);
+        }
+        self.ask_once(change, caller).await
     }
 
     /// Says whether a payment password is right.

@@ -42,7 +42,7 @@ impl Doors {
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
         let deadline = caller.deadline;
-        let heard = self.carry_out(grant.read(asked), caller).await?;
+        let heard = self.carry_out(grant.read(asked).map(|it| grant.attribute(it)), caller).await?;
         if asked.verdict() == v1::BankVerdict::Paid {
             self.book_if_late(grant, asked, deadline).await?;
         }
@@ -58,7 +58,7 @@ impl Doors {
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
         let intent = unasked_payment(asked, grant.behalf(), &self.banks);
-        self.carry_out(intent, caller).await
+        self.carry_out(intent.map(|it| grant.attribute(it)), caller).await
     }
 
     /// Books to suspense by how much a bank's files differ from a repayment.
@@ -79,7 +79,7 @@ impl Doors {
         };
         let make =
             new.after(&booked, first.as_ref()).map_err(|why| status::rejection(&why, false))?;
-        self.send(make, caller).await
+        self.send(grant.attribute(make), caller).await
     }
 
     /// Books that a bank has settled one side of a day.
@@ -92,7 +92,7 @@ impl Doors {
         grant.check_operates().map_err(refused)?;
         let now = self.now(caller.deadline).await?;
         let intent = bank_settlement(asked, &self.banks, now);
-        self.carry_out(intent, caller).await
+        self.carry_out(intent.map(|it| grant.attribute(it)), caller).await
     }
 
     /// Takes a bank's payment out of suspense.
@@ -105,11 +105,11 @@ impl Doors {
         grant.check_operates().map_err(refused)?;
         let new = NewClearing::read(asked, grant.behalf(), &self.banks).map_err(refused)?;
         let [make, clear] = self.clearing(new, caller.deadline).await?;
-        let made = self.send(make, caller.deadline.into()).await;
+        let made = self.send(grant.attribute(make), caller.deadline.into()).await;
         if is_rejected(&made) != Some(Rejection::OrderExists.code()) {
             made?;
         }
-        self.send(clear, caller).await
+        self.send(grant.attribute(clear), caller).await
     }
 
     /// Finds what has booked a payment to suspense. That has ended, so what is read here cannot go stale.
@@ -143,7 +143,7 @@ impl Doors {
         let read = self.reads.order(grant.behalf(), id, (false, deadline)).await;
         let (order, ..) = read.map_err(unknown)?;
         let Some(book) = late_payment(key, &order, side) else { return Ok(()) };
-        let booked = self.send(book, deadline.into()).await;
+        let booked = self.send(grant.attribute(book), deadline.into()).await;
         match is_rejected(&booked) {
             Some(code) if code == Rejection::OrderExists.code() => Ok(()),
             Some(_) => booked.map(drop),

@@ -11,6 +11,7 @@ use bincode::error::DecodeError;
 use bincode::{Decode, Encode};
 
 use crate::annotation::Annotation;
+use crate::audit_log::Attribution;
 use crate::batch::{Command, Request};
 use crate::directory::{LEVEL_2, LEVEL_FIRST};
 use crate::id::AccountId;
@@ -29,16 +30,18 @@ pub struct Attachments {
     pub batch: Option<String>,
     /// Whether a new account is a protected wallet, in place of its tenant's default.
     pub protected: Option<bool>,
+    /// The actor and reason of a privileged request.
+    pub attribution: Option<Attribution>,
 }
 
 impl Attachments {
     /// The feature level that a shard needs for them.
     ///
-    /// A batch name must not fail a payroll while the level is being raised. Gateways attach one
-    /// only once the cluster is at level 2, and a shard that has not heard of that yet ignores it.
+    /// A batch name or an attribution must not fail a request while the level is being raised. Gateways
+    /// attach them only once the cluster is at level 2, and a shard that has not heard of that ignores them.
     pub(crate) fn level(&self) -> u32 {
-        let batch_only = Self { batch: self.batch.clone(), ..Self::default() };
-        if self.batch.is_some() && *self == batch_only { LEVEL_FIRST } else { LEVEL_2 }
+        let others = Self { batch: None, attribution: None, ..self.clone() };
+        if others == Self::default() && *self != others { LEVEL_FIRST } else { LEVEL_2 }
     }
 }
 

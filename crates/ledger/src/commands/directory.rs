@@ -118,6 +118,7 @@ impl Ledger {
         };
         let outcome = outcome.map(|is_new| {
             if is_new {
+                self.audit_report(name, record);
                 self.write_record(name, record);
             }
             Posted { transfer: self.transfer_at(position), at: self.now }

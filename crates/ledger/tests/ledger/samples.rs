@@ -203,6 +203,7 @@ fn name(command: &Command) -> &'static str {
             "deliver-state-marker"
         }
         Command::Cut { .. } => "cut",
+        Command::Audit { .. } => "audit",
         Command::Deliver { message: Some((_, Message::Record { .. })), .. } => "deliver-record",
         Command::Deliver { message: Some((_, Message::Told(_))), .. } => "deliver-told",
         Command::Deliver { message: Some((_, Message::Heard { .. })), .. } => "deliver-heard",

@@ -58,6 +58,8 @@ fn a_released_cluster_is_upgraded_node_by_node_under_load() {
     products::finish(&deployment, &recording);
     recording.assert_history_kept(&deployment.api);
     deployment.audit();
+    let raise = deployment.cli("audit log --action level --oldest-first")["data"].clone();
+    assert_eq!([&raise[0]["detail"], &raise[1]["actor"]], ["raised to 2", "anonymous"]);
     assert_replicas_agree(&deployment);
     eprintln!(
         "levels {:?}; {} product requests and {} transfers replayed, {} reads compared; \

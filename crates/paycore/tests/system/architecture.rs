@@ -8,15 +8,16 @@ use cargo_metadata::{DependencyKind, MetadataCommand};
 const ALLOWED: &[(&str, &[&str])] = &[
     ("ledger", &[]),
     ("products", &["ledger"]),
+    ("books", &["ledger", "products"]),
     ("group-commit", &[]),
     ("wire", &["ledger", "products"]),
     ("transcode", &["ledger", "wire"]),
     ("runtime", &[]),
     ("storage", &[]),
     ("consensus", &["ledger", "runtime", "storage"]),
-    ("shard", &["consensus", "group-commit", "ledger", "products", "wire"]),
+    ("shard", &["books", "consensus", "group-commit", "ledger", "products", "wire"]),
     ("client", &["ledger", "runtime", "wire"]),
-    ("gateway", &["ledger", "products", "runtime", "transcode", "wire"]),
+    ("gateway", &["books", "ledger", "products", "runtime", "transcode", "wire"]),
     ("app", &["client", "gateway", "ledger", "products", "runtime", "wire"]),
     ("bank", &["app", "client", "gateway", "ledger", "products", "runtime", "wire"]),
     (
@@ -38,6 +39,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         &[
             "app",
             "bank",
+            "books",
             "client",
             "consensus",
             "gateway",
@@ -87,6 +89,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
 const ABSENT: &[(&str, &[&str])] = &[
     ("ledger", &["tokio", "actix", "openraft", "sled", "tonic"]),
     ("products", &["tokio", "actix", "openraft", "sled", "tonic"]),
+    ("books", &["tokio", "tonic"]),
     ("group-commit", &["tokio", "ledger"]),
     ("storage", &["ledger", "openraft", "tokio"]),
     ("consensus", &["products", "wire"]),

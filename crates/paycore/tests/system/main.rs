@@ -6,6 +6,7 @@ mod audit;
 mod backup;
 mod bench;
 mod bench_cluster;
+mod books;
 mod callbacks;
 mod cards;
 mod charges;

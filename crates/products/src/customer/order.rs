@@ -234,6 +234,10 @@ impl Product for Customers {
     fn links(&self, order: &Order) -> Links {
         Links { group: owner_of(order).map(|Owner(name)| name), ..Links::default() }
     }
+
+    fn privileged(&self, order: &Order, input: Input<'_>, _: bool) -> Option<ledger::Privileged> {
+        crate::privileged::of_customer(order, input)
+    }
 }
 
 fn make(terms: &[u8]) -> Result<Step, Rejection> {

@@ -327,6 +327,15 @@ impl Product for Repayments {
     ) -> Result<(), Rejection> {
         if settlement::is_settled_as(order, asked) { Ok(()) } else { Err(Rejection::OrderExists) }
     }
+
+    fn privileged(
+        &self,
+        order: &Order,
+        input: Input<'_>,
+        is_attributed: bool,
+    ) -> Option<ledger::Privileged> {
+        crate::privileged::of_repayment(order, input, is_attributed)
+    }
 }
 
 fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step, Rejection> {

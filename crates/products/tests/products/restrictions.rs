@@ -8,6 +8,7 @@
     reason = "a test that panics has failed"
 )]
 
+mod audit_log;
 mod dormancy;
 mod operations;
 mod scene;

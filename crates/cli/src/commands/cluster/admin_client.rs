@@ -5,14 +5,19 @@ use std::time::Duration;
 use ledger::batch::put_record;
 use ledger::{AccountId, Answer, Command, Request, Shards, TenantId, Time};
 use tonic::Streaming;
+use tonic::metadata::AsciiMetadataValue;
+use tonic::service::Interceptor;
+use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
 use wire::Reply;
+use wire::audit_log::{REASON, reason_header};
 use wire::proto::cluster::cluster_client::ClusterClient;
 use wire::proto::cluster::shard_client::ShardClient;
 use wire::proto::cluster::{
-    AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, Frame, GetNodeRequest,
-    NodeStatus, ReadStateRequest, RemoveLearnerRequest, RestartNodeRequest, RetireNodeRequest,
-    SetDrainedRequest, StatePiece, TransferLeaderRequest,
+    AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHash, Frame,
+    GetNodeRequest, ListDayHashesRequest, NodeStatus, ReadStateRequest, RecordRaiseRequest,
+    RemoveLearnerRequest, RestartNodeRequest, RetireNodeRequest, SetDrainedRequest, StatePiece,
+    TransferLeaderRequest,
 };
 use wire::status::Said;
 
@@ -51,20 +56,35 @@ pub(super) enum Ask {
 pub(super) struct AdminClient {
     /// With TLS: whom it trusts, and what it shows.
     tls: Option<ClientTlsConfig>,
+    reason: Reason,
+}
+
+/// Sends the operator's reason with every call.
+#[derive(Clone, Debug)]
+struct Reason(AsciiMetadataValue);
+
+impl Interceptor for Reason {
+    fn call(&mut self, mut call: tonic::Request<()>) -> Result<tonic::Request<()>, tonic::Status> {
+        call.metadata_mut().insert(REASON, self.0.clone());
+        Ok(call)
+    }
 }
 
 impl AdminClient {
-    /// Doors of nodes that speak TLS, or plaintext without.
-    pub(super) const fn new(tls: Option<ClientTlsConfig>) -> Self {
-        Self { tls }
+    /// A client that uses TLS if it is configured.
+    pub(super) fn new(tls: Option<ClientTlsConfig>, reason: Option<&str>) -> Result<Self, Failure> {
+        let reason = reason_header(reason.unwrap_or_default());
+        let reason = reason.map_err(|why| failure(&wire::status::refusal(&why)))?;
+        Ok(Self { tls, reason: Reason(reason) })
     }
 
     async fn connect(
         &self,
         address: &str,
         within: Duration,
-    ) -> Result<ClusterClient<Channel>, Failure> {
-        Ok(ClusterClient::new(self.channel(address, Some(within)).await?))
+    ) -> Result<ClusterClient<InterceptedService<Channel, Reason>>, Failure> {
+        let channel = self.channel(address, Some(within)).await?;
+        Ok(ClusterClient::with_interceptor(channel, self.reason.clone()))
     }
 
     async fn channel(&self, address: &str, within: Option<Duration>) -> Result<Channel, Failure> {
@@ -183,6 +203,23 @@ impl AdminClient {
     pub(super) async fn accept_clock(&self, address: &str, to: Time) -> Result<bool, Failure> {
         let mut client = self.connect(address, CHANGE_MAX).await?;
         said(client.accept_clock(AcceptClockRequest { to_ms: to.0 }).await)
+    }
+
+    /// Has a node name this operator in the audit log as having raised the level.
+    pub(super) async fn record_raise(&self, address: &str, level: u32) -> Result<(), Failure> {
+        let mut client = self.connect(address, CHANGE_MAX).await?;
+        client
+            .record_raise(RecordRaiseRequest { level })
+            .await
+            .map(drop)
+            .map_err(|why| failure(&why))
+    }
+
+    /// The day hashes that a node's replicas have computed.
+    pub(super) async fn day_hashes(&self, address: &str) -> Result<Vec<DayHash>, Failure> {
+        let mut client = self.connect(address, CHANGE_MAX).await?;
+        let answer = client.list_day_hashes(ListDayHashesRequest {}).await;
+        Ok(answer.map_err(|why| failure(&why))?.into_inner().days)
     }
 
     /// Ends one run of a node's process.

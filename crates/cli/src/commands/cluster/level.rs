@@ -62,11 +62,19 @@ impl Operator {
     /// Raises the level by one, and waits until every node has heard of it.
     async fn raise_one(&mut self, level: u32, step: &str) -> Result<(), Failure> {
         let mut perhaps_until = None;
+        let mut asked: Option<String> = None;
         loop {
             self.in_time(step)?;
             let view = self.look_around().await?;
             let heard = |node: &u64| view.status(*node).is_some_and(|status| status.level >= level);
             if view.members().iter().all(heard) {
+                if let Some(address) = &asked
+                    && let Err(why) = self.admin.record_raise(address, level).await
+                {
+                    let why = why.message();
+                    self.screen
+                        .warn(format_args!("the audit log lacks the actor of the raise: {why}"));
+                }
                 return Ok(());
             }
             if in_force(&view) >= level {
@@ -86,6 +94,7 @@ impl Operator {
             };
             // What was refused once is refused for ever under its key.
             let request = Request { key: wire::convert::untimed_key(), tenant: OPERATOR, command };
+            asked = Some(leader.address.clone());
             if let Err(failure) = self.admin.decide(&leader.address, meta, &request).await {
                 self.later(&step, failure, &mut perhaps_until).await?;
             }

@@ -98,13 +98,16 @@ const TRACEPARENT: &str = "The caller's W3C Trace Context. If the call is traced
 
 const TENANT: &str = "The id of the tenant to act for. Defaults to the API key's own. Only an operator key may name another";
 
-fn common_headers() -> [Parameter; 4] {
+const REASON: &str = "The reason that the audit log records for a privileged action: up to 256 bytes, percent-encoded";
+
+fn common_headers() -> [Parameter; 5] {
     [
         header("Grpc-Timeout", TIMEOUT)
             .schema(Some(text().pattern(Some("^[0-9]{1,8}[HMSmun]$"))))
             .example(Some("2S".into())),
         header("X-Request-Id", REQUEST_ID).schema(Some(text())),
         header("traceparent", TRACEPARENT).schema(Some(text())),
+        header("Paycore-Reason", REASON).schema(Some(text().max_length(Some(256)))),
         header("Paycore-Tenant", TENANT).schema(Some(text().pattern(Some("^[+]?[0-9]+$")))),
     ]
     .map(ParameterBuilder::build)

@@ -204,6 +204,7 @@ impl State {
             }
             Command::Deliver { .. }
             | Command::Cut { .. }
+            | Command::Audit { .. }
             | Command::Direct { .. }
             | Command::Backfill { .. }
             | Command::Report { .. }

@@ -360,6 +360,7 @@ fn change(command: &mut Command) {
         | Command::Void { .. }
         | Command::Deliver { .. }
         | Command::Cut { .. }
+        | Command::Audit { .. }
         | Command::Direct { .. }
         | Command::Backfill { .. }
         | Command::Report { .. }

@@ -22,6 +22,8 @@ const PAGES: &[&str] = &[
     "docs/import.md",
     "docs/tables.md",
     "docs/freezes.md",
+    "docs/audit-log.md",
+    "docs/books.md",
     "docs/tenants.md",
     "examples/README.md",
 ];

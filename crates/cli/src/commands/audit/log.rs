@@ -1,0 +1,93 @@
+//! `paycore audit log` and `paycore audit seals`.
+
+use app::exit::Failure;
+use app::options::Connection;
+use app::output::time;
+use app::{Invocation, block_on};
+use clap::builder::PossibleValuesParser;
+use client::AuditFilter;
+use ledger::{AuditAction, TenantId};
+use wire::convert::read_time;
+use wire::proto::v1;
+
+use crate::commands::context::CliContext;
+use crate::commands::list::flags::ListFlags;
+
+/// List privileged actions
+///
+/// Shows who did what, when and why. With --tenant, lists only the actions that concern that tenant.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore audit log --action freeze")]
+pub(super) struct Log {
+    /// List only actions of this kind
+    #[arg(long, value_name = "ACTION", value_parser = PossibleValuesParser::new(AuditAction::ALL.map(AuditAction::name)))]
+    action: Option<String>,
+    /// List only actions on this subject, such as an account or keys/NAME
+    #[arg(long, value_name = "SUBJECT")]
+    subject: Option<String>,
+    /// List only actions by this actor, such as key:NAME
+    #[arg(long, value_name = "ACTOR")]
+    actor: Option<String>,
+    #[command(flatten)]
+    page: ListFlags,
+    #[command(flatten)]
+    pub(super) reach: Connection,
+}
+
+impl Log {
+    pub(super) fn run(&self, around: &Invocation) -> Result<(), Failure> {
+        let context = CliContext::new(around)?;
+        let (filter, query) = (self.filter(&context)?, self.page.query());
+        let page = block_on(async {
+            Ok(context.connect().await?.list_audit_records(&filter, &query).await?)
+        })?;
+        let header = ["time", "action", "tenant", "subject", "detail", "actor", "reason"];
+        ListFlags::show(context.screen(), &page, header, |record| {
+            let action = record.action().as_str_name().replace("AUDIT_ACTION_", "").to_lowercase();
+            let at = time(record.create_time.as_ref().and_then(read_time).unwrap_or_default());
+            let v1::AuditRecord { tenant, subject, detail, actor, reason, .. } = record.clone();
+            let json = transcode::to_json(record);
+            let subject = subject.parse().map_or(subject, |account| context.name(account));
+            (json, [at, action, tenant.to_string(), subject, detail, actor, reason])
+        })
+    }
+
+    fn filter(&self, context: &CliContext<'_>) -> Result<AuditFilter, Failure> {
+        let action = self.action.as_deref().unwrap_or_default().to_uppercase();
+        let action = v1::AuditAction::from_str_name(&format!("AUDIT_ACTION_{action}"));
+        let subject = match self.subject.as_deref().unwrap_or_default() {
+            account if account.starts_with("acc_") => context.account(account)?.to_string(),
+            other => other.to_owned(),
+        };
+        let filter = AuditFilter::default().action(action.unwrap_or_default()).subject(subject);
+        let filter = filter.actor(self.actor.clone().unwrap_or_default());
+        Ok(match self.reach.credentials.tenant {
+            Some(tenant) => filter.tenant(TenantId(tenant)),
+            None => filter,
+        })
+    }
+}
+
+/// List the hash that seals each shard's days
+///
+/// Keep these hashes outside the cluster, and pass them to `paycore audit verify --trusted-hash`. The highest shard
+/// number is the meta group.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore audit seals --limit 4")]
+pub(super) struct Seals {
+    #[command(flatten)]
+    page: ListFlags,
+    #[command(flatten)]
+    pub(super) reach: Connection,
+}
+
+impl Seals {
+    pub(super) fn run(&self, around: &Invocation) -> Result<(), Failure> {
+        let (settings, query) = (&around.settings.client, self.page.query());
+        let page = block_on(async { Ok(settings.connect().await?.list_seals(&query).await?) })?;
+        ListFlags::show(&around.screen, &page, ["date", "shard", "hash"], |seal| {
+            let v1::Seal { shard, date, hash } = seal.clone();
+            (transcode::to_json(seal), [date, shard.to_string(), hash])
+        })
+    }
+}

@@ -1,0 +1,109 @@
+//! `paycore audit verify`.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::PathBuf;
+
+use app::Invocation;
+use app::exit::{Failure, Verdict};
+use app::output::{Paint, Show, one_line};
+use books::{Fault, Hash, ShardSummary, Verifier};
+use products::BusinessDate;
+use serde::Serialize;
+
+/// Verify an export of the books, without a cluster
+///
+/// Checks the hash chain, that every journal balances, and that opening balances plus postings give the closing
+/// balances. Exits with 1 and names the line of the first fault.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore audit verify books.jsonl")]
+pub(super) struct Verify {
+    /// File written by `paycore audit export`, or - for standard input
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// Require a day with this hash, which proves that day and its shard's earlier ones. Give one for each shard
+    #[arg(long, value_name = "HASH", value_delimiter = ',')]
+    trusted_hash: Vec<Hash>,
+}
+
+impl Verify {
+    pub(super) fn run(&self, around: &Invocation) -> Result<(), Failure> {
+        let name = self.file.display();
+        let unreadable = |why| Failure::io(&name, &why);
+        let invalid = |fault: Fault| {
+            Failure::verdict(Verdict::Violated, one_line(&format!("{name}: {fault}")))
+        };
+        let input: Box<dyn Read> = if self.file.as_os_str() == "-" {
+            Box::new(std::io::stdin())
+        } else {
+            Box::new(File::open(&self.file).map_err(unreadable)?)
+        };
+        let mut verifier = Verifier::new(&self.trusted_hash);
+        for line in app::input::lines(input).map_err(unreadable)? {
+            verifier.line(&line.map_err(unreadable)?).map_err(invalid)?;
+        }
+        let shards = verifier.finish().map_err(invalid)?;
+        around.screen.show(&Report { shards: shards.iter().enumerate().map(Shard::new).collect() })
+    }
+}
+
+#[derive(Serialize)]
+struct Report {
+    shards: Vec<Shard>,
+}
+
+#[derive(Serialize)]
+struct Shard {
+    shard: usize,
+    days: u64,
+    journals: u64,
+    audit_records: u64,
+    first_date: Option<BusinessDate>,
+    previous_hash: Option<String>,
+    last_date: Option<BusinessDate>,
+    hash: Option<String>,
+    trusted_through: Option<BusinessDate>,
+}
+
+impl Shard {
+    fn new((shard, summary): (usize, &ShardSummary)) -> Self {
+        let ShardSummary { days, journals, audit_records, first, last, trusted_through } = *summary;
+        let [(first_date, previous_hash), (last_date, hash)] =
+            [first, last].map(|day| day.map(|(date, hash)| (date, hash.to_string())).unzip());
+        Self {
+            shard,
+            days,
+            journals,
+            audit_records,
+            first_date,
+            previous_hash,
+            last_date,
+            hash,
+            trusted_through,
+        }
+    }
+
+    fn text(&self) -> String {
+        let Self { days, journals, audit_records, first_date, last_date, hash, .. } = self;
+        let (Some(first), Some(last), Some(hash)) = (first_date, last_date, hash) else {
+            return "no days".to_owned();
+        };
+        let trust = self.trusted_through.map(|date| format!("trusted through {date}"));
+        format!(
+            "{first} to {last} · days {days} · journals {journals} · audit records {audit_records}\n    {hash} · {}",
+            trust.as_deref().unwrap_or("no trusted hash given")
+        )
+    }
+}
+
+impl Show for Report {
+    fn text(&self, paint: Paint) -> String {
+        let mut text = format!("{} hash chain, journals and balances", paint.good("VERIFIED"));
+        for shard in &self.shards {
+            let is_meta = shard.shard.saturating_add(1) == self.shards.len();
+            let name = if is_meta { "meta".to_owned() } else { format!("shard {}", shard.shard) };
+            text.push_str(&format!("\n  {name}: {}", shard.text()));
+        }
+        text
+    }
+}

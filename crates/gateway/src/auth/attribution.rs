@@ -1,0 +1,56 @@
+//! Attaches the caller's identity and reason to privileged requests.
+
+use ledger::directory::{LEVEL_2, Name};
+use ledger::{Attribution, Command};
+use wire::audit_log::{actor, read_reason};
+use wire::convert::{Intent, Refusal};
+
+use super::Grant;
+use crate::incoming::Remote;
+
+impl Grant {
+    /// Adds the call's reason header and the connection's certificate.
+    pub(crate) fn with_origin(
+        mut self,
+        reason: Option<&[u8]>,
+        remote: Option<&Remote>,
+    ) -> Result<Self, Refusal> {
+        self.reason = reason.map(read_reason).transpose()?.unwrap_or_default();
+        self.certificate = remote.and_then(|remote| remote.shown.certificate);
+        Ok(self)
+    }
+
+    pub(crate) fn attribution(&self) -> Attribution {
+        let key = self.key.as_ref().and_then(|(keyring, mac)| keyring.find(mac));
+        let actor = actor(key.map(|key| key.name.as_str()), self.certificate);
+        Attribution { actor, reason: self.reason.clone() }
+    }
+
+    /// Whether the cluster is known to have an audit log. Before that, a node may not know attachments.
+    pub(crate) fn is_audited(&self) -> bool {
+        self.directory.as_ref().is_some_and(|directory| directory.level() >= LEVEL_2)
+    }
+
+    /// Names the caller in the request's audit record.
+    #[cold]
+    pub(crate) fn attribute(&self, mut intent: Intent) -> Intent {
+        if self.is_audited() {
+            intent.request.attach(|it| it.attribution = Some(self.attribution()));
+        }
+        intent
+    }
+}
+
+/// Whether a command is privileged in every call. Services attribute the others themselves.
+pub(super) const fn is_privileged(command: &Command) -> bool {
+    if let Command::Direct { name, .. } = command {
+        return !matches!(name, Name::Alias(..));
+    }
+    matches!(
+        command,
+        Command::Open { opening: Some(_), .. }
+            | Command::Freeze { .. }
+            | Command::Unfreeze { .. }
+            | Command::OperatorFreeze { .. }
+    )
+}

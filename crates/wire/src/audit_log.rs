@@ -1,0 +1,156 @@
+//! The audit log on the wire: actors, reasons and records.
+
+use std::fmt::Write;
+
+use ledger::{Attribution, AuditAction, AuditEntry, AuditRecord, Key, Request, Sequence, codec};
+use sha2::{Digest, Sha256};
+use tonic::metadata::AsciiMetadataValue;
+
+use crate::convert::{Refusal, invalid, timestamp};
+use crate::proto::v1;
+
+/// The header or metadata entry with the reason for a privileged action.
+pub const REASON: &str = "paycore-reason";
+
+/// Maximum bytes of a reason: a ticket number and a sentence.
+pub const REASON_BYTES_MAX: usize = 256;
+
+/// The SHA-256 fingerprint of a verified client certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fingerprint([u8; 32]);
+
+impl Fingerprint {
+    /// The fingerprint of a certificate in DER form.
+    #[must_use]
+    pub fn of(certificate: &[u8]) -> Self {
+        Self(Sha256::digest(certificate).into())
+    }
+}
+
+/// Names a caller by its API key's name, or else by its certificate.
+#[must_use]
+pub fn actor(key: Option<&str>, certificate: Option<Fingerprint>) -> String {
+    match (key, certificate) {
+        (Some(name), _) => format!("key:{name}"),
+        (None, Some(Fingerprint(bytes))) => {
+            format!("certificate:{}", bytes.map(|byte| format!("{byte:02x}")).concat())
+        }
+        (None, None) => "anonymous".to_owned(),
+    }
+}
+
+/// A reason as a header value. Metadata is ASCII, so other bytes are percent-encoded.
+///
+/// # Errors
+/// As [`read_reason`].
+pub fn reason_header(reason: &str) -> Result<AsciiMetadataValue, Refusal> {
+    let mut header = String::new();
+    for byte in reason.bytes() {
+        if byte.is_ascii_graphic() && byte != b'%' {
+            header.push(byte.into());
+        } else {
+            let _infallible = write!(header, "%{byte:02X}");
+        }
+    }
+    read_reason(header.as_bytes())?;
+    header.parse().map_err(|_| Refusal::field(REASON, "is not a valid header value"))
+}
+
+/// Reads a header that is UTF-8, percent-encoded or not. A `%` that starts no escape is itself.
+///
+/// # Errors
+/// [`Refusal::InvalidField`] unless it is one line of at most [`REASON_BYTES_MAX`] bytes.
+pub fn read_reason(mut header: &[u8]) -> Result<String, Refusal> {
+    let mut bytes = Vec::with_capacity(header.len());
+    while let Some((&first, rest)) = header.split_first() {
+        let (byte, rest) = unescape(header).unwrap_or((first, rest));
+        bytes.push(byte);
+        header = rest;
+    }
+    let wrong = |why: &str| Refusal::field(REASON, why.to_owned());
+    let reason =
+        String::from_utf8(bytes).map_err(|_| wrong("is not UTF-8; write a percent sign as %25"))?;
+    if reason.len() > REASON_BYTES_MAX {
+        return Err(wrong(&format!("has {} bytes; use at most {REASON_BYTES_MAX}", reason.len())));
+    }
+    if reason.contains(char::is_control) {
+        return Err(wrong(&invalid::text(&reason, "has a control character", "one line of text")));
+    }
+    Ok(reason)
+}
+
+fn unescape(bytes: &[u8]) -> Option<(u8, &[u8])> {
+    let [b'%', high, low, rest @ ..] = bytes else { return None };
+    let digit = |byte: &u8| char::from(*byte).to_digit(16);
+    Some((u8::try_from(digit(high)? << 4 | digit(low)?).ok()?, rest))
+}
+
+/// The request that records an action on the cluster which happens only once, however often it is sent.
+#[must_use]
+pub fn record_once(action: AuditAction, detail: String, by: Attribution) -> Request {
+    let what = action.on("cluster", detail);
+    let mut bytes = Vec::new();
+    codec::put_cold(&what, &mut bytes);
+    let mut key = [0; 16];
+    key.iter_mut().zip(Sha256::digest(&bytes)).for_each(|(to, byte)| *to = byte);
+    AuditEntry::Action(what, by).request(Key::from_digest(key))
+}
+
+/// The request that names the actor of a raise. The raise itself may be a command of level 1, which has none.
+#[must_use]
+pub fn record_raise(level: u32, by: Attribution) -> Request {
+    record_once(AuditAction::Level, format!("requested the raise to {level}"), by)
+}
+
+/// The actions that a list reads.
+///
+/// # Errors
+/// [`Refusal::InvalidField`] for an unknown action.
+pub fn actions(asked: &v1::ListAuditRecordsRequest) -> Result<Vec<AuditAction>, Refusal> {
+    let mut actions = AuditAction::ALL.to_vec();
+    actions.retain(|action| asked.action == 0 || asked.action == *action as i32);
+    if actions.is_empty() {
+        return Err(Refusal::field("action", invalid::choice(asked.action, "a listed action")));
+    }
+    Ok(actions)
+}
+
+/// A record as the API shows it.
+#[must_use]
+pub fn record(shard: u16, place: Sequence, record: AuditRecord) -> v1::AuditRecord {
+    let AuditRecord { tenant, what, by } = record;
+    v1::AuditRecord {
+        id: format!("aud_{shard}-{}-{}", place.index, place.number),
+        create_time: Some(timestamp(place.at)),
+        action: what.action as i32,
+        tenant: tenant.0,
+        subject: what.subject,
+        detail: what.detail,
+        actor: by.actor,
+        reason: by.reason,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reason_survives_the_header() {
+        for reason in ["", " court order 17 ", "司法冻结", "100%25 sure", &"é".repeat(128)] {
+            assert_eq!(read_reason(reason_header(reason).unwrap().as_bytes()).unwrap(), reason);
+        }
+        assert_eq!(read_reason("5% 手续费 %".as_bytes()).unwrap(), "5% 手续费 %");
+        for bad in ["a%0Ab", "%ff", &"x".repeat(257)] {
+            assert!(read_reason(bad.as_bytes()).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn the_api_numbers_actions_as_the_ledger_does() {
+        for action in AuditAction::ALL {
+            let public = v1::AuditAction::try_from(action as i32).unwrap().as_str_name();
+            assert_eq!(public.to_lowercase(), format!("audit_action_{}", action.name()));
+        }
+    }
+}
