@@ -2,12 +2,15 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic fails the test")]
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use client::{Currency, Freshness, Money, Request};
 use futures::{StreamExt, TryStreamExt};
+use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use serde_json::{Value, json};
 
 use crate::support::bank::Bank;
-use crate::support::{Cluster, get, post};
+use crate::support::receiver::Receiver;
+use crate::support::{Cluster, get, post, until};
 
 /// The last three digits are the slot, so these are on different shards.
 const PAYER: &str = "acc_01920000000070008000000000000001";
@@ -16,7 +19,9 @@ const PAYEE: &str = "acc_01920000000070008000000000000f00";
 fn start() -> Cluster {
     let cluster = Cluster::prepared("dev-1.toml", (1, 2), |cluster| {
         let text = std::fs::read_to_string(cluster.topology()).unwrap();
-        std::fs::write(cluster.topology(), text + "\n[test_clock]\n").unwrap();
+        std::fs::write(cluster.home.path().join("secret"), "0123456789abcdef".repeat(4)).unwrap();
+        let more = "\n[test_clock]\n[callbacks]\nsecret = 'secret'\nprivate = true\n";
+        std::fs::write(cluster.topology(), text + more).unwrap();
         Vec::new()
     });
     cluster.introduced();
@@ -157,4 +162,29 @@ fn payroll_and_import_lines_carry_a_batch_that_no_retry_depends_on() {
     assert_eq!(cluster.json("import in.csv --map map.toml --batch other")["replayed"], 1);
     assert_eq!(batch(), "in.csv");
     assert_eq!(cluster.json(&format!("balance {PAYEE}"))["balance"]["amount"], 400);
+}
+
+#[test]
+fn the_payees_webhook_has_them() {
+    let (cluster, receiver) = (start(), Receiver::start(|_, _| 200));
+    cluster.json(&format!("webhook set {PAYEE} {}", receiver.url));
+    cluster.json(&format!(
+        "multi-transfer --leg {PAYER}:{PAYEE}:1 --currency CNY --memo hi --metadata k=v"
+    ));
+    let message = until("the event arrives", || receiver.messages().pop());
+    let event: Value = serde_json::from_str(&message.body).unwrap();
+
+    let bank = Bank::open(&cluster.endpoint);
+    let secret =
+        bank.runtime.block_on(bank.client.endpoint_secret(PAYEE.parse().unwrap())).unwrap();
+    let key = UnboundKey::new(&AES_256_GCM, &BASE64_STANDARD.decode(&secret.sealing[0]).unwrap())
+        .unwrap();
+    let [nonce, mut data] = ["nonce", "ciphertext"]
+        .map(|field| BASE64_STANDARD.decode(event["data"][field].as_str().unwrap()).unwrap());
+    let (nonce, kind) = (
+        Nonce::try_assume_unique_for_key(&nonce).unwrap(),
+        Aad::from("paycore.account.credited.v1"),
+    );
+    let data = LessSafeKey::new(key).open_in_place(nonce, kind, &mut data).unwrap();
+    assert_eq!(annotation(&serde_json::from_slice(data).unwrap()), json!(["hi", {"k": "v"}]));
 }
