@@ -40,6 +40,9 @@ const TURN_REQUESTS: usize = 2_048;
 /// the log, and it takes about as much memory.
 const SETTLED_BYTES: usize = 256;
 
+/// Bytes of history in memory for each byte that a plain transfer has in the log. Child records count at that rate.
+const MEMORY_PER_LOG_BYTE: usize = 4;
+
 /// What a shard's parts share.
 #[derive(Clone, Debug)]
 pub(crate) struct Shard {
@@ -157,7 +160,8 @@ impl Machine {
             EntryPayload::Normal(batch) => {
                 let decided = self.apply_batch(log_id.index, &batch.0).await?;
                 let settled = usize::from(decided.settled).saturating_mul(SETTLED_BYTES);
-                bytes = batch.0.len().saturating_add(settled);
+                let children = decided.child_bytes / MEMORY_PER_LOG_BYTE;
+                bytes = batch.0.len().saturating_add(settled).saturating_add(children);
                 decided
             }
         };

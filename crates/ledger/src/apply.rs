@@ -101,7 +101,8 @@ impl Ledger {
         let errands = std::mem::take(&mut self.errands);
         let reported = std::mem::take(&mut self.reported);
         let sent_to = self.channels.take_sent_to();
-        Ok(Decided { answers, finals, sent_to, shares, settled, errands, reported })
+        let child_bytes = std::mem::take(&mut self.child_bytes);
+        Ok(Decided { answers, finals, sent_to, shares, settled, child_bytes, errands, reported })
     }
 
     /// Calls `ask` for every record that the batch names and memory lacks. The caller looks them up in the volumes and

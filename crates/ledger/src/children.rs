@@ -24,6 +24,9 @@ use crate::{codec, hash};
 /// Maximum bytes of a child record that a product writes.
 pub const CHILD_BYTES_MAX: usize = 8 << 10;
 
+/// About how much memory a child takes beside its value: its key, its allocation and its share of the map.
+const CHILD_OVERHEAD_BYTES: usize = 128;
+
 /// What a parent's children are. The numbers are stored, and never reused. Products define further families.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct Family(pub u8);
@@ -183,6 +186,8 @@ impl Ledger {
     /// Writes a backdated child record. [`Self::newest_child`] must not be used on such a parent.
     pub(crate) fn add_child_at(&mut self, parent: Parent, at: Time, value: &[u8]) -> Sequence {
         let sequence = self.next_sequence(at);
+        let bytes = value.len().saturating_add(CHILD_OVERHEAD_BYTES);
+        self.child_bytes = self.child_bytes.saturating_add(bytes);
         self.put_child(parent, sequence, value);
         sequence
     }

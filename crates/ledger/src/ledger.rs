@@ -116,6 +116,8 @@ pub struct Ledger {
     pub(crate) numbering: Numbering,
     /// How many child records it has written.
     pub(crate) children_written: u32,
+    /// See [`crate::Decided::child_bytes`].
+    pub(crate) child_bytes: usize,
 }
 
 impl Ledger {
@@ -160,6 +162,7 @@ impl Ledger {
             reported: Vec::new(),
             numbering: Numbering::default(),
             children_written: 0,
+            child_bytes: 0,
         }
     }
 

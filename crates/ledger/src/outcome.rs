@@ -50,6 +50,9 @@ pub struct Decided {
     pub shares: Vec<(u16, u32)>,
     /// Orders that were due or became dormant. They add history that the entry's size does not show.
     pub settled: u16,
+    /// About how much memory its child records take, without the journal. That can be far more than its
+    /// size in the log: a short request that posts a hold copies and indexes the hold's metadata.
+    pub child_bytes: usize,
     /// Orders whose errands the leader is to run.
     pub errands: Vec<OrderId>,
     /// Who has new events, each with his tenant: once for each report, and for each posting of an account that an order follows.

@@ -151,7 +151,7 @@ fn payroll_and_import_lines_carry_a_batch_that_no_retry_depends_on() {
     let money = json!({"amount": 200, "currency": "CNY"});
     let plain = json!({"debit_account": PAYER, "credit_account": PAYEE, "amount": money});
     let (_, answer) =
-        post(&cluster.http, "/v1/transfers", "\"payroll may 1\"", &plain.to_string()).unwrap();
+        post(&cluster.http, "/v1/transfers", "payroll may 1", &plain.to_string()).unwrap();
     assert!(answer.contains(r#""replayed":true"#), "{answer}");
 
     let map = "namespace = 'n'\ncurrency = 'CNY'\npayment = { amount = 'amount' }\n\

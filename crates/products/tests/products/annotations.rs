@@ -150,6 +150,16 @@ fn every_post_inherits_from_its_hold() {
 }
 
 #[test]
+fn an_entry_reports_the_memory_that_its_annotations_take() {
+    let mut cluster = cluster(LEVEL_2);
+    let full = Annotation::new(String::new(), full_metadata()).unwrap();
+    let mut bytes =
+        |key, command| cluster.shards[0].decide(vec![request(key, command)]).child_bytes;
+    assert!(bytes(98, with(&full, pay(person(1), 1))) > 4_096);
+    assert_eq!(bytes(99, pay(person(1), 1)), 0);
+}
+
+#[test]
 fn an_update_keeps_the_memo_and_the_first_version() {
     let (mut cluster, account) = (cluster(LEVEL_2), person(3));
     run(&mut cluster, with(&note("savings", "old"), open(account))).unwrap();
