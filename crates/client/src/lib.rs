@@ -61,6 +61,7 @@ mod retry;
 mod session;
 mod suspense;
 mod tls;
+mod transfers;
 mod unclaimed;
 mod views;
 mod wallets;
@@ -108,6 +109,7 @@ pub use request::Request;
 pub use session::{Pending, Session};
 pub use suspense::SuspenseCase;
 pub use tls::Tls;
+pub use transfers::{Transfer, TransferFilter, TransferLeg, TransferState};
 pub use unclaimed::Unclaimed;
 pub use views::{Account, Freeze, Hold, JournalKind, Position, Posting};
 pub use wallets::{

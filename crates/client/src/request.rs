@@ -60,7 +60,17 @@ impl Request {
         }))
     }
 
-    /// Reverses a transfer in full, at most once. `credit` is an account that the transfer credited.
+    /// Reverses a transfer in full, at most once. Needs feature level 2.
+    #[must_use]
+    pub fn reverse(transfer: TransferId) -> Self {
+        let name = transfer_name(transfer);
+        Self::fresh(Command::ReverseTransfer(v1::ReverseTransferRequest {
+            name,
+            ..Default::default()
+        }))
+    }
+
+    /// As [`Self::reverse`], at any level and without a look-up. `credit` is an account that the transfer credited.
     #[must_use]
     pub fn reverse_transfer(transfer: TransferId, credit: AccountId) -> Self {
         Self::fresh(Command::ReverseTransfer(v1::ReverseTransferRequest {

@@ -1,13 +1,35 @@
-//! The newest lines of many accounts' statements at once.
+//! Statements oldest first, and the newest lines of many at once.
 
-use ledger::{AccountId, ColdName, Posting, posting_range};
+use ledger::{AccountId, ColdName, Posting, PostingKey, posting_range};
 
 use crate::checkpoint::of_account;
 use crate::reads::ReadError;
 use crate::replica::Replica;
-use storage::store::Stretch;
+use storage::store::{LogIndex, Stretch};
 
 impl Replica {
+    /// Up to `limit` of an account's postings from a key on, oldest first.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    pub async fn postings_from(
+        &self,
+        first: PostingKey,
+        limit: usize,
+    ) -> Result<Vec<Posting>, ReadError> {
+        // Memory first: whatever leaves it meanwhile is in the volumes by then.
+        let recent = self.with_ledger(|ledger| ledger.postings_from(first, limit));
+        let (lower, (_, past_all)) = (ColdName::Posting(first).key(), posting_range(first.account));
+        let upper = recent.first().map_or(past_all, |oldest| ColdName::Posting(oldest.key).key());
+        let shard = &self.host.shard;
+        let (cold, sought) = (shard.checkpoints.cold(), of_account(first.account));
+        let scan = move || cold.scan((&lower, &upper), LogIndex(first.index), (sought, limit));
+        let older = shard.offload.run(scan).await.map_err(|error| self.failed(error))?;
+        let older = older.iter().map(|(key, value)| Posting::from_cold(key, value));
+        let postings = older.chain(recent.into_iter().map(Ok)).take(limit);
+        postings.collect::<Result<_, _>>().map_err(|error| self.corrupt(error))
+    }
+
     /// What [`Self::postings`] finds of each account from its newest line on, with one walk through each volume for all.
     ///
     /// # Errors

@@ -30,6 +30,7 @@ use wire::proto::v1::envelopes_server::EnvelopesServer;
 use wire::proto::v1::events_server::EventsServer;
 use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::repayments_server::RepaymentsServer;
+use wire::proto::v1::transfers_server::TransfersServer;
 use wire::proto::v1::wallets_server::WalletsServer;
 
 use crate::auth::Access;
@@ -293,6 +294,7 @@ impl Gateway {
         let payments = payments(Arc::clone(&doors));
         let others = Routes::new(EnvelopesServer::from_arc(Arc::clone(&doors)))
             .add_service(OffersServer::from_arc(Arc::clone(&doors)))
+            .add_service(TransfersServer::from_arc(Arc::clone(&doors)))
             .add_service(RepaymentsServer::from_arc(Arc::clone(&doors)))
             .add_service(ChargesServer::from_arc(Arc::clone(&doors)))
             .add_service(CustomersServer::from_arc(Arc::clone(&doors)))

@@ -81,7 +81,14 @@ impl Doors {
         intent: Result<Intent, Refusal>,
         caller: impl Into<Caller>,
     ) -> Result<v1::Posted, Status> {
-        let (intent, caller) = (intent.map_err(refused)?, caller.into());
+        let (mut intent, caller) = (intent.map_err(refused)?, caller.into());
+        if let Some(transfer) = intent.unresolved_reversal() {
+            let key = intent.request.scoped_key();
+            // Boxed, so that other calls do not carry its state.
+            let payee =
+                Box::pin(self.reads.transfers(key.tenant, caller.deadline).payee(key, transfer));
+            intent.resolve_reversal(payee.await?);
+        }
         let intent = self.judged(intent, &caller).await?;
         self.send(intent, caller).await
     }
@@ -92,10 +99,7 @@ impl Doors {
         let about = (caller.proof.as_ref(), caller.deadline);
         // On the heap: every call would be as large as this, and be copied so, whether or not there is an engine.
         let judged = Box::pin(risk.judge(vec![Ok(intent)], about)).await.pop();
-        judged.unwrap_or(Err(Halt::Failed(Failure::RiskHeld))).map_err(|halt| match halt {
-            Halt::Refused(refusal) => refused(refusal),
-            Halt::Failed(failure) => status::failure(failure, None),
-        })
+        judged.unwrap_or(Err(Halt::Failed(Failure::RiskHeld))).map_err(Status::from)
     }
 
     pub(crate) async fn send(&self, intent: Intent, caller: Caller) -> Result<v1::Posted, Status> {
@@ -125,14 +129,12 @@ impl Doors {
         caller: impl Into<Caller>,
     ) -> Result<Vec<v1::Outcome>, Status> {
         let caller = caller.into();
-        let finished = if let Some(risk) = &self.risk {
-            let requests = requests.map(|read| read.map_err(Into::into)).collect();
-            let about = (caller.proof.as_ref(), caller.deadline);
-            let judged = risk.judge(requests, about).await;
-            self.router.send(caller, judged.into_iter())
-        } else {
-            self.router.send(caller, requests)
-        };
+        let mut requests: Vec<_> = requests.map(|read| read.map_err(Into::into)).collect();
+        self.reads.resolve_reversals(&mut requests, caller.deadline).await;
+        if let Some(risk) = &self.risk {
+            requests = risk.judge(requests, (caller.proof.as_ref(), caller.deadline)).await;
+        }
+        let finished = self.router.send(caller, requests.into_iter());
         Ok(finished.await.map_err(|_| unknown())?.outcomes())
     }
 
@@ -269,7 +271,8 @@ impl Payments for Doors {
         let proof = call.metadata().get(PROOF).and_then(|said| said.to_str().ok()).map(Arc::from);
         let risk = self.risk.clone().map(|desk| (desk, proof));
         let (router, frames) = (Arc::clone(&self.router), call.into_inner());
-        let answers = session::open((router, risk), caller, frames, self.draining.clone());
+        let reads = Some(Arc::clone(&self.reads));
+        let answers = session::open((router, risk, reads), caller, frames, self.draining.clone());
         Ok(Response::new(unread::limit(answers, Failure::OutcomeUnknown)))
     }
 

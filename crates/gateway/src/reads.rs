@@ -9,6 +9,7 @@ mod children;
 mod repayment_kinds;
 mod repayments;
 mod statements;
+mod transfers;
 
 use std::sync::Arc;
 use std::time::Duration;

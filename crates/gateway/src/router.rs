@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use ledger::{Command, Request, Shards, Slot, TenantId};
+use ledger::{Answer, Command, Rejection, Request, Shards, Slot, TenantId};
 use tokio::sync::oneshot;
+use tonic::Status;
 use wire::convert::{Intent, Refusal};
-use wire::{Failure, Reply};
+use wire::{Failure, Reply, status};
 
 use crate::budget::{Budget, Permit};
 use crate::call::{Caller, Finished, Opening, Way};
@@ -27,6 +28,18 @@ pub(crate) enum Halt {
     Refused(Refusal),
     /// It may be sent again.
     Failed(Failure),
+    /// A read showed that the ledger would reject it. Nothing is recorded under its key.
+    Rejected(Rejection),
+}
+
+impl From<Halt> for Status {
+    fn from(halt: Halt) -> Self {
+        match halt {
+            Halt::Refused(refusal) => status::refusal(&refusal),
+            Halt::Failed(failure) => status::failure(failure, None),
+            Halt::Rejected(rejection) => status::rejection(&rejection, false),
+        }
+    }
 }
 
 impl From<Refusal> for Halt {
@@ -114,6 +127,10 @@ impl Router {
         let Intent { request, made, .. } = match read.map_err(Into::into) {
             Ok(intent) => intent,
             Err(Halt::Refused(refusal)) => return call.refuse(place, refusal),
+            Err(Halt::Rejected(rejection)) => {
+                let answer = Answer { outcome: Err(rejection), replayed: false };
+                return call.call().reply([(place, Reply::Answer(answer))]);
+            }
             Err(Halt::Failed(failure)) => {
                 return call.call().reply([(place, Reply::Failure(failure))]);
             }

@@ -24,3 +24,4 @@ pub(crate) mod turn;
 mod wallets;
 
 pub(crate) use dispatch::Services;
+mod transfers;

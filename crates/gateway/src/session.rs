@@ -11,13 +11,14 @@ use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Status;
 use wire::convert::{Intent, Refusal, ToIntent};
 use wire::proto::gateway::payments_server::SERVICE_NAME;
-use wire::session::{Frame, Outcomes};
+use wire::session::{Frame, Outcomes, Request};
 use wire::{Failure, status};
 
 use crate::auth::{Access, Grant};
 use crate::call::{Caller, Finished, Way};
 use crate::deadline;
 use crate::grpc::check_batch;
+use crate::reads::Reads;
 use crate::risk::RiskDesk;
 use crate::router::{Halt, Router};
 use crate::trace::{About, TRACEPARENT};
@@ -44,7 +45,7 @@ type Told = mpsc::UnboundedSender<Result<(u64, Finished), Status>>;
 
 /// Opens a session.
 pub(crate) fn open(
-    (router, risk): (Arc<Router>, Option<Judge>),
+    (router, risk, reads): (Arc<Router>, Option<Judge>, Option<Arc<Reads>>),
     (access, grant): (Access, Grant),
     frames: impl Frames,
     draining: watch::Receiver<bool>,
@@ -54,7 +55,7 @@ pub(crate) fn open(
     let room = Arc::new(Semaphore::new(
         usize::try_from(REQUESTS_IN_FLIGHT_MAX).expect("32,768 fit everywhere"),
     ));
-    let reader = Reader { router, risk, access, grant, told, room };
+    let reader = Reader { router, risk, reads, access, grant, told, room };
     let _goes_on = runtime::spawn(reader.run(frames, draining));
     UnboundedReceiverStream::new(answers)
         .map(|told| told.map(|(id, finished)| finished.answer(id)))
@@ -78,6 +79,8 @@ pub(crate) fn read_all(
 struct Reader {
     router: Arc<Router>,
     risk: Option<Judge>,
+    /// Absent in the simulator, whose gateways do not read.
+    reads: Option<Arc<Reads>>,
     access: Access,
     grant: Grant,
     told: Told,
@@ -134,10 +137,17 @@ impl Reader {
             call.fail(Failure::Overloaded);
             return Some(());
         }
+        let reads = self.reads.as_ref().filter(|_| wanted.iter().any(Request::is_reversal));
         let read = read_all(grant, wanted);
-        if let Some((risk, proof)) = &self.risk {
-            let judged = risk.judge(read.collect(), (proof.as_ref(), deadline)).await;
-            for (place, read) in judged.into_iter().enumerate() {
+        if reads.is_some() || self.risk.is_some() {
+            let mut intents: Vec<_> = read.collect();
+            if let Some(reads) = reads {
+                reads.resolve_reversals(&mut intents, deadline).await;
+            }
+            if let Some((risk, proof)) = &self.risk {
+                intents = risk.judge(intents, (proof.as_ref(), deadline)).await;
+            }
+            for (place, read) in intents.into_iter().enumerate() {
                 self.router.route(&mut call, place, read);
             }
         } else {

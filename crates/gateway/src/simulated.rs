@@ -72,7 +72,8 @@ impl Edge {
         drop(sessions);
         let frames = frames.map(|frame| frame.map(|frame| over_the_wire(&frame)));
         let caller = (self.access.clone(), grant);
-        let answers = session::open((Arc::clone(&self.router), None), caller, frames, draining);
+        let answers =
+            session::open((Arc::clone(&self.router), None, None), caller, frames, draining);
         answers.map(|answer| answer.map(|answer| over_the_wire(&answer))).boxed()
     }
 

@@ -47,7 +47,8 @@ impl Ledger {
     ///
     /// An account's lines are linked from the newest back, which is a long way where it has many; and all rows from the first on are a long
     /// way where it has few. So both are gone in turns, until one ends.
-    fn postings_from(&self, first: PostingKey, limit: usize) -> Vec<Posting> {
+    #[must_use]
+    pub fn postings_from(&self, first: PostingKey, limit: usize) -> Vec<Posting> {
         let account = first.account;
         let mut back = self.lines_from(self.last_line(&account)).take_while(|it| it.key >= first);
         let mut rows = self.recent.rows_from((first.index, first.position));

@@ -43,7 +43,8 @@ pub enum JournalKind {
 
 impl JournalKind {
     /// Whether a reversal may undo it.
-    pub(crate) const fn is_reversible(self) -> bool {
+    #[must_use]
+    pub const fn is_reversible(self) -> bool {
         match self {
             Self::Transfer | Self::Post => true,
             Self::Opening | Self::Reversal | Self::Return | Self::Order | Self::Refund => false,

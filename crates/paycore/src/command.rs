@@ -13,9 +13,9 @@ use app::options::Global;
 use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, audit, balance, bill, card, charge, clock, cluster, code, config, credit,
-    directory, envelope, event, hold, import, keys, log, lookup, multi_transfer, offer, password,
-    pay, payroll, read_all, repayment, reverse, statement, tables, tenants, transfer, unclaimed,
-    wallet, webhook,
+    directory, envelope, event, get_transfer, hold, import, keys, log, lookup, multi_transfer,
+    offer, password, pay, payroll, read_all, repayment, reverse, statement, tables, tenants,
+    transfer, unclaimed, wallet, webhook,
 };
 
 /// A replicated double-entry ledger with exactly-once payments
@@ -54,6 +54,7 @@ pub(crate) enum Command {
     Envelope(envelope::Args),
     Event(event::Args),
     Gateway(server::gateway::Args),
+    GetTransfer(get_transfer::Args),
     Hold(hold::Args),
     Import(import::Args),
     Keys(keys::Args),
@@ -111,6 +112,7 @@ impl Command {
             Self::Payroll(args) => Some(args.reach.flags()),
             Self::ReadAll(args) => Some(args.reach.flags()),
             Self::Repayment(args) => Some(args.reach().flags()),
+            Self::GetTransfer(args) => Some(args.reach.flags()),
             Self::Reverse(args) => Some(args.reach.flags()),
             Self::Statement(args) => Some(args.reach.flags()),
             Self::Tables(args) => Some(args.reach().flags()),
@@ -180,6 +182,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Envelope(args) => envelope::run(args, around),
         Command::Event(args) => event::run(args, around),
         Command::Gateway(args) => server::gateway::run(args, around),
+        Command::GetTransfer(args) => get_transfer::run(args, around),
         Command::Hold(args) => hold::run(args, around),
         Command::Import(args) => import::run(args, around),
         Command::Keys(args) => keys::run(args, around),

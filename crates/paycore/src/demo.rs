@@ -330,6 +330,7 @@ async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
         | Answer::Order(_)
         | Answer::Events(_)
         | Answer::Bucket(_)
+        | Answer::Transfers(_)
         | Answer::Clock(_)
         | Answer::Children(_)
         | Answer::Statements(_) => None,

@@ -1,4 +1,5 @@
 //! Reads: linearizable by default, or from this replica's own state when that will do.
+mod transfers;
 
 use std::collections::BTreeSet;
 
@@ -51,6 +52,7 @@ pub async fn answer(
         Question::Order(question) => order(replica, &question).await?,
         Question::Events(question) => events(replica, &question, &mut mentioned).await?,
         Question::Unclaimed(question) => Some(unclaimed(replica, &question)?),
+        Question::Transfers(question) => Some(transfers::answer(replica, &question).await?),
         Question::Bucket(question) => Some(bucket(replica, &question)?),
         Question::Children(scans) => Some(children(replica, &scans).await?),
         Question::Clock(question) => Some(clock(replica, question)?),

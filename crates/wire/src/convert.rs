@@ -41,6 +41,7 @@ mod statements;
 mod suspense;
 #[cfg(test)]
 mod tests;
+mod transfers;
 mod unclaimed;
 mod wallets;
 
@@ -100,5 +101,6 @@ pub use settlement::bank_settlement;
 pub use statement::{Page, WantedPostings, get_cursor, sixteen};
 pub use statements::{WantedStatements, batch_page_size};
 pub use suspense::{NewClearing, NewCorrection, suspense_case};
+pub use transfers::{LegView, TransferView, transfer_id, transfer_state};
 pub use unclaimed::{unclaimed, unclaimed_id};
 pub use wallets::{NewAuthorization, NewStanding, protection, unprotect_wallet};

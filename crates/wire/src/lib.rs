@@ -24,6 +24,7 @@ pub mod reply;
 pub mod session;
 pub mod spreadsheet;
 pub mod status;
+pub mod transfers;
 
 pub use failure::Failure;
 pub use fixed_settings::{ChangedSetting, FixedSettings};

@@ -22,6 +22,7 @@ pub mod credit;
 pub mod directory;
 pub mod envelope;
 pub mod event;
+pub mod get_transfer;
 pub mod hold;
 pub mod import;
 pub mod keys;

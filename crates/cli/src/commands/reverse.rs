@@ -12,14 +12,14 @@ use app::options::{Connection, KeyArg};
 ///
 /// A transfer can be reversed only once.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Example:\n  paycore reverse tr_0-1042-3 acc_wang")]
+#[command(after_help = "Example:\n  paycore reverse tr_0-1042-3")]
 pub struct Args {
     /// Transfer id
     #[arg(value_name = "TRANSFER", value_parser = read_transfer)]
     transfer: TransferId,
-    /// Alias or id of an account that the transfer credited
+    /// Alias or id of an account that the transfer credited. Needed only below feature level 2
     #[arg(value_name = "CREDITED")]
-    credited: String,
+    credited: Option<String>,
     #[command(flatten)]
     key: KeyArg,
     /// How to connect to the cluster.
@@ -30,15 +30,17 @@ pub struct Args {
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
-    let credited = context.account(&args.credited)?;
+    let request = match &args.credited {
+        Some(credited) => Request::reverse_transfer(args.transfer, context.account(credited)?),
+        None => Request::reverse(args.transfer),
+    };
     app::block_on(async {
-        let request = Request::reverse_transfer(args.transfer, credited);
         let sent = context.send(request, None, &args.key).await?;
         context.screen().show(&Done::new("reversed", &sent))
     })
 }
 
-fn read_transfer(text: &str) -> Result<TransferId, String> {
+pub(super) fn read_transfer(text: &str) -> Result<TransferId, String> {
     text.strip_prefix("transfers/")
         .unwrap_or(text)
         .parse()

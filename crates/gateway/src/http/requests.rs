@@ -336,9 +336,9 @@ impl Wanted for MultiTransfer {
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct ReverseTransfer {
-    /// An account that the transfer credited.
+    /// An account that the transfer credited. Optional from feature level 2 on.
     #[serde(default)]
-    #[schema(required = true, pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
+    #[schema(pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     credit_account: String,
 }
 

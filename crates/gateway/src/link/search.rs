@@ -104,6 +104,7 @@ impl Search {
             | Answer::Order(_)
             | Answer::Events(_)
             | Answer::Bucket(_)
+            | Answer::Transfers(_)
             | Answer::Clock(_)
             | Answer::Children(_)
             | Answer::Statements(_) => None,

@@ -3,11 +3,10 @@
 //! A leg that arrives costs no record. It is pending while its channel holds it, returned if it has
 //! a mark, and posted otherwise.
 
-use super::blocks::take;
+use super::booked::BookedLeg;
 use crate::channels::Payment;
 use crate::children::{Child, Family, Parent, Sequence};
 use crate::codec;
-use crate::cold::Corrupt;
 use crate::id::{AccountId, TenantId, Time, TransferId};
 use crate::ledger::Ledger;
 
@@ -36,12 +35,16 @@ pub struct ReturnedLeg {
 }
 
 impl ReturnedLeg {
-    /// Reads a child of [`Parent::returns_of`].
-    ///
-    /// # Errors
-    /// When it is not such a mark.
-    pub fn read(child: &Child) -> Result<Self, Corrupt> {
-        take(&mut child.value.as_ref()).map(|(payee, amount)| Self { payee, amount })
+    /// The mark that a leg has if it was returned.
+    #[must_use]
+    pub fn of(leg: &BookedLeg) -> Self {
+        Self { payee: leg.party(&leg.credit), amount: leg.amount.minor() }
+    }
+
+    /// Whether a child of [`Parent::returns_of`] is this mark.
+    #[must_use]
+    pub fn is(self, child: &Child) -> bool {
+        *child.value == self.bytes()
     }
 
     pub(super) fn bytes(self) -> Vec<u8> {

@@ -14,6 +14,7 @@ mod denials;
 mod directory;
 mod encoding;
 mod images;
+mod journal;
 mod levels;
 mod limits;
 mod model;

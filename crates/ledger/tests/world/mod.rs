@@ -271,6 +271,16 @@ impl World {
         })
     }
 
+    /// The keys and values in the volumes, from `lower` on and below `upper`.
+    pub(crate) fn records(
+        &self,
+        lower: &[u8],
+        upper: &[u8],
+    ) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let range = self.cold.range(lower.to_vec()..upper.to_vec());
+        range.map(|(key, filed)| (key.clone(), filed.value.clone()))
+    }
+
     /// A record in the volumes.
     pub(crate) fn cold(&self, name: &ColdName) -> Option<ColdValue> {
         let filed = self.cold.get(&name.key())?;

@@ -7,7 +7,10 @@ use clap::Command;
 const GROUPS: &[(&str, &[&str])] = &[
     ("Getting started", &["demo", "config", "completions", "man", "reference"]),
     ("Accounts", &["account", "alias", "balance", "statement", "bill"]),
-    ("Transfers", &["transfer", "multi-transfer", "hold", "reverse", "lookup", "import"]),
+    (
+        "Transfers",
+        &["transfer", "multi-transfer", "get-transfer", "hold", "reverse", "lookup", "import"],
+    ),
     ("Payment products", &["pay", "charge", "code", "envelope", "offer", "repayment", "payroll"]),
     ("Customers", &["wallet", "customer", "card", "password"]),
     ("Credit", &["credit"]),

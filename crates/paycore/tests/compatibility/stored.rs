@@ -6,6 +6,7 @@
 //! same results at feature level 1.
 
 pub(crate) mod api;
+mod backfill;
 pub(crate) mod deployment;
 mod files;
 mod fixture;

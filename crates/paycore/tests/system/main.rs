@@ -43,6 +43,7 @@ mod tenant_isolation;
 mod tenants;
 mod tls;
 mod traces;
+mod transfers;
 mod wallets;
 mod watched;
 mod webhooks;

@@ -119,7 +119,10 @@ impl ToIntent for v1::ReverseTransferRequest {
         let key = key(&self.idempotency_key)?;
         let mut fields = Fields::of(behalf);
         let transfer = fields.transfer("name", &self.name);
-        let credit = fields.account("credit_account", &self.credit_account);
+        let credit = match self.credit_account.as_str() {
+            "" => Some(super::transfers::unresolved_payee()),
+            name => fields.account("credit_account", name),
+        };
         let (transfer, credit) = fields.done(transfer.zip(credit))?;
         Ok(intent(key, tenant, Command::Reverse { credit, transfer }))
     }

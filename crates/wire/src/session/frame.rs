@@ -36,6 +36,15 @@ pub struct Transfer {
     amount: Amount,
 }
 
+impl Request {
+    /// Whether it reverses a transfer.
+    #[must_use]
+    pub fn is_reversal(&self) -> bool {
+        let Self::Message(message) = self else { return false };
+        matches!(message.command, Some(v1::request::Command::ReverseTransfer(_)))
+    }
+}
+
 impl ToIntent for Request {
     fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
         let Transfer { key, debit, credit, amount } = match self {

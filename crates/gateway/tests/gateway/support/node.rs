@@ -239,6 +239,7 @@ impl Doors {
             }
             Question::Children(scans) => Some(children(&ledger, &scans)),
             Question::Unclaimed(_) => Some(Told::CutPage(CutPage::default())),
+            Question::Transfers(_) => Some(Told::Transfers(Default::default())),
             Question::Status(_) => Some(Told::Status(ReplicaStatus {
                 node_id: self.id,
                 leads: self.shared.leads(self.id),

@@ -87,6 +87,10 @@ impl Api {
         }
     }
 
+    pub(crate) fn operator_key(&self) -> &str {
+        &self.operator_key
+    }
+
     /// Sends a request until its answer is final.
     pub(crate) fn send(&self, request: &Request) -> Exchange {
         eventually(&request.path, || self.runtime.block_on(self.attempt(request)))

@@ -1,0 +1,162 @@
+//! Reading transfers: one by name, or the tenant's list.
+
+use std::collections::BTreeMap;
+
+use ledger::{AccountId, Time, TransferId};
+use wire::convert::{account_name, read_counter, transfer_name};
+use wire::proto::v1;
+use wire::proto::v1::transfers_client::TransfersClient;
+
+use crate::client::Client;
+use crate::error::Error;
+use crate::list_query::{ListPage, ListQuery};
+use crate::money::Money;
+use crate::posted::{time, transfer_id};
+use crate::views::{JournalKind, money, read_kind};
+
+/// A transfer and what became of it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Transfer {
+    /// Its name.
+    pub id: TransferId,
+    /// Why the money moved.
+    pub kind: JournalKind,
+    /// Pending if any leg is; otherwise returned if any leg is; otherwise posted.
+    pub state: TransferState,
+    /// The legs that debit or credit the tenant's accounts.
+    pub legs: Vec<TransferLeg>,
+    /// When the payer was debited, in log time.
+    pub at: Time,
+    /// The transfer that this one reverses.
+    pub reverses: Option<TransferId>,
+    /// The transfer that reversed this one.
+    pub reversed_by: Option<TransferId>,
+    /// The memo of the request.
+    pub memo: String,
+    /// The metadata of the request. Only the paying tenant sees it.
+    pub metadata: BTreeMap<String, String>,
+}
+
+/// One leg of a [`Transfer`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TransferLeg {
+    /// The paying account or order.
+    pub debit: AccountId,
+    /// The receiving account or order.
+    pub credit: AccountId,
+    /// The amount.
+    pub amount: Money,
+    /// Whether the money has arrived.
+    pub state: TransferState,
+}
+
+/// The state of a transfer or of one leg. A reversal does not change it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum TransferState {
+    /// The payer is debited, and a payee's shard has not answered yet.
+    Pending,
+    /// Every payee is credited.
+    Posted,
+    /// A payee's shard refused at least one leg, and that leg's money went back.
+    Returned,
+}
+
+/// Selects transfers. The default is all that the tenant's accounts paid.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[must_use]
+pub struct TransferFilter(v1::ListTransfersRequest);
+
+impl TransferFilter {
+    /// Selects the transfers on an account's statement, including what it received.
+    pub fn account(mut self, account: AccountId) -> Self {
+        self.0.account = account_name(account);
+        self
+    }
+
+    /// Keeps the transfers in a state.
+    pub fn state(mut self, state: TransferState) -> Self {
+        self.0.set_state(match state {
+            TransferState::Pending => v1::TransferState::Pending,
+            TransferState::Posted => v1::TransferState::Posted,
+            TransferState::Returned => v1::TransferState::Returned,
+        });
+        self
+    }
+
+    /// Keeps the transfers with a metadata pair. It replaces an earlier pair.
+    pub fn metadata(mut self, key: impl Into<String>, value: impl Into<String>) -> Self {
+        self.0.metadata = [(key.into(), value.into())].into();
+        self
+    }
+}
+
+impl Client {
+    /// Reads a transfer.
+    ///
+    /// # Errors
+    /// `TRANSFER_NOT_FOUND` unless an account of the tenant has a part in it, and `LEVEL_TOO_LOW` below feature level 2.
+    pub async fn get_transfer(&self, id: TransferId) -> Result<Transfer, Error> {
+        let ask = |client: Self, request| async move {
+            TransfersClient::new(client.transport()).get_transfer(request).await
+        };
+        let answer = self.read(v1::GetTransferRequest { name: transfer_name(id) }, ask).await?;
+        Transfer::read(&answer).ok_or(Error::Unreadable("transfer"))
+    }
+
+    /// Reads a page of the tenant's transfers across all shards.
+    ///
+    /// # Errors
+    /// When the cursor belongs to another list, the account is unknown, or a shard does not answer.
+    pub async fn list_transfers(
+        &self,
+        filter: &TransferFilter,
+        query: &ListQuery,
+    ) -> Result<ListPage<Transfer>, Error> {
+        let request =
+            v1::ListTransfersRequest { query: Some(query.to_proto()), ..filter.0.clone() };
+        let ask = |client: Self, request| async move {
+            TransfersClient::new(client.transport()).list_transfers(request).await
+        };
+        let page = self.read(request, ask).await?;
+        let items: Option<_> = page.transfers.iter().map(Transfer::read).collect();
+        Ok(ListPage::new(items.ok_or(Error::Unreadable("transfer"))?, page.next_page_token))
+    }
+}
+
+impl Transfer {
+    fn read(transfer: &v1::TransferDetails) -> Option<Self> {
+        Some(Self {
+            id: transfer_id(&transfer.name)?,
+            kind: read_kind(transfer.kind())?,
+            state: read_state(transfer.state())?,
+            legs: transfer.legs.iter().map(read_leg).collect::<Option<_>>()?,
+            at: time(transfer.create_time.as_ref())?,
+            reverses: transfer_id(&transfer.reverses),
+            reversed_by: transfer_id(&transfer.reversed_by),
+            memo: transfer.memo.clone(),
+            metadata: transfer.metadata.clone().into_iter().collect(),
+        })
+    }
+}
+
+fn read_leg(leg: &v1::LegDetails) -> Option<TransferLeg> {
+    let (units, currency) = money(leg.amount.as_ref())?;
+    Some(TransferLeg {
+        debit: read_counter(&leg.debit_account).ok()?,
+        credit: read_counter(&leg.credit_account).ok()?,
+        amount: Money::minor(u64::try_from(units).ok()?, currency).ok()?,
+        state: read_state(leg.state())?,
+    })
+}
+
+const fn read_state(state: v1::TransferState) -> Option<TransferState> {
+    match state {
+        v1::TransferState::Unspecified => None,
+        v1::TransferState::Pending => Some(TransferState::Pending),
+        v1::TransferState::Posted => Some(TransferState::Posted),
+        v1::TransferState::Returned => Some(TransferState::Returned),
+    }
+}

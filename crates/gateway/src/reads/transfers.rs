@@ -1,0 +1,135 @@
+//! Transfers by name, put together from the payer's shard and the payees' shards.
+
+mod list;
+mod reversal;
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use futures::future::{try_join, try_join_all};
+use ledger::{AccountId, Annotated, Annotation, Rejection, TenantId, TransferId, codec};
+use runtime::Instant;
+use tonic::Status;
+use wire::convert::{self, TransferView};
+use wire::proto::cluster::read_reply::Answer;
+use wire::proto::cluster::read_request::Question;
+use wire::proto::v1;
+use wire::status;
+use wire::transfers::{
+    PayeeRecord, TRANSFERS_ASKED_MAX, TransferQuestion, TransferRecord, read_rows, remote_payee,
+};
+
+use super::{Ask, Reads, read, refused};
+
+/// Reads transfers for one call of one tenant.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TransferReader<'a> {
+    reads: &'a Reads,
+    tenant: TenantId,
+    deadline: Instant,
+}
+
+impl Reads {
+    pub(crate) const fn transfers(
+        &self,
+        tenant: TenantId,
+        deadline: Instant,
+    ) -> TransferReader<'_> {
+        TransferReader { reads: self, tenant, deadline }
+    }
+}
+
+impl TransferReader<'_> {
+    pub(crate) async fn get(self, name: &str) -> Result<v1::TransferDetails, Status> {
+        let id = convert::transfer_id("name", name).map_err(refused)?;
+        let Some((view, annotation)) = self.annotated(&[id]).await?.remove(&id) else {
+            return Err(status::rejection(&Rejection::TransferNotFound, false));
+        };
+        view.to_proto(&annotation).map_err(refused)
+    }
+
+    async fn annotated(
+        self,
+        names: &[TransferId],
+    ) -> Result<BTreeMap<TransferId, (TransferView, Annotation)>, Status> {
+        let (views, mut annotations) = try_join(self.views(names), self.annotations(names)).await?;
+        let joined = views.into_iter().map(|view| {
+            let id = view.journal.id;
+            (id, (view, annotations.remove(&id).unwrap_or_default()))
+        });
+        Ok(joined.collect())
+    }
+
+    /// Those of the transfers that exist, and that the tenant has a part in.
+    async fn views(self, names: &[TransferId]) -> Result<Vec<TransferView>, Status> {
+        let batches = self.by_shard(names, |id| id.shard).into_iter();
+        let asks = batches.map(|(shard, names)| self.ask(shard, TransferQuestion::Records(names)));
+        let records: Vec<TransferRecord> = read(read_rows(&try_join_all(asks).await?.concat()))?;
+        let payees = self.payees(&records).await?;
+        let views = records.into_iter().filter_map(|record| {
+            let id = record.journal.id;
+            TransferView::new(self.tenant, record, |payee| payees.get(&(id, payee)).copied())
+        });
+        Ok(views.collect())
+    }
+
+    async fn payees(
+        self,
+        records: &[TransferRecord],
+    ) -> Result<BTreeMap<(TransferId, AccountId), PayeeRecord>, Status> {
+        let mut pairs = Vec::new();
+        for TransferRecord { journal, .. } in records {
+            pairs.extend(
+                journal.legs.iter().filter_map(remote_payee).map(|payee| (journal.id, payee)),
+            );
+        }
+        let batches = self.by_shard(&pairs, |(_, payee)| self.shard_of(payee));
+        let asks = batches.into_iter().map(|(shard, pairs)| async move {
+            let rows = self.ask(shard, TransferQuestion::Payees(pairs.clone())).await?;
+            read(read_rows(&rows)).map(|records| pairs.into_iter().zip(records))
+        });
+        Ok(try_join_all(asks).await?.into_iter().flatten().collect())
+    }
+
+    async fn annotations(
+        self,
+        names: &[TransferId],
+    ) -> Result<BTreeMap<TransferId, Annotation>, Status> {
+        let asks =
+            self.by_shard(names, |id| id.shard).into_iter().map(|(shard, names)| async move {
+                let objects: Vec<_> = names.iter().copied().map(Annotated::Transfer).collect();
+                let found =
+                    self.reads.annotations(shard, self.tenant, &objects, self.deadline).await;
+                found.map(|annotations| names.into_iter().zip(annotations))
+            });
+        Ok(try_join_all(asks).await?.into_iter().flatten().collect())
+    }
+
+    /// Splits items into one batch for each question. Items of shards that do not exist are dropped.
+    fn by_shard<T: Copy>(self, items: &[T], shard_of: impl Fn(T) -> u16) -> Vec<(u16, Vec<T>)> {
+        let mut groups: BTreeMap<u16, Vec<T>> = BTreeMap::new();
+        for &item in items {
+            groups.entry(shard_of(item)).or_default().push(item);
+        }
+        let batches =
+            groups.range(..self.reads.router.shards().count()).flat_map(|(shard, items)| {
+                items.chunks(TRANSFERS_ASKED_MAX).map(|batch| (*shard, batch.to_vec()))
+            });
+        batches.collect()
+    }
+
+    fn shard_of(self, account: AccountId) -> u16 {
+        self.reads.router.shards().shard(account.slot())
+    }
+
+    async fn ask(self, shard: u16, question: TransferQuestion) -> Result<Vec<Bytes>, Status> {
+        let mut bytes = Vec::new();
+        codec::put_cold(&question, &mut bytes);
+        let (link, question) = (self.reads.group_link(shard), Question::Transfers(bytes.into()));
+        let ask = Ask { link, stale_ok: false, question, deadline: self.deadline };
+        let Some(Answer::Transfers(page)) = self.reads.ask(ask).await?.answer else {
+            return read(None);
+        };
+        Ok(page.rows)
+    }
+}

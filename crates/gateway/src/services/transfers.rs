@@ -1,0 +1,28 @@
+//! The service that reads transfers.
+
+use tonic::{Request, Response, Status};
+use wire::proto::v1;
+use wire::proto::v1::transfers_server::Transfers;
+
+use crate::grpc::Doors;
+
+#[tonic::async_trait]
+impl Transfers for Doors {
+    async fn get_transfer(
+        &self,
+        call: Request<v1::GetTransferRequest>,
+    ) -> Result<Response<v1::TransferDetails>, Status> {
+        let (grant, caller) = self.reader(&call)?;
+        let transfers = self.reads.transfers(grant.tenant, caller.deadline);
+        transfers.get(&call.get_ref().name).await.map(Response::new)
+    }
+
+    async fn list_transfers(
+        &self,
+        call: Request<v1::ListTransfersRequest>,
+    ) -> Result<Response<v1::ListTransfersResponse>, Status> {
+        let (grant, caller) = self.reader(&call)?;
+        let transfers = self.reads.transfers(grant.tenant, caller.deadline);
+        transfers.list(grant.behalf(), call.get_ref()).await.map(Response::new)
+    }
+}

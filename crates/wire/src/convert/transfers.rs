@@ -1,0 +1,172 @@
+//! Transfers as one tenant sees them, and reversals that give only a transfer's name.
+
+use ledger::{
+    AccountId, AccountKind, Annotation, BookedJournal, BookedLeg, Command, Currency, OrderId, Slot,
+    TenantId, TransferId,
+};
+
+use super::fields::Fields;
+use super::posting_kind::PostingKind;
+use super::reads::money;
+use super::{Intent, Refusal, annotation_fields, counter_name, invalid, timestamp, transfer_name};
+use crate::proto::v1;
+use crate::transfers::{LegState, PayeeRecord, TransferRecord, remote_payee};
+
+/// A transfer with the legs that a tenant may see.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TransferView {
+    /// The whole journal, for the gateway's own use.
+    pub journal: BookedJournal,
+    /// The visible legs. At least one.
+    pub legs: Vec<LegView>,
+    /// The transfer that reversed it.
+    pub reversed_by: Option<TransferId>,
+}
+
+/// A leg that debits or credits an account of the tenant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LegView {
+    /// The paying account or order.
+    pub payer: AccountId,
+    /// The receiving account or order.
+    pub payee: AccountId,
+    /// Whether the payee is an account of the tenant.
+    pub is_payee_own: bool,
+    /// Whether the money has arrived.
+    pub state: LegState,
+    booked: BookedLeg,
+}
+
+impl TransferView {
+    /// Joins what the shards know. `None` if the tenant has no part in the transfer.
+    pub fn new(
+        tenant: TenantId,
+        record: TransferRecord,
+        payee_record: impl Fn(AccountId) -> Option<PayeeRecord>,
+    ) -> Option<Self> {
+        let TransferRecord { journal, states, mut reversed_by } = record;
+        let mut legs = Vec::new();
+        for (&booked, state) in journal.legs.iter().zip(states) {
+            let remote = remote_payee(&booked).and_then(&payee_record);
+            reversed_by = reversed_by.or(remote.and_then(|payee| payee.reversed_by));
+            let owner = booked.credit.owner().or(remote.and_then(|payee| payee.owner));
+            let is_payee_own = owner == Some(tenant);
+            if booked.debit.owner() == Some(tenant) || (is_payee_own && state != LegState::Returned)
+            {
+                // A payout to another shard records its payee, and of its order only the control account.
+                let payer = remote.map_or(booked.party(&booked.debit), |_| booked.debit.account);
+                let payee = booked.party(&booked.credit);
+                legs.push(LegView { payer, payee, is_payee_own, state, booked });
+            }
+        }
+        (!legs.is_empty()).then_some(Self { journal, legs, reversed_by })
+    }
+
+    /// The state of its visible legs together.
+    #[must_use]
+    pub fn state(&self) -> LegState {
+        self.legs.iter().map(|leg| leg.state).fold(LegState::Posted, Ord::max)
+    }
+
+    /// The public form.
+    ///
+    /// # Errors
+    /// When an amount does not fit the wire.
+    pub fn to_proto(&self, annotation: &Annotation) -> Result<v1::TransferDetails, Refusal> {
+        let BookedJournal { id, at, kind, reverses, .. } = self.journal;
+        let order = self.legs.iter().find_map(LegView::product_order);
+        let kind = PostingKind::of(kind, order.map_or(AccountId::from_u128(0), OrderId::payee));
+        let (memo, metadata) = annotation_fields(annotation);
+        Ok(v1::TransferDetails {
+            name: transfer_name(id),
+            kind: kind.listed.into(),
+            exact_kind: kind.exact.to_owned(),
+            state: state(self.state()).into(),
+            legs: self.legs.iter().map(LegView::details).collect::<Result<_, _>>()?,
+            create_time: Some(timestamp(at)),
+            reverses: reverses.map(transfer_name).unwrap_or_default(),
+            reversed_by: self.reversed_by.map(transfer_name).unwrap_or_default(),
+            memo,
+            metadata,
+        })
+    }
+}
+
+impl LegView {
+    /// An order id that names the product of this leg.
+    fn product_order(&self) -> Option<OrderId> {
+        OrderId::of_payee(self.payee).or(OrderId::of_payee(self.payer)).or_else(|| {
+            let (currency, slot) = (self.booked.currency, self.payer.slot());
+            let mut controls = AccountKind::CONTROLS.into_iter();
+            let control = controls.find(|kind| kind.system_id(currency, slot) == self.payer)?;
+            Some(OrderId::new(control, 0, slot))
+        })
+    }
+
+    fn details(&self) -> Result<v1::LegDetails, Refusal> {
+        Ok(v1::LegDetails {
+            debit_account: counter_name(self.payer),
+            credit_account: counter_name(self.payee),
+            amount: Some(money(self.booked.currency, self.booked.amount.minor().into())?),
+            state: state(self.state).into(),
+        })
+    }
+}
+
+const fn state(state: LegState) -> v1::TransferState {
+    match state {
+        LegState::Pending => v1::TransferState::Pending,
+        LegState::Posted => v1::TransferState::Posted,
+        LegState::Returned => v1::TransferState::Returned,
+    }
+}
+
+/// The state that a list of transfers is filtered by, if any.
+///
+/// # Errors
+/// [`Refusal::InvalidField`] for an unknown number.
+pub fn transfer_state(number: i32) -> Result<Option<LegState>, Refusal> {
+    match v1::TransferState::try_from(number) {
+        Ok(v1::TransferState::Unspecified) => Ok(None),
+        Ok(v1::TransferState::Pending) => Ok(Some(LegState::Pending)),
+        Ok(v1::TransferState::Posted) => Ok(Some(LegState::Posted)),
+        Ok(v1::TransferState::Returned) => Ok(Some(LegState::Returned)),
+        Err(_) => Err(Refusal::field("state", invalid::number(number, "a value of TransferState"))),
+    }
+}
+
+/// The transfer that a name means.
+///
+/// # Errors
+/// [`Refusal::InvalidField`] if it is not a transfer's name.
+pub fn transfer_id(field: &'static str, name: &str) -> Result<TransferId, Refusal> {
+    let mut fields = Fields::of(TenantId(0));
+    let id = fields.transfer(field, name);
+    fields.done(id)
+}
+
+/// Stands for the payee of a reversal until the gateway has looked it up. No account has this id.
+pub(super) fn unresolved_payee() -> AccountId {
+    AccountKind::Wallet.system_id(Currency::CNY, Slot::of(0))
+}
+
+impl Intent {
+    /// The transfer that it reverses, if the payee still has to be looked up.
+    #[inline]
+    #[must_use]
+    pub fn unresolved_reversal(&self) -> Option<TransferId> {
+        let Command::Reverse { credit, transfer } = *self.request.command.bare() else {
+            return None;
+        };
+        (credit == unresolved_payee()).then_some(transfer)
+    }
+
+    /// Sets the payee of a reversal.
+    pub fn resolve_reversal(&mut self, payee: AccountId) {
+        if let Command::Reverse { credit, .. } = self.request.command.bare_mut() {
+            *credit = payee;
+            // A wrapper repeats the subject, so it is built again.
+            self.request.attach(|_| {});
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! What a gateway asks the shards about transfers.
+//!
+//! The payer's shard names a transfer, and has its journal and the state of its legs. The payee's
+//! shard knows who owns the payee, and whether the transfer was reversed.
+
+use bincode::{Decode, Encode};
+use bytes::Bytes;
+use ledger::lists::Window;
+use ledger::{AccountId, BookedJournal, BookedLeg, OrderId, TenantId, TransferId, codec};
+
+/// Transfers in one question. With 64 legs each, the answer has about 1.3 MB.
+pub const TRANSFERS_ASKED_MAX: usize = 256;
+
+/// A question to one shard. Each row of the answer is encoded by itself.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum TransferQuestion {
+    /// The names in a window of an index. One row: an `Option<Slice<TransferId>>`, which is `None`
+    /// if the tenant has no such account.
+    Names(TenantId, TransferIndex, Window),
+    /// A [`TransferRecord`] for each of these transfers that exists. The gateway checks the tenant.
+    Records(Vec<TransferId>),
+    /// A [`PayeeRecord`] for each pair of a transfer from another shard and its payee here.
+    Payees(Vec<(TransferId, AccountId)>),
+}
+
+/// Which of a tenant's transfers a shard lists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum TransferIndex {
+    /// All that its accounts paid.
+    Paid,
+    /// Those that wait for another shard.
+    Pending,
+    /// Those with a returned leg.
+    Returned,
+    /// Those on an account's statement. One from another shard appears once for each leg that arrived.
+    Account(AccountId),
+}
+
+/// The state of a leg. A transfer has the greatest state of its legs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub enum LegState {
+    /// The payee is credited.
+    Posted,
+    /// The payee's shard refused it.
+    Returned,
+    /// The payee's shard has not answered.
+    Pending,
+}
+
+/// A transfer as the payer's shard knows it.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct TransferRecord {
+    /// Its journal.
+    pub journal: BookedJournal,
+    /// The state of each leg.
+    pub states: Vec<LegState>,
+    /// Its reversal, if that ran on this shard.
+    pub reversed_by: Option<TransferId>,
+}
+
+/// A transfer as a payee's shard knows it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct PayeeRecord {
+    /// The payee's tenant, if the account exists.
+    pub owner: Option<TenantId>,
+    /// The transfer's reversal.
+    pub reversed_by: Option<TransferId>,
+}
+
+/// A leg's payee, if that is an account on another shard.
+#[must_use]
+pub fn remote_payee(leg: &BookedLeg) -> Option<AccountId> {
+    let payee = leg.counterparty.filter(|_| leg.credit.owner().is_none())?;
+    OrderId::of_payee(payee).is_none().then_some(payee)
+}
+
+/// Encodes the rows of an answer.
+#[must_use]
+pub fn rows(values: &[impl Encode]) -> Vec<Bytes> {
+    let encoded = values.iter().map(|value| {
+        let mut bytes = Vec::new();
+        codec::put_cold(value, &mut bytes);
+        bytes.into()
+    });
+    encoded.collect()
+}
+
+/// Decodes the rows of an answer. `None` if any is malformed.
+#[must_use]
+pub fn read_rows<T: Decode<()>>(rows: &[Bytes]) -> Option<Vec<T>> {
+    rows.iter().map(|row| codec::get_cold(row).ok()).collect()
+}
