@@ -11,6 +11,7 @@ use wire::proto::v1::annotations_client::AnnotationsClient;
 use crate::client::{Client, timed};
 use crate::error::Error;
 use crate::posted::Posted;
+use crate::refunds::RefundSummary;
 
 /// A resource with its memo and metadata. It dereferences to the resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,11 +23,13 @@ pub struct Annotated<T> {
     pub memo: String,
     /// Its metadata. Empty if another tenant wrote it.
     pub metadata: BTreeMap<String, String>,
+    /// Only events have one.
+    pub(crate) refund: Option<Box<RefundSummary>>,
 }
 
 impl<T> Annotated<T> {
     pub(crate) fn new(value: T, memo: String, metadata: Metadata) -> Self {
-        Self { value, memo, metadata: metadata.into_iter().collect() }
+        Self { value, memo, metadata: metadata.into_iter().collect(), refund: None }
     }
 }
 

@@ -12,6 +12,7 @@ use crate::endpoint_details::EndpointDetails;
 use crate::error::Error;
 use crate::posted::{Posted, time};
 use crate::reads::Freshness;
+use crate::refunds::RefundSummary;
 use crate::views::{Position, money};
 
 /// A change to an account or to one of its orders.
@@ -52,7 +53,8 @@ pub struct Event {
 impl Event {
     pub(crate) fn read_annotated(sent: v1::Event) -> Result<Annotated<Self>, Error> {
         let event = Self::read(&sent).ok_or(Error::Unreadable("event"))?;
-        Ok(Annotated::new(event, sent.memo, sent.metadata))
+        let refund = RefundSummary::read(&sent).map(Box::new);
+        Ok(Annotated { refund, ..Annotated::new(event, sent.memo, sent.metadata) })
     }
 
     fn read(event: &v1::Event) -> Option<Self> {

@@ -101,7 +101,7 @@ pub use payroll::Payroll;
 pub use posted::Posted;
 pub use read_all::{ChannelMoney, Found, Piece, Summary};
 pub use reads::{Freshness, Subject};
-pub use refunds::Refund;
+pub use refunds::{Refund, RefundSummary};
 pub use repayments::{
     NewRepayment, Repayment, RepaymentKind, RepaymentPage, RepaymentStage, RepaymentState,
 };

@@ -6,8 +6,10 @@ use ledger::{AccountId, Currency, Time, TransferId};
 use wire::convert::{RefundId, account_id, account_name, refund_name};
 use wire::proto::v1;
 
+use crate::annotated::Annotated;
 use crate::client::Client;
 use crate::error::Error;
+use crate::events::Event;
 use crate::posted::{time, transfer_id};
 use crate::views::money;
 
@@ -46,7 +48,6 @@ pub struct Refund {
 impl Refund {
     pub(crate) fn read(refund: &v1::Refund) -> Option<Self> {
         let (amount, currency) = money(refund.amount.as_ref())?;
-        let given = |number: &str| (!number.is_empty()).then(|| number.to_owned());
         Some(Self {
             id: refund.name.parse().ok()?,
             merchant: account_id("merchant_account", &refund.merchant_account).ok()?,
@@ -63,6 +64,46 @@ impl Refund {
             metadata: refund.metadata.clone().into_iter().collect(),
         })
     }
+}
+
+/// What a `charge.refunded` event says of its refund.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RefundSummary {
+    /// The id.
+    pub id: RefundId,
+    /// The merchant refund number, if any.
+    pub out_refund_no: Option<String>,
+    /// The reason, or empty.
+    pub reason: String,
+    /// The part that came out of the merchant's fee, in minor units.
+    pub returned_fee: (i64, Currency),
+    /// The change to the merchant's account, in minor units.
+    pub net: (i64, Currency),
+}
+
+impl RefundSummary {
+    pub(crate) fn read(event: &v1::Event) -> Option<Self> {
+        Some(Self {
+            id: event.refund.parse().ok()?,
+            out_refund_no: given(&event.out_refund_no),
+            reason: event.reason.clone(),
+            returned_fee: money(event.returned_fee.as_ref())?,
+            net: money(event.net.as_ref())?,
+        })
+    }
+}
+
+impl Annotated<Event> {
+    /// The refund that the event reports, if it reports one.
+    #[must_use]
+    pub fn refund(&self) -> Option<&RefundSummary> {
+        self.refund.as_deref()
+    }
+}
+
+fn given(number: &str) -> Option<String> {
+    (!number.is_empty()).then(|| number.to_owned())
 }
 
 impl Client {

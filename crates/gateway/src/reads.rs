@@ -127,7 +127,19 @@ impl Reads {
         }
     }
 
-    /// The same of a merchant's bucket.
+    /// When an account's shard reached feature level 2, if it has.
+    pub(crate) async fn level_2_since(
+        &self,
+        (TenantId(tenant), id): (TenantId, AccountId),
+        deadline: Instant,
+    ) -> Result<Option<Time>, Status> {
+        let question =
+            Question::Account(AccountQuestion { account: sixteen(id.to_u128()), tenant });
+        let ask = Ask { link: self.link(id.slot()), stale_ok: false, question, deadline };
+        Ok(self.ask(ask).await?.level_2_since_ms.map(Time))
+    }
+
+    /// What is pending in a merchant's bucket.
     pub(crate) async fn bucket(
         &self,
         (TenantId(tenant), id): (TenantId, AccountId),

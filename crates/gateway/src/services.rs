@@ -3,6 +3,7 @@
 mod annotations;
 pub(crate) mod audit;
 mod audit_log;
+mod bill_rows;
 pub(crate) mod bills;
 mod bookmarks;
 pub(crate) mod buckets;

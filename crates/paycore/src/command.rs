@@ -14,8 +14,8 @@ use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, audit, balance, bill, card, charge, clock, cluster, code, config, credit,
     directory, envelope, event, get_transfer, hold, import, keys, log, lookup, multi_transfer,
-    offer, password, pay, payroll, read_all, repayment, reverse, statement, tables, tenants,
-    transfer, unclaimed, wallet, webhook,
+    offer, password, pay, payroll, read_all, refund, repayment, reverse, statement, tables,
+    tenants, transfer, unclaimed, wallet, webhook,
 };
 
 /// A replicated double-entry ledger with exactly-once payments
@@ -42,6 +42,7 @@ pub(crate) enum Command {
     Bill(bill::Args),
     Card(card::Args),
     Charge(charge::Args),
+    Refund(refund::Args),
     Clock(clock::Args),
     Cluster(cluster::Args),
     Code(code::Args),
@@ -92,6 +93,7 @@ impl Command {
             Self::Balance(args) => Some(args.reach.flags()),
             Self::Bill(args) => Some(args.reach().flags()),
             Self::Card(args) => Some(args.reach().flags()),
+            Self::Refund(args) => Some(args.reach().flags()),
             Self::Charge(args) => Some(args.reach().flags()),
             Self::Clock(args) => Some(args.reach().flags()),
             Self::Code(args) => Some(args.reach().flags()),
@@ -170,6 +172,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Bench(args) => loadtest::bench::run(args, around),
         Command::Bill(args) => bill::run(args, around),
         Command::Card(args) => card::run(args, around),
+        Command::Refund(args) => refund::run(args, around),
         Command::Charge(args) => charge::run(args, around),
         Command::Clock(args) => clock::run(args, around),
         Command::Cluster(args) => cluster::run(args, around),

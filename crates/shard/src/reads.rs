@@ -34,7 +34,8 @@ pub async fn answer(
     if !request.stale_ok && !matches!(question, Question::Status(_)) {
         replica.read_index().await.map_err(failure)?;
     }
-    let (index, time) = replica.with_ledger(|ledger| (ledger.index(), ledger.now()));
+    let (index, time, raised) =
+        replica.with_ledger(|ledger| (ledger.index(), ledger.now(), ledger.level_2_since()));
     let mut mentioned = Mentioned::by(&question)?;
     let answer = match question {
         Question::Account(question) => account(replica, &question)?,
@@ -61,7 +62,13 @@ pub async fn answer(
     let Mentioned(tenant, objects) =
         if answer.is_some() { mentioned } else { Mentioned::default() };
     let annotations = replica.annotations(tenant, objects).await.map_err(failure)?;
-    Ok(ReadReply { index, time_ms: time.0, answer, annotations: Annotations(annotations).encode() })
+    Ok(ReadReply {
+        index,
+        time_ms: time.0,
+        level_2_since_ms: raised.map(|at| at.0),
+        answer,
+        annotations: Annotations(annotations).encode(),
+    })
 }
 
 /// The objects whose annotations go with an answer, and the tenant that reads them.

@@ -1,19 +1,22 @@
-//! `paycore charge`: merchants charge, their customers pay, and what becomes of that.
+//! `paycore charge`: creates charges, acts on them and shows them.
 
 mod pending;
 
+use std::time::Duration;
+
 use clap::Subcommand;
-use client::{Charge, ChargeId, ChargeRequest, ChargeState, Client};
+use client::{ChargeDetails, ChargeId, ChargeRequest, ChargeState, Client, RefundId};
 use ledger::{Currency, IdError};
 use serde::Serialize;
 
+use super::annotation::{AnnotationArgs, AnnotationView};
 use super::balance::freshness;
 use super::context::{CliContext, read_money};
 use super::views::{Amount, Done, units};
 use app::Invocation;
 use app::exit::Failure;
 use app::options::{Connection, KeyArg};
-use app::output::{Paint, Show, time};
+use app::output::{Paint, Show, duration, time};
 
 /// Create, pay, refund, share and settle merchant charges
 #[derive(Debug, clap::Args)]
@@ -39,13 +42,13 @@ enum Command {
     )]
     Settle(One),
     Show(ShowOne),
+    Find(Find),
     Pending(pending::Pending),
 }
 
 /// Create a charge for a customer to pay
 ///
-/// An unpaid charge expires after 7 days. A paid charge is settled to the merchant on the next business day, less the
-/// fee.
+/// A paid charge is settled to the merchant on the next business day, less the fee.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore charge create acc_shop 30.00 --currency CNY")]
 struct Create {
@@ -64,6 +67,11 @@ struct Create {
     /// Merchant's order number, unique per merchant; appears in events and the trade bill
     #[arg(long, value_name = "NUMBER")]
     out_trade_no: Option<String>,
+    /// Time until the unpaid charge expires, such as 15m; at most 30d [default: 7d]
+    #[arg(long, value_name = "TIME", value_parser = duration)]
+    expires_in: Option<Duration>,
+    #[command(flatten)]
+    annotation: AnnotationArgs,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -97,6 +105,8 @@ struct Collect {
     /// Merchant's order number, unique per merchant; a rejected payment closes its charge
     #[arg(long, value_name = "NUMBER")]
     out_trade_no: Option<String>,
+    #[command(flatten)]
+    annotation: AnnotationArgs,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -140,7 +150,8 @@ struct One {
 
 /// Refund all or part of a charge
 ///
-/// A charge allows up to 50 refunds within 365 days. Their total cannot exceed the amount paid.
+/// A charge allows up to 50 refunds within 365 days. Their total cannot exceed the amount paid. --reason gives the
+/// refund a reason of up to 80 bytes.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore charge refund chg_0192000000008500800000000deadb12 10.00 --currency CNY"
@@ -155,6 +166,11 @@ struct Refund {
     /// ISO 4217 code of the charge's currency
     #[arg(long, value_name = "CODE")]
     currency: String,
+    /// Merchant's refund number; it refunds once, whatever the idempotency key
+    #[arg(long, value_name = "NUMBER")]
+    out_refund_no: Option<String>,
+    #[command(flatten)]
+    annotation: AnnotationArgs,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -222,6 +238,23 @@ struct ShowOne {
     reach: Connection,
 }
 
+/// Find a charge by the merchant's order number
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore charge find acc_shop A-1001")]
+struct Find {
+    /// Merchant's account alias or id
+    #[arg(value_name = "MERCHANT")]
+    merchant: String,
+    /// The charge's --out-trade-no
+    #[arg(value_name = "NUMBER")]
+    out_trade_no: String,
+    /// Allow a stale read; the result includes its log position
+    #[arg(long)]
+    stale_ok: bool,
+    #[command(flatten)]
+    reach: Connection,
+}
+
 impl Args {
     /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
@@ -234,6 +267,7 @@ impl Args {
             Command::Share(args) => &args.reach,
             Command::ReturnShare(args) => &args.reach,
             Command::Show(args) => &args.reach,
+            Command::Find(args) => &args.reach,
             Command::Pending(args) => &args.reach,
         }
     }
@@ -249,6 +283,11 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             let number = args.out_trade_no.as_deref().unwrap_or_default();
             let request =
                 ChargeRequest::create(merchant, money, args.shared).with_out_trade_no(number);
+            let request = match args.expires_in {
+                Some(ttl) => request.expiring_in(ttl),
+                None => request,
+            };
+            let request = annotated(request, &args.annotation)?;
             let moved = Some((units(money.amount), money.currency));
             send("charged", (request, moved), &args.key, &context)
         }
@@ -259,6 +298,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             let request =
                 ChargeRequest::collect(merchant, money, &args.code).with_out_trade_no(number);
             let request = if args.shared { request.shared() } else { request };
+            let request = annotated(request, &args.annotation)?;
             let moved = Some((units(money.amount), money.currency));
             send("collected", (request, moved), &args.key, &context)
         }
@@ -275,12 +315,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::Settle(args) => {
             send("settled", (ChargeRequest::settle(args.charge), None), &args.key, &context)
         }
-        Command::Refund(args) => {
-            let money = read_money(&args.amount, &args.currency)?;
-            let request = ChargeRequest::refund(args.charge, money.amount);
-            let moved = Some((units(money.amount), money.currency));
-            send("refunded", (request, moved), &args.key, &context)
-        }
+        Command::Refund(args) => refund(args, &context),
         Command::Share(args) => {
             let shares =
                 args.shares.iter().map(|share| read_share(share, &args.currency, &context));
@@ -294,13 +329,43 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             let moved = Some((units(money.amount), money.currency));
             send("returned", (request, moved), &args.key, &context)
         }
+        Command::Find(args) => find(args, &context),
         Command::Pending(args) => pending::run(args, &context),
         Command::Show(args) => app::block_on(async {
             let client = context.connect().await?;
-            let charge = client.charge(args.charge, freshness(args.stale_ok)).await?;
+            let charge = client.charge_details(args.charge, freshness(args.stale_ok)).await?;
             context.screen().show(&ChargeView::new(&charge, &context))
         }),
     }
+}
+
+fn annotated(request: ChargeRequest, args: &AnnotationArgs) -> Result<ChargeRequest, Failure> {
+    Ok(request.with_memo(&args.memo).with_metadata(args.metadata()?))
+}
+
+fn refund(args: &Refund, context: &CliContext<'_>) -> Result<(), Failure> {
+    let money = read_money(&args.amount, &args.currency)?;
+    let request = annotated(ChargeRequest::refund(args.charge, money.amount), &args.annotation)?
+        .with_out_refund_no(args.out_refund_no.as_deref().unwrap_or_default())
+        .with_reason(args.reach.credentials.reason.as_deref().unwrap_or_default());
+    app::block_on(async {
+        let send =
+            async |client: &Client, key: &str| client.send_charge(&request.with_key(key)).await;
+        let sent = context.send_new(money.currency, &args.key, send).await?;
+        // A refund at feature level 1 has no record, and so no id.
+        let refund = sent.client.refund(RefundId::new(args.charge, sent.posted.transfer)).await;
+        let done = Done::new("refunded", &sent).with_amount(units(money.amount), money.currency);
+        context.screen().show(&done.with_refund(refund.ok().map(|refund| refund.id)))
+    })
+}
+
+fn find(args: &Find, context: &CliContext<'_>) -> Result<(), Failure> {
+    let (merchant, freshness) = (context.account(&args.merchant)?, freshness(args.stale_ok));
+    app::block_on(async {
+        let client = context.connect().await?;
+        let charge = client.find_charge(merchant, &args.out_trade_no, freshness).await?;
+        context.screen().show(&ChargeView::new(&charge, context))
+    })
 }
 
 fn send(
@@ -352,14 +417,23 @@ struct ChargeView {
     refunded: Amount,
     shared: Amount,
     fee: Amount,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    create_time: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pay_time: Option<String>,
     expire_time: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ttl_ms: Option<u64>,
+    #[serde(flatten)]
+    annotation: AnnotationView,
     position: u64,
     #[serde(skip)]
     names: (String, Option<String>),
 }
 
 impl ChargeView {
-    fn new(charge: &Charge, context: &CliContext<'_>) -> Self {
+    fn new(details: &ChargeDetails, context: &CliContext<'_>) -> Self {
+        let charge = &details.charge;
         let state = match charge.state {
             ChargeState::Unpaid => "unpaid",
             ChargeState::Closed => "closed",
@@ -377,7 +451,11 @@ impl ChargeView {
             refunded: amount(charge.refunded),
             shared: amount(charge.shared),
             fee: amount(charge.fee),
+            create_time: details.created_at.map(time),
+            pay_time: details.paid_at.map(time),
             expire_time: time(charge.expires_at),
+            ttl_ms: details.created_at.map(|at| charge.expires_at.0.saturating_sub(at.0)),
+            annotation: AnnotationView::new(&details.memo, &details.metadata),
             position: charge.position.index,
             names: (context.name(charge.merchant), charge.payer.map(|payer| context.name(payer))),
         }
@@ -393,7 +471,7 @@ impl Show for ChargeView {
             None => self.state.to_owned(),
         };
         let number = self.out_trade_no.as_ref().map(|number| format!(", order {number}"));
-        [
+        let mut lines = vec![
             format!("charge     {}", paint.bold(&self.charge)),
             format!("for        {merchant}{}", number.unwrap_or_default()),
             format!("amount     {}", self.amount),
@@ -401,7 +479,10 @@ impl Show for ChargeView {
             format!("refunded   {}", self.refunded),
             format!("shared     {}", self.shared),
             format!("fee        {}", self.fee),
-        ]
-        .join("\n")
+        ];
+        lines.extend(self.create_time.as_ref().map(|at| format!("created    {at}")));
+        lines.extend(self.pay_time.as_ref().map(|at| format!("paid       {at}")));
+        lines.extend(self.annotation.lines());
+        lines.join("\n")
     }
 }

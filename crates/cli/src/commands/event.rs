@@ -204,6 +204,16 @@ struct EventView {
     #[serde(skip_serializing_if = "Option::is_none")]
     out_trade_no: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    refund: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    out_refund_no: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    returned_fee: Option<Amount>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    net: Option<Amount>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     counter_account: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     balance: Option<Amount>,
@@ -218,6 +228,7 @@ impl EventView {
         let sum = |sum: Option<(i64, Currency)>| {
             sum.map(|(minor, currency)| Amount::new(minor, currency))
         };
+        let refund = event.refund();
         Self {
             id: event.id.to_string(),
             r#type: event.kind.clone(),
@@ -231,6 +242,11 @@ impl EventView {
             minimum: sum(event.minimum),
             due_date: event.due_date.clone(),
             out_trade_no: event.out_trade_no.clone(),
+            refund: refund.map(|refund| refund.id.to_string()),
+            out_refund_no: refund.and_then(|refund| refund.out_refund_no.clone()),
+            reason: refund.map(|refund| refund.reason.clone()).filter(|reason| !reason.is_empty()),
+            returned_fee: sum(refund.map(|refund| refund.returned_fee)),
+            net: sum(refund.map(|refund| refund.net)),
             counter_account: event.counter.clone(),
             balance: sum(event.balance),
             annotation: AnnotationView::of(event),
@@ -250,8 +266,13 @@ impl Show for EventView {
         let Self { time, subject, id, .. } = self;
         let owed = owed.unwrap_or_default();
         let balance = self.balance.as_ref().map(|it| format!(", balance {it}")).unwrap_or_default();
+        let refund = self.out_refund_no.as_ref().or(self.refund.as_ref());
+        let refund = refund.map(|it| format!(", refund {it}")).unwrap_or_default();
         let memo = self.annotation.brief().map(|it| format!(" · {it}")).unwrap_or_default();
-        format!("{time} {} {subject}{amount}{balance}{owed}{payer}{memo} · {id}", paint.bold(word))
+        format!(
+            "{time} {} {subject}{amount}{balance}{owed}{payer}{refund}{memo} · {id}",
+            paint.bold(word)
+        )
     }
 }
 

@@ -36,6 +36,7 @@ pub mod pay;
 mod payment_file;
 pub mod payroll;
 pub mod read_all;
+pub mod refund;
 pub mod repayment;
 pub mod reverse;
 pub mod statement;

@@ -67,6 +67,8 @@ pub(super) struct Done {
     repayment: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     charge: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refund: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     postings: Vec<Line>,
     idempotency_key: String,
@@ -111,6 +113,7 @@ impl Done {
             offer: posted.offer.map(|id| id.to_string()),
             repayment: posted.repayment.map(|id| id.to_string()),
             charge: posted.charge.map(|id| id.to_string()),
+            refund: None,
             postings: Vec::new(),
             idempotency_key: sent.key.clone(),
             elapsed_us: u64::try_from(sent.elapsed.as_micros()).unwrap_or(u64::MAX),
@@ -125,6 +128,10 @@ impl Done {
 
     pub(super) fn with_alias(self, alias: &str, scope: AliasScope) -> Self {
         Self { alias: Some(alias.to_owned()), alias_scope: Some(scope), ..self }
+    }
+
+    pub(super) fn with_refund(self, refund: Option<client::RefundId>) -> Self {
+        Self { refund: refund.map(|id| id.to_string()), ..self }
     }
 
     pub(super) fn with_postings(self, postings: Vec<Line>) -> Self {
@@ -192,6 +199,7 @@ impl Show for Done {
             ("offer", &self.offer),
             ("repayment", &self.repayment),
             ("charge", &self.charge),
+            ("refund", &self.refund),
         ];
         for (what, id) in named {
             lines.extend(id.as_ref().map(|id| format!("  {what:<7} {id}")));
@@ -411,6 +419,7 @@ mod tests {
             offer: None,
             repayment: None,
             charge: None,
+            refund: None,
             postings: vec![
                 line(Side::Debit, "acc_lin", Some(9_112)),
                 line(Side::Credit, "acc_wang", None),

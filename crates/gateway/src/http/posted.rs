@@ -70,7 +70,10 @@ impl Call {
         if !outcome.resource.is_empty() {
             // Boxed, so that transfers do not carry the state of a read.
             created = Box::pin(self.read_created(&outcome.resource)).await;
-            response = HttpResponse::Created();
+            // `:refund` was released with 200, before refunds were resources.
+            if !outcome.resource.starts_with("refunds/") {
+                response = HttpResponse::Created();
+            }
             response.insert_header((LOCATION, format!("/v1/{}", outcome.resource)));
         }
         if outcome.replayed {

@@ -8,17 +8,18 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures::{Stream, StreamExt, stream};
-use ledger::{Currency, EventId, Time};
+use ledger::{EventId, Time};
 use products::BusinessDate;
 use runtime::Instant;
 use sha2::{Digest, Sha256};
 use tonic::{Request, Response, Status};
 use wire::Failure;
-use wire::convert::{Refusal, invalid, read_bound, read_time, timestamp};
+use wire::convert::{Refusal, account_id, invalid, read_bound, read_time, timestamp};
 use wire::limits::{DEADLINE_DEFAULT, PAGE_SIZE_MAX};
 use wire::proto::v1;
 use wire::proto::v1::bills_server::Bills;
 
+use super::bill_rows::Layout;
 use crate::auth::Grant;
 use crate::call::Caller;
 use crate::grpc::{Doors, refused};
@@ -27,10 +28,6 @@ use crate::{deadline, unread};
 
 /// The parts of a file, as they are written.
 pub(crate) type Parts = Pin<Box<dyn Stream<Item = Result<v1::BillPart, Status>> + Send>>;
-
-/// The columns of each kind of file.
-const TRADE: &str = "time,event,charge,what,amount,payer,refunded,shared,fee,out_trade_no\n";
-const FUNDS: &str = "time,transfer,what,debit,credit,balance,counter,memo,metadata\n";
 
 /// Rows in one part. Escaped metadata can make a row 13 kB long, and a part must fit a message.
 const PART_ROWS_MAX: usize = 250;
@@ -164,6 +161,10 @@ impl Doors {
             return Err(refused(Refusal::field("date", why)));
         }
         let name = account.name;
+        let id = account_id("account", &name).map_err(refused)?;
+        let raised = self.reads.level_2_since((grant.tenant, id), deadline).await?;
+        let layout =
+            if raised.is_some_and(|at| at < until) { Layout::Level2 } else { Layout::Level1 };
         let (rows, columns) = match asked.kind() {
             v1::BillKind::Unspecified => {
                 let kinds = invalid::choice(asked.kind, "trade or funds");
@@ -178,12 +179,13 @@ impl Doors {
                     account: name,
                     next: Some(before.to_string()),
                     days: (since, until),
+                    layout,
                 };
-                (Source::Trade(source), TRADE)
+                (Source::Trade(source), layout.trade_header())
             }
             v1::BillKind::Funds => {
                 let pages = self.pages(grant, (&name, Some(since), until));
-                (Source::Funds(pages), FUNDS)
+                (Source::Funds(pages, layout), layout.funds_header())
             }
         };
         // A slow download may outlive its caller's key.
@@ -191,14 +193,14 @@ impl Doors {
         let checked = move |part: Result<v1::BillPart, Status>| {
             access.renew(&grant).map_err(refused).and(part)
         };
-        Ok(written(rows, columns).map(checked).boxed())
+        Ok(written(rows, &columns).map(checked).boxed())
     }
 }
 
 /// Where the lines of a file come from.
 enum Source {
     Trade(Trade),
-    Funds(Pages),
+    Funds(Pages, Layout),
 }
 
 /// The events of a day.
@@ -209,6 +211,7 @@ struct Trade {
     /// After which event to go on; `None` after the last one.
     next: Option<String>,
     days: (Time, Time),
+    layout: Layout,
 }
 
 impl Source {
@@ -217,8 +220,9 @@ impl Source {
         // The reader sets the pace, so each page has a deadline of its own.
         let deadline = deadline::within(DEADLINE_DEFAULT);
         match self {
-            Self::Funds(pages) => {
-                Ok(pages.next(deadline).await?.map(|page| page.iter().map(posting_row).collect()))
+            Self::Funds(pages, layout) => {
+                let page = pages.next(deadline).await?;
+                Ok(page.map(|page| page.iter().map(|posting| layout.funds_row(posting)).collect()))
             }
             Self::Trade(trade) => trade.next(deadline).await,
         }
@@ -246,7 +250,7 @@ impl Trade {
         let is_trade = |word: &str| word != "created.v1";
         let charges = of_day
             .filter(|event| event.r#type.strip_prefix("paycore.charge.").is_some_and(is_trade));
-        Ok(Some(charges.map(event_row).collect()))
+        Ok(Some(charges.map(|event| self.layout.trade_row(event)).collect()))
     }
 }
 
@@ -288,40 +292,6 @@ fn written(source: Source, columns: &str) -> Parts {
         }
     });
     parts.boxed()
-}
-
-/// Amounts are written as people write them, without separators.
-fn amount(money: Option<&v1::Money>) -> String {
-    let Some(money) = money else { return String::new() };
-    let currency = Currency::from_code(&money.currency_code);
-    currency
-        .map(|currency| currency.display(money.units_minor.into()).to_string())
-        .unwrap_or_default()
-}
-
-fn posting_row(posting: &v1::Posting) -> String {
-    let is_debit = posting.side() == v1::Side::Debit;
-    let moved = amount(posting.amount.as_ref());
-    let (debit, credit) = if is_debit { (moved, String::new()) } else { (String::new(), moved) };
-    let time = posting.post_time.map(|time| time.to_string()).unwrap_or_default();
-    let kind =
-        posting.kind().as_str_name().trim_start_matches("JOURNAL_KIND_").to_ascii_lowercase();
-    let v1::Posting { transfer, counter_account, .. } = posting;
-    let balance = amount(posting.balance.as_ref());
-    let annotation = wire::spreadsheet::annotation_cells(&posting.memo, &posting.metadata);
-    format!("{time},{transfer},{kind},{debit},{credit},{balance},{counter_account},{annotation}\n")
-}
-
-fn event_row(event: &v1::Event) -> String {
-    let time = event.time.map(|time| time.to_string()).unwrap_or_default();
-    let what = event.r#type.trim_start_matches("paycore.charge.").trim_end_matches(".v1");
-    let v1::Event { id, subject, payer_account: payer, out_trade_no, .. } = event;
-    let out_trade_no = wire::spreadsheet::text_cell(out_trade_no);
-    let [paid, refunded, shared, fee] =
-        [&event.amount, &event.refunded, &event.shared, &event.fee].map(|sum| amount(sum.as_ref()));
-    format!(
-        "{time},{id},{subject},{what},{paid},{payer},{refunded},{shared},{fee},{out_trade_no}\n"
-    )
 }
 
 /// Reads a time that must be there.

@@ -4,6 +4,8 @@ use client::{
     AccountId, ChargeId, ChargeRequest, Client, Currency, Error, Money, Operation, Posted, Request,
     Subject,
 };
+use ledger::directory::LEVEL_2;
+use products::merchant::DEPOSIT_MS;
 use serde_json::json;
 use wire::Failure;
 
@@ -99,5 +101,40 @@ async fn a_refund_that_stops_between_its_steps_is_made_once() {
         assert_eq!(code(refund("second", 6_000).await), "REFUND_EXCEEDED");
         assert_eq!(code(look_up("second").await), "REFUND_EXCEEDED");
         assert_eq!(have(), [53_976, 6_000]);
+    }
+}
+
+#[tokio::test]
+async fn refunds_resume_after_an_upgrade_and_after_their_deposit_has_gone_back() {
+    let cluster = Cluster::start().await;
+    let (client, [shop, lin], charges) = paid(&cluster).await;
+    let charge = charges.into_iter().find(|charge| charge.order().slot() != shop.slot()).unwrap();
+    client.send_charge(&ChargeRequest::settle(charge)).await.unwrap();
+    let have = || [shop, lin].map(|who| cluster.balance(&who.to_string()));
+    let look_up =
+        async |key: &str| client.outcome(Subject::Charge(charge), Operation::Act, key).await;
+    let mut http = Http::connect(&cluster.http).await;
+    let (path, body) = (format!("/v1/charges/{charge}:refund"), json!({ "units_minor": 1_000 }));
+    let full = || Fault::Fail(Failure::DiskFull);
+
+    assert_eq!(http.post(&path, "done at level 1", &body).await.status, 200);
+    cluster.inject([Fault::None, full()]);
+    assert_eq!(http.post(&path, "begun at level 1", &body).await.code(), "DISK_FULL");
+    cluster.shared.ledger.lock().unwrap().start_at_level(LEVEL_2).unwrap();
+
+    cluster.inject([Fault::None, Fault::None, full()]);
+    assert_eq!(http.post(&path, "deposited", &body).await.code(), "DISK_FULL");
+    assert_eq!(code(look_up("deposited").await), "OUTCOME_NOT_FOUND");
+    assert_eq!(have(), [59_940 - 2 * 994, 1_000]);
+    cluster.shared.pass(DEPOSIT_MS);
+    assert_eq!(have(), [59_940 - 994, 1_000]);
+
+    for _ in 0..2 {
+        for key in ["done at level 1", "begun at level 1", "deposited"] {
+            let posted = http.post(&path, key, &body).await.json();
+            let transfer = look_up(key).await.unwrap().transfer;
+            assert_eq!(posted["transfer"], format!("transfers/{transfer}"));
+        }
+        assert_eq!(have(), [59_940 - 3 * 994, 3_000]);
     }
 }

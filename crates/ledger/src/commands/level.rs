@@ -41,6 +41,12 @@ impl Ledger {
         Ok(())
     }
 
+    /// The log time from which level 2 is in force, if it is.
+    #[must_use]
+    pub fn level_2_since(&self) -> Option<Time> {
+        (self.directory.level() > LEVEL_FIRST).then(|| self.lists_since().unwrap_or_default())
+    }
+
     /// The level rises by one, and only when every node has reported a release that knows it.
     pub(super) fn check_raise(&self, record: &Record) -> Result<(), Rejection> {
         let Record::Level(level) = *record else { return Err(Rejection::InvalidCommand) };

@@ -11,7 +11,10 @@ const GROUPS: &[(&str, &[&str])] = &[
         "Transfers",
         &["transfer", "multi-transfer", "get-transfer", "hold", "reverse", "lookup", "import"],
     ),
-    ("Payment products", &["pay", "charge", "code", "envelope", "offer", "repayment", "payroll"]),
+    (
+        "Payment products",
+        &["pay", "charge", "refund", "code", "envelope", "offer", "repayment", "payroll"],
+    ),
     ("Customers", &["wallet", "customer", "card", "password"]),
     ("Credit", &["credit"]),
     ("Events", &["event", "webhook"]),

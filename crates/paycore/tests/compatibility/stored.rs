@@ -14,6 +14,7 @@ pub(crate) mod products;
 mod record;
 pub(crate) mod recording;
 pub(crate) mod round;
+mod upgraded_charges;
 
 use std::path::{Path, PathBuf};
 

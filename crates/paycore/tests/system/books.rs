@@ -79,7 +79,10 @@ fn replicas_agree_on_each_day_and_any_change_to_an_export_is_located() {
         Cluster::start_of("dev-3.toml", 2, "\n[test_clock]\nstart = \"2027-03-01\"\n");
     let pay_around = |cluster: &Cluster| {
         for from in 0..6 {
-            cluster.json(&format!("transfer acc_{from} acc_{} 1.{from}0 --currency CNY", (from + 1) % 6));
+            cluster.json(&format!(
+                "transfer acc_{from} acc_{} 1.{from}0 --currency CNY",
+                (from + 1) % 6
+            ));
         }
     };
     until("the gateway is ready", || (cluster.run("audit log").0 == 0).then_some(()));
@@ -138,7 +141,8 @@ fn the_log_names_the_key_or_certificate_and_the_reason() {
     };
     assert_eq!(log(""), [""; 0]);
     ask("account open --currency CNY --opening 5.00 --alias acc_lin --tenant 7 --reason 迁移");
-    let (_, shop, _) = cluster.run(&format!("keys new --tenant 7 --scope tenant --name shop --api-key {root}"));
+    let (_, shop, _) =
+        cluster.run(&format!("keys new --tenant 7 --scope tenant --name shop --api-key {root}"));
     let freeze = "account freeze acc_lin --scope debit --authority risk --idempotency-key once";
     for reason in ["first", "retry"] {
         cluster.json(&format!("{freeze} --reason {reason} --api-key {shop}"));
