@@ -104,7 +104,7 @@ fn responses(route: &Route, schemas: &mut Schemas) -> Map<String, Value> {
     let content = json!({ "application/json": { "schema": schemas.response(&output) } });
     let header = |name: &str, text: &str| json!({ name: { "description": text, "schema": { "type": "string" } } });
     let mut responses = Map::new();
-    if route.rule.creates || route.rule.may_create {
+    if route.may_create() {
         let mut created = json!({ "description": "Created", "content": content });
         if output.name() == "Posted" {
             created = with(created, "headers", header("Location", "The path of the new resource"));

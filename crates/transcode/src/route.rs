@@ -118,6 +118,12 @@ impl Route {
         self.rule.creates
     }
 
+    /// Whether a success can be 201.
+    #[must_use]
+    pub const fn may_create(&self) -> bool {
+        self.rule.creates || self.rule.may_create
+    }
+
     /// Whether the response has a secret, and so must not be cached.
     #[must_use]
     pub fn returns_secret(&self) -> bool {

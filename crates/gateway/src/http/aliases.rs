@@ -51,5 +51,5 @@ pub(super) async fn create_alias(
         v1::PutAliasRequest { idempotency_key: key.0, alias: Some(v1::Alias { alias, account }) };
     let posted = call.grpc("/paycore.v1.Directory/PutAlias", &request).await?;
     let posted = v1::Posted::decode(posted).map_err(|why| undecodable(&why))?;
-    call.respond(v1::Posted { resource, ..posted }).await
+    call.respond(v1::Posted { resource, ..posted }, true).await
 }

@@ -62,7 +62,7 @@ impl Call {
         self.charge()?;
         self.resolve_amounts(&mut body, &name).await?;
         let intent = self.grant.read(&body.message(key.0, name));
-        self.respond(self.doors.carry_out(intent, self.caller()).await?).await
+        self.respond(self.doors.carry_out(intent, self.caller()).await?, false).await
     }
 
     /// Checks each `amount` and moves it to `units_minor`. The resource `name` is read only if there is an `amount`.

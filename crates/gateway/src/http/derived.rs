@@ -85,7 +85,7 @@ impl Call {
     pub(super) async fn answer(&self, route: &Route, request: &Decoded) -> Answer {
         let body = self.invoke(route, request).await?;
         if route.method.output().name() == "Posted" {
-            return self.respond(typed(&body.0)?).await;
+            return self.respond(typed(&body.0)?, route.may_create()).await;
         }
         let mut response =
             if route.creates() { HttpResponse::Created() } else { HttpResponse::Ok() };

@@ -64,14 +64,13 @@ impl Serialize for Posted {
 }
 
 impl Call {
-    /// 201 if the write created a resource, and 200 otherwise. A replay has the same status.
-    pub(super) async fn respond(&self, outcome: v1::Posted) -> Answer {
+    /// 201 if the write created a resource and its route declares that status, otherwise 200. A replay has the same status.
+    pub(super) async fn respond(&self, outcome: v1::Posted, may_create: bool) -> Answer {
         let (mut response, mut created) = (HttpResponse::Ok(), None);
         if !outcome.resource.is_empty() {
             // Boxed, so that transfers do not carry the state of a read.
             created = Box::pin(self.read_created(&outcome.resource)).await;
-            // `:refund` was released with 200, before refunds were resources.
-            if !outcome.resource.starts_with("refunds/") {
+            if may_create {
                 response = HttpResponse::Created();
             }
             response.insert_header((LOCATION, format!("/v1/{}", outcome.resource)));

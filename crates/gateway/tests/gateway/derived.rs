@@ -115,6 +115,26 @@ fn the_path_the_key_and_the_body_make_one_message() {
 }
 
 #[test]
+fn a_query_fills_nested_messages_and_maps() {
+    let read = |query| decode::<v1::ListTransfersRequest>("ListTransfers", &[], query, "");
+    let list =
+        read("limit=5&since=2030-01-01T08:00:00+08:00&metadata%5Border%5D=a%26b&state=posted")
+            .unwrap();
+    assert_eq!((list.state(), list.metadata["order"].as_str()), (v1::TransferState::Posted, "a&b"));
+    let query = list.query.unwrap();
+    assert_eq!(query.page_size, 5);
+    assert_eq!(query.since_time.unwrap().to_string(), "2030-01-01T00:00:00Z");
+    for (query, name) in [
+        ("metadata=a", "?metadata"),
+        ("limit[a]=1", "?limit[a]"),
+        ("metadata[a]=1&metadata[a]=2", "?metadata[a]"),
+    ] {
+        assert_eq!(read(query).unwrap_err().violations()[0].field, name);
+    }
+    assert_eq!(route("ListTransfers").locate("query.page_size", "", &[]).unwrap(), "?limit");
+}
+
+#[test]
 fn a_body_is_read_strictly() {
     let many = json!({ "shares": vec![json!({}); 51] }).to_string();
     for (method, body, pointer, text) in [

@@ -71,6 +71,9 @@ fn every_units_minor_has_an_amount_whose_currency_is_checked() {
     demo.write(&format!("{charge}:pay"), "pay", &body);
     check(&demo, &format!("{charge}:refund"), &json!({}), "");
     check(&demo, &format!("{charge}:share"), &json!({ "shares": receivers }), "/shares/0");
+    let one = json!({ "units_minor": 1 });
+    let (status, posted) = demo.send("POST", &format!("/v1/{charge}:refund"), "one", &one);
+    assert_eq!((status, &posted["refund"]["amount"]), (200, &cny(1)), "the released status");
     let (_, problem) = demo.send("POST", &format!("/v1/{charge}:refund"), "k", &json!({}));
     assert_eq!(problem["errors"][0]["pointer"], "/units_minor", "one form is required");
 
