@@ -138,3 +138,12 @@ fn three_days() -> World {
     lead(&mut Sealer::default(), &mut world);
     world
 }
+
+/// Auditors keep exports for years, so neither the format nor the hash may change.
+#[test]
+fn a_stored_export_of_the_demo_verifies() {
+    let lines: Vec<String> = include_str!("tests/demo.jsonl").lines().map(str::to_owned).collect();
+    let hash = "f7b20658f50f180673bd41a8436ed93a4b21db519f71cb6309cae4d615ab2cd0".parse().unwrap();
+    let shard = verify(&lines, &[hash]).unwrap().remove(1);
+    assert_eq!((shard.journals, shard.audit_records), (3, 4));
+}
