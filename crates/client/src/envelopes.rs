@@ -160,7 +160,7 @@ pub struct Envelope {
 
 impl Envelope {
     /// Reads an answer; `None` when it makes no sense.
-    fn read(envelope: &v1::Envelope) -> Option<Self> {
+    pub(crate) fn read(envelope: &v1::Envelope) -> Option<Self> {
         let (amount, currency) = money(envelope.amount.as_ref())?;
         let state = match envelope.state() {
             v1::EnvelopeState::Unspecified => return None,

@@ -46,6 +46,7 @@ mod error;
 mod events;
 mod key;
 mod list_query;
+mod lists;
 mod money;
 mod offers;
 mod passwords;
@@ -93,6 +94,7 @@ pub use ledger::{
     TransferId,
 };
 pub use list_query::{ListPage, ListQuery};
+pub use lists::ListFilter;
 pub use money::Money;
 pub use offers::{NewOffer, Offer, OfferState};
 pub use passwords::PasswordRequest;

@@ -24,6 +24,7 @@
 #[cfg(test)]
 extern crate self as consensus;
 
+mod account_postings;
 mod annotations;
 mod backfill;
 pub mod backup;
@@ -59,6 +60,7 @@ mod reads;
 mod rebuild;
 mod register;
 mod replica;
+mod reports;
 mod roster;
 mod runtime;
 #[cfg(feature = "simulated")]

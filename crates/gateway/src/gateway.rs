@@ -28,6 +28,7 @@ use wire::proto::v1::customers_server::CustomersServer;
 use wire::proto::v1::directory_server::DirectoryServer;
 use wire::proto::v1::envelopes_server::EnvelopesServer;
 use wire::proto::v1::events_server::EventsServer;
+use wire::proto::v1::lists_server::ListsServer;
 use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::repayments_server::RepaymentsServer;
 use wire::proto::v1::transfers_server::TransfersServer;
@@ -303,6 +304,7 @@ impl Gateway {
             .add_service(AnnotationsServer::from_arc(Arc::clone(&doors)))
             .add_service(AuditLogServer::from_arc(Arc::clone(&doors)))
             .add_service(BillsServer::from_arc(Arc::clone(&doors)))
+            .add_service(ListsServer::from_arc(Arc::clone(&doors)))
             .add_service(ClockServer::from_arc(Arc::clone(&doors)))
             .add_service(BookmarksServer::from_arc(Arc::clone(&doors)))
             .add_service(directory(Arc::clone(&doors)))

@@ -6,6 +6,7 @@
 mod annotations;
 mod charges;
 mod children;
+mod lists;
 mod repayment_kinds;
 mod repayments;
 mod statements;

@@ -13,6 +13,7 @@ pub(crate) mod customers;
 mod dispatch;
 pub(crate) mod envelopes;
 pub(crate) mod events;
+mod lists;
 pub(crate) mod offers;
 pub(crate) mod passwords;
 pub(crate) mod payments;

@@ -81,7 +81,8 @@ impl EventPlace {
     }
 
     /// The first posting that an account could have here or later.
-    pub(crate) fn first_posting(self, account: AccountId) -> PostingKey {
+    #[must_use]
+    pub fn first_posting(self, account: AccountId) -> PostingKey {
         let [high, low, gap, line] = self.number.to_be_bytes();
         let next = u16::from_be_bytes([high, low]);
         let own = next.checked_sub(1).filter(|_| gap == 0);

@@ -4,12 +4,14 @@
 //! for it.
 
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 
 use crate::account::Account;
-use crate::event::{Event, EventFilter, EventPlace};
+use crate::event::{Event, EventFilter, EventKey, EventPlace};
 use crate::id::{AccountId, OrderId};
 use crate::journal::{Posting, PostingKey};
 use crate::ledger::Ledger;
+use crate::lists::{Slice, Window};
 
 /// Rows that are looked at one after the other in about the time of one that is jumped to.
 const ROWS_PER_JUMP: usize = 8;
@@ -33,6 +35,13 @@ impl Ledger {
             events.truncate(limit);
         }
         events
+    }
+
+    /// The stored events in a range of one account's keys that memory has, in a window's order and up to its limit.
+    #[must_use]
+    pub fn reports(&self, keys: RangeInclusive<EventKey>, window: Window) -> Slice<Event> {
+        let events = self.recent.events_in(keys);
+        window.take(events.map(|(key, event)| (key.place.position(event.at), event.clone())))
     }
 
     /// The event that a posting of these books is.

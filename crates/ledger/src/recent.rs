@@ -9,7 +9,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::num::NonZeroU32;
-use std::ops::Bound;
+use std::ops::{Bound, RangeInclusive};
 use std::sync::Arc;
 
 use hashbrown::HashMap;
@@ -490,6 +490,16 @@ impl Recent {
             later.take_while(move |(key, _)| key.account == account)
         });
         events.map(|(key, event)| (key.place, event))
+    }
+
+    /// The events in a range of one account's keys, oldest first.
+    pub(crate) fn events_in(
+        &self,
+        keys: RangeInclusive<EventKey>,
+    ) -> impl DoubleEndedIterator<Item = (&EventKey, &Event)> {
+        let is_empty = keys.is_empty();
+        let chunks = self.frozen.iter().map(Arc::as_ref).chain([&self.open]);
+        chunks.filter(move |_| !is_empty).flat_map(move |chunk| chunk.events.range(keys.clone()))
     }
 
     pub(crate) fn keep_child(&mut self, now: Time, key: (Parent, Sequence), value: Arc<[u8]>) {

@@ -13,9 +13,9 @@ use app::options::Global;
 use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, audit, balance, bill, card, charge, clock, cluster, code, config, credit,
-    directory, envelope, event, get_transfer, hold, import, keys, log, lookup, multi_transfer,
-    offer, password, pay, payroll, read_all, refund, repayment, reverse, statement, tables,
-    tenants, transfer, unclaimed, wallet, webhook,
+    directory, envelope, event, get_transfer, hold, import, keys, list, log, lookup,
+    multi_transfer, offer, password, pay, payroll, read_all, refund, repayment, reverse, statement,
+    tables, tenants, transfer, unclaimed, wallet, webhook,
 };
 
 /// A replicated double-entry ledger with exactly-once payments
@@ -59,6 +59,7 @@ pub(crate) enum Command {
     Hold(hold::Args),
     Import(import::Args),
     Keys(keys::Args),
+    List(list::Args),
     Log(log::Args),
     Lookup(lookup::Args),
     Man(crate::man::Args),
@@ -106,6 +107,7 @@ impl Command {
             Self::Bench(args) => args.flags(),
             Self::Import(args) => Some(args.flags()),
             Self::Keys(args) => Some(args.reach().flags()),
+            Self::List(args) => Some(args.reach().flags()),
             Self::Lookup(args) => Some(args.reach.flags()),
             Self::MultiTransfer(args) => Some(args.reach.flags()),
             Self::Offer(args) => Some(args.reach().flags()),
@@ -190,6 +192,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Import(args) => import::run(args, around),
         Command::Keys(args) => keys::run(args, around),
         Command::Credit(args) => credit::run(args, around),
+        Command::List(args) => list::run(args, around),
         Command::Log(args) => log::run(args, around),
         Command::Lookup(args) => lookup::run(args, around),
         Command::Man(args) => crate::man::run(args, Cli::command(), &around.screen),

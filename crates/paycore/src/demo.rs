@@ -333,6 +333,7 @@ async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
         | Answer::Transfers(_)
         | Answer::Clock(_)
         | Answer::Children(_)
+        | Answer::List(_)
         | Answer::Statements(_) => None,
     }
 }

@@ -1,6 +1,8 @@
 //! Reads: linearizable by default, or from this replica's own state when that will do.
 mod transfers;
 
+mod lists;
+
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
@@ -56,6 +58,7 @@ pub async fn answer(
         Question::Transfers(question) => Some(transfers::answer(replica, &question).await?),
         Question::Bucket(question) => Some(bucket(replica, &question)?),
         Question::Children(scans) => Some(children(replica, &scans).await?),
+        Question::List(question) => Some(ReplyAnswer::List(lists::rows(replica, &question).await?)),
         Question::Clock(question) => Some(clock(replica, question)?),
         Question::Statements(question) => Some(statements(replica, &question).await?),
     };

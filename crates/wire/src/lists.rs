@@ -6,8 +6,12 @@
 mod cursor;
 mod filters;
 mod pager;
+mod question;
+mod requests;
 #[cfg(test)]
 mod tests;
 
 pub use filters::{metadata_pair, not_ready};
 pub use pager::{Page, Pager};
+pub use question::{EventList, List, MetadataFilter, ObjectList};
+pub use requests::ListRequest;

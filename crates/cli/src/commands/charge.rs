@@ -405,7 +405,7 @@ pub(super) fn read_charge(text: &str) -> Result<ChargeId, String> {
 
 /// A charge as it is shown.
 #[derive(Debug, Serialize)]
-struct ChargeView {
+pub(super) struct ChargeView {
     charge: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     out_trade_no: Option<String>,
@@ -432,7 +432,7 @@ struct ChargeView {
 }
 
 impl ChargeView {
-    fn new(details: &ChargeDetails, context: &CliContext<'_>) -> Self {
+    pub(super) fn new(details: &ChargeDetails, context: &CliContext<'_>) -> Self {
         let charge = &details.charge;
         let state = match charge.state {
             ChargeState::Unpaid => "unpaid",

@@ -224,7 +224,7 @@ impl Show for Claimed {
 
 /// An envelope as it is shown.
 #[derive(Debug, Serialize)]
-struct EnvelopeView {
+pub(super) struct EnvelopeView {
     envelope: String,
     sender_account: String,
     amount: Amount,
@@ -253,7 +253,10 @@ struct ShareView {
 }
 
 impl EnvelopeView {
-    fn new(envelope: &client::Annotated<client::Envelope>, context: &CliContext<'_>) -> Self {
+    pub(super) fn new(
+        envelope: &client::Annotated<client::Envelope>,
+        context: &CliContext<'_>,
+    ) -> Self {
         let amount = |minor: i64| Amount::new(minor, envelope.currency);
         let state = match envelope.state {
             EnvelopeState::Unpaid => "unpaid",

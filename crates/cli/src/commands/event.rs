@@ -182,7 +182,7 @@ fn watch(args: &Watch, context: &CliContext<'_>) -> Result<(), Failure> {
 
 /// An event as it is shown.
 #[derive(Debug, Serialize)]
-struct EventView {
+pub(super) struct EventView {
     id: String,
     r#type: String,
     subject: String,
@@ -224,7 +224,7 @@ struct EventView {
 }
 
 impl EventView {
-    fn new(event: &Annotated<Event>, context: &CliContext<'_>) -> Self {
+    pub(super) fn new(event: &Annotated<Event>, context: &CliContext<'_>) -> Self {
         let sum = |sum: Option<(i64, Currency)>| {
             sum.map(|(minor, currency)| Amount::new(minor, currency))
         };

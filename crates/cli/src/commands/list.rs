@@ -1,4 +1,62 @@
 //! `paycore list`: a tenant's objects across all shards.
 
 pub mod flags;
+mod objects;
 mod transfers;
+
+use app::Invocation;
+use app::exit::Failure;
+use app::options::Connection;
+
+use super::context::CliContext;
+
+/// List accounts, transfers, holds, charges, refunds, envelopes or events
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore list charges --state unpaid --account acc_shop")]
+pub struct Args {
+    #[command(subcommand)]
+    list: List,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum List {
+    Accounts(objects::Accounts),
+    Transfers(transfers::Transfers),
+    Holds(objects::Holds),
+    Charges(objects::Charges),
+    Refunds(objects::Refunds),
+    Envelopes(objects::Envelopes),
+    Events(objects::Events),
+}
+
+impl Args {
+    /// How to connect to the cluster.
+    pub const fn reach(&self) -> &Connection {
+        match &self.list {
+            List::Accounts(args) => &args.reach,
+            List::Transfers(args) => &args.reach,
+            List::Holds(args) => &args.reach,
+            List::Charges(args) => &args.reach,
+            List::Refunds(args) => &args.reach,
+            List::Envelopes(args) => &args.reach,
+            List::Events(args) => &args.reach,
+        }
+    }
+}
+
+/// Prints one page of a list.
+///
+/// # Errors
+/// When a filter is invalid, or the call fails.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(around)?;
+    match &args.list {
+        List::Accounts(args) => args.run(&context),
+        List::Transfers(args) => args.run(&context),
+        List::Holds(args) => args.run(&context),
+        List::Charges(args) => args.run(&context),
+        List::Refunds(args) => args.run(&context),
+        List::Envelopes(args) => args.run(&context),
+        List::Events(args) => args.run(&context),
+    }
+}

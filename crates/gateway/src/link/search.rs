@@ -103,6 +103,7 @@ impl Search {
             | Answer::CutPage(_)
             | Answer::Order(_)
             | Answer::Events(_)
+            | Answer::List(_)
             | Answer::Bucket(_)
             | Answer::Transfers(_)
             | Answer::Clock(_)

@@ -14,7 +14,7 @@ use crate::cold::ColdName;
 use crate::commands::Dispatch;
 use crate::directory::LEVEL_2;
 use crate::fetched::Fetched;
-use crate::id::{AccountId, OrderId, TenantId, Time};
+use crate::id::{AccountId, OrderId, TenantId};
 use crate::journal::JournalKind;
 use crate::ledger::Ledger;
 use crate::rejection::Rejection;
@@ -156,11 +156,7 @@ impl Ledger {
         if let (Ok(_), Some(index)) = (executed, index) {
             self.store_annotation(*object, stored);
             let entry = IndexEntry { object: *object, subject: request.command.subject() };
-            self.index_pairs(
-                (stored.tenant, *index),
-                (self.now, entry),
-                stored.annotation.metadata(),
-            );
+            self.index_pairs((stored.tenant, *index), entry, stored.annotation.metadata());
         }
     }
 
@@ -204,8 +200,7 @@ impl Ledger {
         self.store_annotation(Annotated::Transfer(self.transfer_at(position)), &new);
         let pairs = new.annotation.metadata().iter();
         let gained = pairs.filter(|(key, value)| old.annotation.get(key) != Some(value.as_str()));
-        // Lists order accounts by the time of their opening.
-        let entry = (account.opened_at, IndexEntry { object, subject });
+        let entry = IndexEntry { object, subject };
         self.index_pairs((tenant, ObjectType::Account), entry, gained);
         self.write_account(account.changed(), None);
         Ok(())
@@ -226,13 +221,14 @@ impl Ledger {
     fn index_pairs<'a>(
         &mut self,
         (tenant, kind): (TenantId, ObjectType),
-        (at, entry): (Time, IndexEntry),
+        entry: IndexEntry,
         pairs: impl IntoIterator<Item = (&'a String, &'a String)>,
     ) {
         let mut bytes = Vec::with_capacity(40);
         codec::put_cold(&entry, &mut bytes);
         for (key, value) in pairs {
-            self.add_child_at(metadata_index(tenant, kind, key, value), at, &bytes);
+            let position = self.next_metadata_position(entry.object);
+            self.put_child(metadata_index(tenant, kind, key, value), position, &bytes);
         }
     }
 }

@@ -8,12 +8,16 @@ use std::collections::BTreeMap;
 use super::listing::ListState;
 use super::window::{Slice, Window};
 use crate::account::Account;
-use crate::children::Sequence;
+use crate::annotated::Annotated;
+use crate::children::{Direction, Sequence};
 use crate::id::{AccountId, TenantId};
 use crate::ledger::Ledger;
 
 /// Rows in one bitmap.
 const WORD_ROWS: u32 = u64::BITS;
+
+/// In a metadata index, the bits of a position's `index` that tell one account's entries apart. The others are its row.
+const ENTRY_BITS: u64 = 0xffff_ffff;
 
 /// Bitmaps of rows, by tenant, by whether the account is closed, and by first row. None is empty.
 #[derive(Debug, Default)]
@@ -50,7 +54,33 @@ const fn bit(row: u32) -> u64 {
     1 << (row % WORD_ROWS)
 }
 
+impl Window {
+    /// Keeps one row for each account from a scan of a metadata index, at a position past all its entries.
+    #[must_use]
+    pub fn once_per_account(&self, ids: Slice<u128>) -> Slice<u128> {
+        let past = |Sequence { at, index, .. }| match self.direction {
+            Direction::OldestFirst => Sequence { at, index: index | ENTRY_BITS, number: u32::MAX },
+            Direction::NewestFirst => Sequence { at, index: index & !ENTRY_BITS, number: 0 },
+        };
+        let mut rows: Vec<_> = ids.rows.into_iter().map(|(at, id)| (past(at), id)).collect();
+        rows.dedup();
+        Slice { rows, scanned_to: ids.scanned_to.map(past) }
+    }
+}
+
 impl Ledger {
+    /// A position in a metadata index. An account gets an entry each time it gains the pair.
+    /// Its positions keep those entries together, and accounts in the order of their opening.
+    pub(crate) fn next_metadata_position(&mut self, object: Annotated) -> Sequence {
+        let unique = self.next_sequence(self.now);
+        let Annotated::Account(id) = object else { return unique };
+        self.accounts.find(&id).map_or(unique, |(row, stored)| Sequence {
+            at: stored.account.opened_at,
+            index: u64::from(row) << u32::BITS | unique.index & ENTRY_BITS,
+            ..unique
+        })
+    }
+
     /// Lists an account that was just opened or closed.
     pub(crate) fn list_account(&mut self, id: &AccountId) {
         let Some((row, stored)) = self.accounts.find(id) else { return };

@@ -19,6 +19,12 @@ impl EventPlace {
     }
 }
 
+impl From<Sequence> for EventPlace {
+    fn from(Sequence { index, number, .. }: Sequence) -> Self {
+        Self { index, number }
+    }
+}
+
 impl Ledger {
     /// Where an order is listed, if it is.
     #[must_use]

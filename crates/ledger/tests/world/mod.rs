@@ -175,8 +175,10 @@ impl World {
         let covers = match from.map(|from| self.generations[from].clone()) {
             Some(Generation { pages, cold, covers, .. }) => {
                 let mut restore = Restore::new(self.books);
-                // In any order: the store's is not the image's.
-                for (name, value) in pages.iter().rev() {
+                // Only the order of the accounts' pages matters.
+                let (accounts, others): (Vec<_>, Vec<_>) =
+                    pages.iter().partition(|(name, _)| name[0] == b'a');
+                for (name, value) in others.into_iter().rev().chain(accounts) {
                     restore.page(name, value).unwrap();
                 }
                 self.ledger = self.begin(restore.finish().unwrap());

@@ -6,7 +6,7 @@ use clap::Command;
 
 const GROUPS: &[(&str, &[&str])] = &[
     ("Getting started", &["demo", "config", "completions", "man", "reference"]),
-    ("Accounts", &["account", "alias", "balance", "statement", "bill"]),
+    ("Accounts", &["account", "alias", "balance", "statement", "bill", "list"]),
     (
         "Transfers",
         &["transfer", "multi-transfer", "get-transfer", "hold", "reverse", "lookup", "import"],

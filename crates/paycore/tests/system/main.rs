@@ -25,6 +25,7 @@ mod files;
 mod first_contact;
 mod http;
 mod listeners;
+mod lists;
 mod manual;
 mod operations;
 mod operator_slips;

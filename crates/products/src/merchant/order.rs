@@ -17,7 +17,7 @@
 
 use ledger::lists::Listing;
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Currency, Effect, FreezeScope, Input, Links,
+    AccountId, AccountKind, Amount, Clearing, Currency, Effect, Family, FreezeScope, Input, Links,
     Movement, Order, OrderId, Parent, Payout, Present, Product, Purpose, Rejection, Step, Time,
     Trigger, codec,
 };
@@ -25,7 +25,7 @@ use ledger::{
 use super::body::{Body, State};
 use super::refund::{EventDetails, RefundRequest, refund};
 use super::terms::{Action, FullTerms, TTL_MS_MAX, Terms, is_trade_no};
-use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, deposit, funded};
+use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, REFUNDS, deposit, funded};
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::event::Happened;
@@ -110,6 +110,11 @@ impl Product for Charges {
         };
         let payer = paid.map_or(terms.merchant, |(payer, _)| payer);
         Some(Listing { kind: lists::CHARGES, state, accounts: [terms.merchant, payer] })
+    }
+
+    fn child_listing(&self, order: &Order, family: Family) -> Option<Listing> {
+        let charge = (family == REFUNDS).then(|| self.listing(order))??;
+        Some(Listing { kind: lists::REFUNDS, state: lists::REFUND_MADE, ..charge })
     }
 
     fn level_1_time(&self, order: &Order) -> Option<Time> {

@@ -238,6 +238,9 @@ impl Doors {
                 }))
             }
             Question::Children(scans) => Some(children(&ledger, &scans)),
+            Question::List(_) => Some(Told::List(wire::proto::cluster::ListRows::new(
+                ledger::lists::Slice::<()>::EMPTY,
+            ))),
             Question::Unclaimed(_) => Some(Told::CutPage(CutPage::default())),
             Question::Transfers(_) => Some(Told::Transfers(Default::default())),
             Question::Status(_) => Some(Told::Status(ReplicaStatus {

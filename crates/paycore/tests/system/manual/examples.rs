@@ -21,6 +21,7 @@ const PAGES: &[&str] = &[
     "docs/payroll.md",
     "docs/import.md",
     "docs/tables.md",
+    "docs/lists.md",
     "docs/freezes.md",
     "docs/audit-log.md",
     "docs/books.md",

@@ -1,0 +1,37 @@
+//! A page of a list, from the leaders of all shards that can have rows.
+
+use ledger::codec;
+use ledger::lists::Window;
+use runtime::Instant;
+use tonic::Status;
+use wire::convert::Behalf;
+use wire::lists::{ListRequest, Page, Pager};
+use wire::proto::cluster::read_reply::Answer;
+use wire::proto::cluster::read_request::Question;
+
+use super::{Ask, Reads, read, refused};
+
+impl Reads {
+    pub(crate) async fn list<R: ListRequest>(
+        &self,
+        behalf: Behalf<'_>,
+        request: &R,
+        deadline: Instant,
+    ) -> Result<Page<R::Row>, Status> {
+        let (list, query) = request.read(behalf).map_err(refused)?;
+        let shards = self.router.shards();
+        let home = list.home().map(|id| shards.shard(id.slot()));
+        let groups = home.map_or(0..shards.count(), |shard| shard..shard.saturating_add(1));
+        let fetch = |shard, window: Window| {
+            let mut bytes = Vec::new();
+            codec::put_cold(&(&list, window), &mut bytes);
+            let (link, question) = (self.group_link(shard), Question::List(bytes.into()));
+            async move {
+                let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
+                let Some(Answer::List(rows)) = reply.answer else { return read(None) };
+                read(rows.read())
+            }
+        };
+        Pager::new(query, groups, &list).map_err(refused)?.read(fetch).await
+    }
+}

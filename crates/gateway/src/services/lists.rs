@@ -1,0 +1,67 @@
+//! Lists of a tenant's objects across all shards.
+
+use tonic::{Request, Response, Status};
+use wire::lists::{ListRequest, Page};
+use wire::proto::v1;
+use wire::proto::v1::lists_server::Lists;
+
+use crate::call::Caller;
+use crate::grpc::Doors;
+
+impl Doors {
+    async fn list_page<R: ListRequest>(&self, call: Request<R>) -> Result<Page<R::Row>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        self.reads.list(grant.behalf(), call.get_ref(), deadline).await
+    }
+}
+
+#[tonic::async_trait]
+impl Lists for Doors {
+    async fn list_accounts(
+        &self,
+        call: Request<v1::ListAccountsRequest>,
+    ) -> Result<Response<v1::ListAccountsResponse>, Status> {
+        let Page { rows: accounts, next_page_token, .. } = self.list_page(call).await?;
+        Ok(Response::new(v1::ListAccountsResponse { accounts, next_page_token }))
+    }
+
+    async fn list_holds(
+        &self,
+        call: Request<v1::ListHoldsRequest>,
+    ) -> Result<Response<v1::ListHoldsResponse>, Status> {
+        let Page { rows: holds, next_page_token, .. } = self.list_page(call).await?;
+        Ok(Response::new(v1::ListHoldsResponse { holds, next_page_token }))
+    }
+
+    async fn list_charges(
+        &self,
+        call: Request<v1::ListChargesRequest>,
+    ) -> Result<Response<v1::ListChargesResponse>, Status> {
+        let Page { rows: charges, next_page_token, .. } = self.list_page(call).await?;
+        Ok(Response::new(v1::ListChargesResponse { charges, next_page_token }))
+    }
+
+    async fn list_refunds(
+        &self,
+        call: Request<v1::ListRefundsRequest>,
+    ) -> Result<Response<v1::ListRefundsResponse>, Status> {
+        let Page { rows: refunds, next_page_token, .. } = self.list_page(call).await?;
+        Ok(Response::new(v1::ListRefundsResponse { refunds, next_page_token }))
+    }
+
+    async fn list_envelopes(
+        &self,
+        call: Request<v1::ListEnvelopesRequest>,
+    ) -> Result<Response<v1::ListEnvelopesResponse>, Status> {
+        let Page { rows: envelopes, next_page_token, .. } = self.list_page(call).await?;
+        Ok(Response::new(v1::ListEnvelopesResponse { envelopes, next_page_token }))
+    }
+
+    async fn list_tenant_events(
+        &self,
+        call: Request<v1::ListTenantEventsRequest>,
+    ) -> Result<Response<v1::ListTenantEventsResponse>, Status> {
+        let Page { rows: events, next_page_token, resume_token } = self.list_page(call).await?;
+        Ok(Response::new(v1::ListTenantEventsResponse { events, next_page_token, resume_token }))
+    }
+}

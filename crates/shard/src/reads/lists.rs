@@ -1,0 +1,49 @@
+//! One shard's part of a list: candidates from one index, then the objects, then the other filters.
+//!
+//! Rows leave here as public messages, so the gateway merges all lists alike.
+
+mod events;
+mod objects;
+mod refunds;
+
+use consensus::Replica;
+use ledger::directory::LEVEL_2;
+use ledger::lists::{ListKind, Window};
+use ledger::{Ledger, codec};
+use products::lists::{CHARGES, ENVELOPES, REFUNDS};
+use wire::Failure;
+use wire::limits::PAGE_SIZE_MAX;
+use wire::lists::List;
+use wire::proto::cluster::ListRows;
+
+use super::failure;
+use objects::Reader;
+
+pub(super) async fn rows(replica: &Replica, question: &[u8]) -> Result<ListRows, Failure> {
+    let (list, window): (List, Window) =
+        codec::get_cold(question).map_err(|_| Failure::InvalidRecord)?;
+    if !(1..=PAGE_SIZE_MAX + 1).contains(&window.limit.into()) {
+        return Err(Failure::InvalidRecord);
+    }
+    if replica.with_ledger(|ledger| ledger.directory().level()) < LEVEL_2 {
+        return Err(Failure::LevelTooLow);
+    }
+    if !replica.with_ledger(Ledger::are_lists_ready) {
+        return Err(Failure::ListsNotReady);
+    }
+    let rows = match &list {
+        List::Events(list) => events::rows(replica, *list, window).await.map(ListRows::new),
+        List::Objects(list) => {
+            let reader = Reader { replica, list, window };
+            match list.selection.kind {
+                ListKind::ACCOUNTS => reader.accounts().await.map(ListRows::new),
+                ListKind::HOLDS => reader.holds().await.map(ListRows::new),
+                CHARGES => reader.charges().await.map(ListRows::new),
+                ENVELOPES => reader.envelopes().await.map(ListRows::new),
+                REFUNDS => reader.refunds().await.map(ListRows::new),
+                _ => return Err(Failure::InvalidRecord),
+            }
+        }
+    };
+    rows.map_err(failure)
+}

@@ -1,0 +1,99 @@
+//! What a gateway asks a shard for, and the rows that it gets back.
+
+use bincode::{Decode, Encode};
+use ledger::lists::{Selection, Slice};
+use ledger::{AccountId, OrderId, Parent, Sequence, TenantId, codec};
+use prost::Message;
+
+use crate::proto::cluster::ListRows;
+
+/// A shard's answer ends with the row that reaches this size.
+const REPLY_BYTES: usize = 1 << 20;
+
+/// A list with its filters. Encoded: variants are only added at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum List {
+    /// Accounts, holds, orders or refunds.
+    Objects(ObjectList),
+    /// Events.
+    Events(EventList),
+}
+
+/// The filters of a list of objects.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct ObjectList {
+    /// The tenant, kind, states and account.
+    pub selection: Selection,
+    /// The public enum value that a row must show. It differs from the indexed state while a timer is late.
+    pub shown_state: Option<i32>,
+    /// The metadata pair that a row must have.
+    pub metadata: Option<MetadataFilter>,
+    /// The charge that a refund must belong to.
+    pub charge: Option<OrderId>,
+}
+
+/// A metadata pair.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct MetadataFilter {
+    /// The key.
+    pub key: String,
+    /// The value.
+    pub value: String,
+    /// The index of the list's objects that have or had the pair.
+    pub index: Parent,
+}
+
+/// The filters of a list of events.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct EventList {
+    /// The tenant.
+    pub tenant: TenantId,
+    /// The only account, if any.
+    pub account: Option<AccountId>,
+    /// Whether postings are left out.
+    pub without_postings: bool,
+}
+
+impl List {
+    /// An id on the only shard that can have rows, if the filters name one.
+    #[must_use]
+    pub fn home(&self) -> Option<AccountId> {
+        match self {
+            Self::Objects(list) => list.charge.map(OrderId::payee),
+            Self::Events(list) => list.account,
+        }
+    }
+}
+
+impl ListRows {
+    /// Encodes as many rows as one answer may have.
+    #[must_use]
+    pub fn new(slice: Slice<impl Message>) -> Self {
+        let (mut rows, mut size, mut scanned_to) = (Vec::new(), 0_usize, slice.scanned_to);
+        for (position, row) in slice.rows {
+            let mut bytes = Vec::new();
+            codec::put_cold(&position, &mut bytes);
+            bytes.extend(row.encode_to_vec());
+            size = size.saturating_add(bytes.len());
+            rows.push(bytes.into());
+            if size >= REPLY_BYTES {
+                scanned_to = Some(position);
+                break;
+            }
+        }
+        let mut end = Vec::new();
+        codec::put_cold(&scanned_to, &mut end);
+        Self { rows, scanned_to: end.into() }
+    }
+
+    /// Decodes the rows; `None` if one is malformed.
+    #[must_use]
+    pub fn read<T: Message + Default>(&self) -> Option<Slice<T>> {
+        let rows = self.rows.iter().map(|bytes| {
+            let (position, len): (Sequence, _) = codec::take_cold(bytes).ok()?;
+            Some((position, T::decode(bytes.get(len..)?).ok()?))
+        });
+        let scanned_to = codec::get_cold(&self.scanned_to).ok()?;
+        Some(Slice { rows: rows.collect::<Option<_>>()?, scanned_to })
+    }
+}

@@ -1,0 +1,139 @@
+//! Reads the requests of the `Lists` service.
+
+use ledger::lists::{ListKind, ListState, Selection};
+use ledger::{AccountId, HoldState, ObjectType, metadata_index};
+use products::lists;
+use prost::Message;
+
+use super::filters::metadata_pair;
+use super::question::{EventList, List, MetadataFilter, ObjectList};
+use crate::convert::{
+    Behalf, Metadata, Refusal, charge_id, invalid, named_account, read_annotation,
+};
+use crate::proto::v1;
+
+/// A request for a page of a list.
+pub trait ListRequest {
+    /// A row of the list.
+    type Row: Message + Default;
+
+    /// The list with its filters, and the query.
+    ///
+    /// # Errors
+    /// When a filter is invalid, or names an unknown alias.
+    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal>;
+}
+
+impl ListRequest for v1::ListAccountsRequest {
+    type Row = v1::Account;
+
+    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let states = [
+            (v1::AccountState::Open, ListState::of_account(false)),
+            (v1::AccountState::Closed, ListState::of_account(true)),
+        ];
+        let kind = (ListKind::ACCOUNTS, ObjectType::Account);
+        let list = objects(behalf, kind, (self.state, &states), "", &self.metadata)?;
+        Ok((List::Objects(list), self.query.as_ref()))
+    }
+}
+
+impl ListRequest for v1::ListHoldsRequest {
+    type Row = v1::Hold;
+
+    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let states = [
+            (v1::HoldState::Active, HoldState::Active.into()),
+            (v1::HoldState::Posted, HoldState::Posted.into()),
+            (v1::HoldState::Voided, HoldState::Voided.into()),
+            (v1::HoldState::Expired, HoldState::Expired.into()),
+        ];
+        let kind = (ListKind::HOLDS, ObjectType::Hold);
+        let list = objects(behalf, kind, (self.state, &states), &self.account, &self.metadata)?;
+        Ok((List::Objects(list), self.query.as_ref()))
+    }
+}
+
+impl ListRequest for v1::ListChargesRequest {
+    type Row = v1::Charge;
+
+    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let states = [
+            (v1::ChargeState::Unpaid, lists::CHARGE_UNPAID),
+            (v1::ChargeState::Closed, lists::CHARGE_CLOSED),
+            (v1::ChargeState::Paid, lists::CHARGE_PAID),
+            (v1::ChargeState::Settled, lists::CHARGE_SETTLED),
+        ];
+        let kind = (lists::CHARGES, ObjectType::Charge);
+        let list = objects(behalf, kind, (self.state, &states), &self.account, &self.metadata)?;
+        Ok((List::Objects(list), self.query.as_ref()))
+    }
+}
+
+impl ListRequest for v1::ListRefundsRequest {
+    type Row = v1::Refund;
+
+    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let (kind, states) = ((lists::REFUNDS, ObjectType::Refund), [(0, lists::REFUND_MADE)]);
+        let mut list = objects(behalf, kind, (0, &states), &self.account, &self.metadata)?;
+        if !self.charge.is_empty() {
+            list.charge = Some(charge_id("charge", &self.charge)?.order());
+        }
+        Ok((List::Objects(list), self.query.as_ref()))
+    }
+}
+
+impl ListRequest for v1::ListEnvelopesRequest {
+    type Row = v1::Envelope;
+
+    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let states = [
+            (v1::EnvelopeState::Unpaid, lists::ENVELOPE_UNPAID),
+            (v1::EnvelopeState::Open, lists::ENVELOPE_OPEN),
+            (v1::EnvelopeState::Empty, lists::ENVELOPE_EMPTY),
+            (v1::EnvelopeState::Expired, lists::ENVELOPE_EXPIRED),
+        ];
+        let kind = (lists::ENVELOPES, ObjectType::Envelope);
+        let list = objects(behalf, kind, (self.state, &states), &self.account, &self.metadata)?;
+        Ok((List::Objects(list), self.query.as_ref()))
+    }
+}
+
+impl ListRequest for v1::ListTenantEventsRequest {
+    type Row = v1::Event;
+
+    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let account = account_filter(&self.account, behalf)?;
+        let list =
+            EventList { tenant: behalf.tenant, account, without_postings: self.without_postings };
+        Ok((List::Events(list), self.query.as_ref()))
+    }
+}
+
+/// `known` pairs each public state of the list with the state that it is indexed under.
+fn objects<S: Into<i32> + Copy>(
+    behalf: Behalf<'_>,
+    (kind, object_type): (ListKind, ObjectType),
+    (state, known): (i32, &[(S, ListState)]),
+    account: &str,
+    metadata: &Metadata,
+) -> Result<ObjectList, Refusal> {
+    let (tenant, shown_state) = (behalf.tenant, (state != 0).then_some(state));
+    let wanted = known.iter().filter(|&&(public, _)| state == 0 || public.into() == state);
+    let states: Vec<_> = wanted.map(|(_, indexed)| *indexed).collect();
+    if states.is_empty() {
+        return Err(Refusal::field("state", invalid::choice(state, "a listed value, or none")));
+    }
+    read_annotation("", metadata)?;
+    let metadata = metadata_pair(metadata)?.map(|(key, value)| MetadataFilter {
+        key: key.to_owned(),
+        value: value.to_owned(),
+        index: metadata_index(tenant, object_type, key, value),
+    });
+    let selection = Selection { tenant, kind, states, account: account_filter(account, behalf)? };
+    Ok(ObjectList { selection, shown_state, metadata, charge: None })
+}
+
+fn account_filter(name: &str, behalf: Behalf<'_>) -> Result<Option<AccountId>, Refusal> {
+    (!name.is_empty()).then(|| named_account("account", name, behalf)).transpose()
+}
