@@ -75,7 +75,7 @@ growing_enum! {
         #[error("the account has the maximum number of open holds")]
         TooManyHolds,
         /// Check the transfer's id, and that the account named is one it credited.
-        #[error("no such transfer on this account")]
+        #[error("no such transfer for this tenant or account")]
         TransferNotFound,
         /// It has been undone once.
         #[error("the transfer was reversed before")]

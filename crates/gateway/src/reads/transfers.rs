@@ -16,7 +16,8 @@ use wire::proto::cluster::read_request::Question;
 use wire::proto::v1;
 use wire::status;
 use wire::transfers::{
-    PayeeRecord, TRANSFERS_ASKED_MAX, TransferQuestion, TransferRecord, read_rows, remote_payee,
+    LegState, PayeeRecord, TRANSFERS_ASKED_MAX, TransferQuestion, TransferRecord, read_rows,
+    remote_payee,
 };
 
 use super::{Ask, Reads, read, refused};
@@ -78,10 +79,13 @@ impl TransferReader<'_> {
         records: &[TransferRecord],
     ) -> Result<BTreeMap<(TransferId, AccountId), PayeeRecord>, Status> {
         let mut pairs = Vec::new();
-        for TransferRecord { journal, .. } in records {
-            pairs.extend(
-                journal.legs.iter().filter_map(remote_payee).map(|payee| (journal.id, payee)),
-            );
+        for TransferRecord { journal, states, .. } in records {
+            for (leg, state) in journal.legs.iter().zip(states) {
+                // A payer can read a pending transfer while the shard that it waits for is down.
+                if *state != LegState::Pending || leg.debit.owner() != Some(self.tenant) {
+                    pairs.extend(remote_payee(leg).map(|payee| (journal.id, payee)));
+                }
+            }
         }
         let batches = self.by_shard(&pairs, |(_, payee)| self.shard_of(payee));
         let asks = batches.into_iter().map(|(shard, pairs)| async move {

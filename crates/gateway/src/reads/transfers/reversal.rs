@@ -71,9 +71,9 @@ impl TransferReader<'_> {
         let rejection = match (own.first(), view.state()) {
             _ if !view.journal.kind.is_reversible() => Rejection::NotReversible,
             _ if view.journal.legs.len() > 1 && own.iter().any(is_remote) => Rejection::LegsTooFar,
-            (None, _) | (_, LegState::Returned) => Rejection::NotReversible,
             // The payee's shard would not find it yet, and that outcome would be final.
-            (Some(_), LegState::Pending) => return Err(Halt::Failed(Failure::PeerBehind)),
+            (_, LegState::Pending) => return Err(Halt::Failed(Failure::PeerBehind)),
+            (None, _) | (_, LegState::Returned) => Rejection::NotReversible,
             (Some(payee), LegState::Posted) => return Ok(*payee),
         };
         Err(Halt::Rejected(rejection))

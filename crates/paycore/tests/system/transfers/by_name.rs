@@ -1,11 +1,13 @@
 //! Reading and reversing a transfer by its name.
 
-use client::TransferState::{Posted, Returned};
+use std::time::Duration;
+
+use client::TransferState::{Pending, Posted, Returned};
 use client::{JournalKind, ListQuery, Request, TransferId};
 use serde_json::{Value, json};
 
 use super::{Tenant, account, all, assert_fails, fen, pay, pay_each};
-use crate::support::{Cluster, get, post};
+use crate::support::{Cluster, get, post, until};
 
 #[test]
 fn a_transfer_is_read_and_reversed_by_name_on_one_shard_and_across() {
@@ -112,4 +114,30 @@ fn a_tenant_sees_only_the_legs_of_its_own_accounts() {
     assert_fails(paying.send(&Request::reverse(id)), "NOT_REVERSIBLE");
     let reversal = paid.post(&Request::reverse(id));
     assert_eq!(paying.get(id).unwrap().reversed_by, Some(reversal));
+}
+
+#[test]
+fn a_transfer_is_pending_while_the_payees_shard_is_down() {
+    let apart = |text: String| text.replace("shards = 1\n", "shards = 2\nreplicas = 1\n");
+    let mut cluster = Cluster::start_edited("dev-3.toml", apart, |_| Vec::new());
+    let (payer, payee) = (account(0, 1), account(1, 2));
+    let tenant = Tenant::new(&cluster, 0, &[payer, payee]);
+    let node = cluster.leader_of(1);
+    cluster.kill_node(node);
+
+    let (request, impatient) =
+        (pay(payer, payee), tenant.client.clone().with_timeout(Duration::from_millis(200)));
+    let pending = until("the payer is debited", || {
+        tenant.runtime.block_on(impatient.send(&request)).unwrap_err();
+        tenant.list(&all().account(payer)).into_iter().find(|row| row.kind == JournalKind::Transfer)
+    });
+    assert_eq!(tenant.get(pending.id).unwrap().state, Pending);
+    let (_, body) =
+        post(&cluster.http, &format!("/v1/transfers/{}:reverse", pending.id), "undo", "").unwrap();
+    assert!(body.contains("PEER_BEHIND"), "{body}");
+
+    cluster.start_node(node);
+    assert_eq!(tenant.post(&request), pending.id);
+    assert_eq!(tenant.get(pending.id).unwrap().state, Posted);
+    tenant.post(&Request::reverse(pending.id).with_key("undo"));
 }
