@@ -48,9 +48,10 @@ impl Body {
         [(Count::TopUpsEver, ever), (Count::TopUpsYear, year)]
     }
 
-    /// The daily limit for money to cards.
+    /// The level's daily limit for money to cards.
     pub(super) fn card_limit(&self, directory: &Directory, now: Time) -> Cap {
-        let (_, max) = self.allowed(&Cards::at(directory, now).day_max_minor);
+        let by_level = Cards::at(directory, now).day_max_minor;
+        let max = by_level.get(usize::from(self.level).saturating_sub(1)).copied().unwrap_or(0);
         (Count::Moved, (Limit::Day, max))
     }
 
