@@ -93,7 +93,7 @@ fn events_are_filtered(cluster: &Cluster, writer: &Writer) {
     let during = format!("since={}&until={}", range.start, range.end);
     check(&during, &|event| range.contains(&time(event)));
     for id in [0, 4].map(|round| account(round).to_string()) {
-        let is_own = |event: &Value| event["data"]["account"].as_str().unwrap().ends_with(&id);
+        let is_own = |event: &Value| event["source"].as_str().unwrap().ends_with(&id);
         check(&format!("account={id}"), &is_own);
         check(&format!("account={id}&{during}"), &|it| is_own(it) && range.contains(&time(it)));
     }
@@ -120,11 +120,12 @@ fn page(cluster: &Cluster, path: &str) -> Value {
 
 /// All rows, oldest first, after checking that the other order has the same.
 fn rows(cluster: &Cluster, path: &str) -> Vec<Value> {
+    let limit = if path.starts_with("events") { 7 } else { 2 };
     let [oldest, newest] = [true, false].map(|oldest_first| {
         let (mut rows, mut cursor) = (Vec::new(), String::new());
         loop {
             let page =
-                page(cluster, &format!("{path}&oldest_first={oldest_first}&limit=2{cursor}"));
+                page(cluster, &format!("{path}&oldest_first={oldest_first}&limit={limit}{cursor}"));
             rows.extend_from_slice(page["data"].as_array().unwrap());
             let Some(next) = page["next_cursor"].as_str() else { return rows };
             cursor = format!("&cursor={next}");

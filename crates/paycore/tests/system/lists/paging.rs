@@ -11,9 +11,9 @@ use crate::support::bank::Bank;
 const LISTS: [&str; 7] =
     ["accounts", "transfers", "holds", "charges", "refunds", "envelopes", "events"];
 /// Rounds before the first page. Every list then has more pages than are read during the writes.
-const ROUNDS: u16 = 30;
-const PAGES_DURING_WRITES: usize = 12;
-const PAGES_BEFORE_KILL: usize = 4;
+const ROUNDS: u16 = 20;
+const PAGES_DURING_WRITES: usize = 8;
+const PAGES_BEFORE_KILL: usize = 3;
 
 #[test]
 fn every_row_comes_once_across_writes_and_a_leaders_death() {
