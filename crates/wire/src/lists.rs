@@ -11,7 +11,7 @@ mod requests;
 #[cfg(test)]
 mod tests;
 
-pub use filters::{metadata_pair, not_ready};
+pub use filters::metadata_pair;
 pub use pager::{Page, Pager};
 pub use question::{EventList, List, MetadataFilter, ObjectList};
 pub use requests::ListRequest;

@@ -5,11 +5,9 @@ use std::collections::HashMap;
 use ledger::lists::Window;
 use ledger::{Direction, Sequence};
 use prost_types::Timestamp;
-use tonic::Status;
 
 use crate::convert::{Refusal, invalid, page_size, read_bound};
 use crate::proto::v1;
-use crate::{Failure, status};
 
 /// The key and value that a list is filtered by, if any.
 ///
@@ -21,12 +19,6 @@ pub fn metadata_pair(metadata: &HashMap<String, String>) -> Result<Option<(&str,
         return Err(Refusal::field("metadata", description));
     }
     Ok(metadata.iter().next().map(|(key, value)| (key.as_str(), value.as_str())))
-}
-
-/// The error for a list that would be incomplete, because older data is still being indexed.
-#[must_use]
-pub fn not_ready() -> Status {
-    status::failure(Failure::ListsNotReady, None)
 }
 
 /// The window of a query's first page.
