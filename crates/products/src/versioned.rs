@@ -19,6 +19,28 @@ use ledger::directory::LEVEL_2;
 
 const VERSION_2: u8 = 2;
 
+/// The version byte by itself. As the first field of an [`crate::Appended`] struct it gives the layout
+/// of [`Versioned`], for a body that stays at version 1 while its level-2 fields are empty.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Version2;
+
+impl Encode for Version2 {
+    fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
+        VERSION_2.encode(encoder)
+    }
+}
+
+impl<C> Decode<C> for Version2 {
+    fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        match u8::decode(decoder)? {
+            VERSION_2 => Ok(Self),
+            _ => Err(DecodeError::Other("the record's version is not known to this release")),
+        }
+    }
+}
+
+bincode::impl_borrow_decode!(Version2);
+
 /// The last field of a record. If the record ends in an [`crate::Appended`], it goes last inside that.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Versioned<T> {
@@ -60,7 +82,7 @@ impl<T> Versioned<T> {
 
 impl<T: Encode> Encode for Versioned<T> {
     fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
-        self.get().map_or(Ok(()), |fields| (VERSION_2, fields).encode(encoder))
+        self.get().map_or(Ok(()), |fields| (Version2, fields).encode(encoder))
     }
 }
 
@@ -69,10 +91,8 @@ impl<C, T: Decode<C>> Decode<C> for Versioned<T> {
         if decoder.reader().peek_read(1).is_none() {
             return Ok(Self::V1);
         }
-        match u8::decode(decoder)? {
-            VERSION_2 => T::decode(decoder).map(Self::V2),
-            _ => Err(DecodeError::Other("the record's version is not known to this release")),
-        }
+        Version2::decode(decoder)?;
+        T::decode(decoder).map(Self::V2)
     }
 }
 

@@ -36,6 +36,7 @@ pub use reminder::REMIND_DAYS_MAX;
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::used::Used;
+use crate::versioned::Version2;
 
 /// Cards of one customer at the most.
 pub const CARDS_MAX: usize = 16;
@@ -139,6 +140,7 @@ struct Added {
 /// The fields of feature level 2. They take no bytes while all are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 struct Level2 {
+    version: Version2,
     wallet: wallet::Wallet,
 }
 

@@ -15,6 +15,7 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, AccountKind, EventFilter, EventId, EventPlace, Order, Time, codec};
 
 use crate::appended::Appended;
+use crate::versioned::Version2;
 
 pub use delivery::{Attempt, DeliveryFailure, DeliveryResult, JITTER_PERCENT_MAX, Round};
 pub use order::{Action, Terms, begins_after};
@@ -112,6 +113,7 @@ pub struct Body {
 /// bytes while empty, so a body at level 1 keeps its encoding.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 struct Extension {
+    version: Version2,
     header: Option<Header>,
     paused_until: Option<Time>,
     /// The causes for the newest entries of [`Body::log`]. The two lists end together.

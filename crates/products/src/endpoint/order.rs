@@ -131,7 +131,7 @@ impl Body {
     ) -> Result<(), Rejection> {
         check(&url, header.as_ref())?;
         let failures = std::mem::take(&mut self.extension_mut().failures);
-        let extension = Extension { header, paused_until: None, failures };
+        let extension = Extension { header, failures, ..Extension::default() };
         self.without_postings = Appended((without_postings, Appended(extension)));
         (self.url, self.state) = (url, State::On);
         // Results that are still on their way belong to the old receiver.
