@@ -117,9 +117,9 @@ async fn refunds_resume_after_an_upgrade_and_after_their_deposit_has_gone_back()
     let (path, body) = (format!("/v1/charges/{charge}:refund"), json!({ "units_minor": 1_000 }));
     let full = || Fault::Fail(Failure::DiskFull);
 
-    assert_eq!(http.post(&path, "done at level 1", &body).await.status, 200);
+    assert_eq!(http.post(&path, "done-at-level-1", &body).await.status, 200);
     cluster.inject([Fault::None, full()]);
-    assert_eq!(http.post(&path, "begun at level 1", &body).await.code(), "DISK_FULL");
+    assert_eq!(http.post(&path, "begun-at-level-1", &body).await.code(), "DISK_FULL");
     cluster.shared.ledger.lock().unwrap().start_at_level(LEVEL_2).unwrap();
 
     cluster.inject([Fault::None, Fault::None, full()]);
@@ -130,7 +130,7 @@ async fn refunds_resume_after_an_upgrade_and_after_their_deposit_has_gone_back()
     assert_eq!(have(), [59_940 - 994, 1_000]);
 
     for _ in 0..2 {
-        for key in ["done at level 1", "begun at level 1", "deposited"] {
+        for key in ["done-at-level-1", "begun-at-level-1", "deposited"] {
             let posted = http.post(&path, key, &body).await.json();
             let transfer = look_up(key).await.unwrap().transfer;
             assert_eq!(posted["transfer"], format!("transfers/{transfer}"));

@@ -10,11 +10,12 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod load;
+
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
-
+use self::load::Till;
 use crate::support::{Cluster, until};
 
 /// With fewer charges between the sizes, memory and time differ more by chance than by the charges.
@@ -36,15 +37,17 @@ struct Footprint {
 
 #[test]
 fn settled_charges_leave_memory_and_can_still_be_refunded() {
-    let sizes = std::env::var("PAYCORE_SETTLED_CHARGES").unwrap_or_else(|_| "50,500".to_owned());
+    let sizes =
+        std::env::var("PAYCORE_SETTLED_CHARGES").unwrap_or_else(|_| "1000,10000".to_owned());
     let (few, many) = sizes.split_once(',').expect("two sizes, such as 100000,1000000");
     let [few, many] = [few, many].map(|size| size.parse::<u64>().unwrap());
     let mut cluster = Cluster::start("dev-1.toml", TOPOLOGY);
     cluster.introduced();
     let early = [(); 2].map(|()| EarlyCharge::pay(&cluster));
 
-    let [small, large] = [(few, few), (many - few, many)].map(|(more, total)| {
-        settle(&cluster, more, total);
+    let tills = [(); 2].map(|()| Till::open(&cluster));
+    let [small, large] = [(0, few), (few, many)].map(|(before, total)| {
+        settle(&cluster, &tills, (before, total));
         shorten_log_tail(&mut cluster, total);
         measure(&mut cluster, total)
     });
@@ -66,7 +69,7 @@ fn settled_charges_leave_memory_and_can_still_be_refunded() {
     }
 }
 
-/// A charge from before the load, with accounts of its own.
+/// A charge from before the load, with accounts of its own. It is settled at midnight.
 struct EarlyCharge {
     charge: String,
     merchant: String,
@@ -97,23 +100,15 @@ impl EarlyCharge {
     }
 }
 
-/// The bench settles nine charges in ten. It refunds the tenth, which is settled at midnight.
-fn settle(cluster: &Cluster, count: u64, total: u64) {
-    let began = Instant::now();
-    let in_flight = (count / 100).clamp(8, 128);
-    let (code, _, err) = cluster.run(&format!(
-        "bench checkout --cluster {} --count {count} --accounts 100 --connections 4 \
-         --inflight {in_flight} --out charges-{total}",
-        cluster.endpoint
-    ));
-    assert_eq!(code, 0, "{err}");
-    cluster.json("clock advance 1d");
-    until("no charge waits for its settlement", || {
-        let (_, page) = crate::support::get(&cluster.http, "/v1/charges?state=paid&limit=1")?;
-        let page: Value = serde_json::from_str(&page).unwrap();
-        (page["data"].as_array()?.is_empty() && page["has_more"] == false).then_some(())
+/// Settles the charges `from..to`. One till prepares its next frames while the other waits.
+fn settle(cluster: &Cluster, tills: &[Till; 2], (from, to): (u64, u64)) {
+    let (began, node, middle) = (Instant::now(), &cluster.address(1), from.midpoint(to));
+    std::thread::scope(|scope| {
+        scope.spawn(|| tills[0].settle(node, from..middle));
+        tills[1].settle(node, middle..to);
     });
-    eprintln!("settled {count} charges in {:.1?}", began.elapsed());
+    eprintln!("settled {} charges in {:.1?}", to - from, began.elapsed());
+    cluster.json("clock advance 1d");
 }
 
 /// Makes transfers until both kept checkpoints are past the last charge, so that a restart replays
