@@ -87,7 +87,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::list_audit_records`].
-    pub async fn list_seals(&self, query: &ListQuery) -> Result<ListPage<v1::Seal>, Error> {
+    pub async fn list_seals(&self, query: &ListQuery) -> Result<ListPage<v1::DaySeal>, Error> {
         let ask = |client: Self, call| async move {
             AuditLogClient::new(client.transport()).list_seals(call).await
         };

@@ -122,4 +122,4 @@ pub use wire::convert::{
     CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, Portion, RefundId, RefundIdError,
     RepaymentId, UnclaimedId,
 };
-pub use wire::proto::v1::{AuditAction, AuditRecord, Seal};
+pub use wire::proto::v1::{AuditAction, AuditRecord, DaySeal};

@@ -152,7 +152,7 @@ impl AuditLog for Doors {
             let found = books::seals(&Group { reads: &self.reads, shard, deadline }, window).await;
             Ok(found.map_err(failed)?.filter_map(|place, seal| {
                 let date = BusinessDate::at(place.at).to_string();
-                Some(v1::Seal { shard: shard.into(), date, hash: Hash(seal.hash).to_string() })
+                Some(v1::DaySeal { shard: shard.into(), date, hash: Hash(seal.hash).to_string() })
             }))
         };
         let page = pager.map_err(refused)?.read(fetch).await?;

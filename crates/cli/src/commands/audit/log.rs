@@ -86,7 +86,7 @@ impl Seals {
         let (settings, query) = (&around.settings.client, self.page.query());
         let page = block_on(async { Ok(settings.connect().await?.list_seals(&query).await?) })?;
         ListFlags::show(&around.screen, &page, ["date", "shard", "hash"], |seal| {
-            let v1::Seal { shard, date, hash } = seal.clone();
+            let v1::DaySeal { shard, date, hash } = seal.clone();
             (transcode::to_json(seal), [date, shard.to_string(), hash])
         })
     }
