@@ -180,7 +180,7 @@ impl Doors {
             }
             Question::Order(asked) => {
                 self.shared.orders_read.fetch_add(1, Ordering::SeqCst);
-                put_hot(ledger.order(&OrderId::from_u128(sixteen(&asked.order)?))?, &mut bytes);
+                put_hot(&order(&ledger, OrderId::from_u128(sixteen(&asked.order)?))?, &mut bytes);
                 Some(Told::Order(bytes.into()))
             }
             Question::Outcome(asked) => {
@@ -317,4 +317,12 @@ fn children(ledger: &ledger::Ledger, scans: &[u8]) -> Told {
         bytes.into()
     });
     Told::Children(wire::proto::cluster::ChildRows { rows: rows.collect() })
+}
+
+/// An order, awake or dormant.
+fn order(ledger: &ledger::Ledger, id: OrderId) -> Option<ledger::Order> {
+    ledger.order(&id).cloned().or_else(|| {
+        let newest = ledger.recent_children(&ledger::ChildScan::newest(id.dormant())).pop()?;
+        ledger::Order::from_dormant(&newest.value).unwrap()
+    })
 }
