@@ -1,10 +1,10 @@
-//! Golden bytes of everything that a product writes to the log or the disk at feature level 1.
+//! Golden bytes of everything that a product writes to the log or the disk, by feature level.
 //!
-//! Each line of `golden/level-1.txt` has the kind of record, its bytes in hex, and its `Debug` text.
-//! The samples cover every enum variant, and every optional or appended field both present and
-//! absent. Numbers, ids and strings differ from field to field.
+//! Each line of `golden/level-N.txt` has the kind of record, its bytes in hex, and its `Debug` text.
+//! The samples of level 1 cover every enum variant, and every optional or appended field both present
+//! and absent. Those of level 2 cover its additions. Numbers, ids and strings differ from field to field.
 //!
-//! The bytes must never change. The text may gain words, so that an appended field passes, but the
+//! Released bytes must never change. The text may gain words, so that an appended field passes, but the
 //! recorded words must stay in their order: that catches two fields or variants that trade places,
 //! which a round trip alone would not. After a rename, edit the text and leave the bytes alone.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test that cannot go on has failed")]
@@ -12,15 +12,20 @@
 use std::fmt::Debug;
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_FIRST;
+use ledger::directory::{LEVEL_2, LEVEL_FIRST};
 use ledger::{
     AccountId, AccountKind, EventRules, Input, OrderId, Products, Slot, codec, unclaimed,
 };
 use products::{
-    Appended, Business, Happened, customer, endpoint, envelope, merchant, offer, repayment,
+    Appended, Business, Happened, Versioned, customer, endpoint, envelope, merchant, offer,
+    repayment,
 };
 
-const GOLDEN: &str = include_str!("../golden/level-1.txt");
+const LEVEL_1_GOLDEN: &str = include_str!("../golden/level-1.txt");
+const LEVEL_2_GOLDEN: &str = include_str!("../golden/level-2.txt");
+
+type ChargeEvent = (Happened, Appended<(String, Versioned<merchant::EventDetails>)>);
+type EndpointTerms = (endpoint::Terms, Appended<(bool, Appended<Option<endpoint::Header>>)>);
 
 pub(crate) struct Sample {
     pub(crate) kind: &'static str,
@@ -29,7 +34,11 @@ pub(crate) struct Sample {
 }
 
 pub(crate) fn samples() -> impl Iterator<Item = Sample> {
-    GOLDEN.lines().map(|line| {
+    read(LEVEL_1_GOLDEN).chain(read(LEVEL_2_GOLDEN))
+}
+
+fn read(golden: &'static str) -> impl Iterator<Item = Sample> {
+    golden.lines().map(|line| {
         let (kind, rest) = line.split_once(' ').unwrap();
         let (hex, text) = rest.split_once(' ').unwrap();
         let byte = |pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap();
@@ -45,16 +54,26 @@ fn round_trip(kind: &str, bytes: &[u8]) -> (Vec<u8>, String) {
         codec::put_hot(&value, &mut encoded);
         (encoded, format!("{value:?}"))
     }
+    fn cold<T: Encode + Decode<()> + Debug>(kind: &str, bytes: &[u8]) -> (Vec<u8>, String) {
+        let value: T = codec::get_cold(bytes).unwrap_or_else(|error| panic!("{kind}: {error}"));
+        let mut encoded = Vec::new();
+        codec::put_cold(&value, &mut encoded);
+        (encoded, format!("{value:?}"))
+    }
     let typed = match kind {
         "charge/action" => of::<merchant::Action>,
         "charge/body" => of::<merchant::Body>,
-        "charge/terms" => of::<(merchant::Terms, Appended<String>)>,
+        "charge/event" => of::<ChargeEvent>,
+        "charge/numbered-refund" => cold::<merchant::NumberedRefund>,
+        "charge/refund" => cold::<merchant::Refund>,
+        "charge/refund-number" => cold::<merchant::RefundNumber>,
+        "charge/terms" => of::<merchant::FullTerms>,
         "customer/action" => of::<customer::Action>,
         "customer/body" => of::<customer::Body>,
         "customer/terms" => of::<customer::Terms>,
         "endpoint/action" => of::<endpoint::Action>,
         "endpoint/body" => of::<endpoint::Body>,
-        "endpoint/terms" => of::<endpoint::Terms>,
+        "endpoint/terms" => of::<EndpointTerms>,
         "envelope/action" => of::<envelope::Action>,
         "envelope/body" => of::<envelope::Body>,
         "envelope/terms" => of::<(envelope::Terms, Appended<u64>)>,
@@ -78,7 +97,7 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn level_1_records_keep_their_bytes_and_their_meaning() {
+fn records_keep_their_bytes_and_their_meaning() {
     for Sample { kind, bytes, text } in samples() {
         let (encoded, actual) = round_trip(kind, &bytes);
         assert_eq!(encoded, bytes, "{kind} is encoded differently: {text}");
@@ -89,8 +108,13 @@ fn level_1_records_keep_their_bytes_and_their_meaning() {
 }
 
 #[test]
-fn level_1_records_need_no_higher_level() {
-    for Sample { kind, bytes, text } in samples() {
+fn records_need_exactly_their_level() {
+    assert_level(LEVEL_1_GOLDEN, LEVEL_FIRST);
+    assert_level(LEVEL_2_GOLDEN, LEVEL_2);
+}
+
+fn assert_level(golden: &'static str, expected: u32) {
+    for Sample { kind, bytes, text } in read(golden) {
         let (product, record) = kind.split_once('/').unwrap_or(("", kind));
         let order = || {
             let is_named = |kind: &AccountKind| format!("{kind:?}").eq_ignore_ascii_case(product);
@@ -99,10 +123,10 @@ fn level_1_records_need_no_higher_level() {
         let level = match record {
             "terms" => Business.level(order(), Input::Terms(&bytes)),
             "action" => Business.level(order(), Input::Action(&bytes)),
-            "event" => Business.event_level(&bytes),
+            "event" if product.is_empty() => Business.event_level(&bytes),
             _ => continue,
         };
-        assert_eq!(level, LEVEL_FIRST, "{kind}: {text}");
+        assert_eq!(level, expected, "{kind}: {text}");
     }
 }
 
