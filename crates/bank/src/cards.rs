@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use gateway::{BankNews, BankSaid, CardBanks, CardBill, News};
+use gateway::{BankNews, BankSaid, CardBanks, CardBill, HolderCheck, News};
 use products::bank::Word;
+use products::customer::{BankVerdict, CheckId};
 use products::repayment::Action;
 use wire::convert::{CardNumber, key};
 
@@ -40,6 +41,22 @@ impl CardBanks for Banks {
         async move {
             match banks.get(&bank) {
                 Some(bank) => bank.token(number.reveal()).await,
+                None => BankSaid::Nothing,
+            }
+        }
+        .boxed()
+    }
+
+    fn check_holder(
+        &self,
+        bank: u16,
+        reference: CheckId,
+        check: HolderCheck,
+    ) -> BoxFuture<'static, BankSaid<BankVerdict>> {
+        let banks = Arc::clone(&self.0);
+        async move {
+            match banks.get(&bank) {
+                Some(bank) => bank.check_holder(reference, check).await,
                 None => BankSaid::Nothing,
             }
         }

@@ -10,17 +10,17 @@ use app::config::BankSpec;
 use app::exit::Failure;
 use app::outbound::{cause, read_body};
 use bytes::Bytes;
-use gateway::{BankSaid, CardBill, News};
+use gateway::{BankSaid, CardBill, HolderCheck, News};
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{Method, StatusCode};
 use ledger::{Currency, TenantId};
-use products::customer::Bill;
+use products::customer::{BankVerdict, Bill, CheckId};
 use reqwest::{Client, Url};
 use serde::de::DeserializeOwned;
 
 use super::protocol::{
-    ANSWER_BYTES_MAX, Answer, DayFile, FILE_BYTES_MAX, Named, Owed, Payment, SIGNATURE, Status,
-    Token,
+    ANSWER_BYTES_MAX, Answer, CodeCheck, DayFile, FILE_BYTES_MAX, NameCheck, Named, Owed, Payment,
+    SIGNATURE, Status, Token, Verdict,
 };
 use super::signature::{Secret, request_target};
 
@@ -104,6 +104,35 @@ impl BankClient {
         };
         let answer = self.ask((Method::POST, "/cards"), body, (ANSWER_MAX, ANSWER_BYTES_MAX));
         said(answer.await, |token: Token| Some(token.card).filter(|card| card != number))
+    }
+
+    /// Has the bank check a holder's name or code.
+    pub(super) async fn check_holder(
+        &self,
+        CheckId(reference): CheckId,
+        check: HolderCheck,
+    ) -> BankSaid<BankVerdict> {
+        let reference = format!("ver_{reference:032x}");
+        let (path, body) = match check {
+            HolderCheck::Name(number, name) => {
+                let (number, holder_name) = (number.reveal().into(), name.reveal().into());
+                let check = NameCheck { reference, number, holder_name };
+                ("/verifications".to_owned(), serde_json::to_vec(&check))
+            }
+            HolderCheck::Code(code) => {
+                let check = CodeCheck { code: code.reveal().into() };
+                (format!("/verifications/{reference}"), serde_json::to_vec(&check))
+            }
+        };
+        let Ok(body) = body else { return BankSaid::Nothing };
+        let answer = self.ask((Method::POST, &path), body, (ANSWER_MAX, ANSWER_BYTES_MAX));
+        said(answer.await, |verdict| {
+            Some(match verdict {
+                Verdict::Match => BankVerdict::Match,
+                Verdict::Mismatch => BankVerdict::Mismatch,
+                Verdict::Expired => BankVerdict::Expired,
+            })
+        })
     }
 
     /// Reads a card's bill.

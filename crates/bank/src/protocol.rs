@@ -98,6 +98,31 @@ pub(super) struct Token {
     pub(super) card: String,
 }
 
+/// Asks a bank to check a holder's name, and to send a code. It has no `Debug`, so that it cannot be logged.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct NameCheck {
+    pub(super) reference: String,
+    pub(super) number: String,
+    pub(super) holder_name: String,
+}
+
+/// Asks a bank to check the code that it sent.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct CodeCheck {
+    pub(super) code: String,
+}
+
+/// The answer to either check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "status", rename_all = "SCREAMING_SNAKE_CASE")]
+pub(super) enum Verdict {
+    Match,
+    Mismatch,
+    Expired,
+}
+
 /// What a bank wants to be repaid for a card.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Owed {

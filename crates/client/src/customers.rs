@@ -6,6 +6,7 @@ use ledger::{AccountId, Amount, Currency, Time};
 use wire::convert::{CardId, account_id, account_name, card_name, named_card};
 use wire::proto::v1;
 
+use crate::cards::Cards;
 use crate::client::{Client, timed};
 use crate::error::Error;
 use crate::money::{Money, units};
@@ -16,7 +17,7 @@ use crate::views::{Position, money};
 /// A card to bind to an account. Like a [`crate::Request`], it holds its idempotency key, so resending it is safe.
 #[derive(Clone, PartialEq)]
 pub struct NewCard {
-    message: v1::BindCardRequest,
+    pub(crate) message: v1::BindCardRequest,
 }
 
 /// Omits the card number.
@@ -375,7 +376,7 @@ impl Autopay {
 }
 
 impl Card {
-    fn read(card: &v1::Card) -> Option<Self> {
+    pub(crate) fn read(card: &v1::Card) -> Option<Self> {
         let (_, id) = named_card("name", &card.name, ledger::TenantId(0)).ok()?;
         let autopay = match &card.autopay {
             Some(autopay) => Some(Autopay::read(autopay)?),
@@ -481,6 +482,18 @@ impl Client {
         account: AccountId,
         freshness: Freshness,
     ) -> Result<Customer, Error> {
+        self.customer_cards(account, freshness).await.map(|(customer, _)| customer)
+    }
+
+    /// Reads a customer, and the cards' verification states, plans and shared reminders.
+    ///
+    /// # Errors
+    /// As [`Self::customer`].
+    pub async fn customer_cards(
+        &self,
+        account: AccountId,
+        freshness: Freshness,
+    ) -> Result<(Customer, Cards), Error> {
         let (account, stale_ok) = (account_name(account), freshness.stale_ok());
         let request = v1::GetCustomerRequest { account, stale_ok };
         let answer = self
@@ -488,7 +501,8 @@ impl Client {
                 client.customers_door().get_customer(request).await
             })
             .await?;
-        Customer::read(&answer).ok_or(Error::Unreadable("customer"))
+        let cards = Cards::read(&answer.cards, answer.card_verification.as_ref());
+        Customer::read(&answer).zip(cards).ok_or(Error::Unreadable("customer"))
     }
 
     /// Fetches a card's current bill from its bank.

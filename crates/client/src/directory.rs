@@ -89,7 +89,8 @@ impl Client {
         account.map_err(|_| Error::Unreadable("alias"))
     }
 
-    /// Returns the published table in effect at a given time, or else the built-in one. Operators only.
+    /// Returns the published table in effect at a given time, or else the built-in one. Custom tables are for
+    /// operators only.
     ///
     /// # Errors
     /// [`Error::Refused`] with `TABLE_NOT_FOUND`, or another [`Error`] if the call fails.

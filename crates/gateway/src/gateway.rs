@@ -22,6 +22,7 @@ use wire::proto::v1::annotations_server::AnnotationsServer;
 use wire::proto::v1::audit_log_server::AuditLogServer;
 use wire::proto::v1::bills_server::BillsServer;
 use wire::proto::v1::bookmarks_server::BookmarksServer;
+use wire::proto::v1::cards_server::CardsServer;
 use wire::proto::v1::charges_server::ChargesServer;
 use wire::proto::v1::clock_server::ClockServer;
 use wire::proto::v1::customers_server::CustomersServer;
@@ -31,6 +32,7 @@ use wire::proto::v1::events_server::EventsServer;
 use wire::proto::v1::lists_server::ListsServer;
 use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::repayments_server::RepaymentsServer;
+use wire::proto::v1::security_server::SecurityServer;
 use wire::proto::v1::transfers_server::TransfersServer;
 use wire::proto::v1::wallets_server::WalletsServer;
 
@@ -299,6 +301,8 @@ impl Gateway {
             .add_service(RepaymentsServer::from_arc(Arc::clone(&doors)))
             .add_service(ChargesServer::from_arc(Arc::clone(&doors)))
             .add_service(CustomersServer::from_arc(Arc::clone(&doors)))
+            .add_service(CardsServer::from_arc(Arc::clone(&doors)))
+            .add_service(SecurityServer::from_arc(Arc::clone(&doors)))
             .add_service(WalletsServer::from_arc(Arc::clone(&doors)))
             .add_service(EventsServer::from_arc(Arc::clone(&doors)))
             .add_service(AnnotationsServer::from_arc(Arc::clone(&doors)))

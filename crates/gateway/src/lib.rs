@@ -67,5 +67,6 @@ pub use keyring::Keyring;
 pub use meter::{Meter, Standing, Vitals};
 pub use pool::{TenantPermit, TenantPool};
 pub use risk::{Payment, RiskEngine, Verdict};
+pub use services::cards::HolderCheck;
 pub use services::customers::{BankNews, BankSaid, CardBanks, CardBill, News};
 pub use services::passwords::Passwords;

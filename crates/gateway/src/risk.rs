@@ -67,7 +67,7 @@ pub struct Payment {
     pub tenant: u32,
     /// Its key, as 32 hexadecimal digits: the same one, whenever it is asked about again.
     pub key: String,
-    /// What moves the money: `transfer`, `payment` (counted against the payer's limits), `hold`, `card`, `autopay` (each month from now on) or
+    /// What moves the money: `transfer`, `payment` (counted against the payer's limits), `hold`, `card`, `autopay` (monthly, or a plan's total) or
     /// `share` (of a charge).
     pub by: &'static str,
     /// Whose money it is: `accounts/acc_…`, or the charge of which parts go to others.
@@ -155,7 +155,13 @@ impl Part {
                 };
                 Some(Self { by: "autopay", payer, payees, minor, currency: None })
             }
+            customer::Action::Card(customer::CardAction::SetPlan(plan)) => {
+                let amounts = plan.entries.iter().map(|(_, amount)| amount.minor());
+                let minor = Some(amounts.fold(0, u64::saturating_add));
+                Some(Self { by: "autopay", payer, payees, minor, currency: Some(plan.currency) })
+            }
             customer::Action::Bind(_)
+            | customer::Action::Card(_)
             | customer::Action::Label { .. }
             | customer::Action::Unbind(_)
             | customer::Action::Trust(_)

@@ -150,6 +150,9 @@ impl Ledger {
                 Command::Act { order, action } => {
                     self.missing_order(*order, Input::Action(action), &mut ask);
                 }
+                Command::Direct { name, .. } => {
+                    Self::missing_creation(name).into_iter().for_each(&mut ask);
+                }
                 Command::Reverse { credit, transfer } => {
                     self.missing_transfer(*credit, *transfer, &mut ask);
                 }
@@ -164,7 +167,6 @@ impl Ledger {
                 | Command::Deliver { .. }
                 | Command::Cut { .. }
                 | Command::Audit { .. }
-                | Command::Direct { .. }
                 | Command::Backfill { .. }
                 | Command::Report { .. }
                 | Command::WholeCut { .. }
@@ -345,7 +347,7 @@ impl Ledger {
             Command::Cut { books, cut } => self.cut(*tenant, *books, *cut, Extent::Sums)?,
             Command::WholeCut { books, cut } => self.cut(*tenant, *books, *cut, Extent::Whole)?,
             Command::StateCut { books, cut } => self.cut(*tenant, *books, *cut, Extent::State)?,
-            Command::Direct { name, record, .. } => self.direct(*tenant, name, record)?,
+            Command::Direct { name, record, .. } => self.direct(*tenant, name, record, fetched)?,
             Command::Make { order, currency, terms, chance } => {
                 let order = (*order, *currency);
                 self.make_order(*tenant, order, (terms, chance), fetched)?;
@@ -355,7 +357,10 @@ impl Ledger {
             }
             Command::Backfill { .. } => return Err(Rejection::InvalidCommand),
             Command::Audit { entry, .. } => self.write_audit_entry(*tenant, entry)?,
-            Command::Deny { .. } => return Err(Rejection::RiskDenied),
+            Command::Deny { subject, .. } => {
+                self.index_denial(*tenant, *subject, request.key);
+                return Err(Rejection::RiskDenied);
+            }
             Command::Defer(deferred) => self.check_payer(*tenant, deferred.payer)?,
             Command::Allow(_) | Command::Attached(_) => unreachable!("wrappers do not nest"),
             #[cfg(next_level)]

@@ -15,7 +15,7 @@
 //! Invariants:
 //! - Each change has a version of its own, greater than all before it: whoever has seen everything up to one version needs
 //!   only what came later.
-//! - A table that is in force, or will be within the hour, never changes.
+//! - A table that is in force, or will be within the hour, never changes. Only a new cluster can replace the built-in values at once.
 //! - The feature level is set when the cluster is created. It then only rises, one at a time, and never above what every node's release knows.
 
 mod record;

@@ -79,6 +79,7 @@ mod recent;
 mod rejection;
 mod released;
 mod retention;
+mod risk_history;
 mod sent;
 mod slots;
 mod standing;
@@ -138,6 +139,7 @@ pub use product::{
 pub use protection::{Debit, DebitId, Guard};
 pub use rejection::{Limit, Rejection, ReleasedRejection};
 pub use retention::RETENTION_MS;
+pub use risk_history::RiskRecord;
 pub use slots::{SHARDS_MAX, SLOTS, Shards, Slot};
 pub use standing::{Disagreement, Standing, disagreements, parts};
 pub use step::{Effect, Making, NOTE_BYTES_MAX, Next, Report, Spending, Step};

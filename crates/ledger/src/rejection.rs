@@ -293,6 +293,35 @@ growing_enum! {
         /// Revoke some, or wait until they are used or expire.
         #[error("a wallet has at most 64 authorized payments and 16 standing authorizations")]
         TooManyAuthorizations,
+        /// Bind the card with `VerifyCard` and `ConfirmCard` (`paycore card verify`).
+        #[error("a protected wallet binds a card only after its holder is verified")]
+        CardVerificationNeeded,
+        /// Check the holder's name and the card number, then start again with a new idempotency key.
+        #[error("the bank has another holder's name for this card")]
+        HolderNameMismatch,
+        /// Ask for the code again, and send it with a new idempotency key. If no attempt is left, start a new verification.
+        #[error("the code is wrong; {left} more may be tried")]
+        VerificationCodeWrong {
+            /// How many more codes may be tried.
+            left: u64,
+        },
+        /// Start a new verification. One ends after five minutes or three codes, or when the account starts another.
+        #[error("this card has no verification in progress")]
+        VerificationExpired,
+        /// Start the verification after midnight (UTC+8), with a new idempotency key.
+        #[error("the account has started 10 card verifications today")]
+        TooManyVerifications {
+            /// When the next business day begins.
+            until: Time,
+        },
+        /// Give every entry a time within the next 400 days, and use a new idempotency key.
+        #[error("a planned repayment is in the past, or more than 400 days ahead")]
+        PlanTimeOutOfRange {
+            /// The earliest time allowed.
+            earliest: Time,
+            /// The latest time allowed.
+            latest: Time,
+        },
     }
 }
 
@@ -438,6 +467,12 @@ impl Rejection {
             Self::AuthorizationNeeded => "AUTHORIZATION_NEEDED",
             Self::AuthorizationNotFound => "AUTHORIZATION_NOT_FOUND",
             Self::TooManyAuthorizations => "TOO_MANY_AUTHORIZATIONS",
+            Self::CardVerificationNeeded => "CARD_VERIFICATION_NEEDED",
+            Self::HolderNameMismatch => "HOLDER_NAME_MISMATCH",
+            Self::VerificationCodeWrong { .. } => "VERIFICATION_CODE_WRONG",
+            Self::VerificationExpired => "VERIFICATION_EXPIRED",
+            Self::TooManyVerifications { .. } => "TOO_MANY_VERIFICATIONS",
+            Self::PlanTimeOutOfRange { .. } => "PLAN_TIME_OUT_OF_RANGE",
         }
     }
 }

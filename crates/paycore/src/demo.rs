@@ -4,6 +4,7 @@
 //! shared. Three accounts are opened, a bank stands ready whose cards can be repaid, and the screen shows what to type next.
 
 mod bench;
+mod tariff;
 mod wallet;
 
 use std::net::TcpListener;
@@ -123,6 +124,7 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         for group in topology.shards().groups().skip(1) {
             ready(&topology, &threads, group).await?;
         }
+        tariff::publish(gateway_address(&topology)).await?;
         open_accounts(&topology).await?;
         let has_wallet = Box::pin(wallet::open(gateway_address(&topology))).await?;
         show(args, around, &topology, &statuses, has_wallet)?;
@@ -429,6 +431,9 @@ fn show(
     let http = topology.gateways.first().and_then(|gateway| gateway.http.as_deref());
     if let Some(http) = http {
         screen.line(&format!("\nAPI docs http://{http}/docs"))?;
+    }
+    for bank in &topology.banks {
+        screen.line(&format!("Card codes http://{}/codes/LAST_FOUR_DIGITS", bank.address))?;
     }
     let admins = topology.nodes.iter().map(|node| node.admin.as_deref());
     let admins = admins.chain(topology.gateways.iter().map(|gateway| gateway.admin.as_deref()));

@@ -257,6 +257,28 @@ pub enum Happened {
         /// The request, whose annotation is the account's new one.
         request: TransferId,
     },
+    /// An entry of a card's repayment plan was missed or declined.
+    PlanMissed {
+        /// The card.
+        card: CardId,
+        /// When the entry was due.
+        at: ledger::Time,
+        /// Its amount.
+        amount: Amount,
+    },
+    /// A copy of [`Self::CardOwes`], for an account with which the reminder is shared.
+    SharedCardOwes {
+        /// The account to which the card is bound.
+        owner: AccountId,
+        /// The card.
+        card: CardId,
+        /// The full amount due, in minor units.
+        full: u64,
+        /// The minimum payment, in minor units.
+        minimum: u64,
+        /// The due date.
+        due: BusinessDate,
+    },
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

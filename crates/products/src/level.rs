@@ -148,7 +148,7 @@ impl Leveled for customer::Action {
             | Self::Remind(..)
             | Self::IdentifyAs(..)
             | Self::Repay(..) => LEVEL_FIRST,
-            Self::Wallet(_) => LEVEL_2,
+            Self::Card(..) | Self::Wallet(_) => LEVEL_2,
         }
     }
 }
@@ -211,7 +211,10 @@ impl Leveled for Happened {
             | Self::EnvelopeCreated { .. }
             | Self::OfferCreated { .. }
             | Self::RepaymentCreated { .. } => LEVEL_FIRST,
-            Self::Wallet(_) | Self::AccountUpdated { .. } => LEVEL_2,
+            Self::AccountUpdated { .. }
+            | Self::PlanMissed { .. }
+            | Self::SharedCardOwes { .. }
+            | Self::Wallet(_) => LEVEL_2,
             #[cfg(next_level)]
             Self::OfferWaiting { .. } => LEVEL_NEXT,
         }

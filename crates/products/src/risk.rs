@@ -8,7 +8,7 @@ use ledger::{
     TransferId, codec,
 };
 
-use crate::customer::{self, Action, CardId, Payment};
+use crate::customer::{self, Action, CardAction, CardId, NewPlan, Payment};
 use crate::event::Happened;
 use crate::merchant;
 
@@ -21,7 +21,7 @@ pub enum Judged {
     Transfer(TransferId),
     /// A hold.
     Hold(HoldId),
-    /// A card's autopay.
+    /// A card's autopay or repayment plan.
     Autopay(CardId),
     /// A payment that waits, and has no name yet but its key.
     Request(Key),
@@ -76,7 +76,9 @@ fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Jud
         paid(payee, posted)
     } else if let Action::Pay(_) | Action::Move(_) | Action::Repay(..) = action {
         Judged::Order(posted.made(AccountKind::Repayment, order.id.slot()))
-    } else if let Action::Autopay(card, _) = action {
+    } else if let Action::Autopay(card, _)
+    | Action::Card(CardAction::SetPlan(NewPlan { card, .. })) = action
+    {
         Judged::Autopay(card)
     } else {
         return None;

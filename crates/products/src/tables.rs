@@ -39,7 +39,7 @@ use crate::customer::{DAY_MAX, MINUTES_A_DAY};
 use crate::rate::{Fee, Rate};
 use crate::repayment::{ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat};
 
-pub use applied::applied;
+pub use applied::{applied, is_built_in};
 pub use authorizations::{AUTHORIZATIONS, Authorizations};
 
 /// The name of the table of [`Cards`].

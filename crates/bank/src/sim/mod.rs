@@ -6,6 +6,7 @@
 
 mod book;
 mod fault_profile;
+mod holders;
 mod notifier;
 mod serve;
 mod tls;
@@ -50,6 +51,11 @@ pub struct Args {
     notify_ca: Option<PathBuf>,
     #[command(flatten)]
     fault_profile: FaultProfile,
+    /// The holder of a test card; can be repeated [default: "Test Holder" holds every card]
+    ///
+    /// Read the one-time code of a verification at /codes/LAST_FOUR_DIGITS.
+    #[arg(long, value_name = "NUMBER=NAME", value_parser = holders::parse)]
+    holder: Vec<(String, String)>,
     /// Serve a day's reconciliation file at any time, instead of from 10:00 the next day
     #[arg(long)]
     files_at_once: bool,
@@ -83,6 +89,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         tracing::info!(address = args.listen, payments = book.len(), "listening");
         let bank = serve::Bank::new(secret, book, args.fault_profile.clone(), args.files_at_once);
         let bank = bank.with_notifier(notifier.unwrap_or_else(Notifier::new));
+        let bank = bank.with_holders(holders::Holders::new(args.holder.clone()));
         let bank = if args.test_clock {
             bank.with_clock(Clock::Cluster(Box::new(around.settings.client.connect_lazy()?)))
         } else {

@@ -20,9 +20,12 @@ use tokio_rustls::TlsAcceptor;
 
 use super::book::{Book, Reused};
 use super::fault_profile::{FaultProfile, FaultSource, LATER_MS_MAX};
+use super::holders::Holders;
 use super::notifier::Notifier;
 use crate::clock::Clock;
-use crate::protocol::{ANSWER_BYTES_MAX, Answer, Named, Payment, SIGNATURE, Status, Token};
+use crate::protocol::{
+    ANSWER_BYTES_MAX, Answer, CodeCheck, Named, Payment, SIGNATURE, Status, Token,
+};
 use crate::signature::Secret;
 
 /// Connections at once: each shard's leader has some.
@@ -42,6 +45,7 @@ const FILE_AFTER_MS: u64 = 10 * 60 * 60 * 1_000;
 pub struct Bank {
     secret: Secret,
     book: Mutex<Book>,
+    holders: Mutex<Holders>,
     faults: Mutex<FaultSource>,
     files_at_once: bool,
     notifier: Notifier,
@@ -63,13 +67,25 @@ impl Bank {
         files_at_once: bool,
     ) -> Self {
         let (book, faults) = (Mutex::new(book), Mutex::new(FaultSource::new(fault_profile)));
-        Self { secret, book, faults, files_at_once, notifier: Notifier::new(), clock: Clock::Wall }
+        Self {
+            secret,
+            book,
+            holders: Mutex::default(),
+            faults,
+            files_at_once,
+            notifier: Notifier::new(),
+            clock: Clock::Wall,
+        }
     }
 
     /// The same bank, which keeps its days by this clock.
     #[must_use]
     pub fn with_clock(self, clock: Clock) -> Self {
         Self { clock, ..self }
+    }
+
+    pub(super) fn with_holders(self, holders: Holders) -> Self {
+        Self { holders: Mutex::new(holders), ..self }
     }
 
     pub(super) fn with_notifier(self, notifier: Notifier) -> Self {
@@ -91,6 +107,14 @@ impl Bank {
             let now_ms = self.now_ms().await?;
             let card = lock(&self.book).card(card, now_ms);
             return Ok(json(StatusCode::OK, &card));
+        }
+        if let Some(digits) = path.strip_prefix("/codes/").filter(|_| head.method == Method::GET) {
+            return Ok(match lock(&self.holders).last_code(digits) {
+                Some(code) => said(StatusCode::OK, format!("{code}\n")),
+                None => {
+                    said(StatusCode::NOT_FOUND, "no code was sent for these last four digits\n")
+                }
+            });
         }
         let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
         let body = body.map_err(|_| HungUp)?.to_bytes();
@@ -138,6 +162,20 @@ impl Bank {
             // The number is not kept: whoever asks again is told the same.
             let card = format!("tok_{}", self.secret.name(number.as_bytes()));
             return json(StatusCode::OK, &Token { card });
+        }
+        if (method, path) == (&Method::POST, "/verifications") {
+            let Ok(check) = serde_json::from_slice(body) else {
+                return said(StatusCode::BAD_REQUEST, "the body is not a valid verification\n");
+            };
+            return json(StatusCode::OK, &lock(&self.holders).check_name(check, &self.secret));
+        }
+        if let Some(reference) =
+            path.strip_prefix("/verifications/").filter(|_| method == Method::POST)
+        {
+            let Ok(CodeCheck { code }) = serde_json::from_slice(body) else {
+                return said(StatusCode::BAD_REQUEST, "the body has no code\n");
+            };
+            return json(StatusCode::OK, &lock(&self.holders).check_code(reference, &code));
         }
         if let Some(card) = path.strip_prefix("/bills/").filter(|_| method == Method::GET) {
             return json(StatusCode::OK, &lock(&self.book).bill(card, now_ms));

@@ -1,12 +1,14 @@
 //! `paycore card`: an account's bank cards, top-ups, withdrawals and autopay.
 
 pub mod customer;
+mod plan;
 mod show;
+mod verify;
 
 use clap::Subcommand;
 use client::{
-    AccountId, CardBill, CardId, Client, CustomerRequest, Freshness, Identity, NewCard, Part,
-    Posted, Schedule,
+    AccountId, CardBill, CardId, CardRequest, Client, CustomerRequest, Freshness, Identity,
+    NewCard, Part, Posted, Schedule,
 };
 use ledger::Currency;
 
@@ -28,6 +30,15 @@ pub struct Args {
 #[derive(Debug, Subcommand)]
 enum Command {
     Bind(Bind),
+    /// Have a card's bank verify its holder and send a one-time code
+    ///
+    /// Reads the card number and then the holder's name from standard input. `paycore card confirm` then binds the card.
+    /// A protected wallet binds cards only this way, after `paycore password check`.
+    #[command(after_help = "Example:\n  paycore card verify acc_lin sim --label salary")]
+    Verify(Bind),
+    /// Bind a verified card with its one-time code, read from standard input
+    #[command(after_help = "Example:\n  paycore card confirm acc_lin salary")]
+    Confirm(One),
     List(List),
     /// Change a card's label
     #[command(after_help = "Example:\n  paycore card label acc_lin salary travel")]
@@ -50,7 +61,12 @@ enum Command {
     /// Cancel a card's autopay
     #[command(after_help = "Example:\n  paycore card stop-autopay acc_lin salary")]
     StopAutopay(One),
+    Plan(plan::Plan),
+    /// Cancel a card's repayment plan
+    #[command(after_help = "Example:\n  paycore card cancel-plan acc_lin visa")]
+    CancelPlan(One),
     Remind(Remind),
+    ShareReminder(plan::Share),
     Limit(Limit),
     Level(Level),
     Identity(Identify),
@@ -258,10 +274,16 @@ impl Args {
     /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
-            Command::Bind(args) => &args.reach,
+            Command::Bind(args) | Command::Verify(args) => &args.reach,
+            Command::Plan(args) => &args.one.reach,
+            Command::ShareReminder(args) => &args.one.reach,
             Command::List(args) => &args.reach,
             Command::Label(args) => &args.reach,
-            Command::Unbind(args) | Command::Bill(args) | Command::StopAutopay(args) => &args.reach,
+            Command::Unbind(args)
+            | Command::Confirm(args)
+            | Command::CancelPlan(args)
+            | Command::Bill(args)
+            | Command::StopAutopay(args) => &args.reach,
             Command::TopUp(args) | Command::Withdraw(args) => &args.reach,
             Command::Autopay(args) => &args.reach,
             Command::Remind(args) => &args.one.reach,
@@ -277,6 +299,11 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
         Command::Bind(args) => bind(args, &context),
+        Command::Verify(args) => verify::start(args, &context),
+        Command::Confirm(args) => verify::confirm(args, &context),
+        Command::Plan(args) => plan::set(args, &context),
+        Command::CancelPlan(args) => plan::cancel(args, &context),
+        Command::ShareReminder(args) => plan::share(args, &context),
         Command::List(args) => list(args, &context),
         Command::Label(args) => {
             let label = |card| CustomerRequest::label(card, &args.label);
@@ -324,8 +351,8 @@ fn list(args: &List, context: &CliContext<'_>) -> Result<(), Failure> {
     let account = context.account(&args.account)?;
     app::block_on(async {
         let client = context.connect().await?;
-        let customer = client.customer(account, freshness(args.stale_ok)).await?;
-        context.screen().show(&CustomerView::new(&customer, context))
+        let (customer, cards) = client.customer_cards(account, freshness(args.stale_ok)).await?;
+        context.screen().show(&CustomerView::new(&customer, &cards, context))
     })
 }
 
@@ -351,11 +378,15 @@ fn set_identity(args: &Identify, context: &CliContext<'_>) -> Result<(), Failure
     send("identified", &request, &args.key, context)
 }
 
-fn bind(args: &Bind, context: &CliContext<'_>) -> Result<(), Failure> {
+fn read_card(args: &Bind, context: &CliContext<'_>) -> Result<NewCard, Failure> {
     let account = context.account(&args.account)?;
     let number = context.read_secret("the card's number")?;
     let new = NewCard::new(account, &args.bank, number.trim()).with_label(&args.label);
-    let new = if args.others { new.of_somebody_else() } else { new };
+    Ok(if args.others { new.of_somebody_else() } else { new })
+}
+
+fn bind(args: &Bind, context: &CliContext<'_>) -> Result<(), Failure> {
+    let new = read_card(args, context)?;
     let bind = async |client: &Client, key: &str| client.bind_card(&new.with_key(key)).await;
     finish(("bound", None), &args.key, context, bind)
 }
@@ -458,6 +489,16 @@ fn send(
     let send = async |client: &Client, key: &str| {
         client.change_customer(&request.clone().with_key(key)).await
     };
+    finish((what, None), key, context, send)
+}
+
+fn change_card(
+    what: &'static str,
+    request: CardRequest,
+    key: &KeyArg,
+    context: &CliContext<'_>,
+) -> Result<(), Failure> {
+    let send = async |client: &Client, key: &str| client.change_card(&request.with_key(key)).await;
     finish((what, None), key, context, send)
 }
 

@@ -38,6 +38,9 @@ enum Command {
     Allow(Allow),
     Revoke(Revoke),
     Show(Show),
+    /// Show an account's freezes, password state, limits, cards, authorizations and recent risk decisions
+    #[command(after_help = "Example:\n  paycore wallet security acc_mei")]
+    Security(Show),
     Default(Defaults),
 }
 
@@ -141,7 +144,7 @@ impl Args {
             Command::Authorize(args) => &args.reach,
             Command::Allow(args) => &args.reach,
             Command::Revoke(args) => &args.reach,
-            Command::Show(args) => &args.reach,
+            Command::Show(args) | Command::Security(args) => &args.reach,
             Command::Default(args) => &args.reach,
         }
     }
@@ -178,6 +181,13 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             let found =
                 app::block_on(async { Ok(context.connect().await?.protection(account).await?) })?;
             context.screen().show(&View::protection(&found))
+        }
+        Command::Security(args) => {
+            let account = context.account(&args.account)?;
+            let found = app::block_on(async {
+                Ok(context.connect().await?.security_status(account).await?)
+            })?;
+            context.screen().show(&View::security(&found))
         }
         Command::Default(Defaults { setting: Some(setting), key, .. }) => {
             let is_on = *setting == Setting::Protected;

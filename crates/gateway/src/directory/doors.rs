@@ -238,6 +238,15 @@ impl Directory for DirectoryDoors {
                 format!("is not a JSON document: {why}"),
             )));
         }
+        // An initial table is in force at once, so every shard must have it before the caller goes on.
+        if let Some(table) = &call.get_ref().table
+            && table.effective_time.as_ref().and_then(wire::convert::read_time)
+                == Some(ledger::Time(0))
+        {
+            return self
+                .change_on_shards(&call, &Name::Table(table.name.clone(), ledger::Time(0)))
+                .await;
+        }
         self.change(&grant, &call).await
     }
 
@@ -252,7 +261,10 @@ impl Directory for DirectoryDoors {
         &self,
         call: Request<v1::GetTableRequest>,
     ) -> Result<Response<v1::Table>, Status> {
-        self.operator(&call)?;
+        let grant = self.grant(&call)?;
+        if !products::tables::is_built_in(&call.get_ref().name) {
+            grant.check_operates().map_err(refused)?;
+        }
         let deadline = deadline::of_call(call.metadata());
         self.doors.table(call.get_ref(), deadline).await.map(Response::new)
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use ledger::{Currency, Key, OrderId, Rejection, TenantId};
-use products::customer::Bill;
+use products::customer::{BankVerdict, Bill, CheckId};
 use runtime::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
 use wire::convert::{
@@ -17,6 +17,7 @@ use wire::proto::v1::customers_server::Customers;
 use wire::status::Said;
 use wire::{Failure, status};
 
+use super::cards::HolderCheck;
 use crate::api_key::MacKey;
 use crate::auth::Grant;
 use crate::call::Caller;
@@ -26,6 +27,14 @@ use crate::grpc::{Doors, refused};
 pub trait CardBanks: Debug + Send + Sync {
     /// What a bank calls the card with a number. Nobody else is told the number, and nothing keeps it.
     fn token(&self, bank: u16, number: CardNumber) -> BoxFuture<'static, BankSaid<String>>;
+
+    /// Has a bank check a holder's name or code. [`BankSaid::NotKnown`] means that it offers no such checks.
+    fn check_holder(
+        &self,
+        bank: u16,
+        reference: CheckId,
+        check: HolderCheck,
+    ) -> BoxFuture<'static, BankSaid<BankVerdict>>;
 
     /// What a bank wants to be repaid for a card.
     fn bill(&self, bank: u16, token: String) -> BoxFuture<'static, BankSaid<CardBill>>;
@@ -77,7 +86,7 @@ pub enum BankSaid<T> {
 }
 
 impl<T> BankSaid<T> {
-    fn known(self, field: &'static str) -> Result<T, Status> {
+    pub(super) fn known(self, field: &'static str) -> Result<T, Status> {
         match self {
             Self::This(said) => Ok(said),
             Self::NotKnown => Err(refused(Refusal::field(
@@ -90,7 +99,7 @@ impl<T> BankSaid<T> {
 }
 
 /// What a bank says while its asker still waits.
-async fn in_time<T>(
+pub(super) async fn in_time<T>(
     asked: impl Future<Output = BankSaid<T>> + Send,
     deadline: Instant,
 ) -> BankSaid<T> {
@@ -98,7 +107,11 @@ async fn in_time<T>(
 }
 
 /// There are few enough numbers to try them all, so the key is one that only gateways read: neither a log nor a bank has it.
-fn fingerprint(secret: &MacKey, TenantId(tenant): TenantId, number: &CardNumber) -> u128 {
+pub(super) fn fingerprint(
+    secret: &MacKey,
+    TenantId(tenant): TenantId,
+    number: &CardNumber,
+) -> u128 {
     let what = [&tenant.to_be_bytes(), number.reveal().as_bytes()].concat();
     let mac = secret.derive(b"card fingerprint", &what);
     u128::from_be_bytes(*mac.first_chunk().expect("32 bytes have a first half"))
@@ -160,7 +173,7 @@ impl Doors {
         be_known(self.carry_out(Ok(make), caller.deadline).await)
     }
 
-    async fn currency_of(
+    pub(super) async fn currency_of(
         &self,
         grant: &Grant,
         account: &str,
@@ -172,7 +185,7 @@ impl Doors {
         Currency::from_code(&code).map_err(|why| status::rejection(&why.into(), false))
     }
 
-    fn card_banks(&self) -> Result<Arc<dyn CardBanks>, Status> {
+    pub(super) fn card_banks(&self) -> Result<Arc<dyn CardBanks>, Status> {
         self.card_banks.clone().ok_or_else(|| status::failure(Failure::BankSilent, None))
     }
 

@@ -140,10 +140,12 @@ async fn the_directory_is_the_operators_but_for_a_tenants_own_aliases() {
     assert_eq!(refused(directory.publish_table(with_key(&shop, table)).await), denied);
     let table = v1::WithdrawTableRequest { idempotency_key: "w".into(), ..Default::default() };
     assert_eq!(refused(directory.withdraw_table(with_key(&shop, table)).await), denied);
+    let cards = v1::GetTableRequest { name: "cards".into(), at_time: None };
+    assert!(directory.get_table(with_key(&shop, cards)).await.unwrap().into_inner().is_built_in);
     let table = v1::GetTableRequest::default();
     assert_eq!(refused(directory.get_table(with_key(&shop, table)).await), denied);
     let (bearer, mut http) = (format!("Bearer {shop}"), Http::connect(&guarded.cluster.http).await);
-    let table = http.get("/v1/tables/cards", &[("Authorization", bearer.as_str())]).await;
+    let table = http.get("/v1/tables/fees", &[("Authorization", bearer.as_str())]).await;
     assert_eq!(table.code(), denied);
     let level = v1::RaiseLevelRequest { idempotency_key: "l".into(), level: 2 };
     assert_eq!(refused(directory.raise_level(with_key(&shop, level)).await), denied);

@@ -232,3 +232,30 @@ async fn the_first_verdict_is_kept_with_what_it_allowed() {
     ];
     assert_eq!(verdicts(&cluster, &lin).await, expected);
 }
+
+#[tokio::test]
+async fn the_security_status_has_the_last_twenty_decisions() {
+    let (mut cluster, engine, [lin, wang]) = judged().await;
+    let (mut http, path) = (Http::connect(&cluster.http).await, format!("/v1/{lin}/security"));
+    assert_eq!(http.get(&path, &[]).await.code(), "LEVEL_TOO_LOW");
+    for ledger in [&cluster.shared.ledger, &cluster.shared.meta] {
+        ledger.lock().unwrap().start_at_level(ledger::directory::LEVEL_2).unwrap();
+    }
+    let verdicts =
+        [Verdict::Allow; 20].into_iter().chain([Verdict::Challenge, Verdict::Hold, Verdict::Deny]);
+    for (key, verdict) in verdicts.enumerate() {
+        engine.now_says(verdict);
+        let paid = cluster.client.transfer(transfer(&key.to_string(), &lin, &wang, 1)).await;
+        assert_eq!(paid.is_ok(), verdict == Verdict::Allow);
+    }
+    // This one is an action of the customer's record.
+    let amount = json!({ "amount": 1, "currency": "CNY" });
+    let body = json!({ "payee": wang, "amount": amount });
+    assert_eq!(http.post(&format!("/v1/{lin}:pay"), "pay", &body).await.code(), "RISK_DENIED");
+
+    let status = http.get(&path, &[]).await.json();
+    let decisions = status["risk_decisions"].as_array().unwrap();
+    let newest: Vec<_> = decisions.iter().take(5).map(|one| one["verdict"].clone()).collect();
+    assert_eq!(newest, ["denied", "denied", "held", "challenged", "allowed"]);
+    assert_eq!((decisions.len(), &decisions[2]["amount"]), (20, &amount));
+}

@@ -9,6 +9,7 @@ use crate::channels::Message;
 use crate::directory::{
     Directory, Heard, LEVEL_2, Name, NodeRecord, Placement, Record, TABLE_NOTICE_MS, TELL_EVERY_MS,
 };
+use crate::fetched::Fetched;
 use crate::id::{TenantId, Time};
 use crate::ledger::Ledger;
 use crate::outcome::{Answer, Posted};
@@ -40,6 +41,7 @@ impl Ledger {
         tenant: TenantId,
         name: &Name,
         record: &Record,
+        fetched: &Fetched,
     ) -> Result<(), Rejection> {
         if !self.is_meta() || !name.takes(record) {
             return Err(Rejection::InvalidCommand);
@@ -58,7 +60,7 @@ impl Ledger {
         if is_known.is_none() && *record == Record::Gone {
             return Err(Rejection::RecordNotFound);
         }
-        self.check_record(name, record)?;
+        self.check_record(name, record, fetched)?;
         if !self.directory.has_room(name) {
             return Err(Rejection::DirectoryFull);
         }
@@ -68,7 +70,12 @@ impl Ledger {
     }
 
     /// What a name's kind asks beyond its form. The record is another than the one that is there.
-    fn check_record(&self, name: &Name, record: &Record) -> Result<(), Rejection> {
+    fn check_record(
+        &self,
+        name: &Name,
+        record: &Record,
+        fetched: &Fetched,
+    ) -> Result<(), Rejection> {
         let is_taken = self.directory.get(name).is_some() && *record != Record::Gone;
         match name {
             // Nodes and shards speak for themselves.
@@ -90,7 +97,9 @@ impl Ledger {
             }
             Name::Table(_, effective) => {
                 let earliest = self.now.plus_ms(TABLE_NOTICE_MS);
-                if *effective < earliest {
+                let is_initial =
+                    *record != Record::Gone && self.is_initial_table(*effective, fetched);
+                if *effective < earliest && !is_initial {
                     Err(Rejection::TableTooSoon { earliest })
                 } else if is_taken {
                     Err(Rejection::NameTaken)
@@ -195,6 +204,7 @@ impl Ledger {
     /// The meta group tells the shards the time, when it is due.
     pub(crate) fn tell_due(&mut self) {
         if self.next_telling().is_some_and(|due| due <= self.now) && self.now > Time(0) {
+            self.note_creation();
             Arc::make_mut(&mut self.directory).tell(self.now);
             self.tell_shards(&Message::Told(self.now));
         }

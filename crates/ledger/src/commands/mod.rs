@@ -10,6 +10,7 @@ mod dispatch;
 mod extend;
 mod forget;
 mod holds;
+mod initial_tables;
 mod level;
 mod orders;
 mod reports;

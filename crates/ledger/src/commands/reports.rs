@@ -53,6 +53,9 @@ impl Ledger {
         let plain = command.plain_freeze();
         let command = plain.as_ref().unwrap_or(command);
         for report in self.products.done(command, posted, self.order(&subject)) {
+            if matches!(command, Command::Allow(_) | Command::Defer(_)) {
+                self.index_verdict(&report);
+            }
             match self.order(&subject).filter(|_| !self.is_here(&report.to)).cloned() {
                 Some(order) => self.send_report(&order, &report),
                 None => self.report_here(subject, report),

@@ -14,6 +14,7 @@ mod denials;
 mod directory;
 mod encoding;
 mod images;
+mod initial_tables;
 mod journal;
 mod levels;
 mod limits;

@@ -8,6 +8,8 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod verification;
+
 use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -369,8 +371,8 @@ fn repaid_by_its_bill(cluster: &Cluster, bank: &Bank, card: (AccountId, client::
 fn look(directory: &Path, numbers: &[String]) {
     let bytes = |bytes: [u8; 8]| bytes.map(|byte| format!("\\x{byte:02x}")).concat();
     let stored = numbers.iter().flat_map(|number| {
-        let value: u64 = number.parse().unwrap();
-        [number.clone(), bytes(value.to_le_bytes()), bytes(value.to_be_bytes())]
+        let Ok(value) = number.parse::<u64>() else { return vec![number.clone()] };
+        vec![number.clone(), bytes(value.to_le_bytes()), bytes(value.to_be_bytes())]
     });
     let pattern = stored.collect::<Vec<_>>().join("|");
     let mut search = Command::new("grep");

@@ -4,6 +4,7 @@
 use bincode::{Decode, Encode};
 use ledger::{Limit, codec};
 
+use super::cards::EntryId;
 use super::cycle::Attempt;
 use super::order::Portion;
 use super::wallet::AuthorizationId;
@@ -98,8 +99,32 @@ pub(super) struct Counted {
 pub(super) struct Origin {
     /// The autopay that made it, if one did.
     pub(super) attempt: Option<Attempt>,
-    /// How its customer came to its amount, if he has said.
-    pub(super) portion: Appended<Option<Portion>>,
+    /// How the customer chose its amount, and the plan entry that created it.
+    portion: Appended<(Option<Portion>, Appended<Option<EntryId>>)>,
+}
+
+impl Origin {
+    pub(super) const fn requested(portion: Option<Portion>) -> Self {
+        Self { attempt: None, portion: Appended((portion, Appended(None))) }
+    }
+
+    pub(super) fn autopay(attempt: Attempt) -> Self {
+        Self { attempt: Some(attempt), ..Self::default() }
+    }
+
+    pub(super) const fn planned(entry: EntryId) -> Self {
+        Self { attempt: None, portion: Appended((None, Appended(Some(entry)))) }
+    }
+
+    pub(super) const fn portion(&self) -> Option<Portion> {
+        let Appended((portion, _)) = self.portion;
+        portion
+    }
+
+    pub(super) const fn entry(&self) -> Option<EntryId> {
+        let Appended((_, Appended(entry))) = self.portion;
+        entry
+    }
 }
 
 impl Counters {

@@ -5,6 +5,7 @@
 //! entry either takes the money, counts it against his limits and sends it on its way, or does nothing of it.
 
 mod autopay;
+mod cards;
 mod counters;
 mod cycle;
 mod identity;
@@ -23,6 +24,11 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, AccountKind, Limit, Order, codec};
 
 pub use autopay::{Autopay, Bill, End, MINUTES_A_DAY, Part, Schedule, TRIES_MAX, TRY_AGAIN_MS};
+pub use cards::{
+    BankVerdict, CODE_ATTEMPTS_MAX, CardAction, CheckId, EntryState, NewPlan, PLAN_ENTRIES_MAX,
+    PLAN_MS_MAX, Plan, PlanEntry, SHARED_ACCOUNTS_MAX, VERIFICATION_MS, VERIFICATIONS_A_DAY_MAX,
+    Verification,
+};
 pub use counters::{Count, Counters};
 pub use cycle::DECLINES_MAX;
 pub use identity::{CLASS_MAX, Identity};
@@ -142,6 +148,7 @@ struct Added {
 struct Level2 {
     version: Version2,
     wallet: wallet::Wallet,
+    cards: cards::CardState,
 }
 
 impl Body {

@@ -7,6 +7,7 @@ use ledger::{
 };
 
 use super::autopay::{Autopay, Bill, End, Part, Schedule};
+use super::cards::{self, CardAction};
 use super::counters::{Counted, Origin};
 use super::identity::Identity;
 use super::owner::owner_of;
@@ -14,7 +15,6 @@ use super::password::{self, Proof};
 use super::payment::{self, Payment, Way};
 use super::wallet::{Payee, WalletAction};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
-use crate::appended::Appended;
 use crate::event::Happened;
 use crate::level;
 use crate::repayment::{self, CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
@@ -71,6 +71,8 @@ pub enum Action {
     Repay(Wanted, Portion),
     /// Changes the wallet's protection or its authorizations.
     Wallet(WalletAction),
+    /// To verify a card, plan its repayments or share its reminders.
+    Card(CardAction),
 }
 
 /// How a customer came to the amount of a repayment 全额或部分还款. It is his word: a bill may have changed since he saw it.
@@ -90,7 +92,7 @@ impl Portion {
     /// What a repayment's terms say of it.
     #[must_use]
     pub fn of(terms: &repayment::Terms) -> Option<Self> {
-        Counted::read(&terms.counted.as_ref()?.1)?.origin.0.portion.0
+        Counted::read(&terms.counted.as_ref()?.1)?.origin.0.portion()
     }
 }
 
@@ -134,7 +136,13 @@ pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
 impl Body {
     pub(super) fn step(&self) -> Step {
         let reminders = self.added.0.reminders.iter().map(|reminder| reminder.next);
-        let due = self.autopays.iter().map(|autopay| autopay.next).chain(reminders).min();
+        let due = self
+            .autopays
+            .iter()
+            .map(|autopay| autopay.next)
+            .chain(reminders)
+            .chain(self.next_planned())
+            .min();
         Step::new(encode(self), due)
     }
 
@@ -142,7 +150,7 @@ impl Body {
     /// was the last time.
     fn not_paid(&mut self, now: Time) -> Option<Report> {
         let account = self.account;
-        let autopay = self.due(now)?;
+        let Some(autopay) = self.due(now) else { return self.retry_plan(now) };
         let before = *autopay;
         *autopay = before.refused(now);
         let after = *autopay;
@@ -174,6 +182,7 @@ fn payee(action: &[u8]) -> Option<AccountId> {
         | Action::Autopay(..)
         | Action::Move(_)
         | Action::Repay(..)
+        | Action::Card(_)
         | Action::Owes(..)
         | Action::Password { .. }
         | Action::Prove(_)
@@ -259,6 +268,9 @@ fn ask(
         body.confirm_loosening(present)?;
     }
     match action {
+        Action::Bind(_) if present.is_protected(body.account) => {
+            return Err(Rejection::CardVerificationNeeded);
+        }
         Action::Bind(card) => bind(&mut body, card)?,
         Action::Label { card, label } => {
             check_label(&label)?;
@@ -268,6 +280,7 @@ fn ask(
             body.set_reminder(id, 0, now)?;
             body.cards.retain(|card| card.id != id);
             body.remove_autopay(id);
+            body.forget_card(id);
             for Autopay { schedule, .. } in &mut body.autopays {
                 schedule.or_card = schedule.or_card.filter(|card| *card != id);
             }
@@ -298,6 +311,7 @@ fn ask(
             body.own(owner, (order, present))?;
             return ask(body, Action::Identify(identity), (order, present));
         }
+        Action::Card(action) => return cards::ask(body, action, (order, present)),
         Action::Remind(card, days) => body.set_reminder(card, days, now)?,
         Action::Owes(card, bill) => {
             let asking = body.autopays.iter_mut().find(|one| one.card == card && one.is_asking);
@@ -306,17 +320,16 @@ fn ask(
                 *autopay = autopay.owes(bill, now);
             }
             let event = body.remind(card, bill, now);
-            return Ok(body.step().report(event));
+            return Ok(body.reminder_step(event));
         }
     }
     Ok(body.step().report(changed.and_then(|changed| changed.to(body.account))))
 }
 
-/// Whether an action binds a card, or raises or removes the owner's limit.
+/// Whether an action raises or removes the owner's limit.
 fn loosens(body: &Body, action: &Action) -> bool {
     let size = |limit: Option<u64>| limit.unwrap_or(u64::MAX);
-    matches!(action, Action::Bind(_))
-        || matches!(action, Action::Limit(new) if size(*new) > size(body.day_max))
+    matches!(action, Action::Limit(new) if size(*new) > size(body.day_max))
 }
 
 fn moved(
@@ -326,7 +339,7 @@ fn moved(
 ) -> Result<Step, Rejection> {
     let payee = if wanted.kind == Kind::TopUp { Payee::TopUp } else { Payee::Card };
     let consent = body.authorize((payee(wanted.card), wanted.amount), Way::Online, present)?;
-    let origin = Origin { attempt: None, portion: Appended(portion) };
+    let origin = Origin::requested(portion);
     let makes = money::moves_within(&mut body, (wanted, consent.limit), origin, (order, present))?;
     Ok(body.step().with(Effect::Make(makes)).report(consent.event))
 }
@@ -348,6 +361,7 @@ const fn changed(action: &Action) -> Option<Happened> {
         | Action::Password { .. }
         | Action::Prove(_)
         | Action::Wallet(_)
+        | Action::Card(_)
         | Action::Pay(_) => None,
     }
 }
@@ -388,7 +402,7 @@ fn check_label(label: &str) -> Result<(), Rejection> {
     if is_one { Ok(()) } else { Err(Rejection::InvalidCommand) }
 }
 
-fn bind(body: &mut Body, card: Card) -> Result<(), Rejection> {
+pub(super) fn bind(body: &mut Body, card: Card) -> Result<(), Rejection> {
     check_label(&card.label)?;
     let is_sound = (1..=CARD_BYTES_MAX).contains(&card.token.len())
         && card.token.bytes().all(|byte| byte.is_ascii_graphic())
@@ -417,13 +431,17 @@ fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
     body.counters.end(&counted, has_moved);
     let declined = counted.origin.0.attempt.filter(|_| !has_moved);
     let event = declined.and_then(|attempt| body.declined(attempt, now));
-    body.step().report(event)
+    let planned = counted.origin.0.entry().and_then(|entry| body.end_entry(entry, has_moved));
+    body.step().report(event).report(planned)
 }
 
-/// The time of one of his autopays or reminders has come: to ask for the bill, or to repay.
+/// The time of an autopay, a planned repayment or a reminder has come: to ask for the bill, or to repay.
 fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
     let (now, account) = (present.now, body.account);
     let Some(autopay) = body.due(now) else {
+        if let Some(step) = body.run_plan((order, present)) {
+            return later(step, now);
+        }
         let is_asking = body.ask_for_reminders(now);
         return body.step().with(is_asking.then_some(Effect::ExternalCall));
     };
@@ -451,7 +469,7 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
                 minimum,
                 due,
             });
-            body.step().report(owed.and_then(|owed| owed.to(account)))
+            body.reminder_step(owed.and_then(|owed| owed.to(account)))
         }
         Some(minor) => {
             *autopay = before.ended(End::Repaid, now);
@@ -462,7 +480,7 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
                 let wanted = Wanted { kind, card, from, amount, currency };
                 // What is refused has taken nothing of any limit.
                 let mut after = body.clone();
-                let origin = Origin { attempt: Some(attempt), ..Origin::default() };
+                let origin = Origin::autopay(attempt);
                 let makes = money::moves(&mut after, wanted, origin, (order, present))?;
                 after.repaid(card);
                 body = after;

@@ -45,6 +45,18 @@ impl Password {
         Self { proof, wrong: 0, locked_until: Time(0) }
     }
 
+    /// When its lock ends, if it is locked.
+    #[must_use]
+    pub fn lock_end(self, now: Time) -> Option<Time> {
+        (now < self.locked_until).then_some(self.locked_until)
+    }
+
+    /// How many more wrong attempts lock it.
+    #[must_use]
+    pub const fn attempts_left(self) -> u8 {
+        TRIES_MAX.saturating_sub(self.wrong)
+    }
+
     /// The password after somebody has shown this, and why it was not right.
     fn shown(self, proof: Proof, now: Time) -> (Self, Result<(), Rejection>) {
         let locked = |until| Err(Rejection::PasswordLocked { until });
@@ -67,8 +79,7 @@ impl Password {
 impl Body {
     /// Nobody pays in his name while his password is locked.
     pub(super) fn check_unlocked(&self, now: Time) -> Result<(), Rejection> {
-        let until =
-            self.password.map(|password| password.locked_until).filter(|until| now < *until);
+        let until = self.password.and_then(|password| password.lock_end(now));
         until.map_or(Ok(()), |until| Err(Rejection::PasswordLocked { until }))
     }
 

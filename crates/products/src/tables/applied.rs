@@ -29,6 +29,12 @@ pub fn applied(
     serde_json::to_string_pretty(&values).ok()
 }
 
+/// Whether a product reads the table of this name. Such a table applies to every tenant.
+#[must_use]
+pub fn is_built_in(name: &str) -> bool {
+    built_in(name, Time(0), (Rate::ZERO, Rate::ZERO)).is_some()
+}
+
 fn built_in(name: &str, at: Time, (fee, share_cap): (Rate, Rate)) -> Option<Value> {
     let values = match name {
         CARDS => to_value(Cards { repayment: Some(repayment(at)), ..Cards::default() }),

@@ -8,6 +8,8 @@
     reason = "a test that panics has said what it had to say"
 )]
 
+mod cards;
+
 use crate::world;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -256,6 +256,13 @@ impl Client {
         let account = self.account();
         let to = self.bank_card(bank::token_of(account));
         let card = self.bind(account, CardId(2), to).await;
+        // A third of the accounts plan that repayment instead. No account does both, so each pays at most once.
+        if account.to_u128().is_multiple_of(3) {
+            let entries = vec![(Time(self.draw.calendar().due_ms), self.amount(OPENING / 20))];
+            let plan = customer::NewPlan { card, from: None, currency: Currency::CNY, entries };
+            let action = customer::Action::Card(customer::CardAction::SetPlan(plan));
+            return self.ask_customer(account, action).await;
+        }
         let schedule = Schedule {
             day: 1,
             minute,

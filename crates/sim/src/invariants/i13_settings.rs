@@ -98,12 +98,16 @@ fn of_customer(action: Action) -> Option<Happened> {
         Action::Trust(_) | Action::Limit(_) | Action::Identify(_) | Action::IdentifyAs(..) => {
             Some(Happened::CustomerChanged)
         }
+        Action::Card(products::customer::CardAction::SetPlan(plan)) => {
+            Some(Happened::CardChanged { card: plan.card })
+        }
         Action::Password { .. } => Some(Happened::PasswordChanged),
         Action::Move(_)
         | Action::Repay(..)
         | Action::Pay(_)
         | Action::Prove(_)
         | Action::Wallet(_)
+        | Action::Card(_)
         | Action::Owes(..) => None,
     }
 }

@@ -13,6 +13,7 @@ use sha2::{Digest, Sha256};
 
 use super::answers::{Made, timestamp};
 use super::behalf::Behalf;
+use super::cards;
 use super::derive::{customer_of, derived_owner, owner_slot};
 use super::envelopes::money;
 use super::fields::Fields;
@@ -158,15 +159,22 @@ fn read_label(fields: &mut Fields<'_>, label: &str) -> Option<String> {
 }
 
 impl NewCard {
+    /// The card as the ledger stores it, given its bank's token.
+    #[must_use]
+    pub fn card(self, token: String, fingerprint: Option<u128>) -> Card {
+        let Self { bank: KnownBank { number: bank, window_ms }, number, label, is_others, .. } =
+            self;
+        let id = card_id(bank, &token);
+        let (brand, last_four) = (number.brand().to_owned(), number.last_four());
+        Card { id, bank, token, window_ms, brand, last_four, fingerprint, is_others, label }
+    }
+
     /// What the ledger is asked, now that its bank has said what it calls the card. The account is in `currency`.
     #[must_use]
     pub fn bound(self, token: String, fingerprint: Option<u128>, currency: Currency) -> BoundCard {
-        let Self { key, tenant, account, bank, number, label, is_others } = self;
-        let KnownBank { number: bank, window_ms } = bank;
-        let id = card_id(bank, &token);
-        let (brand, last_four) = (number.brand().to_owned(), number.last_four());
-        let card =
-            Card { id, bank, token, window_ms, brand, last_four, fingerprint, is_others, label };
+        let Self { key, tenant, account, .. } = self;
+        let card = self.card(token, fingerprint);
+        let id = card.id;
         let (order, action) = (customer_of(tenant, account), Action::Bind(card).encode());
         let bind = intent(key, tenant, Command::Act { order, action });
         let make = customer_intent((key, tenant), account, currency);
@@ -197,7 +205,7 @@ fn card_id(bank: u16, token: &str) -> CardId {
 }
 
 /// Asks something of the customer to whom a card is bound.
-fn ask_card<'a>(
+pub(super) fn ask_card<'a>(
     (idempotency_key, name): (&str, &str),
     behalf: impl Into<Behalf<'a>>,
     read: impl FnOnce(&mut Fields<'a>, CardId) -> Option<Action>,
@@ -401,6 +409,9 @@ pub fn customer(
             is_others: card.is_others,
             autopay: autopay.map(|autopay| shown(autopay, (body.account, order.currency))),
             remind_days: body.remind_days(card.id).into(),
+            is_verified: body.is_verified(card.id),
+            plan: cards::plan(&body, card.id, order.currency),
+            reminder_accounts: body.shared_with(card.id).map(account_name).collect(),
         }
     };
     v1::Customer {
@@ -409,6 +420,7 @@ pub fn customer(
         day_max: Some(money(order.currency, allowed)),
         repaid_today: Some(money(order.currency, body.used_on(BusinessDate::at(now)).sum())),
         cards: body.cards.iter().map(card).collect(),
+        card_verification: cards::verification(&body, now),
         position: Some(position),
         has_password: body.password.is_some(),
         class: class.into(),
@@ -469,6 +481,7 @@ pub fn new_customer(account: v1::Account) -> v1::Customer {
         day_max: DAY_MAX.first().copied().and_then(minor),
         repaid_today: minor(0),
         cards: Vec::new(),
+        card_verification: None,
         position: account.position,
         has_password: false,
         class: Identity::UNKNOWN.class.into(),

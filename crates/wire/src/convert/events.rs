@@ -152,6 +152,15 @@ fn with_details(
             due_date: due.to_string(),
             ..shown
         },
+        Happened::SharedCardOwes { owner, card, full, minimum, due } => {
+            with_details(shown, Happened::CardOwes { card, full, minimum, due }, (owner, currency))
+        }
+        Happened::PlanMissed { card, at, amount } => v1::Event {
+            subject: card_name(account, card),
+            amount: money(amount.minor()),
+            due_date: products::BusinessDate::at(at).to_string(),
+            ..shown
+        },
         Happened::RiskAllowed { about, .. } => {
             v1::Event { subject: judged(about, account), ..shown }
         }
@@ -176,7 +185,7 @@ fn with_details(
     }
 }
 
-fn judged(about: Judged, account: AccountId) -> String {
+pub(super) fn judged(about: Judged, account: AccountId) -> String {
     match about {
         Judged::Order(order) => counter_name(order.payee()),
         Judged::Transfer(transfer) => transfer_name(transfer),
@@ -196,6 +205,8 @@ fn word(happened: &Happened) -> String {
         Happened::ChargeSettled { .. } => "charge.settled",
         Happened::Wallet(event) => wallets::event_word(event),
         Happened::CardOwes { .. } => "card.owes",
+        Happened::SharedCardOwes { .. } => "card.owes_shared",
+        Happened::PlanMissed { .. } => "card.plan_missed",
         Happened::AutopayMissed { .. } => "card.autopay_missed",
         Happened::EnvelopeEmptied { .. } => "envelope.emptied",
         Happened::EnvelopeExpired { .. } => "envelope.expired",

@@ -92,7 +92,8 @@ impl Banks {
     }
 
     /// What callers call a bank; its number, where the configuration no longer has it.
-    pub(super) fn name(&self, number: u16) -> String {
+    #[must_use]
+    pub fn name(&self, number: u16) -> String {
         let known = self.0.iter().find(|(_, known)| known.number == number);
         known.map_or_else(|| number.to_string(), |(name, _)| name.clone())
     }

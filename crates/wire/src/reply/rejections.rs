@@ -224,4 +224,10 @@ numbered! {
     145 AuthorizationNeeded;
     146 AuthorizationNotFound;
     147 TooManyAuthorizations;
+    155 CardVerificationNeeded;
+    156 HolderNameMismatch;
+    157 VerificationCodeWrong { left };
+    158 VerificationExpired;
+    159 TooManyVerifications { until };
+    160 PlanTimeOutOfRange { earliest, latest };
 }

@@ -1,6 +1,8 @@
 //! Customers, their cards and bills, as they are shown.
 
-use client::{AutopayEnd, Card, CardBill, CardId, Customer, Identity, Part, Schedule};
+use client::{
+    AutopayEnd, CardBill, CardDetails, CardId, Cards, Customer, Identity, Part, Schedule,
+};
 use ledger::Currency;
 use serde::Serialize;
 
@@ -20,10 +22,34 @@ pub(super) struct CustomerView {
     is_face_checked: bool,
     pay_max: Amount,
     paid: Amount,
-    cards: Vec<CardView>,
+    #[serde(flatten)]
+    cards: CardsView,
     position: u64,
     #[serde(skip)]
     name: String,
+}
+
+/// An account's cards.
+#[derive(Debug, Serialize)]
+struct CardsView {
+    cards: Vec<CardView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    card_verification: Option<VerificationView>,
+}
+
+#[derive(Debug, Serialize)]
+struct VerificationView {
+    card: String,
+    last_four: String,
+    expire_time: String,
+    attempts_left: u32,
+}
+
+#[derive(Debug, Serialize)]
+struct EntryView {
+    due_time: String,
+    amount: Amount,
+    state: &'static str,
 }
 
 /// A card as it is shown.
@@ -40,6 +66,13 @@ struct CardView {
     #[serde(skip_serializing_if = "Option::is_none")]
     autopay: Option<AutopayView>,
     remind_days: u32,
+    is_verified: bool,
+    plan: Vec<EntryView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    plan_from: Option<String>,
+    reminder_accounts: Vec<String>,
+    #[serde(skip)]
+    reminder_names: Vec<String>,
 }
 
 /// An autopay as it is shown.
@@ -58,9 +91,8 @@ struct AutopayView {
 }
 
 impl CustomerView {
-    pub(super) fn new(customer: &Customer, context: &CliContext<'_>) -> Self {
+    pub(super) fn new(customer: &Customer, cards: &Cards, context: &CliContext<'_>) -> Self {
         let amount = |minor| Amount::new(minor, customer.currency);
-        let card = |card: &Card| CardView::new(card, customer.currency);
         let Identity { class, is_name_checked, is_face_checked } = customer.identity;
         Self {
             account: customer.account.to_string(),
@@ -72,7 +104,7 @@ impl CustomerView {
             is_face_checked,
             pay_max: amount(customer.pay_max),
             paid: amount(customer.paid),
-            cards: customer.cards.iter().map(card).collect(),
+            cards: CardsView::new(cards, customer.currency, context),
             position: customer.position.index,
             name: context.name(customer.account),
         }
@@ -80,7 +112,13 @@ impl CustomerView {
 }
 
 impl CardView {
-    fn new(card: &Card, currency: Currency) -> Self {
+    fn new(details: &CardDetails, currency: Currency, context: &CliContext<'_>) -> Self {
+        let CardDetails { card, reminder_accounts, .. } = details;
+        let plan = details.plan.iter().map(|entry| EntryView {
+            due_time: time(entry.at),
+            amount: Amount::new(entry.amount.amount.minor().cast_signed(), currency),
+            state: entry.state.name(),
+        });
         let autopay = card.autopay.map(|autopay| {
             let Schedule { day, hour, minute, part, or_card } = autopay.schedule;
             let (part, amount) = match part {
@@ -113,6 +151,11 @@ impl CardView {
             label: card.label.clone(),
             is_others: card.is_others,
             remind_days: card.remind_days,
+            is_verified: details.is_verified,
+            plan: plan.collect(),
+            plan_from: details.plan_from.map(|card| card.to_string()),
+            reminder_accounts: reminder_accounts.iter().map(ToString::to_string).collect(),
+            reminder_names: reminder_accounts.iter().map(|id| context.name(*id)).collect(),
             autopay,
         }
     }
@@ -120,7 +163,7 @@ impl CardView {
 
 impl Show for CustomerView {
     fn text(&self, paint: Paint) -> String {
-        let mut lines = vec![
+        [
             format!("account    {}", paint.bold(&self.name)),
             format!(
                 "repaid     {} today, of {} (level {})",
@@ -133,19 +176,52 @@ impl Show for CustomerView {
                 self.pay_max,
                 self.class
             ),
-        ];
-        if self.cards.is_empty() {
+            self.cards.text(paint),
+        ]
+        .join("\n")
+    }
+}
+
+impl CardsView {
+    fn new(cards: &Cards, currency: Currency, context: &CliContext<'_>) -> Self {
+        Self {
+            cards: cards.bound.iter().map(|card| CardView::new(card, currency, context)).collect(),
+            card_verification: cards.verification.as_ref().map(|pending| VerificationView {
+                card: pending.card.to_string(),
+                last_four: pending.last_four.clone(),
+                expire_time: time(pending.expires_at),
+                attempts_left: pending.attempts_left,
+            }),
+        }
+    }
+}
+
+impl Show for CardsView {
+    fn text(&self, paint: Paint) -> String {
+        let mut lines = Vec::new();
+        if let Some(pending) = &self.card_verification {
+            let VerificationView { card, last_four, expire_time, .. } = pending;
+            lines.push(format!("{card}  ·{last_four} waits for its code until {expire_time}"));
+        } else if self.cards.is_empty() {
             lines.push("cards      none".to_owned());
         }
         for card in &self.cards {
             let CardView { card: id, bank, brand, last_four, label, .. } = card;
+            let verified = if card.is_verified { ", holder verified" } else { "" };
             let whose = if card.is_others { ", somebody else's" } else { "" };
             lines.push(format!(
-                "{id}  {brand} ·{last_four} of {bank}{whose}  {}",
+                "{id}  {brand} ·{last_four} of {bank}{whose}{verified}  {}",
                 paint.bold(&app::output::one_line(label))
             ));
             if card.remind_days > 0 {
                 lines.push(format!("  reminder {} days before its bill is due", card.remind_days));
+            }
+            if !card.reminder_names.is_empty() {
+                lines.push(format!("  reminders shared with {}", card.reminder_names.join(", ")));
+            }
+            let from = card.plan_from.as_deref().unwrap_or("the balance");
+            for EntryView { due_time, amount, state } in &card.plan {
+                lines.push(format!("  plan: {amount} from {from} at {due_time}, {state}"));
             }
             if let Some(autopay) = &card.autopay {
                 let AutopayView { day, at, part, amount, or_card, next_time, last_end } = autopay;

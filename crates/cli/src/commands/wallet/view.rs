@@ -1,5 +1,7 @@
 //! What `paycore wallet` prints. Its JSON is that of the HTTP API.
 
+mod security;
+
 use app::output::{Paint, Show};
 use client::{Authorization, Currency, Protection, StandingAuthorization};
 use serde::Serialize;

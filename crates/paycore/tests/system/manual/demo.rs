@@ -16,6 +16,8 @@ pub(super) struct Demo {
     pub(super) endpoint: String,
     /// The gateway's HTTP address.
     pub(super) http: String,
+    /// The simulated bank's address.
+    bank: String,
 }
 
 struct Process(Child);
@@ -47,12 +49,14 @@ impl Demo {
             |text: &str| screen.split_once(text).unwrap().1.split_whitespace().next().unwrap();
         let endpoint = word_after("--endpoint ").to_owned();
         let http = word_after("API docs http://").trim_end_matches("/docs").to_owned();
-        Self { process, home, endpoint, http }
+        let bank = word_after("Card codes http://").split('/').next().unwrap().to_owned();
+        Self { process, home, endpoint, http, bank }
     }
 
     /// Runs a script until a command fails. The error is the transcript.
     pub(super) fn run(&mut self, script: &str) -> Result<(), String> {
-        let script = script.replace("127.0.0.1:7200", &self.http);
+        let script =
+            script.replace("127.0.0.1:7200", &self.http).replace("127.0.0.1:7300", &self.bank);
         let programs = Path::new(BINARY).parent().unwrap().display();
         let mut shell = command("bash", self.home.path(), "shell.log");
         shell.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));

@@ -39,11 +39,17 @@ impl Body {
             };
             Some(Scheduled { card, is_plan: false, payment_max })
         };
-        self.autopays.iter().filter_map(autopay).collect()
+        let plans = self.plans().iter().filter_map(|plan| {
+            let open = plan.entries.iter().filter(|entry| entry.next().is_some());
+            let payment_max = open.map(|entry| entry.amount.minor()).max()?;
+            Some(Scheduled { card: plan.card, is_plan: true, payment_max })
+        });
+        self.autopays.iter().filter_map(autopay).chain(plans).collect()
     }
 
     /// Stops the schedule with this name, if there is one.
     pub(super) fn unschedule(&mut self, AuthorizationId(id): AuthorizationId) {
         self.remove_autopay(CardId(id));
+        self.remove_plan(CardId(!id));
     }
 }

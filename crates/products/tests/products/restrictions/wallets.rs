@@ -220,7 +220,10 @@ fn loosening_needs_the_password_and_tightening_does_not() {
         scene.act(&Action::Prove(RIGHT)).unwrap();
         scene.act(&loosen).unwrap();
     }
-    assert!(scene.act(&Action::Bind(scene.body().cards.remove(0))).is_err());
+    assert_eq!(
+        scene.act(&Action::Bind(scene.body().cards.remove(0))),
+        Err(Rejection::CardVerificationNeeded)
+    );
     let payment = [(Payee::of(scene.payee.account), 1)];
     assert_eq!(
         scene.wallet(WalletAction::Unprotect(WRONG)),

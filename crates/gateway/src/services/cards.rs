@@ -1,0 +1,164 @@
+//! The `Cards` service.
+//!
+//! A check of a holder's name or code has three steps: the ledger counts it under a derived key, the
+//! bank judges it, and the ledger records the verdict under the caller's key. Each step is idempotent,
+//! so a retry continues wherever the first attempt stopped.
+
+use ledger::{Key, Rejection, codec};
+use products::customer::{BankVerdict, Body, CardAction, CheckId};
+use tonic::{Request, Response, Status};
+use wire::convert::{self, CardCall, CardNumber, HolderSecret, Refusal, invalid};
+use wire::proto::v1;
+use wire::proto::v1::cards_server::Cards;
+use wire::status::Said;
+use wire::{Failure, status};
+
+use super::customers::{BankSaid, fingerprint, in_time};
+use crate::api_key::MacKey;
+use crate::call::Caller;
+use crate::grpc::{Doors, refused};
+
+/// What a bank is asked about a card's holder.
+#[derive(Clone, Debug)]
+pub enum HolderCheck {
+    /// Whether this is the name of the card's holder. If so, the bank sends the holder a code.
+    Name(CardNumber, HolderSecret),
+    /// Whether this is the code that it sent.
+    Code(HolderSecret),
+}
+
+/// A MAC of a request. Without the gateways' secret, the log's readers cannot test guesses against it.
+fn mac(secret: &MacKey, call: CardCall, purpose: &'static [u8], text: &str) -> [u8; 16] {
+    let mut bytes = Vec::new();
+    codec::put_hot(&(call.tenant, call.account, call.key, text), &mut bytes);
+    *secret.derive(purpose, &bytes).first_chunk().expect("32 bytes have a first half")
+}
+
+fn is_rejection(status: &Status, rejection: Rejection) -> bool {
+    matches!(Said::read(status), Said::Coded { entry, .. } if entry.code == rejection.code())
+}
+
+impl Doors {
+    async fn check_holder(
+        &self,
+        call: CardCall,
+        check: HolderCheck,
+        count: impl FnOnce(CheckId) -> CardAction,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        let (secret, deadline) = (self.passwords()?.secret(), caller.deadline);
+        let (HolderCheck::Name(_, text) | HolderCheck::Code(text)) = &check;
+        let id = CheckId(u128::from_be_bytes(mac(secret, call, b"holder check", text.reveal())));
+        let key = Key::from_digest(mac(secret, call, b"holder check key", ""));
+        self.carry_out(Ok(CardCall { key, ..call }.intent(count(id))), deadline).await?;
+
+        let customer = convert::customer_of(call.tenant, call.account);
+        let (order, now, _) =
+            self.reads.order(call.tenant.into(), customer, (false, deadline)).await?;
+        let checked = |verdict| call.intent(CardAction::Checked(id, verdict));
+        let scoped = checked(BankVerdict::Match).request.scoped_key();
+        // This read comes second, so it sees a duplicate request that has ended the verification.
+        if self.reads.is_known(&scoped, deadline).await? {
+            // The key has an outcome, so these execute nothing. The one with the first verdict replays.
+            for verdict in [BankVerdict::Match, BankVerdict::Mismatch, BankVerdict::Expired] {
+                let replay = self.carry_out(Ok(checked(verdict)), deadline).await;
+                if !replay.as_ref().is_err_and(|why| is_rejection(why, Rejection::KeyReused)) {
+                    return replay;
+                }
+            }
+            return Err(status::rejection(&Rejection::KeyReused, false));
+        }
+        let body = Body::of(&order);
+        let Some(pending) = body.verification(now).filter(|pending| pending.has_counted(id)) else {
+            return self.carry_out(Ok(checked(BankVerdict::Expired)), caller).await;
+        };
+        let asked = self.card_banks()?.check_holder(pending.card.bank, pending.reference, check);
+        match in_time(asked, deadline).await {
+            BankSaid::This(verdict) => self.carry_out(Ok(checked(verdict)), caller).await,
+            BankSaid::NotKnown => {
+                let (bank, cause) = (self.banks.name(pending.card.bank), "cannot verify holders");
+                let why = invalid::text(&bank, cause, "a card of another bank");
+                Err(refused(Refusal::field("bank", why)))
+            }
+            BankSaid::Nothing => Err(status::failure(Failure::BankSilent, None)),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl Cards for Doors {
+    async fn verify_card(
+        &self,
+        call: Request<v1::VerifyCardRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        let (secret, asked) = (self.passwords()?.secret(), call.into_inner());
+        let (new, name) =
+            convert::card_to_verify(asked.clone(), grant.behalf(), &self.banks).map_err(refused)?;
+        self.make_customer(&grant, (&asked.idempotency_key, &asked.account), &caller).await?;
+        let (key, tenant, account, number) = (new.key, new.tenant, new.account, new.number.clone());
+        let token = self.card_banks()?.token(new.bank.number, number.clone());
+        let token = in_time(token, caller.deadline).await.known("number")?;
+        let card = new.card(token, Some(fingerprint(secret, tenant, &number)));
+        let call = CardCall { key, tenant, account, card: card.id };
+        let count = |id| CardAction::CheckName(card, id);
+        self.check_holder(call, HolderCheck::Name(number, name), count, caller)
+            .await
+            .map(Response::new)
+    }
+
+    async fn confirm_card(
+        &self,
+        call: Request<v1::ConfirmCardRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        let (call, code) =
+            convert::card_to_confirm(call.get_ref(), grant.behalf()).map_err(refused)?;
+        let count = |id| CardAction::CheckCode(call.card, id);
+        let posted = self.check_holder(call, HolderCheck::Code(code), count, caller).await;
+        posted.map(Response::new).map_err(no_such_card)
+    }
+
+    async fn set_repayment_plan(
+        &self,
+        call: Request<v1::SetRepaymentPlanRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await.map_err(no_such_card)
+    }
+
+    async fn cancel_repayment_plan(
+        &self,
+        call: Request<v1::CancelRepaymentPlanRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await.map_err(no_such_card)
+    }
+
+    async fn share_card_reminder(
+        &self,
+        call: Request<v1::ShareCardReminderRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        let asked = call.get_ref();
+        let intent = grant.read(asked).map_err(refused)?;
+        let (owner, _) =
+            convert::named_card("name", &asked.name, grant.behalf()).map_err(refused)?;
+        let currency = self.currency_of(&grant, &convert::account_name(owner), &caller).await?;
+        // The ledger would drop the events of an account with another tenant or currency.
+        for account in &asked.accounts {
+            if self.currency_of(&grant, account, &caller).await? != currency {
+                let expected = format!("an account in {currency}");
+                let why = invalid::text(account, "has another currency", expected);
+                return Err(refused(Refusal::field("accounts", why)));
+            }
+        }
+        self.carry_out(Ok(intent), caller).await.map(Response::new).map_err(no_such_card)
+    }
+}
+
+/// An account without a customer record has no cards.
+fn no_such_card(status: Status) -> Status {
+    if is_rejection(&status, Rejection::OrderNotFound) {
+        return status::rejection(&Rejection::CardNotFound, false);
+    }
+    status
+}

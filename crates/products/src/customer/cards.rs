@@ -1,0 +1,106 @@
+//! The card actions of feature level 2: holder verification, repayment plans and shared reminders.
+
+mod plan;
+mod sharing;
+mod verification;
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Amount, Currency, Order, Present, Rejection, Step, Time};
+
+pub(super) use plan::EntryId;
+pub use plan::{EntryState, PLAN_ENTRIES_MAX, PLAN_MS_MAX, Plan, PlanEntry};
+pub use sharing::SHARED_ACCOUNTS_MAX;
+pub use verification::{
+    BankVerdict, CODE_ATTEMPTS_MAX, CheckId, VERIFICATION_MS, VERIFICATIONS_A_DAY_MAX, Verification,
+};
+
+use super::{Body, Card, CardId};
+use crate::calendar::BusinessDate;
+use crate::event::Happened;
+
+/// An action on a customer's cards.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum CardAction {
+    /// Starts a verification, and counts it. The gateway may then have the bank check the name.
+    CheckName(Card, CheckId),
+    /// Counts an attempt. The gateway may then have the bank check the code.
+    CheckCode(CardId, CheckId),
+    /// Records the bank's answer to either check.
+    Checked(CheckId, BankVerdict),
+    /// Replaces a card's repayment plan.
+    SetPlan(NewPlan),
+    /// Removes a card's repayment plan.
+    CancelPlan(CardId),
+    /// Replaces the accounts that get a copy of a card's reminders.
+    ShareReminder(CardId, Vec<AccountId>),
+}
+
+/// The terms of a repayment plan.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct NewPlan {
+    /// The card to repay.
+    pub card: CardId,
+    /// The card that pays. `None` pays from the account.
+    pub from: Option<CardId>,
+    /// Must be the account's currency.
+    pub currency: Currency,
+    /// When to repay how much, in strictly rising order of time.
+    pub entries: Vec<(Time, Amount)>,
+}
+
+/// The part of a customer's body that these actions write.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct CardState {
+    verification: Option<Verification>,
+    /// The last day on which verifications were started, and how many.
+    started: (BusinessDate, u8),
+    verified: Vec<CardId>,
+    plans: Vec<Plan>,
+    shared: Vec<(CardId, AccountId)>,
+}
+
+impl Body {
+    const fn card_state(&self) -> &CardState {
+        &self.level_2().cards
+    }
+
+    const fn card_state_mut(&mut self) -> &mut CardState {
+        &mut self.level_2_mut().cards
+    }
+
+    /// Drops what belongs to a card that was unbound, including the plans that it pays for.
+    pub(super) fn forget_card(&mut self, card: CardId) {
+        let state = self.card_state_mut();
+        state.verification.take_if(|verification| verification.card.id == card);
+        state.verified.retain(|verified| *verified != card);
+        state.plans.retain(|plan| plan.card != card && plan.from != Some(card));
+        state.shared.retain(|(shared, _)| *shared != card);
+    }
+}
+
+pub(super) fn ask(
+    mut body: Body,
+    action: CardAction,
+    (order, present): (&Order, Present<'_>),
+) -> Result<Step, Rejection> {
+    let now = present.now;
+    let card = match action {
+        CardAction::CheckName(card, check) => return body.check_name(card, check, present),
+        CardAction::CheckCode(card, check) => return body.check_code(card, check, now),
+        CardAction::Checked(check, verdict) => return body.checked(check, verdict, now),
+        CardAction::SetPlan(plan) => {
+            body.set_plan(&plan, (order, present))?;
+            plan.card
+        }
+        CardAction::CancelPlan(card) => {
+            body.card(card).ok_or(Rejection::CardNotFound)?;
+            body.remove_plan(card);
+            card
+        }
+        CardAction::ShareReminder(card, accounts) => {
+            body.share_reminder(card, &accounts, present)?;
+            card
+        }
+    };
+    Ok(body.step().report(Happened::CardChanged { card }.to(body.account)))
+}

@@ -1,0 +1,195 @@
+//! Repayment plans: several dated repayments of one card, independent of its autopay.
+//!
+//! Invariant: an entry creates at most one repayment. It leaves [`EntryState::Scheduled`] in the step
+//! that creates it, and never returns. A new plan has only future times, so it cannot repeat an entry.
+
+use bincode::{Decode, Encode};
+use ledger::{Amount, Effect, Limit, Order, Present, Rejection, Report, Step, Time};
+
+use super::NewPlan;
+use crate::customer::counters::Origin;
+use crate::customer::{Body, CardId, TRIES_MAX, TRY_AGAIN_MS, Wanted, money};
+use crate::event::Happened;
+use crate::repayment::Kind;
+use crate::tables::Cards;
+
+/// Entries of a plan: a year of monthly repayments.
+pub const PLAN_ENTRIES_MAX: usize = 12;
+
+/// How far ahead an entry may be: 400 days, so that such a year can start next month.
+pub const PLAN_MS_MAX: u64 = 400 * 24 * 60 * 60 * 1_000;
+
+/// A card's repayment plan. It stays readable after its last entry.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Plan {
+    /// The card to repay.
+    pub card: CardId,
+    /// The card that pays. `None` pays from the account.
+    pub from: Option<CardId>,
+    /// The entries, earliest first.
+    pub entries: Vec<PlanEntry>,
+}
+
+/// One dated repayment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct PlanEntry {
+    /// When it is first attempted.
+    pub at: Time,
+    /// The amount, without any fee.
+    pub amount: Amount,
+    /// How far it has come.
+    pub state: EntryState,
+}
+
+/// The state of a plan's entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum EntryState {
+    /// No repayment exists yet.
+    Scheduled {
+        /// The next attempt.
+        next: Time,
+        /// Failed attempts so far.
+        tries: u8,
+    },
+    /// Its repayment waits for a bank.
+    UnderWay,
+    /// The card was repaid.
+    Repaid,
+    /// Every attempt was rejected, for example for lack of funds.
+    Missed,
+    /// A bank declined its repayment.
+    Declined,
+}
+
+/// What a repayment remembers of the entry that created it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(in crate::customer) struct EntryId {
+    card: CardId,
+    at: Time,
+    amount: Amount,
+}
+
+impl PlanEntry {
+    /// The next attempt, if there is one.
+    #[must_use]
+    pub const fn next(&self) -> Option<Time> {
+        if let EntryState::Scheduled { next, .. } = self.state { Some(next) } else { None }
+    }
+}
+
+impl Body {
+    /// The repayment plans, at most one for each card.
+    #[must_use]
+    pub fn plans(&self) -> &[Plan] {
+        &self.card_state().plans
+    }
+
+    pub(super) fn set_plan(
+        &mut self,
+        new: &NewPlan,
+        (order, present): (&Order, Present<'_>),
+    ) -> Result<(), Rejection> {
+        let NewPlan { card, from, currency, ref entries } = *new;
+        let is_others = self.card(card).ok_or(Rejection::CardNotFound)?.is_others;
+        from.map(|from| money::payers_card(self, from)).transpose()?;
+        if currency != order.currency {
+            return Err(Rejection::CurrencyMismatch);
+        }
+        let is_rising = entries.is_sorted_by(|earlier, later| earlier.0 < later.0);
+        if !(1..=PLAN_ENTRIES_MAX).contains(&entries.len()) || !is_rising || from == Some(card) {
+            return Err(Rejection::InvalidCommand);
+        }
+        let (earliest, latest) = (present.now.plus_ms(1), present.now.plus_ms(PLAN_MS_MAX));
+        if entries.iter().any(|(at, _)| !(earliest..=latest).contains(at)) {
+            return Err(Rejection::PlanTimeOutOfRange { earliest, latest });
+        }
+        let most = Cards::at(present.directory, present.now).order_max(is_others);
+        if entries.iter().any(|(_, amount)| amount.minor() > most) {
+            return Err(Rejection::LimitExceeded { left: most, limit: Limit::Single });
+        }
+        self.confirm_schedule(present)?;
+
+        self.remove_plan(card);
+        let entries = entries.iter().map(|&(at, amount)| PlanEntry {
+            at,
+            amount,
+            state: EntryState::Scheduled { next: at, tries: 0 },
+        });
+        self.card_state_mut().plans.push(Plan { card, from, entries: entries.collect() });
+        Ok(())
+    }
+
+    pub(in crate::customer) fn remove_plan(&mut self, card: CardId) {
+        self.card_state_mut().plans.retain(|plan| plan.card != card);
+    }
+
+    /// The next attempt of any plan.
+    pub(in crate::customer) fn next_planned(&self) -> Option<Time> {
+        self.plans().iter().flat_map(|plan| &plan.entries).filter_map(PlanEntry::next).min()
+    }
+
+    /// The step for the entry that is due, if one is.
+    pub(in crate::customer) fn run_plan(
+        &mut self,
+        (order, present): (&Order, Present<'_>),
+    ) -> Option<Step> {
+        let (id, from) = self.due_entry(present.now)?;
+        let EntryId { card, amount, .. } = id;
+        let wanted = Wanted { kind: Kind::Repayment, card, from, amount, currency: order.currency };
+        // A rejected attempt must not count against any limit.
+        let mut after = self.clone();
+        let Ok(making) = money::moves(&mut after, wanted, Origin::planned(id), (order, present))
+        else {
+            let event = self.retry_plan(present.now);
+            return Some(self.step().report(event));
+        };
+        after.entry_mut(id)?.state = EntryState::UnderWay;
+        Some(after.step().with(Effect::Make(making)))
+    }
+
+    /// The entry that is due was rejected. It is retried like an autopay, and reported when it is missed.
+    pub(in crate::customer) fn retry_plan(&mut self, now: Time) -> Option<Report> {
+        let (id, _) = self.due_entry(now)?;
+        let entry = self.entry_mut(id)?;
+        let EntryState::Scheduled { tries, .. } = entry.state else { return None };
+        let tries = tries.saturating_add(1);
+        if tries < TRIES_MAX {
+            entry.state = EntryState::Scheduled { next: now.plus_ms(TRY_AGAIN_MS), tries };
+            return None;
+        }
+        entry.state = EntryState::Missed;
+        self.missed(id)
+    }
+
+    /// An entry's repayment has ended. A decline is reported even if the plan was replaced meanwhile.
+    pub(in crate::customer) fn end_entry(
+        &mut self,
+        id: EntryId,
+        is_repaid: bool,
+    ) -> Option<Report> {
+        if let Some(entry) = self.entry_mut(id).filter(|entry| entry.state == EntryState::UnderWay)
+        {
+            entry.state = if is_repaid { EntryState::Repaid } else { EntryState::Declined };
+        }
+        self.missed(id).filter(|_| !is_repaid)
+    }
+
+    fn missed(&self, EntryId { card, at, amount }: EntryId) -> Option<Report> {
+        Happened::PlanMissed { card, at, amount }.to(self.account)
+    }
+
+    /// The earliest entry that is due, and the card that pays it.
+    fn due_entry(&self, now: Time) -> Option<(EntryId, Option<CardId>)> {
+        let due = self.plans().iter().filter_map(|plan| {
+            let is_due = |entry: &&PlanEntry| entry.next().is_some_and(|next| next <= now);
+            let PlanEntry { at, amount, .. } = *plan.entries.iter().find(is_due)?;
+            Some((EntryId { card: plan.card, at, amount }, plan.from))
+        });
+        due.min_by_key(|(id, _)| id.at)
+    }
+
+    fn entry_mut(&mut self, id: EntryId) -> Option<&mut PlanEntry> {
+        let plan = self.card_state_mut().plans.iter_mut().find(|plan| plan.card == id.card)?;
+        plan.entries.iter_mut().find(|entry| entry.at == id.at)
+    }
+}

@@ -1,0 +1,43 @@
+//! The parts of a security status that no other read has.
+
+use ledger::{Account, Child, Deferral, RiskRecord, Time};
+use products::customer::Password;
+use products::{Happened, Judged};
+
+use super::answers::timestamp;
+use super::envelopes::money;
+use super::events::judged;
+use crate::proto::v1;
+
+/// The state of a payment password at a log time.
+#[must_use]
+pub fn password_status(password: Option<Password>, now: Time) -> v1::PasswordStatus {
+    let Some(password) = password else { return v1::PasswordStatus::default() };
+    let unlock_time = password.lock_end(now).map(timestamp);
+    let attempts_left = if unlock_time.is_some() { 0 } else { password.attempts_left().into() };
+    v1::PasswordStatus { is_set: true, attempts_left, unlock_time }
+}
+
+/// One of an account's risk decisions. `None` if a newer release wrote it.
+#[must_use]
+pub fn risk_decision(account: &Account, record: &Child) -> Option<v1::RiskDecision> {
+    let (verdict, about, amount) = match RiskRecord::read(&record.value)? {
+        RiskRecord::Denied(key) => ("denied", Judged::Request(key), None),
+        RiskRecord::Event(event) => match Happened::read(&event) {
+            Some(Happened::RiskAllowed { about, is_default }) => {
+                (if is_default { "allowed_by_default" } else { "allowed" }, about, None)
+            }
+            Some(Happened::RiskDeferred { about, deferral, amount }) => match deferral {
+                Deferral::Challenge => ("challenged", about, amount),
+                Deferral::Review => ("held", about, amount),
+            },
+            Some(_) | None => return None,
+        },
+    };
+    Some(v1::RiskDecision {
+        verdict: verdict.to_owned(),
+        decide_time: Some(timestamp(record.sequence.at)),
+        subject: judged(about, account.id),
+        amount: amount.map(|amount| money(account.currency, amount.minor())),
+    })
+}
