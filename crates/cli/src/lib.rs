@@ -1,9 +1,7 @@
 //! The commands of users and operators.
 //!
 //! A command reads its flags, calls the cluster through a public API, and shows the answer. It decides nothing about money.
-//! File import and backups are large enough to have modules of their own.
+//! Backups have a module of their own, and file import is the `import` crate.
 
 mod backup;
 pub mod commands;
-mod history;
-mod import;

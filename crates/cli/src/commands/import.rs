@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use import::history::ClusterHistory;
+use import::{Job, OnError, OnPaid, PERIODS_MAX, SessionSink};
 use rust_decimal::Decimal;
 use wire::limits::TEXT_BYTES_MAX;
 
 use super::context::{CliContext, interrupted};
-use crate::history::ClusterHistory;
-use crate::import::{Job, OnError, OnPaid, PERIODS_MAX, SessionSink};
 use app::Invocation;
 use app::config::Flag;
 use app::exit::Failure;

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use client::{AccountId, Client, Freshness, Money, Request};
+use import::history::{ClusterHistory, History, Outcome, all};
 use wire::convert::{payroll_key, payroll_name};
 use wire::limits::BATCH_REQUESTS_MAX;
 
@@ -21,7 +22,6 @@ use self::report::Report;
 use super::context::{CliContext, read_money};
 use super::payment_file::{Expected, FileRow, PaymentFile};
 use super::views::{Amount, units};
-use crate::history::{ClusterHistory, History, Outcome, all};
 use app::Invocation;
 use app::exit::{self, Failure};
 use app::options::Connection;

@@ -34,6 +34,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "wire",
         ],
     ),
+    ("import", &["app", "client", "ledger", "wire"]),
     (
         "cli",
         &[
@@ -43,6 +44,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "client",
             "consensus",
             "gateway",
+            "import",
             "ledger",
             "products",
             "storage",

@@ -4,11 +4,10 @@
 //! same journal, only one can add to it.
 
 use app::exit::{self, Failure};
+use import::history::{History, Written, all, hex};
 use ledger::{AccountId, Amount};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-
-use crate::history::{History, Written, all, hex};
 
 /// Rows in one bookmark. A row takes at most 119 of its 3,072 bytes.
 const ROWS_PER_MEMO: usize = 25;

@@ -4,11 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use import::history::Outcome;
 use ledger::AccountId;
 
 use super::journal::Row;
 use crate::commands::views::units;
-use crate::history::Outcome;
 
 /// What a run does with one row of its file.
 pub(super) struct Step<'a> {

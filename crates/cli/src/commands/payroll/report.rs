@@ -3,11 +3,11 @@
 use app::exit::Failure;
 use app::output::{Paint, Show};
 use client::{Error, Money, Posted};
+use import::history::Outcome;
 use serde::Serialize;
 
 use super::plan::Step;
 use crate::commands::views::{Amount, units};
-use crate::history::Outcome;
 
 const PAID: &str = "paid";
 const PAID_BEFORE: &str = "paid before";

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use app::exit::Failure;
 use app::table::{plain, shown};
+use import::history::{History, Outcome, all, hex};
 use sha2::{Digest, Sha256};
 use wire::convert::payroll_key;
 
 use super::Batch;
 use super::plan::Plan;
-use crate::history::{History, Outcome, all, hex};
 
 /// Unsent ids whose other spellings are looked up. A spreadsheet changes a whole column, so the shortest few show it.
 const PROBED_IDS: usize = 32;

@@ -9,14 +9,14 @@ use super::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
 
 /// Sends orders over one session, which keeps many frames under way, and opens its stream anew when it breaks.
 #[derive(Debug)]
-pub(crate) struct SessionSink {
+pub struct SessionSink {
     session: Session,
     batch: String,
 }
 
 impl SessionSink {
     /// A sink whose payments carry a batch name.
-    pub(crate) fn new(client: &Client, batch: String) -> Self {
+    pub fn new(client: &Client, batch: String) -> Self {
         Self { session: client.session(), batch }
     }
 }

@@ -6,16 +6,16 @@ use ledger::{AccountId, Amount, Currency};
 
 /// Something that is to be done once.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Task {
+pub struct Task {
     /// The idempotency key, free-form.
-    pub(crate) key: String,
+    pub key: String,
     /// What is to be done.
-    pub(crate) what: TaskKind,
+    pub what: TaskKind,
 }
 
 /// What is to be done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TaskKind {
+pub enum TaskKind {
     /// Open an account.
     Open {
         /// The id by which rows name it.
@@ -46,7 +46,7 @@ pub(crate) enum TaskKind {
 
 /// What became of an order.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub enum Verdict {
     /// Done. Final.
     Posted {
         /// Whether it had been done before.
@@ -65,19 +65,19 @@ pub(crate) enum Verdict {
 
 /// Why nobody answered for the ledger.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct NoOutcome {
+pub struct NoOutcome {
     /// Why: a code of the catalogue.
-    pub(crate) code: String,
+    pub code: String,
     /// The same for a person.
-    pub(crate) message: String,
+    pub message: String,
     /// Whether it may have been done all the same.
-    pub(crate) maybe_done: bool,
+    pub maybe_done: bool,
     /// Whether sending it again makes sense.
-    pub(crate) retryable: bool,
+    pub retryable: bool,
 }
 
 /// Where payments go.
-pub(crate) trait PaymentSink {
+pub trait PaymentSink {
     /// Sends orders, each by itself, and waits for their verdicts no longer than `wait`: one for each, in their order.
     /// Dropped before it is done, it may have done any of them.
     fn submit(&self, orders: &[Task], wait: Duration) -> impl Future<Output = Vec<Verdict>>;

@@ -24,7 +24,7 @@ const FILE_BYTES_MAX: u64 = 2 << 30;
 
 /// What to do about a bad row or a rejected payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum OnError {
+pub enum OnError {
     /// Send nothing if a row is bad, and nothing more after a rejection
     Stop,
     /// Report it and pay the other rows
@@ -33,8 +33,10 @@ pub(crate) enum OnError {
 
 /// What to do about rows that an earlier import paid.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum OnPaid {
+pub enum OnPaid {
+    /// Name them and pay nothing.
     Stop,
+    /// Pay only the other rows.
     Skip,
     /// Pay them once more for each distinct label.
     PayAgain(String),
@@ -42,25 +44,31 @@ pub(crate) enum OnPaid {
 
 /// What to import, and how.
 #[derive(Clone, Debug)]
-pub(crate) struct Job {
-    pub(crate) file: PathBuf,
-    pub(crate) map: PathBuf,
-    pub(crate) format: Options,
+pub struct Job {
+    /// The payments.
+    pub file: PathBuf,
+    /// The file that says what the columns mean.
+    pub map: PathBuf,
+    /// How to read the payments.
+    pub format: Options,
     /// Overrides the map's number of periods.
-    pub(crate) periods: Option<u32>,
+    pub periods: Option<u32>,
     /// What the good rows must add up to in one period.
-    pub(crate) total: Option<Decimal>,
-    pub(crate) on_error: OnError,
-    pub(crate) on_paid: OnPaid,
+    pub total: Option<Decimal>,
+    /// What to do about a bad row or a rejected payment.
+    pub on_error: OnError,
+    /// What to do about rows that are already paid.
+    pub on_paid: OnPaid,
     /// Whether the map's `identity` is meant to differ from that of earlier imports.
-    pub(crate) has_new_identity: bool,
-    pub(crate) report: Option<PathBuf>,
+    pub has_new_identity: bool,
+    /// Where to write the problems and the opened accounts.
+    pub report: Option<PathBuf>,
     /// The aliases of this machine.
-    pub(crate) aliases: Option<Aliases>,
+    pub aliases: Option<Aliases>,
 }
 
 /// An import whose files are open. Nothing has been sent.
-pub(crate) struct Import {
+pub struct Import {
     pub(super) job: Job,
     pub(super) screen: Screen,
     pub(super) map: Map,
@@ -72,7 +80,7 @@ pub(crate) struct Import {
 
 impl Job {
     /// Reads the map, and opens the file and the report.
-    pub(crate) fn prepare(self, screen: Screen) -> Result<Import, Failure> {
+    pub fn prepare(self, screen: Screen) -> Result<Import, Failure> {
         let began = Instant::now();
         let map = Map::load(&self.map).map_err(|wrong| Failure::of_problems(&wrong))?;
         if map.has_identity() && matches!(self.on_paid, OnPaid::PayAgain(_)) {
@@ -94,7 +102,7 @@ impl Job {
 
 impl Import {
     /// Checks the file without a cluster, and says what it asks for.
-    pub(crate) fn rehearse(mut self) -> Result<Summary, Failure> {
+    pub fn rehearse(mut self) -> Result<Summary, Failure> {
         let mut plan = self.read()?;
         self.check(&mut plan)?;
         self.report.end()?;

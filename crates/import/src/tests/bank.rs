@@ -12,7 +12,7 @@ use ledger::{
 };
 
 use crate::history::{Bookmark, History, Outcome, Written};
-use crate::import::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
+use crate::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
 use app::exit::Failure;
 
 /// How one call goes.

@@ -34,7 +34,7 @@ impl Import {
     ///
     /// # Errors
     /// When a check stops the run, or a file or the cluster's history cannot be used. The outcomes of payments are in the summary.
-    pub(crate) async fn carry_out(
+    pub async fn carry_out(
         mut self,
         cluster: (&impl PaymentSink, &impl History),
         timeout: Duration,

@@ -123,7 +123,7 @@ pub(super) fn is_there(code: &str) -> bool {
 
 /// The end of an import, as it is shown.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Summary {
+pub struct Summary {
     /// The currency of all payments.
     pub(super) currency: &'static str,
     /// Whether nothing was sent, because only a rehearsal was asked for.
@@ -154,7 +154,7 @@ impl Summary {
     ///
     /// # Errors
     /// As said.
-    pub(crate) fn verdict(&self) -> Result<(), Failure> {
+    pub fn verdict(&self) -> Result<(), Failure> {
         let tally = &self.tally;
         let again = "run the same command again; it pays nothing twice";
         let left = if self.dry_run { 0 } else { tally.left() };

@@ -17,7 +17,7 @@ use app::table::{BadRow, ColumnName, Delimiter, Layout, Record, fold, shown};
 const COLUMNS_MAX: usize = 1_000;
 
 /// Periods at the most: a century of months.
-pub(crate) const PERIODS_MAX: u32 = 1_200;
+pub const PERIODS_MAX: u32 = 1_200;
 
 /// A namespace's length at the most.
 const NAMESPACE_BYTES_MAX: usize = 64;

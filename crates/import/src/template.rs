@@ -170,7 +170,7 @@ fn hash(purpose: &[u8], namespace: &str, text: &str) -> u128 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::import::map::Shape;
+    use crate::map::Shape;
 
     fn columns() -> Columns {
         Columns::declared([

@@ -20,22 +20,27 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 /// What became of a transfer's idempotency key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub enum Outcome {
+    /// The ledger has no outcome for it.
     Unused,
+    /// The ledger rejected the transfer.
     Rejected,
+    /// The transfer was posted at this time.
     Paid(TransferId, Time),
 }
 
 /// A record that is written once.
 #[derive(Clone, Debug)]
-pub(crate) struct Bookmark {
-    pub(crate) content: String,
-    pub(crate) at: Time,
+pub struct Bookmark {
+    /// What was written.
+    pub content: String,
+    /// When it was written.
+    pub at: Time,
 }
 
 /// The result of writing a bookmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Written {
+pub enum Written {
     /// The bookmark has this content, whether it is new or not.
     Stored,
     /// The bookmark already has other content.
@@ -45,7 +50,9 @@ pub(crate) enum Written {
 }
 
 /// The calling tenant's view of the cluster.
-pub(crate) trait History {
+#[allow(async_fn_in_trait, reason = "callers await in place and need no `Send` bound")]
+pub trait History {
+    /// The outcome of the payer's transfer with this key.
     async fn outcome(&self, payer: AccountId, key: &str) -> Result<Outcome, Failure>;
 
     /// Those of the accounts that exist and belong to the tenant.
@@ -58,10 +65,13 @@ pub(crate) trait History {
         until: Option<Time>,
     ) -> Result<Vec<(AccountId, u64)>, Failure>;
 
+    /// The account that an alias names.
     async fn alias(&self, alias: &str) -> Result<Option<AccountId>, Failure>;
 
+    /// Reads a bookmark.
     async fn bookmark(&self, name: &str) -> Result<Option<Bookmark>, Failure>;
 
+    /// Writes a bookmark, unless it exists.
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure>;
 
     /// The tenant's number. A gateway of the first release does not tell it.
@@ -69,7 +79,7 @@ pub(crate) trait History {
 }
 
 /// The history of a real cluster.
-pub(crate) struct ClusterHistory<'a>(pub(crate) &'a Client);
+pub struct ClusterHistory<'a>(pub &'a Client);
 
 impl History for ClusterHistory<'_> {
     async fn outcome(&self, payer: AccountId, key: &str) -> Result<Outcome, Failure> {
@@ -171,14 +181,14 @@ async fn retry<T, F: Future<Output = Result<T, Error>>>(call: impl Fn() -> F) ->
 }
 
 /// Runs a bounded number of calls at a time, and returns their results in order.
-pub(crate) async fn all<T>(
+pub async fn all<T>(
     calls: impl IntoIterator<Item = impl Future<Output = Result<T, Failure>>>,
 ) -> Result<Vec<T>, Failure> {
     stream::iter(calls).buffered(CALLS_MAX).try_collect().await
 }
 
 /// A hash as 64 digits, for keys and bookmark names. It is too long to be taken for a UUID.
-pub(crate) fn hex(hash: Sha256) -> String {
+pub fn hex(hash: Sha256) -> String {
     let digits = hash.finalize().into_iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
     digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
 }
