@@ -31,6 +31,12 @@ fn replies_are_written_so_for_ever() {
     let blockers = [Blocker::Holds, Blocker::Unclaimed].into_iter().collect();
     let used = Rejection::AccountInUse { blockers };
     check(answer(Err(used), false), "0100 3800 0000 0000 4200000000000000 0000000000000000");
+    let exists = Rejection::RefundExists { index: 1, position: 2 };
+    check(answer(Err(exists), false), "0100 8900 0000 0000 0100000000000000 0200000000000000");
+    let needed = Rejection::AuthorizationNeeded;
+    check(answer(Err(needed), false), "0100 9100 0000 0000 0000000000000000 0000000000000000");
+    let range = Rejection::PlanTimeOutOfRange { earliest: Time(1), latest: Time(2) };
+    check(answer(Err(range), false), "0100 a000 0000 0000 0100000000000000 0200000000000000");
     let at = Time(0x2324_2526_2728);
     let given =
         Reply::of(Answer { outcome: Ok(Posted { transfer, at }), replayed: true }, 0x3132_3334);
@@ -107,6 +113,19 @@ fn rejections_keep_their_numbers() {
         "CHARGE_CLOSED",
         "OWNER_CONFLICT",
         "PASSWORD_NEEDED",
+        "REFUND_NOT_FOUND",
+        "REFUND_NO_CONFLICT",
+        "REFUND_EXISTS",
+        "REFUND_UNFUNDED",
+        "AUTHORIZATION_NEEDED",
+        "AUTHORIZATION_NOT_FOUND",
+        "TOO_MANY_AUTHORIZATIONS",
+        "CARD_VERIFICATION_NEEDED",
+        "HOLDER_NAME_MISMATCH",
+        "VERIFICATION_CODE_WRONG",
+        "VERIFICATION_EXPIRED",
+        "TOO_MANY_VERIFICATIONS",
+        "PLAN_TIME_OUT_OF_RANGE",
     ];
     let codes: Vec<_> = every_rejection().map(|rejection| rejection.code()).collect();
     assert_eq!(codes, names);
