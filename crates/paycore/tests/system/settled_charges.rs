@@ -23,9 +23,21 @@ const MEASURABLE: u64 = 500_000;
 
 const BYTES_PER_CHARGE_MAX: u64 = 32;
 
-/// The load ends long before midnight. Only the restarts use the short checkpoint interval.
-const TOPOLOGY: &str = "\n[test_clock]\nstart = \"2027-03-01T09:00:00+08:00\"\n\n[store]\n";
-const SHORT_LOG: (&str, &str) = ("[store]\n", "[store]\ncheckpoint_log_bytes = 65536\n");
+/// The load ends long before midnight. A restart reads every log segment that is kept, so they are small.
+const TOPOLOGY: &str = r#"
+[test_clock]
+start = "2027-03-01T09:00:00+08:00"
+
+[store]
+log_segment_bytes = 4194304
+"#;
+
+/// Frequent checkpoints, also of the idle meta group, which otherwise keeps up to 1 GiB of the shared log.
+const SHORT_LOG: (&str, &str) =
+    ("[store]\n", "[store]\ncheckpoint_log_bytes = 65536\ncheckpoint_behind_bytes = 131072\n");
+
+/// Four segments, of which one is the spare.
+const LOG_BYTES_MAX: u64 = 17 << 20;
 
 /// A node after a restart: medians of three.
 #[derive(Debug)]
@@ -121,7 +133,8 @@ fn shorten_log_tail(cluster: &mut Cluster, total: u64) {
     let mut runs = 0..;
     until("the log is purged past the last charge", || {
         cluster.load(1_000, &format!("transfers-{total}-{}", runs.next()?));
-        (cluster.status(1)?.purged_index >= loaded).then_some(())
+        let is_short = size(&cluster.data(1).join("log")) <= LOG_BYTES_MAX;
+        (is_short && cluster.status(1)?.purged_index >= loaded).then_some(())
     });
 }
 
@@ -149,7 +162,9 @@ fn measure(cluster: &mut Cluster, total: u64) -> Footprint {
     };
     let status = cluster.status(1).unwrap();
     let tail = status.applied_index - status.checkpoint_index;
-    eprintln!("{total} charges: {footprint:?}, log tail of {tail} entries; runs {runs:?}");
+    let log = size(&cluster.data(1).join("log"));
+    eprintln!("{total} charges: {footprint:?}");
+    eprintln!("  {log} bytes of log, {tail} entries past the checkpoint; runs: {runs:?}");
     footprint
 }
 
@@ -161,7 +176,7 @@ fn median<T: Ord + Copy>(mut values: [T; 3]) -> T {
 fn size(path: &Path) -> u64 {
     match path.read_dir() {
         Ok(entries) => entries.map(|entry| size(&entry.unwrap().path())).sum(),
-        Err(_) => path.metadata().unwrap().len(),
+        Err(_) => path.metadata().map_or(0, |file| file.len()),
     }
 }
 
