@@ -14,6 +14,9 @@ use crate::replica::Replica;
 /// Blocks in the first round of a read. A block has one to about 64 rows, so rounds double from here.
 const FIRST_ROUND: usize = 3;
 
+/// Pointers in the first scan of a read. With full batches these fill any page, and more would only reach into more volumes.
+const FIRST_POINTERS: u16 = 4;
+
 type Row = (Sequence, Posting, Currency);
 
 /// What a pointer refers to.
@@ -101,7 +104,7 @@ impl Replica {
         // A scan has all entries that were applied before it, but may have only some of the later ones.
         let (at, index) = self.with_ledger(|ledger| (ledger.now(), ledger.index()));
         before = before.min(Sequence { at, index, number: u32::MAX });
-        let (parent, limit) = (Parent::paid_by(query.tenant), BLOCKS_AT_ONCE_MAX);
+        let (parent, limit) = (Parent::paid_by(query.tenant), FIRST_POINTERS);
         let mut scan = ChildScan { parent, after, before, direction: query.direction, limit };
         let (mut rows, mut round) = (Vec::new(), FIRST_ROUND);
         loop {
@@ -111,13 +114,13 @@ impl Replica {
             while !left.is_empty() && rows.len() < query.limit {
                 let (next, later) = left.split_at(round.min(left.len()));
                 rows.extend(self.rows_of(query, next).await?);
-                (left, round) = (later, round.saturating_mul(2).min(limit.into()));
+                (left, round) = (later, round.saturating_mul(2).min(BLOCKS_AT_ONCE_MAX.into()));
             }
-            if rows.len() >= query.limit || pointers.len() < limit.into() {
+            if rows.len() >= query.limit || pointers.len() < scan.limit.into() {
                 rows.truncate(query.limit);
                 return Ok(rows);
             }
-            scan = ChildScan { limit, ..scan.continued(&pointers) };
+            scan = ChildScan { limit: BLOCKS_AT_ONCE_MAX, ..scan.continued(&pointers) };
         }
     }
 

@@ -43,6 +43,7 @@ fn index_history(source: Source) {
     let listed = rows(api, "transfers?limit=23");
     assert_eq!(rows(api, "transfers?limit=17&oldest_first=true"), listed);
     assert_statements_agree(api, recording, &listed);
+    assert_events_and_orders_listed(api, recording);
     let returned = rows(api, "transfers?state=returned&limit=1");
     assert!(returned.values().eq(listed.values().filter(|row| row["state"] == "returned")));
     let holds = rows(api, "holds?limit=100");
@@ -89,13 +90,36 @@ fn assert_statements_agree(api: &Api, recording: &Recording, listed: &BTreeMap<S
     assert!(kinds.len() >= 9, "{kinds:?}");
 }
 
-/// All rows of a list, by name. None may come twice.
+/// The tenant's lists have every event, charge and envelope that the release showed.
+fn assert_events_and_orders_listed(api: &Api, recording: &Recording) {
+    let reads = || recording.reads.iter().filter(|read| read.request.api_key.is_none());
+    let pages = reads().filter(|read| read.request.path.contains("/events?"));
+    let events = pages.flat_map(|read| read.answer["data"].as_array().unwrap());
+    let named = |prefix: &str| -> Vec<String> {
+        let names = reads().filter_map(|read| read.answer["name"].as_str());
+        names.filter(|name| name.starts_with(prefix)).map(str::to_owned).collect()
+    };
+    let events: Vec<String> = events.map(|event| text(&event["id"])).collect();
+    for (list, recorded) in
+        [("events", events), ("charges", named("charges/")), ("envelopes", named("envelopes/"))]
+    {
+        let listed = rows(api, &format!("{list}?limit=70"));
+        assert!(!recorded.is_empty(), "no {list} were recorded");
+        assert_eq!(recorded.iter().find(|name| !listed.contains_key(*name)), None);
+    }
+}
+
+/// All rows of a list, by name or id. None may come twice.
 fn rows(api: &Api, path: &str) -> BTreeMap<String, Value> {
     let (mut rows, mut next) = (BTreeMap::new(), Some(path.to_owned()));
     while let Some(page) = next {
         let page = api.send(&Request::get(&page)).success();
         for row in page["data"].as_array().unwrap() {
-            assert_eq!(rows.insert(text(&row["name"]), row.clone()), None, "{path}");
+            assert_eq!(
+                rows.insert(text(row.get("name").unwrap_or(&row["id"])), row.clone()),
+                None,
+                "{path}"
+            );
         }
         next = page["next_cursor"].as_str().map(|cursor| format!("{path}&cursor={cursor}"));
     }

@@ -80,15 +80,18 @@ fn medians(
         ("metadata", large, all().metadata("rare", "yes"), newest()),
         ("small tenant", small, all(), newest()),
     ];
-    let medians = pages.map(|(name, tenant, filter, query)| {
-        let time = |_| {
+    // In turns, so that a short stall of the machine does not move one page's median.
+    let mut times: Vec<Vec<Duration>> = vec![Vec::new(); pages.len()];
+    for _ in 0..samples {
+        for ((name, tenant, filter, query), times) in pages.iter().zip(&mut times) {
             let began = Instant::now();
-            assert_eq!(tenant.page(&filter, &query).unwrap().items.len(), PAGE, "{name}");
-            began.elapsed()
-        };
-        let mut times: Vec<_> = (0..samples).map(time).collect();
+            assert_eq!(tenant.page(filter, query).unwrap().items.len(), PAGE, "{name}");
+            times.push(began.elapsed());
+        }
+    }
+    let medians = pages.iter().zip(times).map(|((name, ..), mut times)| {
         times.sort_unstable();
-        (name, times[samples / 2])
+        (*name, times[samples / 2])
     });
-    medians.into()
+    medians.collect()
 }
