@@ -264,6 +264,15 @@ growing_enum! {
         PasswordNeeded,
     }
     added {
+        /// Authorize this payee and amount, then send the payment with a new key.
+        #[error("the wallet is protected, and has no authorization for this payee and amount")]
+        AuthorizationNeeded,
+        /// Check the name. It may have been used, revoked or expired.
+        #[error("no such authorization")]
+        AuthorizationNotFound,
+        /// Revoke some, or wait until they are used or expire.
+        #[error("a wallet has at most 64 authorized payments and 16 standing authorizations")]
+        TooManyAuthorizations,
         /// Check the refund's id, or its merchant and number.
         #[error("no such refund")]
         RefundNotFound,
@@ -284,15 +293,6 @@ growing_enum! {
             /// What the merchant must deposit, in minor units.
             missing: u64,
         },
-        /// Authorize this payee and amount, then send the payment with a new key.
-        #[error("the wallet is protected, and has no authorization for this payee and amount")]
-        AuthorizationNeeded,
-        /// Check the name. It may have been used, revoked or expired.
-        #[error("no such authorization")]
-        AuthorizationNotFound,
-        /// Revoke some, or wait until they are used or expire.
-        #[error("a wallet has at most 64 authorized payments and 16 standing authorizations")]
-        TooManyAuthorizations,
         /// Bind the card with `VerifyCard` and `ConfirmCard` (`paycore card verify`).
         #[error("a protected wallet binds a card only after its holder is verified")]
         CardVerificationNeeded,

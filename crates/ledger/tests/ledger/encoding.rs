@@ -107,7 +107,8 @@ fn check_log(golden: &mut Golden) {
     let mut denial = orders.split_off(2);
     let mut notice = denial.split_off(1);
     let mut allowed = notice.split_off(1);
-    let deferred = allowed.split_off(1);
+    let mut deferred = allowed.split_off(1);
+    let level_2 = deferred.split_off(1);
     let batches = [
         ("batch", requests),
         ("batch-2", later),
@@ -120,6 +121,7 @@ fn check_log(golden: &mut Golden) {
         ("batch-9", notice),
         ("batch-10", allowed),
         ("batch-11", deferred),
+        ("batch-12", level_2),
     ];
     for (name, requests) in batches {
         let batch = Batch::new(Time(1_767_225_600_123), requests).unwrap();

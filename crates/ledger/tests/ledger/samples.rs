@@ -1,5 +1,7 @@
 //! One of everything that is encoded, and a small life that leaves one of everything that is stored.
 
+mod level_2;
+
 use std::fmt::Write as _;
 
 use ledger::batch::put_record;
@@ -79,7 +81,11 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
         amount: Some(amount),
     }));
     let commands = commands.chain([notice(debit), allowed.command, deferred]);
-    commands.into_iter().map(|command| (name(&command), command)).collect()
+    commands
+        .into_iter()
+        .map(|command| (name(&command), command))
+        .chain(level_2::commands())
+        .collect()
 }
 
 /// What an order of another shard's says to an account.
@@ -318,6 +324,19 @@ pub(crate) fn rejections() -> Vec<Rejection> {
         Rejection::AuthorizationNeeded,
         Rejection::AuthorizationNotFound,
         Rejection::TooManyAuthorizations,
+        Rejection::RefundNotFound,
+        Rejection::RefundNoConflict,
+        Rejection::RefundExists { index: 65_536, position: 251 },
+        Rejection::RefundUnfunded { missing: 4_000 },
+        Rejection::CardVerificationNeeded,
+        Rejection::HolderNameMismatch,
+        Rejection::VerificationCodeWrong { left: 2 },
+        Rejection::VerificationExpired,
+        Rejection::TooManyVerifications { until: Time(1_767_225_600_000) },
+        Rejection::PlanTimeOutOfRange {
+            earliest: Time(1_767_225_600_000),
+            latest: Time(1_801_785_600_000),
+        },
     ]
 }
 

@@ -11,8 +11,8 @@ use products::customer::wallet::{
     Verification, WalletAction, WalletEvent, record_id,
 };
 use products::customer::{
-    Action, Body, CardId, Count, Identity, LOCKED_MS, Owner, Part, Payment, Proof, Schedule,
-    Wanted, Way,
+    Action, Body, CardAction, CardId, Count, Identity, LOCKED_MS, NewPlan, Owner, Part, Payment,
+    Proof, Schedule, Wanted, Way,
 };
 use products::repayment::Kind;
 use products::{BusinessDate, Happened, merchant};
@@ -20,6 +20,7 @@ use products::{BusinessDate, Happened, merchant};
 use super::operations::{self as op, CARD, Step, UNITS};
 use super::scene::{BANK, LAYOUTS, Layout, OPENING, Party, Scene, minor};
 use crate::cluster::person;
+use crate::world::START;
 
 type Done = Result<(), Rejection>;
 
@@ -369,7 +370,9 @@ fn autopay() -> Action {
 
 #[test]
 fn scheduled_repayments_meet_every_protection() {
-    for schedule in [autopay()] {
+    let entries = vec![(START.plus_ms(HOUR_MS), minor(UNITS))];
+    let plan = NewPlan { card: CardId(1), from: None, currency: Currency::CNY, entries };
+    for schedule in [autopay(), Action::Card(CardAction::SetPlan(plan))] {
         for case in ["authorized", "revoked", "locked", "own limit", "class limit"] {
             let mut scene = protected(Layout::SameShard);
             let payee = scene.payee.account;
