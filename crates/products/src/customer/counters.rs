@@ -89,7 +89,7 @@ pub struct Counters(Vec<Counter>);
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Counted {
     on: BusinessDate,
-    minor: u64,
+    pub(super) minor: u64,
     counts: Vec<Count>,
     pub(super) origin: Appended<Origin>,
 }
@@ -194,6 +194,12 @@ impl Counters {
 }
 
 impl Counted {
+    /// Takes out the part that counts against the class.
+    pub(super) fn split_off_class(&mut self) -> Self {
+        let class = self.counts.extract_if(.., |count| matches!(count, Count::Ever | Count::Year));
+        Self { counts: class.collect(), origin: Appended::default(), ..*self }
+    }
+
     /// As the order remembers it.
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(48);

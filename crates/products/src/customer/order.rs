@@ -15,6 +15,7 @@ use super::password::{self, Proof};
 use super::payment::{self, Payment, Way};
 use super::wallet::{Payee, WalletAction};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
+use crate::appended::Appended;
 use crate::event::Happened;
 use crate::level;
 use crate::repayment::{self, CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
@@ -213,9 +214,11 @@ impl Product for Customers {
                 ask(Body::of(order), action, (order, present))
             }
             Trigger::Told(said) => {
-                let Ended { note, has_moved } =
+                let (Ended { note, has_moved }, Appended::<bool>(is_kept)) =
                     codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
-                Ok(ended(Body::of(order), &note, has_moved, now))
+                let mut body = Body::of(order);
+                let rest = is_kept.then(|| body.count_kept(&note, (order, present))).flatten();
+                Ok(ended(body, &rest.unwrap_or(note), has_moved, now))
             }
             Trigger::Spent { note, refused } => {
                 Ok(ended(Body::of(order), note, refused.is_none(), now))

@@ -551,12 +551,20 @@ fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step,
 /// A bank has not paid, and never will. For a while it is asked whether it has all the same.
 fn not_paid(body: Body, now: Time) -> Step {
     let body = Body { until: now.plus_ms(LATE_MS), ..body };
-    body.step(now.plus_ms(DAY_MS)).with(tell_customer(&body, false))
+    body.step(now.plus_ms(DAY_MS)).with(tell_end(&body))
 }
 
 pub(super) fn tell_customer(body: &Body, has_moved: bool) -> Option<Effect> {
     let (customer, note) = body.terms.counted.clone()?;
     Some(Effect::Tell(customer, encode(&Ended { note, has_moved })))
+}
+
+/// Tells the customer's record the final state, and whether a card's money has stayed in the account.
+fn tell_end(body: &Body) -> Option<Effect> {
+    let ((customer, note), state) = (body.terms.counted.clone()?, body.course?.state());
+    let is_kept = state == State::Refunded && body.terms.from.is_some();
+    let ended = Ended { note, has_moved: state == State::Done };
+    Some(Effect::Tell(customer, encode(&(ended, Appended(is_kept)))))
 }
 
 /// A payment's payee has the money, or its payer has kept it. What follows is done at `due`.
@@ -581,8 +589,8 @@ fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
     }
     match (course.goal(), course.state()) {
         (Goal::Payee, State::Paying) => Some(body.step(now.plus_ms(DAY_MS))),
-        (Goal::Payee, state @ (State::Done | State::Refunded)) => {
-            Some(body.step(now).with(tell_customer(body, state == State::Done)).end())
+        (Goal::Payee, State::Done | State::Refunded) => {
+            Some(body.step(now).with(tell_end(body)).end())
         }
         (Goal::Payee, State::Funding | State::NotFunded | State::UnderWay)
         | (Goal::Card | Goal::Account, _) => None,

@@ -1,10 +1,11 @@
 //! The limits of a wallet, and what is left of them.
 
-use ledger::{Directory, Limit, Time};
+use ledger::{Directory, Limit, Order, Present, Time};
 
 use super::Method;
 use crate::calendar::BusinessDate;
-use crate::customer::counters::Cap;
+use crate::customer::counters::{Cap, Counted};
+use crate::customer::owner::Others;
 use crate::customer::{Body, Count};
 use crate::tables::{Authorizations, Cards, Payments};
 
@@ -46,6 +47,24 @@ impl Body {
     pub(in crate::customer) fn top_up_limits(&self, table: &Payments) -> [Cap; 2] {
         let [(_, ever), (_, year)] = self.class_limits(table);
         [(Count::TopUpsEver, ever), (Count::TopUpsYear, year)]
+    }
+
+    /// Counts card money that a failed payment has left in a protected wallet: as a top-up, or else as
+    /// spent. Returns the payment's note without the class limits, which this settles.
+    pub(in crate::customer) fn count_kept(
+        &mut self,
+        note: &[u8],
+        (record, present): (&Order, Present<'_>),
+    ) -> Option<Vec<u8>> {
+        let mut payment = Counted::read(note).filter(|_| present.is_protected(self.account))?;
+        let limits = self.top_up_limits(&Payments::at(present.directory, present.now));
+        let others = Others::of(self.owner, (record, present));
+        let top_up = self.count((BusinessDate::at(present.now), payment.minor), &limits, &others);
+        if let Ok(top_up) = &top_up {
+            self.counters.end(top_up, true);
+        }
+        self.counters.end(&payment.split_off_class(), top_up.is_err());
+        Some(payment.encode())
     }
 
     /// The level's daily limit for money to cards.

@@ -435,3 +435,29 @@ fn a_tenant_sets_its_own_default_from_level_2() {
         assert_eq!(scene.send(old.account, 1), expected);
     }
 }
+
+#[test]
+fn card_money_that_stays_in_the_wallet_counts_against_the_class() {
+    let (amount, currency, from) = (minor(60_000), CNY, CARD);
+    let (absent, card) = (person(2), CardId(1));
+    let (way, is_confirmed, until) = (Way::Online, false, None);
+    let pay = Payment { payee: absent, amount, currency, way, is_confirmed, from, until };
+    let repay = Wanted { kind: Kind::Repayment, card, from, amount, currency };
+    let cases = [(Action::Pay(pay), Payee::of(absent)), (Action::Move(repay), Payee::Card(card))];
+    for (action, payee) in cases {
+        let mut scene = protected(Layout::CrossShard);
+        scene.wallet(bound(Verification::Password(RIGHT), &[(payee, 60_000); 4])).unwrap();
+        let rounds =
+            [(Word::Declined, 0, 0), (Word::Paid, 60_000, 0), (Word::Paid, 60_000, 60_000)];
+        for (funding, topped_up, spent) in rounds {
+            scene.act(&action).unwrap();
+            for word in [funding, Word::Declined] {
+                scene.bank_says(word);
+                scene.pass(1);
+            }
+            let used = [Count::TopUpsEver, Count::Ever, Count::Out].map(|count| scene.used(count));
+            assert_eq!(used, [topped_up, spent, 0], "{action:?}");
+        }
+        assert_eq!(scene.act(&action), over(40_000, Limit::Ever));
+    }
+}
