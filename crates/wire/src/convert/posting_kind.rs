@@ -30,7 +30,7 @@ impl PostingKind {
     }
 
     fn of_order(counter: AccountId) -> Self {
-        let Some(order) = OrderId::of_payee(counter) else {
+        let Some(order) = OrderId::credited_by(counter) else {
             return Self::listed(v1::JournalKind::Unclaimed);
         };
         // A product that the nodes have and this gateway does not.
@@ -61,5 +61,19 @@ impl PostingKind {
 
     const fn listed(listed: v1::JournalKind) -> Self {
         Self { listed, exact: "" }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_payment_to_a_charge_has_the_kind_charge() {
+        let id = OrderId::new(AccountKind::Charge, 7 << 96, AccountId::from_u128(1).slot());
+        for counter in [id.payee(), id.return_payee(), id.refund_payee(), id.deposit_payee()] {
+            let PostingKind { listed, exact } = PostingKind::of(JournalKind::Order, counter);
+            assert_eq!((listed, exact), (v1::JournalKind::Charge, ""));
+        }
     }
 }
