@@ -186,8 +186,6 @@ impl Ledger {
     /// Writes a backdated child record. [`Self::newest_child`] must not be used on such a parent.
     pub(crate) fn add_child_at(&mut self, parent: Parent, at: Time, value: &[u8]) -> Sequence {
         let sequence = self.next_sequence(at);
-        let bytes = value.len().saturating_add(CHILD_OVERHEAD_BYTES);
-        self.child_bytes = self.child_bytes.saturating_add(bytes);
         self.put_child(parent, sequence, value);
         sequence
     }
@@ -195,6 +193,8 @@ impl Ledger {
     /// Writes a child record under a sequence that the caller derives. Its time must not be in the
     /// future, and the parent must never get the same sequence twice: volumes could not be merged.
     pub(crate) fn put_child(&mut self, parent: Parent, sequence: Sequence, value: &[u8]) {
+        let bytes = value.len().saturating_add(CHILD_OVERHEAD_BYTES);
+        self.child_bytes = self.child_bytes.saturating_add(bytes);
         self.recent.keep_child(self.now, (parent, sequence), value.into());
     }
 
