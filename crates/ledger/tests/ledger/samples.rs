@@ -255,6 +255,10 @@ pub(crate) fn request(command: Command) -> Request {
 
 /// Every rejection, in the order of their numbers.
 pub(crate) fn rejections() -> Vec<Rejection> {
+    [level_1_rejections(), level_2::rejections()].concat()
+}
+
+fn level_1_rejections() -> Vec<Rejection> {
     vec![
         Rejection::InvalidAmount,
         Rejection::UnknownCurrency,
@@ -321,22 +325,6 @@ pub(crate) fn rejections() -> Vec<Rejection> {
         Rejection::ChargeClosed,
         Rejection::OwnerConflict,
         Rejection::PasswordNeeded,
-        Rejection::AuthorizationNeeded,
-        Rejection::AuthorizationNotFound,
-        Rejection::TooManyAuthorizations,
-        Rejection::RefundNotFound,
-        Rejection::RefundNoConflict,
-        Rejection::RefundExists { index: 65_536, position: 251 },
-        Rejection::RefundUnfunded { missing: 4_000 },
-        Rejection::CardVerificationNeeded,
-        Rejection::HolderNameMismatch,
-        Rejection::VerificationCodeWrong { left: 2 },
-        Rejection::VerificationExpired,
-        Rejection::TooManyVerifications { until: Time(1_767_225_600_000) },
-        Rejection::PlanTimeOutOfRange {
-            earliest: Time(1_767_225_600_000),
-            latest: Time(1_801_785_600_000),
-        },
     ]
 }
 

@@ -1,11 +1,11 @@
-//! The commands and messages that feature level 2 adds.
+//! The commands, messages and rejections that feature level 2 adds.
 
 use ledger::days::{Date, Seal};
 use ledger::directory::{Name, Record};
 use ledger::{
     Annotated, Annotation, Attachments, Attribution, AuditAction, AuditEntry, BackfillStep,
-    BucketFreeze, Command, Family, FreezeScope, Message, Origin, Parent, Payment, Sequence,
-    StoredAnnotation, TenantId, Time,
+    BucketFreeze, Command, Family, FreezeScope, Message, Origin, Parent, Payment, Rejection,
+    Sequence, StoredAnnotation, TenantId, Time,
 };
 
 use super::{name, pay, request, transfer_id};
@@ -44,6 +44,24 @@ pub(super) fn commands() -> impl Iterator<Item = (&'static str, Command)> {
         ("audit-progress", audit(AuditEntry::Progress { number: 3, state: vec![1, 2] })),
         ("deliver-pay-origin", deliver(Message::Pay(Payment { origin, ..payment }))),
     ])
+}
+
+pub(super) fn rejections() -> Vec<Rejection> {
+    vec![
+        Rejection::AuthorizationNeeded,
+        Rejection::AuthorizationNotFound,
+        Rejection::TooManyAuthorizations,
+        Rejection::RefundNotFound,
+        Rejection::RefundNoConflict,
+        Rejection::RefundExists { index: 65_536, position: 251 },
+        Rejection::RefundUnfunded { missing: 4_000 },
+        Rejection::CardVerificationNeeded,
+        Rejection::HolderNameMismatch,
+        Rejection::VerificationCodeWrong { left: 2 },
+        Rejection::VerificationExpired,
+        Rejection::TooManyVerifications { until: AT },
+        Rejection::PlanTimeOutOfRange { earliest: AT, latest: Time(1_801_785_600_000) },
+    ]
 }
 
 fn annotation() -> Annotation {

@@ -22,10 +22,8 @@ fn a_protected_wallet_binds_only_a_verified_card() {
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
     let (client, run) = (&bank.client, &bank.runtime);
-    let (_, opened) =
-        ask(&cluster, "/v1/accounts", &json!({ "currency": "CNY", "is_protected": true }));
-    let account = opened["resource"].as_str().unwrap().trim_start_matches("accounts/");
-    let account: AccountId = account.parse().unwrap();
+    let opened = cluster.json("account open --currency CNY --protected");
+    let account: AccountId = opened["account"].as_str().unwrap().parse().unwrap();
     let password = |request| run.block_on(client.ask_password(&request)).unwrap();
     password(PasswordRequest::set(account, None, Some(PASSWORD)));
     let card = || NewCard::new(account, "sim", &number).with_label("salary");
