@@ -2,9 +2,11 @@
 //!
 //! [`Terms::schedule`] turns a principal into monthly payments, exact to the minor unit. No floating
 //! point is used, so a quote and every replica get the same figures.
+//! [`line::Line`] holds what a borrower owes, and bills it.
 
 mod annual_rate;
 mod day_count;
+pub mod line;
 mod rounding;
 mod schedule;
 

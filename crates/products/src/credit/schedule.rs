@@ -93,7 +93,11 @@ impl Terms {
     /// # Errors
     /// When the number of periods or a date is out of range.
     pub fn schedule(&self) -> Result<Vec<Period>, TermsError> {
-        let spans = self.spans()?;
+        Ok(self.schedule_over(&self.spans()?))
+    }
+
+    /// The schedule for given dates, one span for each period.
+    pub(super) fn schedule_over(&self, spans: &[Span]) -> Vec<Period> {
         let (fee, annual, day_count) = match self.model {
             Model::FlatFee(fee) => (fee, Rate::ZERO, DayCount::default()),
             Model::Annuity(annual, days) | Model::EqualPrincipal(annual, days) => {
@@ -117,7 +121,7 @@ impl Terms {
         if let Some(last) = periods.last_mut() {
             last.principal = last.principal.saturating_add(balance);
         }
-        Ok(periods)
+        periods
     }
 
     fn spans(&self) -> Result<Vec<Span>, TermsError> {

@@ -8,6 +8,7 @@ mod customers;
 mod encoding;
 mod endpoints;
 mod envelopes;
+mod lines;
 mod lists;
 mod next_level;
 mod offers;

@@ -87,6 +87,7 @@ fn terms_out_of_range_are_refused() {
 
 #[test]
 #[ignore = "needs berka/fin_loan.tsv in PAYCORE_TEST_DATA; run by `make ignored`"]
+#[allow(clippy::disallowed_methods, reason = "the environment names the test data")]
 fn real_loans_have_their_recorded_payments() {
     let data = std::env::var("PAYCORE_TEST_DATA").unwrap();
     let mut payments = Vec::new();

@@ -1,0 +1,134 @@
+//! Arrears 逾期.
+//!
+//! Each overdue bill climbs a ladder: a notice on day 1, a call on day 3, a legal notice on day 7,
+//! the bureau on day 30 and a write-off review on day 90. Days count from the due date, and steps
+//! within the grace days are taken when those end. A paid bill leaves the line, and so takes no
+//! more steps. Only the last two steps enter the credit record.
+//!
+//! Restructuring, acceleration and write-off are the lender's decisions, and need an overdue bill.
+//! Restructuring finances principal only: charges that are not waived join the open cycle, so they
+//! never bear interest. A write-off takes all debt and stops accrual, but the claim stays payable.
+
+use super::billing::Bill;
+use super::debts::{FUTURE, Item, Kind};
+use super::{
+    Account, BillEnd, Event, LateCharge, Line, Mark, Options, Outcome, PlanEnd, Receivables,
+    Record, Refusal, sum,
+};
+use crate::{BusinessDate, Fee};
+
+const LADDER: [u8; 5] = [1, 3, 7, BUREAU_DAY, 90];
+const BUREAU_DAY: u8 = 30;
+const NOT_OVERDUE: Refusal = Refusal::Missing("overdue bill");
+
+impl Bill {
+    fn next_day(&self) -> Option<u8> {
+        let last = self.ladder?;
+        LADDER.into_iter().find(|day| *day > last)
+    }
+
+    pub(super) fn next_step(&self) -> Option<BusinessDate> {
+        self.next_day().map(|day| self.due.plus_days(day.into()))
+    }
+
+    /// The part of this bill's principal that bears the daily penalty.
+    pub(super) const fn penalised(&self, principal: u64, options: &Options) -> u64 {
+        match options.late_charge {
+            LateCharge::Daily(_) => principal,
+            LateCharge::DailyOnMinimum(_) => principal.saturating_sub(self.deferrable),
+            LateCharge::Once(..) => 0,
+        }
+    }
+}
+
+impl Line {
+    /// The unpaid rest of overdue bills, without the penalty that is not posted yet.
+    #[must_use]
+    pub fn past_due(&self) -> u64 {
+        self.debts.sum(|item| self.is_overdue(item.bill))
+    }
+
+    pub(super) fn oldest_overdue(&self) -> Option<u32> {
+        self.bills.first().filter(|bill| bill.is_overdue()).map(|bill| bill.number)
+    }
+
+    pub(super) fn is_overdue(&self, number: u32) -> bool {
+        self.bills.iter().any(|bill| bill.number == number && bill.is_overdue())
+    }
+}
+
+impl Outcome {
+    pub(super) fn fall_overdue(&mut self, bill: Bill) {
+        let line = &mut self.line;
+        line.accrue_on(bill.grace, bill.grace_penalised);
+        if let Some(current) = line.bills.last_mut() {
+            current.ladder = Some(0);
+        }
+        if let LateCharge::Once(rate, min) = line.options.late_charge {
+            let room =
+                line.cost.headroom(line.options.cost_cap).saturating_sub(line.interest.whole());
+            let fee = Fee { rate, min }.on(bill.unpaid_minimum(&line.debts));
+            self.charge(Kind::Penalty.on(bill.number), fee.min(room));
+        }
+    }
+
+    pub(super) fn climb_ladder(&mut self) {
+        for bill in &mut self.line.bills {
+            let late = self.line.today.days_since(bill.due);
+            while let Some(day) = bill.next_day().filter(|day| u32::from(*day) <= late) {
+                bill.ladder = Some(day);
+                self.events.push(Event::Overdue(bill.number, day));
+                if day >= BUREAU_DAY {
+                    let unpaid = bill.unpaid(&self.line.debts);
+                    self.records.push(Record::Credit(Mark::Overdue(bill.number, day, unpaid)));
+                }
+            }
+        }
+    }
+
+    /// Ends the overdue bills, and returns their principal for a plan.
+    pub(super) fn restructure(&mut self, mut waiver: u64) -> Result<u64, Refusal> {
+        self.line.oldest_overdue().ok_or(NOT_OVERDUE)?;
+        self.post_accrued();
+        let waived = self.line.debts.take(&mut waiver, |item| item.kind == Kind::Penalty);
+        self.post_paid(Account::PenaltyIncome, waived.into_iter().collect());
+        let mut taken = Vec::new();
+        while let Some(bill) = self.line.oldest_overdue() {
+            let principal = |item: Item| item.bill == bill && item.kind.is_principal();
+            taken.extend(self.line.debts.take_all(principal));
+            self.end_bill(bill, BillEnd::Converted, self.line.cycle);
+        }
+        let principal = sum(taken.into_iter().map(|(_, amount)| amount));
+        self.mark(Mark::Restructured(principal));
+        Ok(principal)
+    }
+
+    /// The plans' future fees and interest lapse: the late charge takes their place.
+    pub(super) fn accelerate(&mut self) -> Result<(), Refusal> {
+        let bill = self.line.oldest_overdue().ok_or(NOT_OVERDUE)?;
+        let principal = self.line.debts.sum(|item| item.bill == FUTURE);
+        if principal == 0 {
+            return Err(Refusal::Missing("unbilled instalment"));
+        }
+        self.line.debts.roll(FUTURE, bill);
+        self.mark(Mark::Accelerated(principal));
+        Ok(())
+    }
+
+    pub(super) fn write_off(&mut self) -> Result<(), Refusal> {
+        self.line.oldest_overdue().ok_or(NOT_OVERDUE)?;
+        self.post_accrued();
+        let lost: Receivables = self.line.debts.take_all(|_| true).into_iter().collect();
+        self.post_paid(Account::Expense, lost);
+        self.line.written_off = self.line.written_off.saturating_add(lost.total());
+        for bill in self.line.bills.drain(..) {
+            self.records.push(Record::BillEnded(bill.number, BillEnd::WrittenOff));
+        }
+        for plan in self.line.plans.values_mut() {
+            plan.end = PlanEnd::WrittenOff;
+        }
+        self.mark(Mark::WrittenOff(lost.total()));
+        self.close();
+        Ok(())
+    }
+}

@@ -1,0 +1,252 @@
+//! Instalment plans 分期.
+//!
+//! A period ends on each billing day, and is due with that bill. A short first period pays interest
+//! in proportion, but a whole part of a flat fee; the cost cap counts it as a month.
+//!
+//! A plan stores its terms and derives its schedule, so 360 periods take no more room than 3. When
+//! a refund or prepayment lowers the unbilled principal, the schedule simply runs out sooner.
+//! Interest follows the real balance, and a period's fee shrinks with its principal.
+
+use bincode::{Decode, Encode};
+use ledger::Amount;
+use rust_decimal::Decimal;
+
+use super::accrual::Cost;
+use super::clock::day_after;
+use super::debts::{FUTURE, Item, Kind};
+use super::options::ppm;
+use super::refusal::{require, within};
+use super::{BillEnd, Event, Line, Outcome, PlanEnd, Record, Refusal, Spending, share, sum};
+use crate::credit::day_count::Span;
+use crate::credit::{AnnualRate, DayCount, Model, PERIODS_MAX, Period, Terms, TermsError};
+use crate::{BusinessDate, Rate};
+
+/// Maximum open plans of a line.
+pub const PLANS_MAX: usize = 12;
+
+/// A new plan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct PlanRequest {
+    /// Its principal.
+    pub financed: Financed,
+    /// Its monthly periods.
+    pub periods: u16,
+    /// Its cost.
+    pub pricing: Pricing,
+}
+
+/// Where a plan's principal comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Financed {
+    /// A new purchase or loan of this amount, which may capture a hold.
+    New(Spending, u64, Option<u128>),
+    /// This much of the open cycle's purchases.
+    Unbilled(u64),
+    /// The current bill's ordinary principal. Its charges and instalments stay due.
+    Bill,
+    /// All overdue principal, with up to this much of the penalties waived.
+    Arrears(u64),
+}
+
+/// What a plan costs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Pricing {
+    /// The product's flat fee for that many periods.
+    Listed,
+    /// The same fee, borne by the merchant of a new purchase 商家贴息.
+    MerchantPaid,
+    /// A price that the lender chose.
+    Agreed(Model),
+    /// Equal principal and the line's daily interest 随借随还. The schedule's interest is an
+    /// estimate, which assumes payment on each billing day.
+    Daily,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Plan {
+    pub(super) terms: Terms,
+    /// Its unbilled principal's place in the debts.
+    pub(super) future: Item,
+    /// How many periods of the terms have been billed.
+    pub(super) billed: u16,
+    /// When the open period began.
+    pub(super) since: BusinessDate,
+    /// The day of a cash loan, on which it can be cancelled.
+    pub(super) drawn_on: Option<BusinessDate>,
+    /// Its simple annual rate when it started.
+    pub(super) annual_ppm: u32,
+    pub(super) cost: Cost,
+    /// What to record when nothing is left.
+    pub(super) end: PlanEnd,
+}
+
+pub(super) fn principal(minor: u64) -> Result<Amount, Refusal> {
+    Amount::from_minor(minor).map_err(|_| Refusal::Missing("principal to finance"))
+}
+
+impl Line {
+    /// The unbilled periods of a plan. There are none if it is not open.
+    #[must_use]
+    pub fn schedule(&self, number: u32) -> Vec<Period> {
+        let Some(Plan { terms, future, billed, .. }) = self.plans.get(&number) else {
+            return Vec::new();
+        };
+        let spans = self.spans(terms).unwrap_or_default();
+        let mut balance = self.debts.of(*future);
+        let mut periods = Vec::new();
+        for (agreed, span) in terms.schedule_over(&spans).iter().zip(&spans).skip((*billed).into())
+        {
+            if balance == 0 {
+                break;
+            }
+            let interest = match terms.model {
+                Model::FlatFee(_) => 0,
+                Model::Annuity(rate, days) | Model::EqualPrincipal(rate, days) => {
+                    days.rate(rate, *span).of(balance, terms.division.rounding)
+                }
+            };
+            let is_level = matches!(terms.model, Model::Annuity(..));
+            let part =
+                if is_level { agreed.payment().saturating_sub(interest) } else { agreed.principal };
+            let fee = if balance < part { share(agreed.fee, balance, part) } else { agreed.fee };
+            periods.push(Period {
+                due: self.due_date(span.due),
+                principal: part.min(balance),
+                interest,
+                fee,
+            });
+            balance = balance.saturating_sub(part);
+        }
+        periods
+    }
+
+    /// From billing day to billing day. `None` if they leave the calendar.
+    fn spans(&self, terms: &Terms) -> Option<Vec<Span>> {
+        let mut start = terms.start;
+        let month_before = day_after(start, self.bill_day).plus_months(-1)?.month();
+        let mut regular_start = month_before.day(self.bill_day.clamp(1, 31));
+        let next = |_| {
+            let due = Some(day_after(start, self.bill_day)).filter(|due| *due > start)?;
+            let span = Span { start, due, regular_start };
+            (start, regular_start) = (due, due);
+            Some(span)
+        };
+        (0..terms.periods.min(PERIODS_MAX)).map(next).collect()
+    }
+
+    fn model(&self, request: PlanRequest) -> Result<Model, Refusal> {
+        Ok(match request.pricing {
+            Pricing::Listed | Pricing::MerchantPaid => {
+                let mut fees = self.options.instalment_fees.iter();
+                let listed = fees.find(|(periods, _)| *periods == request.periods);
+                Model::FlatFee(listed.ok_or(Refusal::NotOffered("that number of periods"))?.1)
+            }
+            Pricing::Agreed(model) => model,
+            Pricing::Daily => Model::EqualPrincipal(
+                ppm(self.options.interest_ppm().saturating_mul(365)),
+                DayCount::Actual365,
+            ),
+        })
+    }
+
+    /// The simple annual rate of a plan's terms, in ppm.
+    fn annual_ppm(&self, terms: &Terms) -> u32 {
+        match terms.model {
+            Model::Annuity(rate, _) | Model::EqualPrincipal(rate, _) => rate.ppm(),
+            Model::FlatFee(_) => {
+                let periods = terms.schedule_over(&self.spans(terms).unwrap_or_default());
+                let percent = AnnualRate::of(&periods).simple_percent;
+                u32::try_from(percent.saturating_mul(Decimal::from(10_000))).unwrap_or(u32::MAX)
+            }
+        }
+    }
+}
+
+impl Outcome {
+    pub(super) fn start_plan(&mut self, request: PlanRequest) -> Result<(), Refusal> {
+        let PlanRequest { financed, periods, pricing } = request;
+        within("periods", periods.into(), 1, PERIODS_MAX.into())?;
+        require(self.line.plans.len() < PLANS_MAX, Refusal::TooMany("plans", PLANS_MAX))?;
+        let principal = principal(self.finance(financed)?)?;
+        let line = &mut self.line;
+        let (model, start, division) = (line.model(request)?, line.today, line.options.division);
+        let mut terms = Terms { principal, periods, model, start, first_due: None, division };
+        let spans = line.spans(&terms).ok_or(TermsError::Calendar(start))?;
+        if pricing == Pricing::MerchantPaid {
+            let is_purchase = matches!(financed, Financed::New(Spending::Purchase, ..));
+            require(is_purchase, Refusal::NotOffered("merchant-paid fees without a new purchase"))?;
+            let fee = sum(terms.schedule_over(&spans).iter().map(|period| period.fee));
+            self.events.push(Event::MerchantFee(fee));
+            terms.model = Model::FlatFee(Rate::ZERO);
+        }
+        let annual_ppm = line.annual_ppm(&terms);
+        require(line.options.cost_cap.is_none_or(|cap| annual_ppm <= cap.ppm()), Refusal::CostCap)?;
+
+        let number = line.last_plan.checked_add(1).ok_or(Refusal::Missing("plan number left"))?;
+        let kind = if pricing == Pricing::Daily { Kind::DailyInstalment } else { Kind::Instalment };
+        let future = Item { bill: FUTURE, kind, plan: Some(number) };
+        let drawn_on = matches!(financed, Financed::New(Spending::Draw(_), ..)).then_some(start);
+        let (cost, end) = (Cost::default(), PlanEnd::Completed);
+        line.plans.insert(
+            number,
+            Plan { terms, future, billed: 0, since: start, drawn_on, annual_ppm, cost, end },
+        );
+        line.last_plan = number;
+        line.debts.add(future, principal.minor());
+        self.record_schedule(number);
+        Ok(())
+    }
+
+    /// Lends a plan's principal, or takes it out of other debts.
+    fn finance(&mut self, financed: Financed) -> Result<u64, Refusal> {
+        let line = &mut self.line;
+        match financed {
+            Financed::New(spending, amount, hold) => {
+                self.lend(spending, amount, hold).map(|()| amount)
+            }
+            Financed::Unbilled(amount) => {
+                line.check_active()?;
+                let purchases = Kind::Purchase.on(line.cycle);
+                require(line.debts.of(purchases) > 0, Refusal::Missing("unbilled purchase"))?;
+                within("amount", amount, 1, line.debts.of(purchases))?;
+                line.debts.reduce(purchases, amount);
+                Ok(amount)
+            }
+            Financed::Bill => {
+                line.check_active()?;
+                let bill = line.current_bill().ok_or(Refusal::Missing("current bill"))?;
+                let taken =
+                    line.debts.take_all(|item| item.bill == bill.number && item.kind.may_revolve());
+                if let Some(current) = line.bills.last_mut() {
+                    current.deferrable = 0;
+                }
+                if bill.unpaid(&line.debts) == 0 {
+                    self.end_bill(bill.number, BillEnd::Converted, self.line.cycle);
+                }
+                Ok(sum(taken.into_iter().map(|(_, amount)| amount)))
+            }
+            Financed::Arrears(waiver) => self.restructure(waiver),
+        }
+    }
+
+    pub(super) fn record_schedule(&mut self, number: u32) {
+        self.records.push(Record::Schedule(number, self.line.schedule(number)));
+    }
+
+    /// Moves each plan's next period into the open cycle.
+    pub(super) fn bill_periods(&mut self) {
+        for (number, plan) in self.line.plans.clone() {
+            let line = &mut self.line;
+            let Some(period) = line.schedule(number).first().copied() else { continue };
+            let billed = plan.billed.saturating_add(1);
+            line.plans.insert(number, Plan { billed, since: line.today, ..plan });
+            let item = Item { bill: line.cycle, ..plan.future };
+            line.debts.reduce(plan.future, period.principal);
+            line.debts.add(item, period.principal);
+            if !item.kind.bears_interest() {
+                self.charge(Item { kind: Kind::Interest, ..item }, period.interest);
+                self.charge(Item { kind: Kind::Fee, ..item }, period.fee);
+            }
+        }
+    }
+}

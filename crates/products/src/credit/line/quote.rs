@@ -1,0 +1,82 @@
+//! Everything that a borrower owes, dearest first.
+//!
+//! A debt's cost is the simple annual rate that it bears today; equal rates keep the allocation
+//! order. The amounts add up to the price of settling every plan and repaying the rest. To rank
+//! the debts of several lines, merge their lists by rate.
+
+use std::cmp::Reverse;
+
+use super::debts::{FUTURE, Item};
+use super::{Account, Funds, LateCharge, Line, Outcome};
+
+/// Where a debt stands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Debt {
+    /// On the bill with this number.
+    Bill(u32),
+    /// In the open cycle.
+    Unbilled,
+    /// In this plan: its unbilled principal and the charges for settling it today.
+    Plan(u32),
+    /// Written off.
+    WrittenOff,
+}
+
+/// The part of a debt that bears one rate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Owed {
+    /// Where it stands.
+    pub debt: Debt,
+    /// What pays it off today.
+    pub amount: u64,
+    /// Its simple annual rate, in parts per million.
+    pub annual_ppm: u32,
+}
+
+impl Line {
+    /// All debts on the line's date, with accrued charges, dearest first.
+    #[must_use]
+    pub fn owed(&self) -> Vec<Owed> {
+        let mut posted = Outcome::of(self);
+        posted.post_accrued();
+        let mut all: Vec<Owed> = Vec::new();
+        for (item, mut amount) in posted.line.debts.iter() {
+            let mut annual_ppm = self.daily_ppm(item).saturating_mul(365);
+            let mut debt =
+                if item.bill == self.cycle { Debt::Unbilled } else { Debt::Bill(item.bill) };
+            if let (FUTURE, Some(number)) = (item.bill, item.plan) {
+                debt = Debt::Plan(number);
+                annual_ppm = self.plans.get(&number).map_or(0, |plan| plan.annual_ppm);
+                amount = amount.saturating_add(posted.line.settlement_charges(number));
+            }
+            match all.iter_mut().find(|owed| (owed.debt, owed.annual_ppm) == (debt, annual_ppm)) {
+                Some(owed) => owed.amount = owed.amount.saturating_add(amount),
+                None => all.push(Owed { debt, amount, annual_ppm }),
+            }
+        }
+        if self.written_off > 0 {
+            all.push(Owed { debt: Debt::WrittenOff, amount: self.written_off, annual_ppm: 0 });
+        }
+        all.sort_by_key(|owed| Reverse(owed.annual_ppm));
+        all
+    }
+
+    fn settlement_charges(&self, plan: u32) -> u64 {
+        let mut trial = Outcome::of(self);
+        trial.settle(plan, Funds::Wallet).map_or(0, |()| {
+            trial.debited(Account::Interest).saturating_add(trial.debited(Account::Fees))
+        })
+    }
+
+    /// Overdue principal ranks at the penalty rate, even if only its minimum bears that.
+    pub(super) fn daily_ppm(&self, item: Item) -> u32 {
+        let has_penalty = !matches!(self.options.late_charge, LateCharge::Once(..));
+        if !self.is_charged_daily(item) {
+            0
+        } else if has_penalty && self.is_overdue(item.bill) {
+            self.options.penalty_ppm()
+        } else {
+            self.options.interest_ppm()
+        }
+    }
+}

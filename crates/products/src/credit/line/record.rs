@@ -1,0 +1,111 @@
+//! A line's history. Records never change: a bill or plan has one for its start and one for its end.
+
+use bincode::{Decode, Encode};
+
+use super::{Funds, Grant, Receivables};
+use crate::BusinessDate;
+use crate::credit::Period;
+
+/// One fact. A `u32` is the number of a bill or plan, counted from 1.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Record {
+    /// A bill as issued.
+    Bill(Statement),
+    /// How a bill ended.
+    BillEnded(u32, BillEnd),
+    /// A plan's unbilled periods, when it starts or changes.
+    Schedule(u32, Vec<Period>),
+    /// How a plan ended.
+    PlanEnded(u32, PlanEnd),
+    /// A repayment.
+    Repaid(Receipt),
+    /// An entry in the credit record.
+    Credit(Mark),
+}
+
+/// A bill as issued 账单.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Statement {
+    /// Its number.
+    pub number: u32,
+    /// Its due date.
+    pub due: BusinessDate,
+    /// What it bills.
+    pub billed: Receivables,
+    /// What overdue bills add to that.
+    pub past_due: u64,
+    /// The minimum payment, including what is past due.
+    pub minimum: u64,
+}
+
+/// How a bill ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum BillEnd {
+    /// On time, within the tolerance.
+    Paid,
+    /// Its minimum was paid, and the rest revolves.
+    MinimumPaid,
+    /// Paid late.
+    Settled,
+    /// Turned into a plan.
+    Converted,
+    /// Still unpaid, and added to the oldest overdue bill.
+    Merged,
+    /// Written off.
+    WrittenOff,
+}
+
+/// How a plan ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum PlanEnd {
+    /// Repaid, refunded or restructured in full.
+    Completed,
+    /// Paid off early.
+    SettledEarly,
+    /// Returned on its first day.
+    Cancelled,
+    /// Written off.
+    WrittenOff,
+}
+
+/// Where a repayment went: all that is needed to undo it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Receipt {
+    /// When it was made.
+    pub date: BusinessDate,
+    /// Where it came from.
+    pub funds: Funds,
+    /// The receivables that it paid.
+    pub paid: Receivables,
+    /// The part of that principal that bore no daily charge yet.
+    pub free_principal: u64,
+    /// The latest due date of that part.
+    pub free_until: BusinessDate,
+    /// The written-off debt that it paid.
+    pub recovered: u64,
+    /// The overpayment, which is in the wallet.
+    pub excess: u64,
+}
+
+/// An entry in the credit record 信用记录.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Mark {
+    /// A limit was set.
+    Granted(Grant),
+    /// A bill was so many days overdue, with this much unpaid.
+    Overdue(u32, u8, u64),
+    /// Nothing is past due any more.
+    Cured,
+    /// A repayment of this amount bounced.
+    Bounced(u64),
+    /// This much overdue principal became a plan.
+    Restructured(u64),
+    /// This much unbilled principal was called in.
+    Accelerated(u64),
+    /// This much was written off.
+    WrittenOff(u64),
+    /// This much was paid after a write-off.
+    Recovered(u64),
+    /// The credit service was closed.
+    Closed,
+}

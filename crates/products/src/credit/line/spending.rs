@@ -1,0 +1,131 @@
+//! The limit, and what uses it.
+//!
+//! A draw to a card is a hold while the bank's outcome is unknown, and bears interest only once it
+//! is captured. The bank may already have paid, so a capture succeeds even on a line that has since
+//! been frozen or closed. Holds do not expire here: the order that made one ends it.
+//!
+//! A limit can always be lowered, even below the debt. Closing sets it to zero for good, and the
+//! debt goes on accruing and being billed.
+
+use super::debts::Kind;
+use super::refusal::{require, within};
+use super::{
+    Account, Funds, Grant, LIMIT_MAX, Line, Mark, Outcome, Refusal, Spending, Status, sum,
+};
+
+/// Maximum open holds of a line.
+pub const HOLDS_MAX: usize = 16;
+
+impl Line {
+    /// The limit, less principal and holds. Interest and fees do not use it.
+    #[must_use]
+    pub fn available(&self) -> u64 {
+        self.limit.saturating_sub(self.used())
+    }
+
+    /// What counts towards the exposure cap: the limit or its use if higher, plus written-off debt.
+    #[must_use]
+    pub fn exposure(&self) -> u64 {
+        self.limit.max(self.used()).saturating_add(self.written_off)
+    }
+
+    fn used(&self) -> u64 {
+        sum(self.holds.values().copied()).saturating_add(self.receivables().principal)
+    }
+
+    pub(super) fn check_open(&self) -> Result<(), Refusal> {
+        require(!self.is_closed, Refusal::Status(self.status()))
+    }
+
+    pub(super) fn check_active(&self) -> Result<(), Refusal> {
+        require(self.status() == Status::Active, Refusal::Status(self.status()))
+    }
+
+    fn check_available(&self, amount: u64) -> Result<(), Refusal> {
+        within("amount", amount, 1, LIMIT_MAX)?;
+        self.check_active()?;
+        require(amount <= self.available(), Refusal::Limit(self.available()))
+    }
+
+    pub(super) fn hold(&mut self, id: u128, amount: u64) -> Result<(), Refusal> {
+        self.check_available(amount)?;
+        require(self.holds.len() < HOLDS_MAX, Refusal::TooMany("holds", HOLDS_MAX))?;
+        require(self.holds.insert(id, amount).is_none(), Refusal::HoldExists)
+    }
+
+    pub(super) fn release(&mut self, id: u128) -> Result<u64, Refusal> {
+        self.holds.remove(&id).ok_or(Refusal::Missing("such hold"))
+    }
+}
+
+impl Outcome {
+    pub(super) fn set_limit(&mut self, grant: Grant) -> Result<(), Refusal> {
+        self.line.check_open()?;
+        within("limit", grant.limit, 0, LIMIT_MAX)?;
+        if let Some(cap) = self.line.options.exposure_cap {
+            let most = cap.saturating_sub(grant.exposure_elsewhere).max(self.line.limit);
+            require(grant.limit <= most, Refusal::Exposure(most))?;
+        }
+        self.line.limit = grant.limit;
+        self.mark(Mark::Granted(grant));
+        Ok(())
+    }
+
+    /// Checks and posts new principal. The caller adds it to the debts.
+    pub(super) fn lend(
+        &mut self,
+        spending: Spending,
+        amount: u64,
+        hold: Option<u128>,
+    ) -> Result<(), Refusal> {
+        match hold {
+            Some(id) => within("amount", amount, 1, self.line.release(id)?)?,
+            None => self.line.check_available(amount)?,
+        }
+        let receiver = match spending {
+            Spending::Purchase if self.line.options.allows_purchases => Account::Merchant,
+            Spending::Purchase => return Err(Refusal::NotOffered("purchases")),
+            Spending::Draw(Funds::Wallet) => Account::Wallet,
+            Spending::Draw(Funds::Card) => Account::BankOutbound,
+        };
+        self.post(Account::Principal, receiver, amount);
+        Ok(())
+    }
+
+    pub(super) fn spend(
+        &mut self,
+        spending: Spending,
+        amount: u64,
+        hold: Option<u128>,
+    ) -> Result<(), Refusal> {
+        self.lend(spending, amount, hold)?;
+        let line = &mut self.line;
+        if spending == Spending::Purchase {
+            line.debts.add(Kind::Purchase.on(line.cycle), amount);
+        } else {
+            line.debts.add(Kind::Cash.on(line.cycle), amount);
+            line.drawn_today = line.drawn_today.saturating_add(amount);
+        }
+        Ok(())
+    }
+
+    pub(super) fn cancel_draw(&mut self, amount: u64) -> Result<(), Refusal> {
+        let line = &mut self.line;
+        let cash = Kind::Cash.on(line.cycle);
+        let most = line.drawn_today.min(line.debts.of(cash));
+        require(most > 0, Refusal::Missing("unpaid draw from today"))?;
+        within("amount", amount, 1, most)?;
+        line.debts.reduce(cash, amount);
+        line.drawn_today = most.saturating_sub(amount);
+        self.post(Account::Wallet, Account::Principal, amount);
+        Ok(())
+    }
+
+    pub(super) fn close(&mut self) {
+        if !self.line.is_closed {
+            self.mark(Mark::Closed);
+        }
+        self.line.is_closed = true;
+        self.line.limit = 0;
+    }
+}
