@@ -130,6 +130,7 @@ pub(super) fn change(
     body.password = new.map(Password::new);
     *body.shown_until() = Time(0);
     body.revoke_all();
+    body.end_verification();
     body.step().report(Happened::PasswordChanged.to(body.account))
 }
 

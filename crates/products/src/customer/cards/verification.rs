@@ -153,8 +153,12 @@ impl Body {
         Ok(self.step().report(Happened::CardBound { card: id }.to(self.account)))
     }
 
-    fn abandon(mut self, why: Rejection) -> Step {
+    pub(in crate::customer) fn end_verification(&mut self) {
         self.card_state_mut().verification = None;
+    }
+
+    fn abandon(mut self, why: Rejection) -> Step {
+        self.end_verification();
         self.step().with(Effect::Reject(why))
     }
 }

@@ -94,6 +94,14 @@ fn concurrent_guesses_are_counted_before_the_bank_answers() {
 }
 
 #[test]
+fn a_new_password_ends_a_verification() {
+    let mut run = Run::upgraded();
+    run.name(0, BankVerdict::Match).unwrap();
+    run.act(&Action::Password { old: None, new: Some(Proof([1; 32])) }).unwrap();
+    assert_eq!(run.code(1, BankVerdict::Match), EXPIRED);
+}
+
+#[test]
 fn verifications_expire_and_are_limited_by_the_day() {
     let mut run = Run::upgraded();
     for id in 0..VERIFICATIONS_A_DAY_MAX {
