@@ -215,7 +215,7 @@ pub(super) struct Index {
 impl Index {
     /// Decodes an index whose checksum holds.
     pub(super) fn decode(mut bytes: &[u8]) -> Option<Self> {
-        let mut index = Self::default();
+        let mut index = Self::with_room_for(bytes)?;
         let mut key = Vec::new();
         let mut offset = HEAD.len() as u64;
         let count = encoding::take_varint(&mut bytes)?;
@@ -231,6 +231,21 @@ impl Index {
         take_key(&mut bytes, &mut key)?;
         index.last_key = key;
         bytes.is_empty().then_some(index)
+    }
+
+    /// An empty index with exactly the room that its bytes need. It stays in memory as long as its
+    /// volume, and vectors that grow by doubling would take up to twice as much.
+    fn with_room_for(mut bytes: &[u8]) -> Option<Self> {
+        let count = encoding::take_varint(&mut bytes)?;
+        let (mut key, mut keys_len) = (Vec::new(), 0_usize);
+        for _ in 0..count {
+            take_key(&mut bytes, &mut key)?;
+            encoding::take_varint(&mut bytes)?;
+            encoding::take(&mut bytes, 4)?;
+            keys_len = keys_len.checked_add(key.len())?;
+        }
+        let (keys, blocks) = (Vec::with_capacity(keys_len), Vec::with_capacity(count));
+        Some(Self { keys, blocks, last_key: Vec::new() })
     }
 
     /// First key of a block.
