@@ -329,10 +329,13 @@ fn ask(
     Ok(body.step().report(changed.and_then(|changed| changed.to(body.account))))
 }
 
-/// Whether an action raises or removes the owner's limit.
+/// Whether an action raises or removes a limit. A new wallet gets its class and level before it has a password.
 fn loosens(body: &Body, action: &Action) -> bool {
     let size = |limit: Option<u64>| limit.unwrap_or(u64::MAX);
+    let is_promoted = matches!(action, Action::Trust(level) if *level > body.level)
+        || matches!(action, Action::Identify(new) if new.class > body.identity.class);
     matches!(action, Action::Limit(new) if size(*new) > size(body.day_max))
+        || (is_promoted && body.password.is_some())
 }
 
 fn moved(

@@ -216,7 +216,16 @@ fn a_hold_counts_when_placed_and_its_released_part_does_not() {
 fn loosening_needs_the_password_and_tightening_does_not() {
     let mut scene = protected(Layout::SameShard);
     scene.act(&Action::Limit(Some(100))).unwrap();
-    for loosen in [Action::Limit(Some(101)), Action::Limit(None), autopay()] {
+    let class = |class| Identity { class, is_name_checked: true, is_face_checked: true };
+    scene.act(&Action::Identify(class(1))).unwrap();
+    for loosen in [
+        Action::Limit(Some(101)),
+        Action::Limit(None),
+        autopay(),
+        Action::Trust(2),
+        Action::Identify(class(2)),
+        Action::IdentifyAs(class(3), Owner(1)),
+    ] {
         assert_eq!(scene.act(&loosen), Err(Rejection::PasswordNeeded), "{loosen:?}");
         scene.act(&Action::Prove(RIGHT)).unwrap();
         scene.act(&loosen).unwrap();
@@ -244,6 +253,7 @@ fn the_method_is_recorded_and_has_its_own_limit() {
     let mut scene = protected(Layout::SameShard);
     let payee = scene.payee.account;
     scene.ask(scene.payee.tenant, op::pays(scene.payee, scene.payer.account, OPENING)).unwrap();
+    scene.act(&Action::Prove(RIGHT)).unwrap();
     scene
         .act(&Action::Identify(Identity {
             class: 2,
