@@ -1,10 +1,12 @@
 //! The product rules on real ledgers, one module for each product.
 
 mod annotations;
+mod audit_log;
 mod bad_inputs;
 mod buckets;
 mod charges;
 mod customers;
+mod dormancy;
 mod encoding;
 mod endpoints;
 mod envelopes;
@@ -18,10 +20,13 @@ mod restrictions;
 mod schedules;
 mod senders;
 mod unclaimed;
+mod wallets;
 mod worked_examples;
 
 mod cluster;
 #[path = "../../../ledger/tests/mutants/mod.rs"]
 mod mutants;
+mod operations;
+mod scene;
 #[path = "../../../ledger/tests/world/mod.rs"]
 mod world;

@@ -8,12 +8,6 @@
     reason = "a test that panics has failed"
 )]
 
-mod audit_log;
-mod dormancy;
-mod operations;
-mod scene;
-mod wallets;
-
 use ledger::directory::{LEVEL_2, LEVEL_FIRST, Name, Record};
 use ledger::{
     AccountId, AccountKind, Authority, Command, EventPlace, FreezeScope, Rejection, Request,
@@ -23,8 +17,8 @@ use products::repayment::Kind;
 
 use self::Stop::{AnyFreeze, Judicial, Never, ScopeAll};
 use self::Tenants::{Always, IfAllowed, IfAllowedAtStart, Own};
-use self::operations::{self as op, CARD, Step, UNITS};
-use self::scene::{BANK, LAYOUTS, Layout, OPENING, OPERATOR, Party, Scene};
+use crate::operations::{self as op, CARD, Step, UNITS};
+use crate::scene::{BANK, LAYOUTS, Layout, OPENING, OPERATOR, Party, Scene};
 
 /// Which freezes of a party stop an operation.
 #[derive(Clone, Copy)]

@@ -1,5 +1,12 @@
 //! The rules of protected wallets. The system tests have the table of all operations.
 
+#![allow(
+    clippy::unwrap_used,
+    clippy::arithmetic_side_effects,
+    clippy::indexing_slicing,
+    reason = "a test that panics has failed"
+)]
+
 use ledger::directory::{LEVEL_2, LEVEL_FIRST, Name, Record};
 use ledger::{
     AccountId, AccountKind, Command, Currency, EventPlace, HoldId, Leg, Limit, OrderId, Rejection,

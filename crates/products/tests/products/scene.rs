@@ -1,5 +1,12 @@
 //! Three shards and a meta group, a payer and a payee, and a bank that answers when it is told to.
 
+#![allow(
+    clippy::unwrap_used,
+    clippy::arithmetic_side_effects,
+    clippy::indexing_slicing,
+    reason = "a test that panics has failed"
+)]
+
 use ledger::directory::{LEVEL_2, Name, NodeRecord, Record};
 use ledger::{
     AccountId, AccountKind, Amount, Books, Buckets, Command, Currency, Decided, OrderId, Outcome,

@@ -1,5 +1,12 @@
 //! Settled charges leave memory, and come back for whatever concerns them.
 
+#![allow(
+    clippy::unwrap_used,
+    clippy::arithmetic_side_effects,
+    clippy::indexing_slicing,
+    reason = "a test that panics has failed"
+)]
+
 use ledger::directory::{LEVEL_2, LEVEL_FIRST};
 use ledger::{AccountKind, Command, Currency, OrderId, Rejection};
 use products::Rate;

@@ -1,5 +1,12 @@
 //! Which requests the audit log records, and which seals the ledger takes.
 
+#![allow(
+    clippy::unwrap_used,
+    clippy::arithmetic_side_effects,
+    clippy::indexing_slicing,
+    reason = "a test that panics has failed"
+)]
+
 use ledger::days::{Chain, Date, Seal};
 use ledger::directory::{ApiKeyRecord, LEVEL_2, LEVEL_FIRST, Name, Placement, Record};
 use ledger::{

@@ -1,6 +1,13 @@
 //! The operations that move money. Each function sets the scene, and returns the step that moves
 //! [`UNITS`] from the payer to the payee.
 
+#![allow(
+    clippy::unwrap_used,
+    clippy::arithmetic_side_effects,
+    clippy::indexing_slicing,
+    reason = "a test that panics has failed"
+)]
+
 use ledger::{
     AccountId, AccountKind, Command, Currency, HoldId, Leg, OrderId, TenantId, TransferId,
 };
