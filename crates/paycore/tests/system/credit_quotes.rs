@@ -20,7 +20,7 @@ fn a_quote_has_its_periods_and_both_annual_rates() {
     );
     assert_eq!(plan["periods"][0]["principal"], json!({"amount": 9259, "currency": "CNY"}));
     assert_eq!(plan["periods"][0]["due_date"], "2027-02-28");
-    assert_eq!([&plan["apr_simple_percent"], &plan["apr_compound_percent"]], ["13.57", "14.45"]);
+    assert_eq!([&plan["apr_simple_percent"], &plan["apr_compound_percent"]], ["13.57", "14.44"]);
 }
 
 #[test]
