@@ -54,11 +54,13 @@ fn published_schedules_are_reproduced() {
             let found = match name.as_str() {
                 "regular_payment" => periods[1]["payment"]["amount"].clone(),
                 "total_fee" => plan["total"]["fee"]["amount"].clone(),
-                // The source gives one decimal.
+                // The source gives one decimal, so ours may be half a tenth away.
                 "apr_simple_percent" => {
-                    let digits = plan[name].as_str().unwrap().replace('.', "");
-                    let tenths = digits.parse::<u32>().unwrap().saturating_add(5) / 10;
-                    format!("{}.{}", tenths / 10, tenths % 10).into()
+                    let digits =
+                        |it: &Value| it.as_str().unwrap().replace('.', "").parse::<u32>().unwrap();
+                    let apart = digits(&plan[name]).abs_diff(digits(expected).saturating_mul(10));
+                    assert!(apart <= 5, "{} for {expected} in {}", plan[name], case["id"]);
+                    continue;
                 }
                 part => periods.iter().map(|period| period[part]["amount"].clone()).collect(),
             };
