@@ -37,6 +37,20 @@ async fn head_answers_like_get_without_a_body() {
 }
 
 #[tokio::test]
+async fn an_empty_owner_filter_does_not_list_everything() {
+    let cluster = Cluster::start().await;
+    let mut http = Http::connect(&cluster.http).await;
+    for path in ["/v1/charges?account=", "/v1/transfers?account=", "/v1/refunds?charge="] {
+        let answer = http.get(path, &[]).await;
+        assert_eq!(
+            (answer.status, answer.header("content-type")),
+            (400, Some("application/problem+json")),
+            "{path}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn a_401_names_the_scheme() {
     let (cluster, _) = tenants::start(|_| ()).await;
     let mut http = Http::connect(&cluster.http).await;
