@@ -99,6 +99,8 @@ impl Ledger {
             } else if let Command::Deliver { message: Some((_, Message::Pay(paid))), .. } = command
             {
                 name(if paid.kind == JournalKind::Refund { paid.debit } else { paid.credit });
+            } else if let Command::Defer(deferred) = command {
+                name(deferred.payer);
             } else if let Command::Make { order, .. } = command {
                 name(order.payee());
             } else if let Command::Act { order, action } = command {

@@ -8,7 +8,7 @@
 )]
 
 use ledger::directory::{LEVEL_2, LEVEL_FIRST};
-use ledger::{AccountKind, Command, Currency, OrderId, Rejection};
+use ledger::{AccountKind, Command, Currency, Deferral, Deferred, Key, OrderId, Rejection};
 use products::Rate;
 use products::bank::Word;
 use products::merchant::{Action, Terms};
@@ -70,6 +70,15 @@ fn only_the_newest_version_of_a_dormant_charge_counts() {
     assert_eq!(scene.ask(scene.payee.tenant, create(&scene, id)), Err(Rejection::OrderExists));
     assert!(scene.ask(scene.payer.tenant, pays(scene.payer, id.payee(), UNITS)).is_err());
     assert_eq!([scene.payer, scene.payee].map(|it| scene.balance(it)), [i128::from(OPENING); 2]);
+}
+
+#[test]
+fn a_dormant_charge_reports_that_its_refund_waits_for_a_review() {
+    let mut scene = Scene::new(LEVEL_2, Layout::SameShard, 1);
+    let (payer, amount) = (settled_charges(&mut scene, 1)[0].payee(), Some(minor(1)));
+    let waits =
+        Deferred { payer, deferral: Deferral::Review, key: Key::from_u128(1), order: None, amount };
+    assert_eq!(scene.ask(scene.payee.tenant, Command::Defer(Box::new(waits))).map(drop), Ok(()));
 }
 
 #[test]
