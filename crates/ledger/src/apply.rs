@@ -256,10 +256,10 @@ impl Ledger {
                 }
                 let executed = self.execute_annotated(position, request, fetched);
                 if !matches!(request.command, Command::Transfer { .. }) && executed.is_ok() {
-                    self.audit_request(request);
+                    self.audit_request(request, fetched);
                 }
                 if request.command.is_reported() && executed.is_ok() {
-                    self.report_done(position, request);
+                    self.report_done(position, request, fetched);
                     if scoped.operation.changes_freeze()
                         && self.await_buckets(position, (scoped, fingerprint))
                     {

@@ -16,6 +16,7 @@ use crate::children::{Family, Parent};
 use crate::codec;
 use crate::days::Seal;
 use crate::directory::LEVEL_2;
+use crate::fetched::Fetched;
 use crate::id::{AccountId, TenantId};
 use crate::key::Key;
 use crate::ledger::Ledger;
@@ -155,10 +156,10 @@ impl AuditEntry {
 
 impl Ledger {
     /// Records a request that has just succeeded for the first time, if it is privileged.
-    pub(crate) fn audit_request(&mut self, request: &Request) {
+    pub(crate) fn audit_request(&mut self, request: &Request, fetched: &Fetched) {
         let by = request.command.attachments().and_then(|it| it.attribution.as_ref());
         if self.directory.level() >= LEVEL_2
-            && let Some((tenant, what)) = self.classify(request, by.is_some())
+            && let Some((tenant, what)) = self.classify(request, by.is_some(), fetched)
         {
             self.record(&AuditRecord { tenant, what, by: by.cloned().unwrap_or_default() });
         }

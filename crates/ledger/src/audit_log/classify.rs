@@ -5,6 +5,7 @@ use crate::account::{Authority, FreezeScope};
 use crate::amount::{Amount, Currency};
 use crate::batch::{Command, Request};
 use crate::directory::{LEVEL_2, Name, Placement, Record, TenantRecord};
+use crate::fetched::Fetched;
 use crate::id::{AccountId, OrderId, TenantId};
 use crate::ledger::Ledger;
 use crate::product::Input;
@@ -17,9 +18,10 @@ impl Ledger {
         &self,
         Request { tenant, command, .. }: &Request,
         is_attributed: bool,
+        fetched: &Fetched,
     ) -> Option<(TenantId, Privileged)> {
         let of_order = |id: &OrderId, input: Input<'_>| {
-            self.products.of(*id)?.privileged(self.order(id)?, input, is_attributed)
+            self.products.of(*id)?.privileged(self.any_order(id, fetched)?, input, is_attributed)
         };
         #[expect(clippy::wildcard_enum_match_arm, reason = "most commands are not privileged")]
         let what = match command.bare() {

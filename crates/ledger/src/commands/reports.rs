@@ -6,6 +6,7 @@ use crate::amount::Amount;
 use crate::batch::{Command, Request};
 use crate::channels::Message;
 use crate::event::{Event, EventKey, EventPlace, Notice};
+use crate::fetched::Fetched;
 use crate::hold::{Hold, HoldChange};
 use crate::id::{AccountId, OrderId, TenantId};
 use crate::ledger::Ledger;
@@ -46,18 +47,24 @@ impl Ledger {
 
     /// A request is done, or its money is on its way.
     #[cold]
-    pub(crate) fn report_done(&mut self, position: u16, Request { command, .. }: &Request) {
+    pub(crate) fn report_done(
+        &mut self,
+        position: u16,
+        Request { command, .. }: &Request,
+        fetched: &Fetched,
+    ) {
         let posted = Posted { transfer: self.transfer_at(position), at: self.now };
         let subject = OrderId::from_u128(command.subject());
         let command = command.detached();
         let plain = command.plain_freeze();
         let command = plain.as_ref().unwrap_or(command);
-        for report in self.products.done(command, posted, self.order(&subject)) {
+        let order = self.any_order(&subject, fetched).cloned();
+        for report in self.products.done(command, posted, order.as_ref()) {
             if matches!(command, Command::Allow(_) | Command::Defer(_)) {
                 self.index_verdict(&report);
             }
-            match self.order(&subject).filter(|_| !self.is_here(&report.to)).cloned() {
-                Some(order) => self.send_report(&order, &report),
+            match order.as_ref().filter(|_| !self.is_here(&report.to)) {
+                Some(order) => self.send_report(order, &report),
                 None => self.report_here(subject, report),
             }
         }

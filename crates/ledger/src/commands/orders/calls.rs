@@ -24,6 +24,7 @@ impl Ledger {
     }
 
     /// An order, if memory has it: an open one unless it is dormant, an ended one until it is in a volume.
+    /// That moment differs between replicas, so apply decides by [`Self::any_order`].
     #[must_use]
     pub fn order(&self, id: &OrderId) -> Option<&Order> {
         self.orders.get(id).or_else(|| self.recent.order(id))
