@@ -15,8 +15,8 @@ pub const PAIRS_MAX: usize = 32;
 /// Starts the name of an invalid field that is a path or query parameter. A JSON pointer starts with `/`.
 pub const MARK: char = '?';
 
-/// Filters by owner. An empty one is refused: it would mean no filter, and list every customer's rows.
-const OWNER_FILTERS: [&str; 2] = ["account", "charge"];
+/// Filters of lists. An empty one is refused: it would mean no filter, and list every customer's rows.
+const FILTERS: [&str; 4] = ["account", "action", "charge", "state"];
 
 /// The field name under which an error reports a parameter.
 #[must_use]
@@ -66,8 +66,8 @@ pub(crate) fn read(
             Some(parameter) if is_repeated && !parameter.field.descriptor.is_list() => {
                 Err("is repeated; send it once".to_owned())
             }
-            Some(_) if text.is_empty() && OWNER_FILTERS.contains(&base) => {
-                Err("is empty; send an id, or leave the parameter out".to_owned())
+            Some(_) if text.is_empty() && FILTERS.contains(&base) => {
+                Err("is empty; send a value, or leave the parameter out".to_owned())
             }
             Some(parameter) => parameter.store(message, key, text),
         };

@@ -158,6 +158,10 @@ impl Schemas {
             Form::Bool => json!({ "type": "boolean" }),
             Form::I32 => json!({ "type": "integer", "format": "int32" }),
             Form::I64 => json!({ "type": "integer", "format": "int64" }),
+            // Tenant numbers use all 32 bits, and `int32` is signed.
+            Form::U32 if is_request && field.name == "tenant" => {
+                json!({ "type": "integer", "format": "int64", "minimum": 0, "maximum": u32::MAX })
+            }
             Form::U32 => json!({ "type": "integer", "format": "int32", "minimum": 0 }),
             Form::U64 | Form::Duration => {
                 json!({ "type": "integer", "format": "int64", "minimum": 0 })
