@@ -9,7 +9,7 @@ use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX};
 
 use crate::in_process::Outer;
 
-/// The header that says how long a caller waits, on both doors.
+/// The header that says how long a caller waits, on gRPC and HTTP.
 pub(crate) const TIMEOUT: &str = "grpc-timeout";
 
 /// How long before the caller stops waiting its answer goes out at the latest, a tenth of its time or this: an answer

@@ -6,7 +6,7 @@
 //!
 //! Invariant: nothing here is kept (A9). A gateway that starts again reads it all again.
 
-mod doors;
+mod api;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +23,7 @@ use wire::{Failure, status};
 use crate::nodes::Nodes;
 use crate::reads::Reads;
 
-pub(crate) use doors::DirectoryDoors;
+pub(crate) use api::DirectoryApi;
 
 /// How often the meta group is asked for what has changed: a key that was revoked elsewhere is void this much later.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

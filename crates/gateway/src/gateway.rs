@@ -42,8 +42,8 @@ use crate::callbacks::Callbacks;
 use crate::cluster_check::ClusterCheck;
 use crate::config::{ConfigError, GatewayConfig};
 use crate::dial::Dial;
-use crate::directory::{DirectoryDoors, Follower};
-use crate::grpc::Doors;
+use crate::directory::{DirectoryApi, Follower};
+use crate::grpc::Api;
 use crate::http;
 use crate::incoming::{Port, connections};
 use crate::keyring::Keyring;
@@ -55,7 +55,7 @@ use crate::reads::Reads;
 use crate::risk::{RiskDesk, RiskEngine};
 use crate::router::Router;
 use crate::services::Services;
-use crate::services::audit::AdminDoors;
+use crate::services::audit::AdminApi;
 use crate::services::buckets::Merchants;
 use crate::services::customers::CardBanks;
 use crate::services::passwords::Passwords;
@@ -286,7 +286,7 @@ impl Gateway {
         let (links, is_read) = (parts.links.clone(), parts.follower.is_read());
         parts.tasks.spawn(show(self.standing.clone(), links, draining.clone(), is_read));
 
-        let doors = self.doors(&parts, draining.clone());
+        let api = self.api(&parts, draining.clone());
         let grpc = Server::builder()
             .timeout(CALL_MAX)
             .max_concurrent_streams(limits.streams_per_connection)
@@ -294,24 +294,24 @@ impl Gateway {
             .http2_keepalive_timeout(Some(PING_MAX))
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-        let payments = payments(Arc::clone(&doors));
-        let others = Routes::new(EnvelopesServer::from_arc(Arc::clone(&doors)))
-            .add_service(OffersServer::from_arc(Arc::clone(&doors)))
-            .add_service(TransfersServer::from_arc(Arc::clone(&doors)))
-            .add_service(RepaymentsServer::from_arc(Arc::clone(&doors)))
-            .add_service(ChargesServer::from_arc(Arc::clone(&doors)))
-            .add_service(CustomersServer::from_arc(Arc::clone(&doors)))
-            .add_service(CardsServer::from_arc(Arc::clone(&doors)))
-            .add_service(SecurityServer::from_arc(Arc::clone(&doors)))
-            .add_service(WalletsServer::from_arc(Arc::clone(&doors)))
-            .add_service(EventsServer::from_arc(Arc::clone(&doors)))
-            .add_service(AnnotationsServer::from_arc(Arc::clone(&doors)))
-            .add_service(AuditLogServer::from_arc(Arc::clone(&doors)))
-            .add_service(BillsServer::from_arc(Arc::clone(&doors)))
-            .add_service(ListsServer::from_arc(Arc::clone(&doors)))
-            .add_service(ClockServer::from_arc(Arc::clone(&doors)))
-            .add_service(BookmarksServer::from_arc(Arc::clone(&doors)))
-            .add_service(directory(Arc::clone(&doors)))
+        let payments = payments(Arc::clone(&api));
+        let others = Routes::new(EnvelopesServer::from_arc(Arc::clone(&api)))
+            .add_service(OffersServer::from_arc(Arc::clone(&api)))
+            .add_service(TransfersServer::from_arc(Arc::clone(&api)))
+            .add_service(RepaymentsServer::from_arc(Arc::clone(&api)))
+            .add_service(ChargesServer::from_arc(Arc::clone(&api)))
+            .add_service(CustomersServer::from_arc(Arc::clone(&api)))
+            .add_service(CardsServer::from_arc(Arc::clone(&api)))
+            .add_service(SecurityServer::from_arc(Arc::clone(&api)))
+            .add_service(WalletsServer::from_arc(Arc::clone(&api)))
+            .add_service(EventsServer::from_arc(Arc::clone(&api)))
+            .add_service(AnnotationsServer::from_arc(Arc::clone(&api)))
+            .add_service(AuditLogServer::from_arc(Arc::clone(&api)))
+            .add_service(BillsServer::from_arc(Arc::clone(&api)))
+            .add_service(ListsServer::from_arc(Arc::clone(&api)))
+            .add_service(ClockServer::from_arc(Arc::clone(&api)))
+            .add_service(BookmarksServer::from_arc(Arc::clone(&api)))
+            .add_service(directory(Arc::clone(&api)))
             .add_service(admin(&parts))
             .add_service(health)
             .add_service(reflection().build_v1()?)
@@ -320,7 +320,7 @@ impl Gateway {
             Services { payments, others: others.prepare(), access: parts.access.clone() };
         let web = http::serve(
             self.http.take().map(|listener| (listener, self.door.clone())),
-            doors,
+            api,
             services.clone(),
             limits.connections,
         );
@@ -379,7 +379,7 @@ impl Gateway {
         Parts { nodes, router, reads, links, follower, access, tasks }
     }
 
-    fn doors(&self, parts: &Parts, draining: watch::Receiver<bool>) -> Arc<Doors> {
+    fn api(&self, parts: &Parts, draining: watch::Receiver<bool>) -> Arc<Api> {
         let (router, reads) = (Arc::clone(&parts.router), Arc::clone(&parts.reads));
         let (access, banks) = (parts.access.clone(), Arc::clone(&self.banks));
         let (card_banks, tariff) = (self.card_banks.clone(), self.tariff);
@@ -389,7 +389,7 @@ impl Gateway {
             RiskDesk { engine, meter, reads, router: Arc::clone(&router) }
         };
         let (risk, watchers) = (self.risk.clone().map(desk), Arc::default());
-        Arc::new(Doors {
+        Arc::new(Api {
             access,
             router,
             reads,
@@ -408,20 +408,20 @@ impl Gateway {
     }
 }
 
-fn payments(doors: Arc<Doors>) -> PaymentsServer<Doors> {
-    PaymentsServer::from_arc(doors)
+fn payments(api: Arc<Api>) -> PaymentsServer<Api> {
+    PaymentsServer::from_arc(api)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
-fn directory(doors: Arc<Doors>) -> DirectoryServer<DirectoryDoors> {
-    DirectoryServer::new(DirectoryDoors { doors }).max_encoding_message_size(MESSAGE_BYTES_MAX)
+fn directory(api: Arc<Api>) -> DirectoryServer<DirectoryApi> {
+    DirectoryServer::new(DirectoryApi { api }).max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
-fn admin(parts: &Parts) -> AdminServer<AdminDoors> {
+fn admin(parts: &Parts) -> AdminServer<AdminApi> {
     let (router, reads) = (Arc::clone(&parts.router), Arc::clone(&parts.reads));
     let turns = Turns::default();
-    AdminServer::new(AdminDoors { access: parts.access.clone(), router, reads, turns })
+    AdminServer::new(AdminApi { access: parts.access.clone(), router, reads, turns })
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 

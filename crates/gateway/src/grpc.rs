@@ -30,9 +30,9 @@ use crate::session::{self, Answers, read_all};
 use crate::trace::About;
 use crate::unread;
 
-/// The doors.
+/// The state behind the public services. Each service is implemented on it.
 #[derive(Debug)]
-pub(crate) struct Doors {
+pub(crate) struct Api {
     pub(crate) access: Access,
     pub(crate) router: Arc<Router>,
     pub(crate) reads: Arc<Reads>,
@@ -58,7 +58,7 @@ pub(crate) struct Doors {
     pub(crate) merchants: Merchants,
 }
 
-impl Doors {
+impl Api {
     /// Carries out the one request of a call.
     pub(crate) async fn one<T: ToIntent>(
         &self,
@@ -75,7 +75,7 @@ impl Doors {
         Ok((grant, self.caller(call.metadata(), method::<T>)))
     }
 
-    /// Carries one request out; both doors end here.
+    /// Carries one request out.
     pub(crate) async fn carry_out(
         &self,
         intent: Result<Intent, Refusal>,
@@ -122,7 +122,7 @@ impl Doors {
         self.send(pay, caller).await
     }
 
-    /// Carries many requests out, each by itself; both doors end here.
+    /// Carries many requests out, each by itself.
     pub(crate) async fn carry_out_all(
         &self,
         requests: impl ExactSizeIterator<Item = Result<Intent, impl Into<Halt>>>,
@@ -181,7 +181,7 @@ fn unknown() -> Status {
 }
 
 #[tonic::async_trait]
-impl Payments for Doors {
+impl Payments for Api {
     type SessionStream = Answers;
 
     async fn open_account(

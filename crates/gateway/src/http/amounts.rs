@@ -62,7 +62,7 @@ impl Call {
         self.charge()?;
         self.resolve_amounts(&mut body, &name).await?;
         let intent = self.grant.read(&body.message(key.0, name));
-        self.respond(self.doors.carry_out(intent, self.caller()).await?, false).await
+        self.respond(self.api.carry_out(intent, self.caller()).await?, false).await
     }
 
     /// Checks each `amount` and moves it to `units_minor`. The resource `name` is read only if there is an `amount`.
@@ -87,7 +87,7 @@ impl Call {
                 let request = v1::GetHoldRequest { name: name.to_owned(), stale_ok: false };
                 // Boxed, so that calls without a read do not carry its state.
                 let hold =
-                    Box::pin(self.doors.reads.hold(self.grant.behalf(), &request, self.deadline));
+                    Box::pin(self.api.reads.hold(self.grant.behalf(), &request, self.deadline));
                 hold.await.map_err(AmountError::Unread)?.posted.unwrap_or_default().currency_code
             }
         };

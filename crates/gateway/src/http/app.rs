@@ -18,12 +18,12 @@ use super::trace::Scheme;
 use super::{
     aliases, banks, batch, bills, clock, derived, events, openapi, pages, payroll, transfers,
 };
-use crate::grpc::Doors;
+use crate::grpc::Api;
 use crate::services::Services;
 
 /// The application.
 pub(super) fn app(
-    doors: Arc<Doors>,
+    api: Arc<Api>,
     services: Services,
     scheme: Scheme,
 ) -> App<
@@ -36,7 +36,7 @@ pub(super) fn app(
     >,
 > {
     App::new()
-        .app_data(Data::new(doors))
+        .app_data(Data::new(api))
         .app_data(Data::new(Batches::default()))
         .app_data(Data::new(scheme))
         .app_data(Data::new(services))

@@ -14,7 +14,7 @@ use super::extract::{Id, Parameters, collect};
 use super::outcome::Answer;
 use crate::auth::AUTHORIZATION;
 use crate::deadline;
-use crate::grpc::Doors;
+use crate::grpc::Api;
 use crate::services::customers::{BankNews, BankSaid, News};
 
 /// Bytes of what a bank says at the most.
@@ -23,12 +23,12 @@ const NEWS_BYTES_MAX: usize = 4 << 10;
 /// Hears a bank: whoever has its secret. What it says twice counts once.
 pub(super) async fn notify(
     request: HttpRequest,
-    doors: Data<Arc<Doors>>,
+    api: Data<Arc<Api>>,
     id: Id,
     payload: Payload,
 ) -> Answer {
     let nobody = || Refusal::Unauthenticated(CredentialFault::Unknown);
-    let bank = doors.card_banks.as_ref().zip(doors.banks.number(&id.0));
+    let bank = api.card_banks.as_ref().zip(api.banks.number(&id.0));
     let (banks, bank) = bank.ok_or_else(nobody)?;
     let shown = request.headers().get(AUTHORIZATION).and_then(|shown| shown.to_str().ok());
     let authorization = shown.ok_or_else(nobody)?;
@@ -48,8 +48,8 @@ pub(super) async fn notify(
         BankSaid::This(BankNews { order, action, key }) => {
             let request = Request { key, tenant, command: Command::Act { order, action } };
             let intent = Intent { request, made: None, payer: None };
-            let heard = doors.send(intent, deadline.into()).await?;
-            doors.router.meter().called_back(heard.replayed);
+            let heard = api.send(intent, deadline.into()).await?;
+            api.router.meter().called_back(heard.replayed);
             Ok(HttpResponse::NoContent().finish())
         }
     }

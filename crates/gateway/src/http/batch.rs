@@ -30,7 +30,7 @@ use super::requests::{
     AcceptOffer, ClaimEnvelope, CloseAccount, FreezeAccount, Member, MultiTransfer, OpenAccount,
     PlaceHold, PostHold, ReturnOffer, ReverseTransfer, Transfer, UnfreezeAccount, VoidHold,
 };
-use crate::grpc::{Doors, check_batch};
+use crate::grpc::{Api, check_batch};
 use crate::pool::{TenantPermit, TenantPool};
 use crate::router::Halt;
 
@@ -216,9 +216,9 @@ impl FromRequest for Room {
 }
 
 fn take_room(request: &HttpRequest) -> Result<Room, Problem> {
-    let doors = request.app_data::<Data<Arc<Doors>>>().expect("the app is made with it");
+    let api = request.app_data::<Data<Arc<Api>>>().expect("the app is made with it");
     let batches = request.app_data::<Data<Batches>>().expect("the app is made with it");
-    let grant = grant_of(request, doors)?;
+    let grant = grant_of(request, api)?;
     grant.check_moves()?;
     Ok(Room(batches.get_ref().0.try_acquire(grant.tenant).ok_or(Failure::Overloaded)?))
 }
@@ -251,7 +251,7 @@ pub(super) async fn submit(call: Call, room: Room, body: Body<Batch>) -> Answer 
         }
         message.and_then(|message| call.grant.read(&message)).map_err(Halt::Refused)
     });
-    let outcomes = call.doors.carry_out_all(intents, call.caller()).await?;
+    let outcomes = call.api.carry_out_all(intents, call.caller()).await?;
     let shown =
         outcomes.into_iter().zip(methods).enumerate().map(|(at, (outcome, method))| {
             Outcome::shown(outcome, |field| place(at, method, field))

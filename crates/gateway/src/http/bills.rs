@@ -53,7 +53,7 @@ async fn parts(call: &Call, id: &Id, request: &HttpRequest) -> Result<Parts, Pro
     call.charge()?;
     let date = request.match_info().get("date").unwrap_or_default().to_owned();
     let asked = v1::DownloadBillRequest { account: id.0.clone(), date, kind: kind.into() };
-    Ok(call.doors.bill(&call.grant, &asked, call.deadline).await?)
+    Ok(call.api.bill(&call.grant, &asked, call.deadline).await?)
 }
 
 /// Read a daily bill's row count and checksum

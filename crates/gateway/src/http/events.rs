@@ -38,7 +38,7 @@ pub(super) async fn list(route: &'static Route, call: Call, payload: Payload) ->
     let v1::ListEventsRequest { parent, after, without_postings, .. } = typed(&request.message)?;
     let after = header(LAST_EVENT_ID).map_or(after, str::to_owned);
     let watch = v1::WatchEventsRequest { parent, after, without_postings };
-    match call.doors.watch(call.grant, watch, call.deadline).await {
+    match call.api.watch(call.grant, watch, call.deadline).await {
         Ok(events) => Ok(stream_events(events)),
         Err(status) => {
             Err(Problem::from(status).relocated(|field, why| route.locate(field, why, &[])))

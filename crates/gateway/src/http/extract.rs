@@ -20,7 +20,7 @@ use super::trace;
 use crate::auth::{AUTHORIZATION, Grant, TENANT};
 use crate::call::Caller;
 use crate::deadline;
-use crate::grpc::Doors;
+use crate::grpc::Api;
 use crate::incoming::Remote;
 use crate::risk::PROOF;
 use crate::trace::Traced;
@@ -32,9 +32,9 @@ pub(super) const BODY_BYTES_MAX: usize = 64 << 10;
 const PARAMETERS_MAX: usize = transcode::query::PAIRS_MAX;
 
 /// What the caller may do, and on whose behalf. Every call over HTTP is decided here, and nowhere else.
-pub(super) fn grant_of(request: &HttpRequest, doors: &Doors) -> Result<Grant, Problem> {
+pub(super) fn grant_of(request: &HttpRequest, api: &Api) -> Result<Grant, Problem> {
     let said = |name| request.headers().get(name).map(|said| said.as_bytes());
-    let grant = doors.access.grant(said(AUTHORIZATION), said(TENANT))?;
+    let grant = api.access.grant(said(AUTHORIZATION), said(TENANT))?;
     if let Some(remote) = request.conn_data::<Remote>() {
         remote.assign(grant.tenant);
     }
@@ -44,7 +44,7 @@ pub(super) fn grant_of(request: &HttpRequest, doors: &Doors) -> Result<Grant, Pr
 /// One call: whose it is, how long its caller waits, its trace if it has one, and where it goes.
 #[derive(Debug)]
 pub(super) struct Call {
-    pub(super) doors: Arc<Doors>,
+    pub(super) api: Arc<Api>,
     pub(super) grant: Grant,
     pub(super) deadline: Instant,
     pub(super) request: HttpRequest,
@@ -62,20 +62,13 @@ impl FromRequest for Call {
 }
 
 fn call(request: &HttpRequest) -> Result<Call, Problem> {
-    let doors = request.app_data::<Data<Arc<Doors>>>().expect("the app is made with its doors");
-    let doors = Arc::clone(doors.get_ref());
-    let grant = grant_of(request, &doors)?;
+    let api = request.app_data::<Data<Arc<Api>>>().expect("the app is made with its api");
+    let api = Arc::clone(api.get_ref());
+    let grant = grant_of(request, &api)?;
     // Nobody's call is traced who was not let in.
-    let trace = trace::begin(request, doors.router.sampling());
+    let trace = trace::begin(request, api.router.sampling());
     let proof = request.headers().get(PROOF).and_then(|said| said.to_str().ok()).map(Arc::from);
-    Ok(Call {
-        doors,
-        grant,
-        request: request.clone(),
-        deadline: deadline_of(request)?,
-        trace,
-        proof,
-    })
+    Ok(Call { api, grant, request: request.clone(), deadline: deadline_of(request)?, trace, proof })
 }
 
 impl Call {

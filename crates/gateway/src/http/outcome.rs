@@ -30,7 +30,7 @@ impl Call {
         self.moves()?;
         self.charge()?;
         let intent = self.grant.read(&wanted.message(key.0, name));
-        self.respond(self.doors.carry_out(intent, self.caller()).await?, false).await
+        self.respond(self.api.carry_out(intent, self.caller()).await?, false).await
     }
 }
 

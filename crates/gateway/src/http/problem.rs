@@ -1,7 +1,7 @@
 //! Problems: why a call was not done, as RFC 9457 writes it.
 //!
 //! A problem is read back from the very status that gRPC would have sent, so that code, retry advice and numbers are the
-//! same on both doors. Where the request it belongs to is known, it is written (`around.rs`).
+//! same on gRPC and HTTP. Where the request it belongs to is known, it is written (`around.rs`).
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,7 +1,7 @@
 //! What a caller writes: each body, and the protobuf message that it becomes together with its key and its path.
 //!
 //! Fields that the message may leave empty may be absent here, and what must not be empty is for the shared conversion
-//! to refuse, so that both doors say the same.
+//! to refuse, so that gRPC and HTTP say the same.
 
 use std::collections::HashMap;
 

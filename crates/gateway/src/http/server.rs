@@ -15,7 +15,7 @@ use tokio::task::{JoinSet, LocalSet};
 
 use super::app::app;
 use super::trace::Scheme;
-use crate::grpc::Doors;
+use crate::grpc::Api;
 use crate::incoming::{Connection, Port, connections};
 use crate::services::Services;
 use crate::tls::Door;
@@ -34,25 +34,25 @@ const CLOSE_MAX: Duration = Duration::from_secs(5);
 /// without one, returns at once.
 pub(crate) async fn serve(
     listener: Option<(TcpListener, Door)>,
-    doors: Arc<Doors>,
+    api: Arc<Api>,
     services: Services,
     connections_max: usize,
 ) {
     if let Some((listener, door)) = listener {
         let scheme = Scheme(if door.is_tls() { "https" } else { "http" });
         let incoming = connections(listener, connections_max, door, Port::Http);
-        LocalSet::new().run_until(accept_all(incoming, doors, services, scheme)).await;
+        LocalSet::new().run_until(accept_all(incoming, api, services, scheme)).await;
     }
 }
 
 async fn accept_all(
     incoming: impl Stream<Item = io::Result<Connection>>,
-    doors: Arc<Doors>,
+    api: Arc<Api>,
     services: Services,
     scheme: Scheme,
 ) {
-    let draining = doors.draining.clone();
-    let app = app(doors, services, scheme)
+    let draining = api.draining.clone();
+    let app = app(api, services, scheme)
         .into_factory()
         .map_err(|why: actix_web::Error| why.error_response());
     let signal = draining.clone();

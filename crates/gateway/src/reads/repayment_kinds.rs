@@ -20,7 +20,7 @@ use super::{Reads, refused};
 pub(super) const LOOK_UPS: usize = 16;
 
 impl Reads {
-    /// A page of a statement, with what its repayments are; both doors end here.
+    /// A page of a statement, with what its repayments are.
     pub(crate) async fn statement(
         &self,
         behalf: Behalf<'_>,

@@ -18,7 +18,7 @@ const FUNDING: &str = ".funding.v1";
 const UNDER_WAY: &str = ".under_way.v1";
 
 impl Reads {
-    /// The repayments that began within a page of events; both doors end here.
+    /// The repayments that began within a page of events.
     pub(crate) async fn repayments(
         &self,
         behalf: Behalf<'_>,

@@ -4,10 +4,10 @@ use tonic::{Request, Response, Status};
 use wire::proto::v1;
 use wire::proto::v1::annotations_server::Annotations;
 
-use crate::grpc::Doors;
+use crate::grpc::Api;
 
 #[tonic::async_trait]
-impl Annotations for Doors {
+impl Annotations for Api {
     async fn set_account_metadata(
         &self,
         call: Request<v1::SetAccountMetadataRequest>,

@@ -27,7 +27,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(10);
 
 /// The door.
 #[derive(Debug)]
-pub(crate) struct AdminDoors {
+pub(crate) struct AdminApi {
     pub(crate) access: Access,
     pub(crate) router: Arc<Router>,
     pub(crate) reads: Arc<Reads>,
@@ -36,7 +36,7 @@ pub(crate) struct AdminDoors {
 }
 
 #[tonic::async_trait]
-impl Admin for AdminDoors {
+impl Admin for AdminApi {
     type ReadAllStream = Pieces;
 
     async fn audit(
@@ -97,7 +97,7 @@ fn cut_deadline(asked: Instant) -> Instant {
     longest.map_or(asked, |longest| asked.min(longest))
 }
 
-impl AdminDoors {
+impl AdminApi {
     /// Whether an operator asks.
     fn check<T>(&self, call: &Request<T>) -> Result<(), Status> {
         let grant = self.access.grant_call(call);

@@ -17,7 +17,7 @@ use wire::{Failure, audit_log, status};
 
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 use crate::reads::Reads;
 use crate::services::payments::is_rejected;
 
@@ -57,7 +57,7 @@ fn failed(error: ReadError<Status>) -> Status {
     status::failure(Failure::InvalidRecord, None)
 }
 
-impl Doors {
+impl Api {
     /// Sends a request of [`audit_log::record_once`].
     pub(crate) async fn record(
         &self,
@@ -112,7 +112,7 @@ fn range(
 }
 
 #[tonic::async_trait]
-impl AuditLog for Doors {
+impl AuditLog for Api {
     async fn list_audit_records(
         &self,
         call: Request<v1::ListAuditRecordsRequest>,

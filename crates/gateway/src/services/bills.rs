@@ -22,7 +22,7 @@ use wire::proto::v1::bills_server::Bills;
 use super::bill_rows::Layout;
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 use crate::reads::Reads;
 use crate::{deadline, unread};
 
@@ -52,7 +52,7 @@ impl Pages {
     }
 }
 
-impl Doors {
+impl Api {
     fn pages(&self, grant: &Grant, (account, since, until): (&str, Option<Time>, Time)) -> Pages {
         let asked = v1::ListPostingsRequest {
             parent: account.to_owned(),
@@ -308,7 +308,7 @@ fn no_time(field: &'static str) -> Status {
 }
 
 #[tonic::async_trait]
-impl Bills for Doors {
+impl Bills for Api {
     type DownloadBillStream = Parts;
 
     async fn get_balance(

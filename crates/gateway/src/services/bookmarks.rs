@@ -7,10 +7,10 @@ use wire::proto::v1;
 use wire::proto::v1::bookmarks_server::Bookmarks;
 
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 
 #[tonic::async_trait]
-impl Bookmarks for Doors {
+impl Bookmarks for Api {
     async fn create_bookmark(
         &self,
         call: Request<v1::CreateBookmarkRequest>,

@@ -12,7 +12,7 @@ use tonic::{Code, Status};
 use wire::convert::{self, Behalf, Intent, Refusal};
 use wire::proto::v1;
 
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 use crate::reads::Reads;
 
 /// Merchants that a gateway remembers; with more it begins anew.
@@ -23,7 +23,7 @@ const UNPOISONED: &str = "nothing panics while it holds the merchants";
 /// The currencies of merchants who have buckets. Such an account is never closed, so what was read once stays true.
 pub(crate) type Merchants = Mutex<HashMap<(TenantId, AccountId), Currency>>;
 
-impl Doors {
+impl Api {
     /// Whether the merchant of a new charge can have it, as far as its shard may not know. No key remembers this, so it is a refusal of
     /// the field that names him, and no rejection.
     pub(crate) async fn check_merchant(

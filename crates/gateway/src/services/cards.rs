@@ -16,7 +16,7 @@ use wire::{Failure, status};
 use super::customers::{BankSaid, fingerprint, in_time};
 use crate::api_key::MacKey;
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 
 /// What a bank is asked about a card's holder.
 #[derive(Clone, Debug)]
@@ -38,7 +38,7 @@ fn is_rejection(status: &Status, rejection: Rejection) -> bool {
     matches!(Said::read(status), Said::Coded { entry, .. } if entry.code == rejection.code())
 }
 
-impl Doors {
+impl Api {
     async fn check_holder(
         &self,
         call: CardCall,
@@ -86,7 +86,7 @@ impl Doors {
 }
 
 #[tonic::async_trait]
-impl Cards for Doors {
+impl Cards for Api {
     async fn verify_card(
         &self,
         call: Request<v1::VerifyCardRequest>,

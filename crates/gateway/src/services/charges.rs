@@ -7,9 +7,9 @@ use wire::proto::v1::charges_server::Charges;
 
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, method, refused};
+use crate::grpc::{Api, method, refused};
 
-impl Doors {
+impl Api {
     /// Makes a charge.
     pub(crate) async fn create_charge(
         &self,
@@ -24,7 +24,7 @@ impl Doors {
 }
 
 #[tonic::async_trait]
-impl Charges for Doors {
+impl Charges for Api {
     async fn create_charge(
         &self,
         call: Request<v1::CreateChargeRequest>,

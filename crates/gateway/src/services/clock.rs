@@ -18,7 +18,7 @@ use wire::{Failure, status};
 
 use crate::auth::Grant;
 use crate::deadline;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 
 /// How often the groups are asked whether they have caught up with an advance.
 const POLL_EVERY: Duration = Duration::from_millis(10);
@@ -27,7 +27,7 @@ const POLL_EVERY: Duration = Duration::from_millis(10);
 /// payment that the answer causes, and its answer.
 const HOPS_MAX: usize = 4;
 
-impl Doors {
+impl Api {
     /// The time that the gateway decides by: the cluster's test clock if it has one, and otherwise this machine's clock.
     pub(crate) async fn now(&self, deadline: Instant) -> Result<Time, Status> {
         if !self.has_test_clock {
@@ -103,7 +103,7 @@ fn has_arrived(earlier: &[ClockAnswer], later: &[ClockAnswer]) -> bool {
 }
 
 #[tonic::async_trait]
-impl Clock for Doors {
+impl Clock for Api {
     async fn get_clock(
         &self,
         call: Request<v1::GetClockRequest>,

@@ -21,7 +21,7 @@ use super::cards::HolderCheck;
 use crate::api_key::MacKey;
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 
 /// Asks banks about their cards, and hears what they say by themselves. Each is named by its number in the ledger.
 pub trait CardBanks: Debug + Send + Sync {
@@ -127,7 +127,7 @@ fn be_known(made: Result<v1::Posted, Status>) -> Result<(), Status> {
     }
 }
 
-impl Doors {
+impl Api {
     /// Binds a card: its bank is asked what it calls it, and then the ledger knows it by that name.
     pub(crate) async fn bind_card(
         &self,
@@ -207,7 +207,7 @@ impl Doors {
 }
 
 #[tonic::async_trait]
-impl Customers for Doors {
+impl Customers for Api {
     async fn pay(&self, call: Request<v1::PayRequest>) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.moving(&call)?;
         self.pay(&grant, call.get_ref(), caller).await.map(Response::new)

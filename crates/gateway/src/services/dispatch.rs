@@ -13,7 +13,7 @@ use wire::convert::Refusal;
 use wire::proto::gateway::payments_server::{PaymentsServer, SERVICE_NAME};
 
 use crate::auth::{AUTHORIZATION, Access, TENANT};
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 use crate::incoming::Remote;
 
 type FutureOf<S> = <S as Service<Request<Body>>>::Future;
@@ -21,7 +21,7 @@ type FutureOf<S> = <S as Service<Request<Body>>>::Future;
 /// All services of a gateway.
 #[derive(Clone, Debug)]
 pub(crate) struct Services {
-    pub(crate) payments: PaymentsServer<Doors>,
+    pub(crate) payments: PaymentsServer<Api>,
     pub(crate) others: Routes,
     pub(crate) access: Access,
 }
@@ -45,7 +45,7 @@ impl Service<Request<Body>> for Services {
     type Response = Response<Body>;
     type Error = Infallible;
     type Future = Either<
-        FutureOf<PaymentsServer<Doors>>,
+        FutureOf<PaymentsServer<Api>>,
         BoxFuture<'static, Result<Response<Body>, Infallible>>,
     >;
 

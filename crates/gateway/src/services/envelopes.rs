@@ -10,9 +10,9 @@ use wire::{Failure, status};
 
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 
-impl Doors {
+impl Api {
     /// Makes an envelope, then pays it.
     pub(crate) async fn create_envelope(
         &self,
@@ -33,7 +33,7 @@ impl Doors {
 }
 
 #[tonic::async_trait]
-impl Envelopes for Doors {
+impl Envelopes for Api {
     async fn create_envelope(
         &self,
         call: Request<v1::CreateEnvelopeRequest>,

@@ -24,7 +24,7 @@ use wire::{Failure, status};
 use crate::auth::{Access, Grant};
 use crate::call::Caller;
 use crate::callbacks::{Callbacks, EndpointKeys};
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 use crate::reads::Reads;
 
 /// Callers that may watch at the same time, and those of one tenant: each asks a replica once a second at the least.
@@ -122,7 +122,7 @@ impl Watcher {
     }
 }
 
-impl Doors {
+impl Api {
     /// Tells an account's events as they happen.
     pub(crate) async fn watch(
         &self,
@@ -236,7 +236,7 @@ pub(crate) fn shown(grant: &Grant, (order, position): &(Order, v1::Position)) ->
 }
 
 #[tonic::async_trait]
-impl Events for Doors {
+impl Events for Api {
     type WatchEventsStream = Told;
 
     async fn list_events(

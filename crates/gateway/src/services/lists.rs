@@ -6,9 +6,9 @@ use wire::proto::v1;
 use wire::proto::v1::lists_server::Lists;
 
 use crate::call::Caller;
-use crate::grpc::Doors;
+use crate::grpc::Api;
 
-impl Doors {
+impl Api {
     async fn list_page<R: ListRequest>(&self, call: Request<R>) -> Result<Page<R::Row>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
         self.reads.list(grant.behalf(), call.get_ref(), deadline).await
@@ -16,7 +16,7 @@ impl Doors {
 }
 
 #[tonic::async_trait]
-impl Lists for Doors {
+impl Lists for Api {
     async fn list_accounts(
         &self,
         call: Request<v1::ListAccountsRequest>,

@@ -7,9 +7,9 @@ use wire::proto::v1::offers_server::Offers;
 
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 
-impl Doors {
+impl Api {
     /// Makes an offer, then pays it.
     pub(crate) async fn create_offer(
         &self,
@@ -26,7 +26,7 @@ impl Doors {
 }
 
 #[tonic::async_trait]
-impl Offers for Doors {
+impl Offers for Api {
     async fn create_offer(
         &self,
         call: Request<v1::CreateOfferRequest>,

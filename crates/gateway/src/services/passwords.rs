@@ -17,7 +17,7 @@ use wire::{Failure, status};
 use crate::api_key::MacKey;
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 use crate::pool::TenantPool;
 use crate::services::payments::is_rejected;
 
@@ -87,7 +87,7 @@ pub(crate) fn no_record_as(
     result
 }
 
-impl Doors {
+impl Api {
     /// Sets a payment password. An operator needs not know the one so far.
     pub(crate) async fn set_password(
         &self,

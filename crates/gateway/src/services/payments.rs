@@ -17,7 +17,7 @@ use wire::{Failure, status};
 use crate::api_key::MacKey;
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 
 /// For how long a payment code is good.
 const CODE_GOOD_MS: u64 = 60_000;
@@ -62,7 +62,7 @@ pub(crate) fn is_rejected(paid: &Result<v1::Posted, Status>) -> Option<&'static 
     (entry.kind == Kind::Rejection).then_some(entry.code)
 }
 
-impl Doors {
+impl Api {
     /// Pays somebody through the payer's record, of whom nothing need be known yet.
     pub(crate) async fn pay(
         &self,

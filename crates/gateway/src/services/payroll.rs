@@ -9,14 +9,14 @@ use wire::{Failure, status};
 
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 use crate::router::Halt;
 
 /// Outcomes that are asked for at a time: the longest payroll takes 128 rounds.
 const AT_ONCE: usize = 64;
 
-impl Doors {
-    /// Pays the rows of a payroll, each by itself and each counted against the caller's rate; both doors end here.
+impl Api {
+    /// Pays the rows of a payroll, each by itself and each counted against the caller's rate.
     pub(crate) async fn payroll(
         &self,
         grant: &Grant,

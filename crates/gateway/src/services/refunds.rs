@@ -15,10 +15,10 @@ use wire::{Failure, Reply, status};
 
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 use crate::reads::{Reads, read};
 
-impl Doors {
+impl Api {
     /// Refunds all or part of a charge, wherever it lives.
     pub(crate) async fn refund_charge(
         &self,

@@ -14,10 +14,10 @@ use wire::{Failure, status};
 
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 use crate::services::payments::is_rejected;
 
-impl Doors {
+impl Api {
     /// Makes a repayment, then pays it.
     pub(crate) async fn create_repayment(
         &self,
@@ -153,7 +153,7 @@ impl Doors {
 }
 
 #[tonic::async_trait]
-impl Repayments for Doors {
+impl Repayments for Api {
     async fn create_repayment(
         &self,
         call: Request<v1::CreateRepaymentRequest>,

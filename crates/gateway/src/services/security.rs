@@ -11,12 +11,12 @@ use wire::proto::v1;
 use wire::proto::v1::security_server::Security;
 use wire::{Failure, convert, status};
 
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 
 /// Risk decisions in a status: one screen.
 const RISK_DECISIONS_MAX: u16 = 20;
 
-impl Doors {
+impl Api {
     async fn risk_decisions(
         &self,
         account: &Account,
@@ -35,7 +35,7 @@ impl Doors {
 }
 
 #[tonic::async_trait]
-impl Security for Doors {
+impl Security for Api {
     async fn get_security_status(
         &self,
         call: Request<v1::GetSecurityStatusRequest>,

@@ -15,7 +15,7 @@ use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
 
 use crate::auth::Grant;
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 
 const OPERATOR: TenantId = TenantId(0);
 
@@ -47,8 +47,8 @@ impl Oldest {
     }
 }
 
-impl Doors {
-    /// A page of what waits in suspense; both doors end here.
+impl Api {
+    /// A page of what waits in suspense.
     pub(crate) async fn suspense(
         &self,
         grant: &Grant,

@@ -4,10 +4,10 @@ use tonic::{Request, Response, Status};
 use wire::proto::v1;
 use wire::proto::v1::transfers_server::Transfers;
 
-use crate::grpc::Doors;
+use crate::grpc::Api;
 
 #[tonic::async_trait]
-impl Transfers for Doors {
+impl Transfers for Api {
     async fn get_transfer(
         &self,
         call: Request<v1::GetTransferRequest>,

@@ -10,11 +10,11 @@ use wire::proto::v1;
 use wire::proto::v1::wallets_server::Wallets;
 use wire::{Failure, status};
 
-use crate::grpc::{Doors, refused};
+use crate::grpc::{Api, refused};
 use crate::services::passwords::no_record_as;
 
 #[tonic::async_trait]
-impl Wallets for Doors {
+impl Wallets for Api {
     async fn protect_wallet(
         &self,
         call: Request<v1::ProtectWalletRequest>,

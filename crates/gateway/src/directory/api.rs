@@ -1,4 +1,4 @@
-//! The directory's doors: the operator's, and a tenant's for its own aliases.
+//! The directory services: the operator's, and a tenant's for its own aliases.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,19 +18,19 @@ use crate::auth::Grant;
 use crate::call::Caller;
 use crate::deadline;
 use crate::directory::Follower;
-use crate::grpc::Doors;
+use crate::grpc::Api;
 
 /// How often a call that waits for the shards asks the meta group: about one round trip to them.
 const SHARDS_POLL: Duration = Duration::from_millis(20);
 
-/// The doors.
+/// The state behind the directory services.
 #[derive(Clone, Debug)]
-pub(crate) struct DirectoryDoors {
-    pub(crate) doors: Arc<Doors>,
+pub(crate) struct DirectoryApi {
+    pub(crate) api: Arc<Api>,
 }
 
-impl Doors {
-    /// The table that is in force at a time; both doors end here.
+impl Api {
+    /// The table that is in force at a time.
     pub(crate) async fn table(
         &self,
         asked: &v1::GetTableRequest,
@@ -104,9 +104,9 @@ impl Doors {
     }
 }
 
-impl DirectoryDoors {
+impl DirectoryApi {
     fn grant<T>(&self, call: &Request<T>) -> Result<Grant, Status> {
-        let grant = self.doors.access.grant_call(call).map_err(refused)?;
+        let grant = self.api.access.grant_call(call).map_err(refused)?;
         grant.charge_one().map_err(status::rate_limited)?;
         Ok(grant)
     }
@@ -124,7 +124,7 @@ impl DirectoryDoors {
         call: &Request<T>,
     ) -> Result<Response<v1::Posted>, Status> {
         let deadline = deadline::of_call(call.metadata());
-        self.doors.change_directory(grant.read(call.get_ref()), deadline).await.map(Response::new)
+        self.api.change_directory(grant.read(call.get_ref()), deadline).await.map(Response::new)
     }
 
     /// Changes a record, and waits within the call's deadline until every shard has applied it.
@@ -135,19 +135,19 @@ impl DirectoryDoors {
     ) -> Result<Response<v1::Posted>, Status> {
         let deadline = deadline::of_call(call.metadata());
         let posted = self.change(&self.operator(call)?, call).await?;
-        self.doors.await_shards(name, deadline).await.map(|()| posted)
+        self.api.await_shards(name, deadline).await.map(|()| posted)
     }
 }
 
 #[tonic::async_trait]
-impl Directory for DirectoryDoors {
+impl Directory for DirectoryApi {
     async fn get_directory(
         &self,
         call: Request<v1::GetDirectoryRequest>,
     ) -> Result<Response<v1::GetDirectoryResponse>, Status> {
         self.operator(&call)?;
-        self.doors.follower.look(deadline::of_call(call.metadata())).await?;
-        Ok(Response::new(wire::convert::directory(&self.doors.follower.known())))
+        self.api.follower.look(deadline::of_call(call.metadata())).await?;
+        Ok(Response::new(wire::convert::directory(&self.api.follower.known())))
     }
 
     async fn put_tenant(
@@ -179,7 +179,7 @@ impl Directory for DirectoryDoors {
     ) -> Result<Response<v1::CreateApiKeyResponse>, Status> {
         let grant = self.operator(&call)?;
         let deadline = deadline::of_call(call.metadata());
-        let keyring = self.doors.access.keys.as_ref();
+        let keyring = self.api.access.keys.as_ref();
         // Without a secret of its own a gateway can make no key that another one would know.
         let keyring = keyring.ok_or_else(|| refused(Refusal::KeysAbsent))?.now();
         let secret = ApiKey::random();
@@ -188,8 +188,8 @@ impl Directory for DirectoryDoors {
         let key = wire::convert::untimed_key();
         let wanted = call.into_inner().api_key.unwrap_or_default();
         let intent = wire::convert::api_key_intent(&wanted, *mac.bytes(), key);
-        self.doors.carry_out(intent.map(|it| grant.attribute(it)), deadline).await?;
-        self.doors.see(deadline).await;
+        self.api.carry_out(intent.map(|it| grant.attribute(it)), deadline).await?;
+        self.api.see(deadline).await;
         Ok(Response::new(v1::CreateApiKeyResponse { secret: secret.reveal() }))
     }
 
@@ -223,7 +223,7 @@ impl Directory for DirectoryDoors {
         call: Request<v1::GetAliasRequest>,
     ) -> Result<Response<v1::Alias>, Status> {
         let grant = self.grant(&call)?;
-        self.doors.alias(&grant, call.into_inner().alias).await.map(Response::new)
+        self.api.alias(&grant, call.into_inner().alias).await.map(Response::new)
     }
 
     async fn publish_table(
@@ -266,7 +266,7 @@ impl Directory for DirectoryDoors {
             grant.check_operates().map_err(refused)?;
         }
         let deadline = deadline::of_call(call.metadata());
-        self.doors.table(call.get_ref(), deadline).await.map(Response::new)
+        self.api.table(call.get_ref(), deadline).await.map(Response::new)
     }
 
     async fn raise_level(
@@ -277,7 +277,7 @@ impl Directory for DirectoryDoors {
         let raised = self.change(&grant, &call).await?;
         if !grant.is_audited() {
             let record = wire::audit_log::record_raise(call.get_ref().level, grant.attribution());
-            if let Err(why) = self.doors.record(record, deadline).await {
+            if let Err(why) = self.api.record(record, deadline).await {
                 tracing::error!(%why, "the actor of the raise could not be recorded");
             }
         }
