@@ -35,6 +35,9 @@ const ALLOWED: &[(&str, &[&str])] = &[
         ],
     ),
     ("import", &["app", "client", "ledger", "wire"]),
+    ("wechatpay", &["app", "client", "wire"]),
+    ("sandbox", &["app", "client", "wire"]),
+    ("feed", &["app", "client", "wire"]),
     (
         "cli",
         &[

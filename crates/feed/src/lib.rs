@@ -1,0 +1,1 @@
+//! Publishes a tenant's events to NATS JetStream.

@@ -1,0 +1,1 @@
+//! Plays abnormal payment scenarios against a merchant's webhook receiver.

@@ -1,0 +1,1 @@
+//! Translates the WeChat Pay API v3 wire format to paycore calls.
