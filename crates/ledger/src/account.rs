@@ -342,6 +342,8 @@ pub struct Account {
     pub closed: bool,
     /// Whether every debit needs the approval of the [`crate::Guard`].
     pub protected: bool,
+    /// Its payment meter, if a product has started one. The count wraps around.
+    pub payments: Option<u16>,
 }
 
 impl Account {
@@ -367,6 +369,7 @@ impl Account {
             freezes: Freezes { user: None, risk: None, judicial: None, operator: None },
             closed: false,
             protected: false,
+            payments: None,
         }
     }
 

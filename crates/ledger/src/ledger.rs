@@ -421,6 +421,9 @@ impl Ledger {
             self.note_posting(&posted.debit);
             self.note_posting(&posted.credit);
         }
+        if journal.legs.iter().any(|leg| leg.debit.payments.or(leg.credit.payments).is_some()) {
+            self.meter_journal(journal);
+        }
         self.numbering.pass(position);
         self.keep_legs(position, journal);
         self.append_to_block(position, journal);

@@ -72,6 +72,7 @@ mod order;
 mod order_kind;
 mod orders;
 mod outcome;
+mod payment_meter;
 pub mod plant;
 mod product;
 mod protection;

@@ -20,11 +20,13 @@ pub enum OrderKind {
 pub enum SubKind {
     /// A write-once text.
     Bookmark = 1,
+    /// A customer's Pay Score.
+    Score = 30,
 }
 
 impl SubKind {
     /// Every sub-kind.
-    pub const ALL: [Self; 1] = [Self::Bookmark];
+    pub const ALL: [Self; 2] = [Self::Bookmark, Self::Score];
 }
 
 impl OrderKind {
@@ -33,8 +35,8 @@ impl OrderKind {
     pub const fn control(self) -> AccountKind {
         match self {
             Self::Main(control) => control,
-            // Neither ever holds money.
-            Self::Sub(SubKind::Bookmark) => AccountKind::Endpoint,
+            // None of these holds money.
+            Self::Sub(SubKind::Bookmark | SubKind::Score) => AccountKind::Endpoint,
         }
     }
 }

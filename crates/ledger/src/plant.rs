@@ -64,13 +64,21 @@ pub enum Plant {
     SilenceIsNo,
     /// A charge does not count what was refunded before.
     EndlessRefunds,
+    /// A service order starts a collection attempt while one is open.
+    CollectTwice,
+    /// A service order's total is lowered during a collection attempt.
+    ModifyInFlight,
+    /// A service order is marked as paid elsewhere during a collection attempt.
+    SyncInFlight,
+    /// A freeze of a score's benefits takes effect during an appeal.
+    FreezeDespiteAppeal,
     /// The leader confirms a read with the acknowledgement of a request that it sent before the read.
     LateAcknowledgement,
 }
 
 impl Plant {
     /// Every bug.
-    pub const ALL: [Self; 27] = [
+    pub const ALL: [Self; 31] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -97,6 +105,10 @@ impl Plant {
         Self::SecondShare,
         Self::SilenceIsNo,
         Self::EndlessRefunds,
+        Self::CollectTwice,
+        Self::ModifyInFlight,
+        Self::SyncInFlight,
+        Self::FreezeDespiteAppeal,
         Self::LateAcknowledgement,
     ];
 
@@ -130,6 +142,10 @@ impl Plant {
             Self::SecondShare => "second-share",
             Self::SilenceIsNo => "silence-is-no",
             Self::EndlessRefunds => "endless-refunds",
+            Self::CollectTwice => "collect-twice",
+            Self::ModifyInFlight => "modify-in-flight",
+            Self::SyncInFlight => "sync-in-flight",
+            Self::FreezeDespiteAppeal => "freeze-despite-appeal",
             Self::LateAcknowledgement => "late-acknowledgement",
         }
     }

@@ -292,6 +292,18 @@ impl<'a> Present<'a> {
         self.children.iter().find(|(read, _)| *read == parent).map(|(_, value)| *value)
     }
 
+    /// An account of this shard, of any tenant.
+    #[must_use]
+    pub fn account(self, id: AccountId) -> Option<&'a crate::Account> {
+        self.ledger.accounts.get(&id).map(|stored| &stored.account)
+    }
+
+    /// An open order of this shard, of any tenant, unless it is dormant.
+    #[must_use]
+    pub fn open_order(self, id: OrderId) -> Option<&'a Order> {
+        self.ledger.orders.get(&id)
+    }
+
     /// The shard's open orders of a group ([`Links::group`]), in the order of their ids.
     pub fn group(self, name: u128) -> impl Iterator<Item = &'a Order> {
         self.ledger.orders.group(name)

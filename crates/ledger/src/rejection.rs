@@ -322,6 +322,57 @@ growing_enum! {
             /// The latest time allowed.
             latest: Time,
         },
+        /// Check the account, or open its score first.
+        #[error("the account has no Pay Score")]
+        ScoreNotOpened,
+        /// Read the score instead of opening it.
+        #[error("the account has a Pay Score already")]
+        ScoreExists,
+        /// Record the name check in the customer's identity, then use a new idempotency key.
+        #[error("a Pay Score needs a verified real name")]
+        ScoreNameNeeded,
+        /// Record the face check in the customer's identity, then use a new idempotency key.
+        #[error("a Pay Score needs a face check")]
+        ScoreFaceNeeded,
+        /// Bind a card, then use a new idempotency key.
+        #[error("a Pay Score needs a bound card of the customer's own")]
+        ScoreCardNeeded,
+        /// Send the id of a guardian's consent, with a new idempotency key.
+        #[error("at the age of {age}, a Pay Score needs a guardian's consent")]
+        GuardianConsentNeeded {
+            /// The customer's age in years.
+            age: u64,
+        },
+        /// Treat it as done.
+        #[error("the customer is on the blacklist already")]
+        AlreadyBlacklisted,
+        /// Take the number from the score's report. An incident is kept for six months.
+        #[error("the score has no incident {incident}")]
+        IncidentNotFound {
+            /// The incident's number.
+            incident: u64,
+        },
+        /// Wait for the decision.
+        #[error("the appeal against incident {incident} is in progress already")]
+        AppealOpen {
+            /// The incident's number.
+            incident: u64,
+        },
+        /// Read the appeal's state in the score's report.
+        #[error("incident {incident} has no open appeal")]
+        AppealNotOpen {
+            /// The incident's number.
+            incident: u64,
+        },
+        /// Accept the decision. It is final.
+        #[error("the appeal against incident {incident} was upheld, or rejected three times")]
+        AppealFinal {
+            /// The incident's number.
+            incident: u64,
+        },
+        /// Wait until one is decided, then use a new idempotency key.
+        #[error("a customer has at most 8 open appeals")]
+        TooManyAppeals,
     }
 }
 
@@ -473,6 +524,18 @@ impl Rejection {
             Self::VerificationExpired => "VERIFICATION_EXPIRED",
             Self::TooManyVerifications { .. } => "TOO_MANY_VERIFICATIONS",
             Self::PlanTimeOutOfRange { .. } => "PLAN_TIME_OUT_OF_RANGE",
+            Self::ScoreNotOpened => "SCORE_NOT_OPENED",
+            Self::ScoreExists => "SCORE_EXISTS",
+            Self::ScoreNameNeeded => "SCORE_NAME_NEEDED",
+            Self::ScoreFaceNeeded => "SCORE_FACE_NEEDED",
+            Self::ScoreCardNeeded => "SCORE_CARD_NEEDED",
+            Self::GuardianConsentNeeded { .. } => "GUARDIAN_CONSENT_NEEDED",
+            Self::AlreadyBlacklisted => "ALREADY_BLACKLISTED",
+            Self::IncidentNotFound { .. } => "INCIDENT_NOT_FOUND",
+            Self::AppealOpen { .. } => "APPEAL_OPEN",
+            Self::AppealNotOpen { .. } => "APPEAL_NOT_OPEN",
+            Self::AppealFinal { .. } => "APPEAL_FINAL",
+            Self::TooManyAppeals => "TOO_MANY_APPEALS",
         }
     }
 }

@@ -44,6 +44,8 @@ pub enum Effect {
     RequireOwner(AccountId),
     /// Switches an account's protection on or off, after the check of [`Self::RequireOwner`].
     Protect(AccountId, bool),
+    /// Starts an account's [payment meter](crate::Account::payments), after the check of [`Self::RequireOwner`].
+    Meter(AccountId),
     /// Moves money into and out of the order.
     Post(Movement),
     /// Makes an ordinary transfer. Its outcome comes back as [`Trigger::Spent`].
@@ -229,6 +231,7 @@ impl Effect {
             Self::Report(report) => report.what.len() <= REPORT_BYTES_MAX,
             Self::Child(_, value) => value.len() <= CHILD_BYTES_MAX,
             Self::ExternalCall => true,
+            Self::Meter(_) => matches!(trigger, Trigger::Made { .. }),
             Self::Share(_) | Self::Reject(_) | Self::Protect(..) => is_asked,
         }
     }

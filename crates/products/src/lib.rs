@@ -27,6 +27,7 @@ mod rate;
 mod refused;
 pub mod repayment;
 mod risk;
+pub mod score;
 pub mod tables;
 mod used;
 mod versioned;

@@ -1,5 +1,5 @@
-//! An account's bytes and digest. `protected` shares the byte of `closed`, so an unprotected account
-//! has those of feature level 1.
+//! An account's bytes and digest. The flags share the byte of `closed`, so an account without
+//! protection or a payment meter has those of feature level 1.
 
 use std::hash::{Hash, Hasher};
 
@@ -12,6 +12,8 @@ use super::Account;
 
 const CLOSED: u8 = 0b01;
 const PROTECTED: u8 = 0b10;
+/// The reading of the payment meter follows.
+const METERED: u8 = 0b100;
 
 impl Account {
     #[inline]
@@ -27,7 +29,8 @@ impl Account {
     #[inline]
     fn fields(&self) -> impl Encode + Hash {
         let Self { id, posted, held, version, opened_at, tenant, holds, .. } = self;
-        let rest = (&self.currency, &self.kind, &self.freezes, self.flags());
+        let flags = self.flags() | if self.payments.is_some() { METERED } else { 0 };
+        let rest = (&self.currency, &self.kind, &self.freezes, flags);
         (id, posted, held, version, opened_at, tenant, holds, rest)
     }
 }
@@ -36,23 +39,28 @@ impl Hash for Account {
     #[inline]
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.fields().hash(state);
+        if let Some(payments) = self.payments {
+            payments.hash(state);
+        }
     }
 }
 
 impl Encode for Account {
     fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
-        self.fields().encode(encoder)
+        self.fields().encode(encoder)?;
+        self.payments.map_or(Ok(()), |payments| payments.encode(encoder))
     }
 }
 
 impl<C> Decode<C> for Account {
     fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
         let (id, posted, held, version, opened_at, tenant, holds) = Decode::decode(decoder)?;
-        let (currency, kind, freezes, flags) = Decode::decode(decoder)?;
+        let (currency, kind, freezes, flags): (_, _, _, u8) = Decode::decode(decoder)?;
+        let payments = (flags & METERED != 0).then(|| u16::decode(decoder)).transpose()?;
         let (closed, protected) =
-            Self::read_flags(flags).ok_or(DecodeError::Other("unknown account flag"))?;
+            Self::read_flags(flags & !METERED).ok_or(DecodeError::Other("unknown account flag"))?;
         let empty = Self::new(id, tenant, currency, kind, opened_at);
-        Ok(Self { posted, held, version, holds, freezes, closed, protected, ..empty })
+        Ok(Self { posted, held, version, holds, freezes, closed, protected, payments, ..empty })
     }
 }
 

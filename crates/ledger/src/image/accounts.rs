@@ -3,12 +3,13 @@
 //!
 //! ```text
 //! page      format, then accounts to its end
-//! account   head        bytes that its id shares with the one before (0 to 15), and whether `holds` and `traits` follow
+//! account   head        bytes that its id shares with the one before (0 to 15), and which optional parts follow
 //!           id          the other bytes
 //!           posted      signed
 //!           version
 //!           opened at   signed, less that of the one before
 //!           holds       how much is held, and in how many holds; left out where nothing is
+//!           payments    the reading of its payment meter, if it has one
 //!           traits      tenant, currency, kind, freezes, flags; left out where they are those of the one before
 //! ```
 //!
@@ -28,6 +29,7 @@ const FORMAT: u8 = 2;
 const SHARED_MASK: u8 = 0x0f;
 const HAS_HOLDS: u8 = 0x10;
 const HAS_TRAITS: u8 = 0x20;
+const HAS_METER: u8 = 0x40;
 
 /// What of an account hardly ever differs from its neighbour's.
 type Traits = (TenantId, Currency, AccountKind, Freezes, u8);
@@ -62,7 +64,7 @@ pub(super) fn write<'a>(accounts: impl Iterator<Item = &'a Account>) -> Vec<u8> 
         let has_holds = account.held > 0 || account.holds > 0;
         let traits = this.traits.filter(|_| this.traits != before.traits);
         let flags = if has_holds { HAS_HOLDS } else { 0 } | traits.map_or(0, |_| HAS_TRAITS);
-        page.push(shared.to_le_bytes()[0] | flags);
+        page.push(shared.to_le_bytes()[0] | flags | account.payments.map_or(0, |_| HAS_METER));
         // All sixteen and some taken back: a copy of a fixed length is no call.
         page.extend_from_slice(&this.id.wrapping_shl(shared.wrapping_mul(8)).to_be_bytes());
         page.truncate(page.len().wrapping_sub(shared as usize));
@@ -73,6 +75,9 @@ pub(super) fn write<'a>(accounts: impl Iterator<Item = &'a Account>) -> Vec<u8> 
         if has_holds {
             put(account.held.into(), &mut page);
             put(account.holds.into(), &mut page);
+        }
+        if let Some(payments) = account.payments {
+            put(payments.into(), &mut page);
         }
         if let Some(traits) = traits {
             codec::put_cold(&traits, &mut page);
@@ -99,7 +104,7 @@ pub(super) fn read(page: &[u8]) -> Result<Vec<Account>, Corrupt> {
 
 fn take_account(bytes: &mut &[u8], before: &Before) -> Option<Account> {
     let head = *bytes.split_off_first()?;
-    if head & !(SHARED_MASK | HAS_HOLDS | HAS_TRAITS) != 0 {
+    if head & !(SHARED_MASK | HAS_HOLDS | HAS_TRAITS | HAS_METER) != 0 {
         return None;
     }
     let mut id = before.id.to_be_bytes();
@@ -108,6 +113,7 @@ fn take_account(bytes: &mut &[u8], before: &Before) -> Option<Account> {
     let (posted, version) = (signed(take(bytes)?), take(bytes)?);
     let later = i64::try_from(signed(take(bytes)?)).ok()?;
     let (held, holds) = if head & HAS_HOLDS == 0 { (0, 0) } else { (take(bytes)?, take(bytes)?) };
+    let payments = if head & HAS_METER == 0 { None } else { Some(take(bytes)?) };
     let (tenant, currency, kind, freezes, flags) = if head & HAS_TRAITS == 0 {
         before.traits?
     } else {
@@ -131,6 +137,7 @@ fn take_account(bytes: &mut &[u8], before: &Before) -> Option<Account> {
         freezes,
         closed,
         protected,
+        payments,
     })
 }
 
@@ -208,7 +215,7 @@ mod tests {
                     2 => Account { kind: AccountKind::DueTo(63), ..plain },
                     3 => Account { freezes: frozen, ..plain },
                     4 => Account { closed: true, ..plain },
-                    5 => Account { protected: true, ..plain },
+                    5 => Account { protected: true, payments: Some(300), ..plain },
                     _ => plain,
                 }
             },

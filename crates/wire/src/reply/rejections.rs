@@ -230,4 +230,16 @@ numbered! {
     158 VerificationExpired;
     159 TooManyVerifications { until };
     160 PlanTimeOutOfRange { earliest, latest };
+    250 ScoreNotOpened;
+    251 ScoreExists;
+    252 ScoreNameNeeded;
+    253 ScoreFaceNeeded;
+    254 ScoreCardNeeded;
+    255 GuardianConsentNeeded { age };
+    256 AlreadyBlacklisted;
+    257 IncidentNotFound { incident };
+    258 AppealOpen { incident };
+    259 AppealNotOpen { incident };
+    260 AppealFinal { incident };
+    261 TooManyAppeals;
 }

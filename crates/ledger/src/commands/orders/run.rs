@@ -41,7 +41,9 @@ impl Ledger {
             return Err(Rejection::InvalidCommand);
         }
         for effect in &step.effects {
-            let (Effect::RequireOwner(owner) | Effect::Protect(owner, _)) = effect else {
+            let (Effect::RequireOwner(owner) | Effect::Protect(owner, _) | Effect::Meter(owner)) =
+                effect
+            else {
                 continue;
             };
             let owner = self.owned(owner, order.tenant)?;
@@ -117,6 +119,8 @@ impl Ledger {
                 self.send_report(&order, report);
             } else if let Effect::Protect(account, is_on) = *effect {
                 self.set_protected(account, is_on);
+            } else if let Effect::Meter(account) = *effect {
+                self.start_meter(account);
             } else if matches!(effect, Effect::ExternalCall) {
                 self.errands.push(order.id);
             } else if let Effect::Child(parent, value) = effect

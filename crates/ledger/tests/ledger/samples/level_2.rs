@@ -61,6 +61,18 @@ pub(super) fn rejections() -> Vec<Rejection> {
         Rejection::VerificationExpired,
         Rejection::TooManyVerifications { until: AT },
         Rejection::PlanTimeOutOfRange { earliest: AT, latest: Time(1_801_785_600_000) },
+        Rejection::ScoreNotOpened,
+        Rejection::ScoreExists,
+        Rejection::ScoreNameNeeded,
+        Rejection::ScoreFaceNeeded,
+        Rejection::ScoreCardNeeded,
+        Rejection::GuardianConsentNeeded { age: 17 },
+        Rejection::AlreadyBlacklisted,
+        Rejection::IncidentNotFound { incident: 17 },
+        Rejection::AppealOpen { incident: 17 },
+        Rejection::AppealNotOpen { incident: 17 },
+        Rejection::AppealFinal { incident: 17 },
+        Rejection::TooManyAppeals,
     ]
 }
 
