@@ -118,5 +118,17 @@ fn name(kind: AccountKind) -> String {
         AccountKind::BankIn(bank) => format!("due_from_bank_{bank}"),
         AccountKind::Endpoint => "endpoints".into(),
         AccountKind::Reserve(bank) => format!("reserve_at_bank_{bank}"),
+        AccountKind::CreditLine
+        | AccountKind::ServiceOrder
+        | AccountKind::PrincipalReceivable
+        | AccountKind::InterestReceivable
+        | AccountKind::FeeReceivable
+        | AccountKind::InterestIncome
+        | AccountKind::PenaltyIncome
+        | AccountKind::Expense
+        | AccountKind::LenderFunding
+        | AccountKind::OwnFunds
+        | AccountKind::CreditClearing
+        | AccountKind::FundingReserve => kind.name().into(),
     }
 }

@@ -74,10 +74,71 @@ growing_enum! {
         /// it, so it has no bound.
         Reserve(u16),
     }
-    added {}
+    added {
+        /// Money that passes through credit lines: the sum of their orders' balances.
+        CreditLine,
+        /// Deposits of service orders (押金): the sum of their orders' balances.
+        ServiceOrder,
+        /// Principal that borrowers owe (贷款本金). See [`crate::Receivables`].
+        PrincipalReceivable,
+        /// Posted interest that borrowers owe (应收利息).
+        InterestReceivable,
+        /// Fees and penalties that borrowers owe (应收费用).
+        FeeReceivable,
+        /// Income from interest (利息收入).
+        InterestIncome,
+        /// Income from penalties and late fees (罚息收入).
+        PenaltyIncome,
+        /// Debt that was written off, less what was recovered (核销).
+        Expense,
+        /// What the lender has put up for the principal (资金方).
+        LenderFunding,
+        /// What the operator has put up for losses that income does not cover (自有资金).
+        OwnFunds,
+        /// The part of the reserve that comes from lender funding and own funds.
+        FundingReserve,
+        /// Refunds and repayments that no credit line has applied yet, less payouts that none has booked yet.
+        CreditClearing,
+    }
 }
 
 impl AccountKind {
+    /// Its name in metrics and the API.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Wallet => "wallet",
+            Self::Opening => "opening",
+            Self::DueTo(_) => "due_to",
+            Self::DueFrom(_) => "due_from",
+            Self::Suspense => "suspense",
+            Self::Envelope => "envelope",
+            Self::Unclaimed => "unclaimed",
+            Self::Offer => "offer",
+            Self::Repayment => "repayment",
+            Self::BankOut(_) => "bank_out",
+            Self::Late => "late",
+            Self::Charge => "charge",
+            Self::Fees => "fees",
+            Self::Customer => "customer",
+            Self::BankIn(_) => "bank_in",
+            Self::Endpoint => "endpoint",
+            Self::Reserve(_) => "reserve",
+            Self::CreditLine => "credit_line",
+            Self::ServiceOrder => "service_order",
+            Self::PrincipalReceivable => "principal_receivable",
+            Self::InterestReceivable => "interest_receivable",
+            Self::FeeReceivable => "fee_receivable",
+            Self::InterestIncome => "interest_income",
+            Self::PenaltyIncome => "penalty_income",
+            Self::Expense => "expense",
+            Self::LenderFunding => "lender_funding",
+            Self::OwnFunds => "own_funds",
+            Self::FundingReserve => "funding_reserve",
+            Self::CreditClearing => "credit_clearing",
+        }
+    }
+
     /// The side that makes such an account grow.
     #[must_use]
     pub const fn side(self) -> Side {
@@ -93,62 +154,41 @@ impl AccountKind {
             | Self::Charge
             | Self::Fees
             | Self::Customer
-            | Self::Endpoint => Side::Credit,
-            Self::Opening | Self::DueFrom(_) | Self::Late | Self::BankIn(_) | Self::Reserve(_) => {
-                Side::Debit
-            }
+            | Self::Endpoint
+            | Self::CreditLine
+            | Self::ServiceOrder
+            | Self::InterestIncome
+            | Self::PenaltyIncome
+            | Self::LenderFunding
+            | Self::OwnFunds
+            | Self::CreditClearing => Side::Credit,
+            Self::Opening
+            | Self::DueFrom(_)
+            | Self::Late
+            | Self::BankIn(_)
+            | Self::Reserve(_)
+            | Self::PrincipalReceivable
+            | Self::InterestReceivable
+            | Self::FeeReceivable
+            | Self::Expense
+            | Self::FundingReserve => Side::Debit,
         }
     }
 
     /// Whether it may never go below zero.
     #[must_use]
     pub const fn is_bounded(self) -> bool {
-        match self {
-            Self::Wallet => true,
-            Self::Opening
-            | Self::DueTo(_)
-            | Self::DueFrom(_)
-            | Self::Suspense
-            | Self::Envelope
-            | Self::Unclaimed
-            | Self::Offer
-            | Self::Repayment
-            | Self::BankOut(_)
-            | Self::Late
-            | Self::Charge
-            | Self::Fees
-            | Self::Customer
-            | Self::BankIn(_)
-            | Self::Endpoint
-            | Self::Reserve(_) => false,
-        }
+        matches!(self, Self::Wallet)
     }
 
     /// Whether the shard owns it: made by the ledger on first use, never opened, frozen or closed by a request.
     #[must_use]
     pub const fn is_system(self) -> bool {
-        match self {
-            Self::Wallet => false,
-            Self::Opening
-            | Self::DueTo(_)
-            | Self::DueFrom(_)
-            | Self::Suspense
-            | Self::Envelope
-            | Self::Unclaimed
-            | Self::Offer
-            | Self::Repayment
-            | Self::BankOut(_)
-            | Self::Late
-            | Self::Charge
-            | Self::Fees
-            | Self::Customer
-            | Self::BankIn(_)
-            | Self::Endpoint
-            | Self::Reserve(_) => true,
-        }
+        !matches!(self, Self::Wallet)
     }
 
-    /// The control accounts: the balance of each is the sum of what its orders have.
+    /// The control accounts that stand for a product in order ids. The others serve only [`crate::SubKind`]s.
+    /// The balance of a control account is the sum of its orders' balances.
     pub const CONTROLS: [Self; 7] = [
         Self::Envelope,
         Self::Unclaimed,
@@ -157,6 +197,22 @@ impl AccountKind {
         Self::Charge,
         Self::Customer,
         Self::Endpoint,
+    ];
+
+    /// The accounts of credit and service orders, which exist from feature level 2.
+    pub const CREDIT: [Self; 12] = [
+        Self::CreditLine,
+        Self::ServiceOrder,
+        Self::PrincipalReceivable,
+        Self::InterestReceivable,
+        Self::FeeReceivable,
+        Self::InterestIncome,
+        Self::PenaltyIncome,
+        Self::Expense,
+        Self::LenderFunding,
+        Self::OwnFunds,
+        Self::FundingReserve,
+        Self::CreditClearing,
     ];
 
     /// Its number among the control accounts, if it is one. Written into orders' ids: numbers are only ever added, up to 12.
@@ -170,6 +226,8 @@ impl AccountKind {
             Self::Charge => Some(5),
             Self::Customer => Some(6),
             Self::Endpoint => Some(7),
+            Self::CreditLine => Some(8),
+            Self::ServiceOrder => Some(9),
             Self::Wallet
             | Self::Opening
             | Self::DueTo(_)
@@ -179,7 +237,17 @@ impl AccountKind {
             | Self::Late
             | Self::Fees
             | Self::BankIn(_)
-            | Self::Reserve(_) => None,
+            | Self::Reserve(_)
+            | Self::PrincipalReceivable
+            | Self::InterestReceivable
+            | Self::FeeReceivable
+            | Self::InterestIncome
+            | Self::PenaltyIncome
+            | Self::Expense
+            | Self::LenderFunding
+            | Self::OwnFunds
+            | Self::FundingReserve
+            | Self::CreditClearing => None,
         }
     }
 
@@ -205,6 +273,18 @@ impl AccountKind {
             Self::BankIn(bank) => (14, bank),
             Self::Endpoint => (15, 0),
             Self::Reserve(bank) => (16, bank),
+            Self::CreditLine => (17, 0),
+            Self::ServiceOrder => (18, 0),
+            Self::PrincipalReceivable => (19, 0),
+            Self::InterestReceivable => (20, 0),
+            Self::FeeReceivable => (21, 0),
+            Self::InterestIncome => (22, 0),
+            Self::PenaltyIncome => (23, 0),
+            Self::Expense => (24, 0),
+            Self::LenderFunding => (25, 0),
+            Self::OwnFunds => (26, 0),
+            Self::FundingReserve => (27, 0),
+            Self::CreditClearing => (28, 0),
         };
         let marked = SYSTEM_MARK << SYSTEM_MARK_SHIFT | 0b10 << 62;
         let currency = u128::from(currency.number());

@@ -70,6 +70,7 @@ impl Ledger {
             self.now = self.now.plus_ms(crate::plant::wall_clock_ms());
         }
         self.retention.passes(self.now, index);
+        let funding = self.funding_due();
         self.pass_day();
         self.cuts.pass(self.now);
         self.pass_image();
@@ -92,6 +93,7 @@ impl Ledger {
         self.tell_due();
         self.answer_peers();
         self.answer_meta();
+        self.post_funding(&funding);
         self.flush_blocks();
         if let Err(violation) = self.audit_controls() {
             panic!("entry {index}: {violation}");

@@ -8,6 +8,7 @@ use crate::hash;
 use crate::hold::HoldState;
 use crate::id::AccountId;
 use crate::ledger::Ledger;
+use crate::receivables::Receivables;
 
 /// An invariant that does not hold. The node that finds it stops.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -58,7 +59,7 @@ pub enum Violation {
         /// Whose hold.
         account: AccountId,
     },
-    /// A control account has something else than its orders.
+    /// A control or receivable account differs from the sum over its orders.
     #[error("{kind:?} has {total} minor units of {currency}, its orders have {orders}")]
     Orders {
         /// Which one.
@@ -192,6 +193,7 @@ impl Ledger {
         for order in self.orders.values() {
             let sum = sums.entry((order.currency, order.kind())).or_default();
             *sum = sum.saturating_add(order.balance.into());
+            order.count_debt(&mut sums, i128::saturating_add);
         }
         self.compare_controls(&sums)?;
         self.audit_controls()
@@ -207,10 +209,14 @@ impl Ledger {
         &self,
         sums: &BTreeMap<(Currency, AccountKind), i128>,
     ) -> Result<(), Violation> {
-        let controls = self.totals.keys().filter(|(_, kind)| kind.control().is_some());
+        let controls = self
+            .totals
+            .keys()
+            .filter(|(_, kind)| kind.control().is_some() || Receivables::ACCOUNTS.contains(kind));
         for control @ &(currency, kind) in controls.chain(sums.keys()) {
-            let [total, orders] =
-                [&self.totals, sums].map(|sums| sums.get(control).copied().unwrap_or_default());
+            let [total, awake, dormant] = [&self.totals, sums, &self.dormant_debt]
+                .map(|sums| sums.get(control).copied().unwrap_or_default());
+            let orders = awake.saturating_add(dormant);
             if total != orders {
                 return Err(Violation::Orders { kind, currency, total, orders });
             }

@@ -95,13 +95,47 @@ impl fmt::Display for Blocker {
 pub struct Blockers(u16);
 
 impl Blockers {
+    /// Unpaid credit. [`Blocker`] is a closed enum of the SDK, so newer blockers are constants.
+    pub const DEBT: Self = Self(1 << 9);
+    /// Service orders that are not over.
+    pub const SERVICE_ORDERS: Self = Self(1 << 10);
+
+    /// The newer blockers, each with its name and description.
+    const ADDED: [(Self, &'static str, &'static str); 2] = [
+        (Self::DEBT, "debt", "unpaid credit"),
+        (Self::SERVICE_ORDERS, "service_orders", "open service orders"),
+    ];
+
+    /// The members of both sets.
+    #[must_use]
+    pub const fn union(self, other: Self) -> Self {
+        Self(self.0 | other.0)
+    }
+
+    /// Whether it has all members of another set.
+    #[must_use]
+    pub const fn contains(self, other: Self) -> bool {
+        self.0 & other.0 == other.0
+    }
+
+    /// Every blocker as a set of one, with its name.
+    pub fn each() -> impl Iterator<Item = (Self, &'static str)> {
+        let released = Blocker::ALL.map(|blocker| (Self(blocker.bit()), blocker.name()));
+        released.into_iter().chain(Self::ADDED.map(|(one, name, _)| (one, name)))
+    }
+
+    /// The names of all its members.
+    pub fn names(self) -> impl Iterator<Item = &'static str> {
+        Self::each().filter(move |(one, _)| self.contains(*one)).map(|(_, name)| name)
+    }
+
     /// Whether nothing is in the way.
     #[must_use]
     pub const fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// Its members, in the order of their bits.
+    /// Its members that are a [`Blocker`], in the order of their bits.
     pub fn iter(self) -> impl Iterator<Item = Blocker> {
         Blocker::ALL.into_iter().filter(move |blocker| self.0 & blocker.bit() != 0)
     }
@@ -121,11 +155,10 @@ impl FromIterator<Blocker> for Blockers {
 
 impl fmt::Display for Blockers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (place, blocker) in self.iter().enumerate() {
-            let comma = if place == 0 { "" } else { ", " };
-            write!(f, "{comma}{blocker}")?;
-        }
-        Ok(())
+        let added = Self::ADDED.into_iter().filter(|(one, ..)| self.contains(*one));
+        let released = self.iter().map(|blocker| blocker.to_string());
+        let all: Vec<_> = released.chain(added.map(|(.., text)| text.to_owned())).collect();
+        f.write_str(&all.join(", "))
     }
 }
 

@@ -121,6 +121,7 @@ impl Ledger {
         let Some(order) = self.sleeper(parent, fetched) else { return };
         self.write_dormant(&order, &[]);
         self.dormant_orders = self.dormant_orders.saturating_sub(1);
+        self.count_dormant_debt(&order, i128::saturating_sub);
         // An order that another one has made may have taken the id of this empty one.
         if self.orders.get(&order.id).is_none() {
             self.orders.put(order);
@@ -136,6 +137,7 @@ impl Ledger {
             self.orders.remove(&order.id);
             self.write_dormant(&order, &encode(&order));
             self.dormant_orders = self.dormant_orders.saturating_add(1);
+            self.count_dormant_debt(&order, i128::saturating_add);
             self.file_deadline(&order);
             slept = slept.saturating_add(1);
         }

@@ -5,8 +5,9 @@
 //! bit now says whether the added field follows.
 
 /// Implements `Encode`, `Decode` and `Hash` for `Name { released fields; last option + added option }`.
+/// With `codec` in front it leaves out `Hash`, and one more released field may follow.
 macro_rules! extended {
-    ($name:ident { $($field:ident),+; $last:ident + $added:ident }) => {
+    (codec $name:ident { $($field:ident),+; $last:ident + $added:ident $(; $tail:ident)? }) => {
         impl bincode::Encode for $name {
             fn encode<E: bincode::enc::Encoder>(
                 &self,
@@ -21,6 +22,7 @@ macro_rules! extended {
                 if let Some(added) = &self.$added {
                     bincode::Encode::encode(added, encoder)?;
                 }
+                $(bincode::Encode::encode(&self.$tail, encoder)?;)?
                 Ok(())
             }
         }
@@ -36,11 +38,14 @@ macro_rules! extended {
                 }
                 let $last = (tag & 0b01 != 0).then(|| bincode::Decode::decode(decoder)).transpose()?;
                 let $added = (tag & 0b10 != 0).then(|| bincode::Decode::decode(decoder)).transpose()?;
-                Ok(Self { $($field,)+ $last, $added })
+                Ok(Self { $($field,)+ $last, $added $(, $tail: bincode::Decode::decode(decoder)?)? })
             }
         }
 
         bincode::impl_borrow_decode!($name);
+    };
+    ($name:ident { $($field:ident),+; $last:ident + $added:ident }) => {
+        $crate::extended::extended!(codec $name { $($field),+; $last + $added });
 
         impl std::hash::Hash for $name {
             #[inline]

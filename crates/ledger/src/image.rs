@@ -24,7 +24,7 @@ use crate::history::History;
 use crate::hold::Hold;
 use crate::id::{AccountId, TenantId, Time, TransferId};
 use crate::journal::LinePlace;
-use crate::ledger::{Books, Ledger, Stored};
+use crate::ledger::{Books, Ledger, Stored, Totals};
 use crate::lists::{LiveEntry, Migration};
 use crate::order::Order;
 use crate::orders::Kept;
@@ -86,6 +86,7 @@ pub struct Image {
     pending: Vec<(TransferId, Pending)>,
     cuts: Cuts,
     chain: Chain,
+    dormant_debt: Totals,
     backfill: Option<Backfill>,
     directory: Arc<Directory>,
     history: History,
@@ -130,6 +131,7 @@ impl Ledger {
             pending: self.channels.all_pending(),
             cuts: self.cuts.clone(),
             chain: self.chain.clone(),
+            dormant_debt: self.dormant_debt.clone(),
             backfill: self.backfill.clone(),
             directory: Arc::clone(&self.directory),
             history,
@@ -214,6 +216,7 @@ impl Image {
             .map(|(number, waiting)| (page_name(b'w', number), page_bytes(&waiting.to_vec())));
         let cuts = Some(&self.cuts).filter(|cuts| !cuts.is_empty());
         let cuts = cuts.map(|cuts| (page_name(b'k', 0), page_bytes(cuts)));
+        let debt = Some(&self.dormant_debt).filter(|debt| !debt.is_empty());
         self.channel_pages()
             .chain(self.directory_pages())
             .chain((!self.chain.is_empty()).then(|| (page_name(b'e', 0), page_bytes(&self.chain))))
@@ -226,6 +229,7 @@ impl Image {
             .chain(self.order_pages())
             .chain(self.sent_pages())
             .chain(waiting)
+            .chain(debt.map(|debt| (page_name(b'x', 0), page_bytes(debt))))
             .chain(self.dormancy_pages())
     }
 
@@ -467,6 +471,7 @@ impl Restore {
                     self.ledger.deadlines.put(hour, stack);
                 }
             }
+            Some(b'x') => self.ledger.dormant_debt = read_page(value)?,
             Some(b'c') => self.channel_page(name, value)?,
             Some(b'w') => {
                 for (transfer, pending) in read_page::<Vec<(TransferId, Pending)>>(value)? {

@@ -35,6 +35,9 @@ use crate::sent::Sent;
 use crate::slots::Shards;
 use crate::table::{Record, Table};
 
+/// Sums in minor units by currency and kind of account, each on its normal side.
+pub type Totals = BTreeMap<(Currency, AccountKind), i128>;
+
 /// Which shard's books these are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Books {
@@ -85,7 +88,9 @@ pub struct Ledger {
     pub(crate) recent: Recent,
     pub(crate) blocks: BlockWriter,
     pub(crate) backfill: Option<Backfill>,
-    pub(crate) totals: BTreeMap<(Currency, AccountKind), i128>,
+    pub(crate) totals: Totals,
+    /// The receivables of the dormant orders. The audit ties them to the accounts, so the digest leaves them out.
+    pub(crate) dormant_debt: Totals,
     /// The accounts' and active holds' part of the digest.
     pub(crate) counted: u128,
     pub(crate) sealed: u128,
@@ -144,6 +149,7 @@ impl Ledger {
             blocks: BlockWriter::default(),
             backfill: None,
             totals: BTreeMap::new(),
+            dormant_debt: Totals::new(),
             counted: 0,
             sealed: 0,
             evictions: 0,

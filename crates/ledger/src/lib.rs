@@ -54,6 +54,7 @@ mod event;
 mod events;
 mod extended;
 mod fetched;
+mod funding;
 mod hash;
 mod history;
 mod hold;
@@ -76,6 +77,7 @@ mod payment_meter;
 pub mod plant;
 mod product;
 mod protection;
+mod receivables;
 mod recent;
 mod rejection;
 mod released;
@@ -118,6 +120,7 @@ pub use cuts::{CUT_MS_MAX, CUTS_MAX, Cut, Discrepancy, compare};
 pub use directory::{Directory, LEVEL_MAX, LevelUnknown};
 pub use event::{Event, EventFilter, EventId, EventKey, EventPlace, Notice, REPORT_BYTES_MAX};
 pub use fetched::Fetched;
+pub use funding::{Funding, credit_net};
 pub use history::History;
 pub use hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
 pub use id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
@@ -128,7 +131,7 @@ pub use journal::{
     ReturnedLeg,
 };
 pub use key::{KEY_SKEW_MS, Key, Operation, ReleasedOperation, ScopedKey};
-pub use ledger::{Books, Ledger};
+pub use ledger::{Books, Ledger, Totals};
 pub use movement::{Clearing, Draw, Movement, Payout};
 pub use order::{BODY_BYTES_MAX, Order};
 pub use order_kind::{OrderKind, SubKind};
@@ -138,6 +141,7 @@ pub use product::{
     EventRules, Input, Links, NoProducts, Present, Product, Products, Purpose, RefundWatch, Trigger,
 };
 pub use protection::{Debit, DebitId, Guard};
+pub use receivables::Receivables;
 pub use rejection::{Limit, Rejection, ReleasedRejection};
 pub use retention::RETENTION_MS;
 pub use risk_history::RiskRecord;

@@ -25,6 +25,7 @@ pub struct Draw {
 }
 
 /// A leg to or from a system account other than a control account, such as a bank's or the fees.
+/// A leg on a receivable account also changes the order's [`crate::Receivables`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Clearing {
     /// The account that is debited. `None` is the order.

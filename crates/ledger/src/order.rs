@@ -19,12 +19,13 @@
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use bincode::{Decode, Encode};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::account::AccountKind;
 use crate::amount::Currency;
+use crate::extended::extended;
 use crate::id::{OrderId, TenantId, Time};
+use crate::receivables::Receivables;
 
 /// Maximum bytes of an order's body.
 pub const BODY_BYTES_MAX: usize = 24 << 10;
@@ -33,7 +34,7 @@ pub const BODY_BYTES_MAX: usize = 24 << 10;
 pub(crate) const RETRY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// An order.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Order {
     /// Its id.
     pub id: OrderId,
@@ -49,21 +50,37 @@ pub struct Order {
     pub ended_at: Option<Time>,
     /// What its product knows of it, written by the product.
     pub body: Arc<[u8]>,
+    /// Its [`Self::receivables`], unless they are all zero.
+    pub debt: Option<Arc<Receivables>>,
 }
+
+extended!(codec Order { id, tenant, currency, balance, due; ended_at + debt; body });
 
 /// Its part in the digest. A body is long, and has changed whenever the order has: it is hashed by itself, as fast as memory can be read.
 impl Hash for Order {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        let Self { id, tenant, currency, balance, due, ended_at, body } = self;
+        let Self { id, tenant, currency, balance, due, ended_at, body, debt } = self;
         (id, tenant, currency, balance, due, ended_at).hash(state);
         state.write_u64(xxh3_64(body));
+        if let Some(debt) = debt {
+            debt.hash(state);
+        }
     }
 }
 
 impl Order {
     /// An open order without money, body or deadline.
     pub(crate) fn new(id: OrderId, tenant: TenantId, currency: Currency) -> Self {
-        Self { id, tenant, currency, balance: 0, due: None, ended_at: None, body: Arc::default() }
+        Self {
+            id,
+            tenant,
+            currency,
+            balance: 0,
+            due: None,
+            ended_at: None,
+            body: Arc::default(),
+            debt: None,
+        }
     }
 
     /// The control account that has its money. Products can share one; see [`OrderId::product`].

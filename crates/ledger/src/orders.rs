@@ -93,8 +93,9 @@ impl Linked {
 
 type Balances = BTreeMap<(Currency, AccountKind), i128>;
 
-/// Counts an order's money in, or out.
+/// Counts an order's money and receivables in, or out.
 fn count_balance(balances: &mut Balances, order: &Order, count: fn(i128, i128) -> i128) {
+    order.count_debt(balances, count);
     if order.balance > 0 {
         let sum = balances.entry((order.currency, order.kind())).or_default();
         *sum = count(*sum, order.balance.into());

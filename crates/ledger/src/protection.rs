@@ -161,7 +161,7 @@ impl Ledger {
         let result = debits.iter().try_for_each(|(wallet, debit)| {
             let (guard, record) = self.record_of(wallet).ok_or(Rejection::PasswordNotSet)?;
             let (body, event) = guard.approve(&record, debit, self.present())?;
-            self.orders.put(Order { body: body.into(), ..record });
+            self.orders.put(Order { body: body.into(), ..record.clone() });
             approved.push((record, event));
             Ok(())
         });

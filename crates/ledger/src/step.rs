@@ -3,7 +3,6 @@
 //! The ledger runs a step whole or not at all. [`Step::is_valid`] holds every rule about which effects
 //! may occur when, and is checked before anything is written, so a faulty step cannot stop a replica.
 
-use crate::account::AccountKind;
 use crate::amount::Amount;
 use crate::children::{CHILD_BYTES_MAX, Parent};
 use crate::event::REPORT_BYTES_MAX;
@@ -12,6 +11,7 @@ use crate::movement::{Draw, Movement};
 use crate::order::{BODY_BYTES_MAX, Order};
 use crate::order_kind::OrderKind;
 use crate::product::Trigger;
+use crate::receivables::Receivables;
 use crate::rejection::Rejection;
 
 /// Maximum bytes of [`Spending::note`], which stays in memory while the transfer is pending.
@@ -33,7 +33,7 @@ pub struct Step {
 pub enum Next {
     /// It stays open, with this deadline or none. A deadline of now usually fires in the same entry.
     Wait(Option<Time>),
-    /// It ends, with a balance of zero.
+    /// It ends, with no money and no debt.
     End,
 }
 
@@ -185,6 +185,14 @@ impl Step {
         }
     }
 
+    /// The order's receivables after the step. `None` if one would be negative.
+    pub(crate) fn receivables_after(&self, order: &Order) -> Option<Receivables> {
+        match self.exclusive() {
+            Some(Effect::Post(movement)) => order.receivables().after(&movement.clearings),
+            _ => Some(order.receivables()),
+        }
+    }
+
     /// Whether the ledger may run this step in answer to a trigger.
     #[must_use]
     pub fn is_valid(&self, order: &Order, trigger: Trigger<'_>, now: Time) -> bool {
@@ -195,12 +203,17 @@ impl Step {
                 && self.effects.iter().all(is_answer);
         }
         let Some(balance) = self.balance_after(order) else { return false };
+        let Some(debt) = self.receivables_after(order) else { return false };
         let is_next_valid = match (self.next, trigger) {
             // Otherwise the timer would fire for ever.
             (Next::Wait(Some(due)), Trigger::Due | Trigger::Refused(_)) => due > now,
             (Next::Wait(_), _) => true,
             (Next::End, Trigger::Paid { .. }) => false,
-            (Next::End, _) => balance == 0 && !matches!(self.exclusive(), Some(Effect::Spend(_))),
+            (Next::End, _) => {
+                balance == 0
+                    && debt.total() == 0
+                    && !matches!(self.exclusive(), Some(Effect::Spend(_)))
+            }
         };
         is_next_valid
             && self.body.as_ref().is_none_or(|body| body.len() <= BODY_BYTES_MAX)
@@ -221,12 +234,9 @@ impl Effect {
         let has_own_position = is_asked || trigger == Trigger::Due;
         match self {
             Self::RequireOwner(_) => matches!(trigger, Trigger::Made { .. } | Trigger::Paid { .. }),
-            Self::Post(movement) if movement.draw.is_some() => is_asked && movement.is_valid(),
             Self::Post(movement) => has_own_position && movement.is_valid(),
             Self::Spend(spending) => has_own_position && spending.note.len() <= NOTE_BYTES_MAX,
-            Self::Make(making) => {
-                has_own_position && AccountKind::CONTROLS.contains(&making.kind.control())
-            }
+            Self::Make(making) => has_own_position && making.kind.control().control().is_some(),
             Self::Tell(..) => has_own_position,
             Self::Report(report) => report.what.len() <= REPORT_BYTES_MAX,
             Self::Child(_, value) => value.len() <= CHILD_BYTES_MAX,

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use consensus::{ClockAlarm, Replica, ReplicaStatus, Vitals};
-use ledger::{AccountKind, Time};
+use ledger::Time;
 use shard::{ShardHandle, Shards};
 
 use super::Supervisor;
@@ -192,25 +192,7 @@ fn read_ledger(replica: &Replica, readings: &mut Vec<Reading>) {
         readings.push(of(series::IMBALANCE, minor(by)).with("currency", &currency));
     }
     for ((currency, kind), total) in totals {
-        let kind = match kind {
-            AccountKind::Wallet => "wallet",
-            AccountKind::Opening => "opening",
-            AccountKind::DueTo(_) => "due_to",
-            AccountKind::DueFrom(_) => "due_from",
-            AccountKind::Suspense => "suspense",
-            AccountKind::Envelope => "envelope",
-            AccountKind::Unclaimed => "unclaimed",
-            AccountKind::Offer => "offer",
-            AccountKind::Repayment => "repayment",
-            AccountKind::BankOut(_) => "bank_out",
-            AccountKind::Late => "late",
-            AccountKind::Charge => "charge",
-            AccountKind::Fees => "fees",
-            AccountKind::Customer => "customer",
-            AccountKind::BankIn(_) => "bank_in",
-            AccountKind::Endpoint => "endpoint",
-            AccountKind::Reserve(_) => "reserve",
-        };
+        let kind = kind.name();
         let reading =
             of(series::TOTAL, minor(total)).with("currency", &currency).with("kind", &kind);
         add(readings, reading);

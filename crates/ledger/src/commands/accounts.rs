@@ -123,7 +123,12 @@ impl Ledger {
             Blocker::Buckets => account.id.buckets() != Buckets::ONE,
             Blocker::Sent => self.sent.has_any(&account.id),
         });
-        found.collect()
+        let added = [
+            (AccountKind::CreditLine, Blockers::DEBT),
+            (AccountKind::ServiceOrder, Blockers::SERVICE_ORDERS),
+        ];
+        let added = added.into_iter().filter(|(kind, _)| awaits(*kind));
+        added.map(|(_, blocker)| blocker).fold(found.collect(), Blockers::union)
     }
 
     /// An account has paid an order, here or on another shard.

@@ -297,6 +297,18 @@ impl Run {
                     | AccountKind::Customer
                     | AccountKind::BankIn(_)
                     | AccountKind::Reserve(_)
+                    | AccountKind::CreditLine
+                    | AccountKind::ServiceOrder
+                    | AccountKind::PrincipalReceivable
+                    | AccountKind::InterestReceivable
+                    | AccountKind::FeeReceivable
+                    | AccountKind::InterestIncome
+                    | AccountKind::PenaltyIncome
+                    | AccountKind::Expense
+                    | AccountKind::LenderFunding
+                    | AccountKind::OwnFunds
+                    | AccountKind::CreditClearing
+                    | AccountKind::FundingReserve
                     | AccountKind::Endpoint => {}
                 }
             }

@@ -96,12 +96,16 @@ fn invalid_steps() -> impl Iterator<Item = Step> {
     let make = |kind: AccountKind, paid| {
         Effect::Make(Making { kind: kind.into(), terms: Vec::new(), paid })
     };
+    let loan =
+        Clearing { debit: Some(AccountKind::PrincipalReceivable), credit: None, amount: minor(1) };
     let too_much = Draw { payer: id(1).payee(), amount: minor(BALANCE + 1) };
     over_the_limits(1).into_iter().chain([
         Step::END.post(payouts(1, BALANCE - 1)),
         Step::wait(None).post(payouts(1, 1)).post(payouts(1, 1)),
         Step::wait(None).post(payouts(1, 1)).with(Effect::Reject(Rejection::OfferEnded)),
         Step::wait(None).post(clear(None)),
+        Step::wait(None).post(clear(Some(AccountKind::InterestReceivable))),
+        Step::END.post(payouts(1, BALANCE + 1).after_clearing([loan])),
         Step::wait(None).post(clear(Some(AccountKind::Envelope))),
         Step::wait(None).with(make(AccountKind::Wallet, None)),
         Step::wait(None).with(make(AccountKind::Offer, Some(too_much))),
@@ -129,8 +133,7 @@ fn an_invalid_step_rejects_its_command() {
 
 #[test]
 fn an_invalid_step_at_a_deadline_is_retried_a_day_later() {
-    let draw = payouts(1, 1).after_drawing(Some(Draw { payer: account(1), amount: minor(1) }));
-    let only_when_asked = [Step::wait(DEADLINE), Step::wait(None).post(draw)];
+    let only_when_asked = [Step::wait(DEADLINE)];
     for (case, step) in invalid_steps().chain(only_when_asked).enumerate() {
         let mut world = paid_order(step);
         let before = world.ledger.order(&id(1)).unwrap().clone();

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{AccountKind, Currency, Cut, Discrepancy};
+use ledger::{AccountKind, Currency, Cut, Discrepancy, Funding};
 
 use super::answers::timestamp;
 use crate::proto::v1;
@@ -51,11 +51,39 @@ fn sum(currency: Currency, parts: &BTreeMap<u16, Cut>) -> v1::AuditSum {
         opening_minor: of(|kind| kind == AccountKind::Opening),
         orders_minor: of(|kind| kind.control().is_some()),
         banks_minor: of(|kind| matches!(kind, AccountKind::BankOut(_))).saturating_sub(of(
-            |kind| matches!(kind, AccountKind::BankIn(_) | AccountKind::Reserve(_)),
+            |kind| {
+                matches!(
+                    kind,
+                    AccountKind::BankIn(_) | AccountKind::Reserve(_) | AccountKind::FundingReserve
+                )
+            },
         )),
-        reserve_minor: of(|kind| matches!(kind, AccountKind::Reserve(_))),
+        reserve_minor: of(|kind| {
+            matches!(kind, AccountKind::Reserve(_) | AccountKind::FundingReserve)
+        }),
         fees_minor: of(|kind| kind == AccountKind::Fees),
+        credit: credit_sum(currency, parts),
     }
+}
+
+fn credit_sum(currency: Currency, parts: &BTreeMap<u16, Cut>) -> Option<v1::CreditSum> {
+    let totals = |kind| parts.values().filter_map(move |part| part.totals.get(&(currency, kind)));
+    totals(AccountKind::PrincipalReceivable).chain(totals(AccountKind::CreditClearing)).next()?;
+    let of = |kind| minor(totals(kind).copied());
+    let due = parts.values().map(|part| Funding::due(&part.totals, currency));
+    Some(v1::CreditSum {
+        principal_minor: of(AccountKind::PrincipalReceivable),
+        interest_minor: of(AccountKind::InterestReceivable),
+        fees_minor: of(AccountKind::FeeReceivable),
+        interest_income_minor: of(AccountKind::InterestIncome),
+        penalty_income_minor: of(AccountKind::PenaltyIncome),
+        written_off_minor: of(AccountKind::Expense),
+        lender_funding_minor: of(AccountKind::LenderFunding),
+        own_funds_minor: of(AccountKind::OwnFunds),
+        clearing_minor: of(AccountKind::CreditClearing),
+        net_minor: minor(parts.values().map(|part| ledger::credit_net(&part.totals, currency))),
+        funding_due_minor: minor(due.flat_map(|due| [due.lender, due.own])),
+    })
 }
 
 /// A sum for a reader; one beyond 64 bits shows as the greatest there is.

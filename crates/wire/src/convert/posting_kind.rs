@@ -34,10 +34,12 @@ impl PostingKind {
             return Self::listed(v1::JournalKind::Unclaimed);
         };
         // A product that the nodes have and this gateway does not.
-        let Some(product) = order.kind() else {
-            return Self { listed: v1::JournalKind::Transfer, exact: "order" };
+        let Some(product) = order.product() else {
+            return Self::added("order");
         };
-        Self::listed(match product {
+        Self::listed(match product.control() {
+            AccountKind::CreditLine => return Self::added("credit"),
+            AccountKind::ServiceOrder => return Self::added("service_order"),
             AccountKind::Envelope => v1::JournalKind::Envelope,
             AccountKind::Offer => v1::JournalKind::Offer,
             AccountKind::Repayment => v1::JournalKind::Repayment,
@@ -55,8 +57,22 @@ impl PostingKind {
             | AccountKind::Late
             | AccountKind::Fees
             | AccountKind::BankIn(_)
-            | AccountKind::Reserve(_) => v1::JournalKind::Unclaimed,
+            | AccountKind::Reserve(_)
+            | AccountKind::PrincipalReceivable
+            | AccountKind::InterestReceivable
+            | AccountKind::FeeReceivable
+            | AccountKind::InterestIncome
+            | AccountKind::PenaltyIncome
+            | AccountKind::Expense
+            | AccountKind::LenderFunding
+            | AccountKind::OwnFunds
+            | AccountKind::CreditClearing
+            | AccountKind::FundingReserve => v1::JournalKind::Unclaimed,
         })
+    }
+
+    const fn added(exact: &'static str) -> Self {
+        Self { listed: v1::JournalKind::Transfer, exact }
     }
 
     const fn listed(listed: v1::JournalKind) -> Self {

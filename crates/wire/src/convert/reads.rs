@@ -175,30 +175,13 @@ pub fn account(account: &Account, position: v1::Position) -> Result<v1::Account,
         };
         Some(v1::Freeze { authority: shown.into(), scope: scope.into() })
     });
-    let kind = match account.kind {
-        AccountKind::Wallet => v1::AccountKind::Wallet,
-        AccountKind::Opening => v1::AccountKind::Opening,
-        AccountKind::DueTo(_) => v1::AccountKind::DueTo,
-        AccountKind::DueFrom(_) => v1::AccountKind::DueFrom,
-        AccountKind::Suspense => v1::AccountKind::Suspense,
-        AccountKind::Envelope => v1::AccountKind::Envelope,
-        AccountKind::Unclaimed => v1::AccountKind::Unclaimed,
-        AccountKind::Offer => v1::AccountKind::Offer,
-        AccountKind::Repayment => v1::AccountKind::Repayment,
-        AccountKind::BankOut(_) => v1::AccountKind::BankOut,
-        AccountKind::Late => v1::AccountKind::Late,
-        AccountKind::Charge => v1::AccountKind::Charge,
-        AccountKind::Fees => v1::AccountKind::Fees,
-        AccountKind::Customer => v1::AccountKind::Customer,
-        AccountKind::BankIn(_) => v1::AccountKind::BankIn,
-        AccountKind::Endpoint => v1::AccountKind::Endpoint,
-        AccountKind::Reserve(_) => v1::AccountKind::Reserve,
-    };
+    let exact_kind = if account.kind.released().is_none() { account.kind.name() } else { "" };
     let state = if account.closed { v1::AccountState::Closed } else { v1::AccountState::Open };
     Ok(v1::Account {
         is_protected: account.protected,
         name: account_name(account.id),
-        kind: kind.into(),
+        kind: listed_kind(account.kind).into(),
+        exact_kind: exact_kind.to_owned(),
         state: state.into(),
         posted: Some(money(currency, account.posted)?),
         held: Some(money(currency, account.held.into())?),
@@ -210,6 +193,40 @@ pub fn account(account: &Account, position: v1::Position) -> Result<v1::Account,
         position: Some(position),
         ..Default::default()
     })
+}
+
+/// Released clients reject a kind that they do not know, so a newer kind is sent as the nearest one on the same side.
+const fn listed_kind(kind: AccountKind) -> v1::AccountKind {
+    match kind {
+        AccountKind::Wallet => v1::AccountKind::Wallet,
+        AccountKind::Opening => v1::AccountKind::Opening,
+        AccountKind::DueTo(_) => v1::AccountKind::DueTo,
+        AccountKind::DueFrom(_) => v1::AccountKind::DueFrom,
+        AccountKind::Suspense
+        | AccountKind::LenderFunding
+        | AccountKind::OwnFunds
+        | AccountKind::CreditClearing => v1::AccountKind::Suspense,
+        AccountKind::Envelope => v1::AccountKind::Envelope,
+        AccountKind::Unclaimed => v1::AccountKind::Unclaimed,
+        AccountKind::Offer => v1::AccountKind::Offer,
+        AccountKind::Repayment => v1::AccountKind::Repayment,
+        AccountKind::BankOut(_) => v1::AccountKind::BankOut,
+        AccountKind::Late
+        | AccountKind::PrincipalReceivable
+        | AccountKind::InterestReceivable
+        | AccountKind::FeeReceivable
+        | AccountKind::Expense => v1::AccountKind::Late,
+        AccountKind::Charge | AccountKind::CreditLine | AccountKind::ServiceOrder => {
+            v1::AccountKind::Charge
+        }
+        AccountKind::Fees | AccountKind::InterestIncome | AccountKind::PenaltyIncome => {
+            v1::AccountKind::Fees
+        }
+        AccountKind::Customer => v1::AccountKind::Customer,
+        AccountKind::BankIn(_) => v1::AccountKind::BankIn,
+        AccountKind::Endpoint => v1::AccountKind::Endpoint,
+        AccountKind::Reserve(_) | AccountKind::FundingReserve => v1::AccountKind::Reserve,
+    }
 }
 
 /// A hold as its reader sees it.

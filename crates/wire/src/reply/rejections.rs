@@ -1,6 +1,6 @@
 //! Rejections as a number and two operands.
 
-use ledger::{Blocker, Blockers, Limit, Refusal, Rejection, Time};
+use ledger::{Blockers, Limit, Refusal, Rejection, Time};
 
 /// What a rejection says besides its name, as it travels.
 trait Operand: Sized {
@@ -76,18 +76,19 @@ impl Operand for Blockers {
 
     fn from_word(word: u64) -> Self {
         // As above, a bit that this release does not know is missing when it is written again.
-        let is_there = |blocker: &Blocker| word & Self::from_iter([*blocker]).to_word() != 0;
-        Blocker::ALL.into_iter().filter(is_there).collect()
+        let all = Self::each().map(|(one, _)| one);
+        all.filter(|one| word & one.to_word() != 0).fold(Self::default(), Self::union)
     }
 
     fn to_text(&self) -> String {
-        self.iter().map(Blocker::name).collect::<Vec<_>>().join(",")
+        self.names().collect::<Vec<_>>().join(",")
     }
 
     fn from_text(text: &str) -> Option<Self> {
-        let names = text.split(',').filter(|name| !name.is_empty());
-        let named = |name| Blocker::ALL.into_iter().find(|blocker| blocker.name() == name);
-        names.map(named).collect()
+        let mut names = text.split(',').filter(|name| !name.is_empty());
+        names.try_fold(Self::default(), |all, name| {
+            Self::each().find(|(_, known)| *known == name).map(|(one, _)| all.union(one))
+        })
     }
 }
 

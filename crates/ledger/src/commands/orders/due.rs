@@ -52,7 +52,7 @@ impl Ledger {
         let is_peer_behind = match step.exclusive() {
             Some(Effect::Post(movement)) => {
                 if movement.is_strict {
-                    self.check_movement(order, movement)?;
+                    self.check_credits(order, movement)?;
                 }
                 movement.payouts.iter().any(|payout| self.is_behind(&payout.receiver))
             }

@@ -49,7 +49,7 @@ impl Ledger {
             order.balance = amount.minor();
         }
         // Ids are predictable, so this one may be taken. Replacing that order would lose its money.
-        if self.orders.get(&id).is_some_and(|taken| taken.balance > 0) {
+        if self.orders.get(&id).is_some_and(|taken| taken.balance > 0 || taken.debt.is_some()) {
             return Err(Rejection::OrderExists);
         }
         if let Some((payer, amount)) = &paid {

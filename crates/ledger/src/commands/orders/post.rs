@@ -76,6 +76,9 @@ impl Ledger {
         order: &Order,
         movement: &Movement,
     ) -> Result<(), Rejection> {
+        if let Some(draw) = movement.draw {
+            self.touch_account(draw.payer);
+        }
         let Routed { legs, credited, away, unclaimed } = self.route(order, movement)?;
         let (kind, transfer) = (movement.journal_kind(), self.transfer_at(position));
         if let Some((Draw { payer, amount }, leg)) = movement.draw.zip(legs.first()) {

@@ -64,6 +64,7 @@ impl Ledger {
         step: &Step,
     ) -> Result<Option<Dispatch>, Rejection> {
         let balance = step.balance_after(order).ok_or(Rejection::InvalidCommand)?;
+        let debt = step.receivables_after(order).ok_or(Rejection::InvalidCommand)?.stored();
         let (mut dispatch, mut made) = (None, None);
         match step.exclusive() {
             Some(Effect::Post(movement)) => self.post_movement(position, order, movement)?,
@@ -72,7 +73,7 @@ impl Ledger {
             _ => {}
         }
 
-        self.write_order(Order { balance, ..order.clone() }, step);
+        self.write_order(Order { balance, debt, ..order.clone() }, step);
         if let Some(made) = made {
             self.write_made(position, made);
         }
