@@ -73,7 +73,7 @@ pub(crate) async fn tend(desk: Arc<Desk>, peers: Arc<Peers>, mut stop: watch::Re
         // Reading the clock is what settles it.
         let _now = desk.clock.now();
         let is_drained = *desk.is_drained.borrow();
-        let may_lead = desk.clock.may_lead() && !is_drained;
+        let may_lead = desk.may_campaign();
         let alarm = desk.clock.alarm();
         let kind = alarm.as_ref().map(std::mem::discriminant);
         if std::mem::replace(&mut alarm_before, kind) != kind {

@@ -171,6 +171,11 @@ impl Desk {
         *self.has_room.borrow() && !self.hosts().iter().any(|host| host.shard.state.lacks_room())
     }
 
+    /// Whether this node may stand for election.
+    pub(crate) fn may_campaign(&self) -> bool {
+        self.clock.may_lead() && !*self.is_drained.borrow()
+    }
+
     /// Closes the desk for a group.
     pub(crate) fn close(&self, group: u16) {
         self.hosts.write().unwrap_or_else(PoisonError::into_inner).remove(&group);
@@ -331,7 +336,7 @@ impl Desk {
             }
         }
         self.heed(&beat.foreign);
-        let may_lead = self.clock.may_lead() && !*self.is_drained.borrow() && self.has_room();
+        let may_lead = self.may_campaign() && self.has_room();
         let wall_ms = self.clock.reading().wall_ms;
         Ok(codec::encode(&BeatAnswer { wall_ms, may_lead, foreign: self.foreign_to(asker.node) }))
     }

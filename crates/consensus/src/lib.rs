@@ -38,6 +38,7 @@ mod config;
 mod desk;
 mod digest;
 mod events;
+mod failover;
 pub mod failpoint;
 mod journal;
 mod leadership;

@@ -168,6 +168,7 @@ impl Cluster {
         self.plan.network.lose(id);
         if !with_power {
             // Its machine tells everybody; without power nobody does.
+            self.plan.network.refuse(id);
             self.wires.break_all(|_, node| node == id);
         }
         let lost = place.machine.as_mut().map_or(0, |machine| machine.crash(with_power));

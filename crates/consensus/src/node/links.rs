@@ -10,6 +10,7 @@ use tokio::sync::watch;
 
 use super::Site;
 use crate::beat;
+use crate::failover;
 use crate::runtime;
 use crate::stop::StopReason;
 use crate::transport::Lane;
@@ -51,7 +52,7 @@ pub(super) async fn follow(site: Arc<Site>, mut going_down: watch::Receiver<bool
     }
 }
 
-/// Dials a peer, and beats to it.
+/// Dials a peer, watches for its death, and sends it heartbeats.
 fn begin(site: &Site, peer: u64) -> watch::Sender<bool> {
     let stop = watch::Sender::new(false);
     let link = site.peers.link(peer);
@@ -59,6 +60,11 @@ fn begin(site: &Site, peer: u64) -> watch::Sender<bool> {
         let roster = Arc::clone(&site.peers.roster);
         runtime::spawn(site.roads.keep_up((Arc::clone(&link), lane), roster, stop.subscribe()));
     }
+    runtime::spawn(failover::watch_peer(
+        Arc::clone(&site.desk),
+        Arc::clone(&link),
+        stop.subscribe(),
+    ));
     runtime::spawn(beat::beat(Arc::clone(&site.desk), link, stop.subscribe()));
     stop
 }

@@ -1,5 +1,6 @@
 //! Keeps the lanes of a link up: connect, greet, carry, and again when it breaks.
 
+use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -71,11 +72,15 @@ pub(crate) async fn dial(link: Arc<Link>, lane: Lane, way: Way, mut stop: watch:
             _ = stop.changed() => break,
             outcome = run(&link, lane, &way) => outcome,
         };
+        let was_up = link.is_up(lane);
         link.disconnect(lane);
         match outcome {
             Ok(()) => pause = PAUSE_MIN,
             Err(error) => {
                 heed(&link, &way.roster, &error);
+                if has_cause(&error, ErrorKind::ConnectionRefused) {
+                    link.set_refused(true);
+                }
                 // Said once, and not with every attempt, until something else is wrong.
                 let is_news = !std::mem::replace(&mut distrusts, is_distrust(&error));
                 if is_news && distrusts {
@@ -88,7 +93,7 @@ pub(crate) async fn dial(link: Arc<Link>, lane: Lane, way: Way, mut stop: watch:
                     );
                 }
                 tracing::debug!(peer = link.peer, ?lane, %error, "lane is down");
-                pause = pause.saturating_mul(2).min(PAUSE_MAX);
+                pause = if was_up { PAUSE_MIN } else { pause.saturating_mul(2).min(PAUSE_MAX) };
             }
         }
         // Peers that lost the same node do not all come back to it at the same moment.
@@ -174,9 +179,13 @@ fn is_distrust(error: &DialError) -> bool {
     {
         return true;
     }
+    has_cause(error, ErrorKind::InvalidData)
+}
+
+fn has_cause(error: &DialError, kind: ErrorKind) -> bool {
     causes(error).any(|cause| {
         let io = cause.downcast_ref::<std::io::Error>();
-        io.is_some_and(|io| io.kind() == std::io::ErrorKind::InvalidData)
+        io.is_some_and(|io| io.kind() == kind)
     })
 }
 

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{Kind, Lane, Message, QUEUE_MESSAGES_MAX, Refusal};
 use crate::raft::DiskId;
@@ -51,6 +51,8 @@ pub(crate) struct Link {
     found: Mutex<Option<Result<DiskId, TurnedAway>>>,
     /// The peer said that it may lead.
     may_lead: AtomicBool,
+    /// The peer's machine has refused a connection since a lane was last opened.
+    is_refused: watch::Sender<bool>,
 }
 
 /// One lane while it is up.
@@ -137,6 +139,7 @@ impl Link {
             is_turned_away: AtomicBool::new(false),
             found: Mutex::new(None),
             may_lead: AtomicBool::new(true),
+            is_refused: watch::Sender::new(false),
         }
     }
 
@@ -161,6 +164,15 @@ impl Link {
 
     pub(crate) fn set_may_lead(&self, may_lead: bool) {
         self.may_lead.store(may_lead, Ordering::Release);
+    }
+
+    /// Changes when the peer's machine begins or ceases to refuse connections.
+    pub(crate) fn watch_refused(&self) -> watch::Receiver<bool> {
+        self.is_refused.subscribe()
+    }
+
+    pub(super) fn set_refused(&self, is_refused: bool) {
+        self.is_refused.send_if_modified(|was| std::mem::replace(was, is_refused) != is_refused);
     }
 
     /// The peer knows this node with another data directory.
@@ -200,6 +212,7 @@ impl Link {
         let (queue, outbound) = mpsc::channel(QUEUE_MESSAGES_MAX);
         let waiting = Arc::new(Waiting::new());
         *self.lane(lane) = Some(Connection { queue, waiting: Arc::clone(&waiting) });
+        self.set_refused(false);
         (outbound, waiting)
     }
 

@@ -5,7 +5,7 @@
 //! message, question or answer, asks the weather. A lane is as long up as both its nodes are and nobody breaks it; what is
 //! in the air when it breaks may still arrive at the listener, and no answer comes back.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -59,6 +59,8 @@ struct Shared {
     weather: Arc<dyn Weather>,
     /// Where the nodes that are there take calls.
     nodes: Mutex<BTreeMap<u64, mpsc::Sender<Call>>>,
+    /// The lost nodes whose machines still run, and so refuse connections.
+    refusing: Mutex<BTreeSet<u64>>,
     /// The lanes that are up: dialler, listener, lane; and how each is broken.
     lanes: Mutex<BTreeMap<(u64, u64, Lane), Arc<Notify>>>,
 }
@@ -82,7 +84,7 @@ impl SimNetwork {
     #[must_use]
     pub fn new(weather: Arc<dyn Weather>) -> Self {
         let (nodes, lanes) = (Mutex::default(), Mutex::default());
-        Self(Arc::new(Shared { weather, nodes, lanes }))
+        Self(Arc::new(Shared { weather, nodes, refusing: Mutex::default(), lanes }))
     }
 
     /// The ways of a node that is opened on it.
@@ -101,7 +103,13 @@ impl SimNetwork {
     /// A node is gone: nobody reaches it, and its lanes break.
     pub fn lose(&self, node: u64) {
         lock(&self.0.nodes).remove(&node);
+        lock(&self.0.refusing).remove(&node);
         self.break_lanes(|from, to| from == node || to == node);
+    }
+
+    /// A lost node's machine refuses connections, until the node is back.
+    pub fn refuse(&self, node: u64) {
+        lock(&self.0.refusing).insert(node);
     }
 
     /// One lane's life, from its greeting to its end.
@@ -109,8 +117,11 @@ impl SimNetwork {
         let (from, to) = (roster.node, link.peer);
         let weather = &self.0.weather;
         let place = lock(&self.0.nodes).get(&to).cloned();
-        let Some(place) = place.filter(|_| weather.is_open(from, to) && weather.is_open(to, from))
-        else {
+        if !weather.is_open(from, to) || !weather.is_open(to, from) {
+            return;
+        }
+        let Some(place) = place else {
+            link.set_refused(lock(&self.0.refusing).contains(&to));
             return;
         };
         let (asks, questions) = mpsc::channel(QUEUE_MESSAGES_MAX);

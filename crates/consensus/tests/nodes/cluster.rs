@@ -77,6 +77,24 @@ async fn another_leads_when_the_leader_dies_and_nothing_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_refuses_connections_is_replaced_without_a_time_out() {
+    let mut cluster = Cluster::new(3, 1).await;
+    cluster.propose(0, &batch(NOON, vec![])).await;
+    let old = cluster.leader(0).await;
+    (cluster.timing.election_min_ms, cluster.timing.election_max_ms) = (1_600_000, 2_000_000);
+    for follower in (1..=3).filter(|id| *id != old) {
+        cluster.stop(follower).await;
+        cluster.start(follower).await.unwrap();
+        let applied = cluster.propose(0, &batch(NOON, vec![])).await;
+        cluster.applied_everywhere(0, applied.index).await;
+    }
+    assert_eq!(cluster.leader(0).await, old, "a follower's death changes no leader");
+
+    cluster.stop(old).await;
+    assert_ne!(cluster.leader(0).await, old);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_says_who_leads_and_proposes_nothing() {
     let cluster = Cluster::new(3, 1).await;
     let leader = cluster.leader(0).await;

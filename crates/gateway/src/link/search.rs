@@ -19,8 +19,8 @@ const STATUS_MAX: Duration = Duration::from_millis(500);
 /// How long a node may take to open a stream.
 const OPEN_MAX: Duration = Duration::from_secs(1);
 
-/// The first pause and the longest, in milliseconds: short, because a caller waits; longer each time, because an
-/// election takes a second.
+/// The first pause and the longest, in milliseconds. A killed leader is replaced within the first few pauses, and a silent
+/// one after two seconds.
 const PAUSE_MS_FIRST: u64 = 10;
 const PAUSE_MS_MAX: u64 = 200;
 

@@ -54,6 +54,7 @@ pub(crate) struct Cluster {
     pub(crate) peers: BTreeMap<u64, String>,
     pub(crate) shards: u16,
     pub(crate) checkpoint: CheckpointOptions,
+    pub(crate) timing: Timing,
     pub(crate) nodes: BTreeMap<u64, Running>,
     /// Ports that no other test shall get before the node opens.
     held: Mutex<BTreeMap<u64, TcpListener>>,
@@ -71,7 +72,20 @@ impl Cluster {
         }
         let dir = tempfile::tempdir().unwrap();
         let (checkpoint, held) = (CheckpointOptions::default(), Mutex::new(held));
-        Self { dir, peers, shards, checkpoint, nodes: BTreeMap::new(), held }
+        Self {
+            dir,
+            peers,
+            shards,
+            checkpoint,
+            timing: Timing {
+                election_min_ms: 800,
+                election_max_ms: 1_000,
+                heartbeat_ms: 100,
+                ..Timing::default()
+            },
+            nodes: BTreeMap::new(),
+            held,
+        }
     }
 
     /// A cluster that has just been made.
@@ -110,12 +124,7 @@ impl Cluster {
             NodeConfig::new(id, self.data_dir(id), self.peers.clone(), shards, &ReportsOpenings);
         config.checkpoint = self.checkpoint;
         config.log.segment_bytes = 4 << 20;
-        config.timing = Timing {
-            election_min_ms: 800,
-            election_max_ms: 1_000,
-            heartbeat_ms: 100,
-            ..config.timing
-        };
+        config.timing = self.timing;
         config
     }
 
