@@ -189,6 +189,9 @@ impl Machine {
             self.shard.fail(StopReason::Ledger { shard, index, why: words(panic.as_ref()).into() })
         })?;
         let decided = applied.map_err(|unknown| self.too_old(index, unknown))?;
+        if let Some((order, why)) = decided.failed_step {
+            tracing::warn!(shard, index, %order, code = why.code(), "an order could not take its step");
+        }
         self.look_for_state_cut();
         Ok(decided)
     }

@@ -75,7 +75,8 @@ impl Ledger {
         self.cuts.pass(self.now);
         self.pass_image();
         self.begin_blocks();
-        self.wake_orders(batch, fetched);
+        let filed = self.wake_orders(batch, fetched);
+        let round = self.mailbox.begin_round();
 
         let mut answers = Vec::with_capacity(batch.requests().len());
         for ((request, fingerprint), position) in batch.items().zip(0_u16..) {
@@ -88,8 +89,9 @@ impl Ledger {
         }
         self.migrate(batch.requests().len());
         self.expire_due();
-        let settled = self.settle_due(batch.requests().len());
-        let settled = settled.saturating_add(self.sleep_orders(batch.requests().len()));
+        let settled = self.settle_due(batch.requests().len(), round, fetched);
+        let steps = batch.requests().len().saturating_add(settled.into());
+        let settled = settled.saturating_add(self.sleep_orders(steps, &filed));
         self.tell_due();
         self.answer_peers();
         self.answer_meta();
@@ -104,7 +106,17 @@ impl Ledger {
         let reported = std::mem::take(&mut self.reported);
         let sent_to = self.channels.take_sent_to();
         let child_bytes = std::mem::take(&mut self.child_bytes);
-        Ok(Decided { answers, finals, sent_to, shares, settled, child_bytes, errands, reported })
+        Ok(Decided {
+            answers,
+            finals,
+            sent_to,
+            shares,
+            settled,
+            child_bytes,
+            errands,
+            reported,
+            failed_step: self.failed_step.take(),
+        })
     }
 
     /// Calls `ask` for every record that the batch names and memory lacks. The caller looks them up in the volumes and
@@ -122,6 +134,7 @@ impl Ledger {
         mut ask: impl FnMut(ColdName),
     ) {
         self.missing_dormant(batch, &mut ask);
+        self.missing_for_messages(&mut ask);
         for request in batch.requests() {
             let scoped = request.scoped_key();
             let is_missing = !matches!(scoped.operation, Operation::Deliver | Operation::Report)
@@ -352,7 +365,7 @@ impl Ledger {
             Command::Direct { name, record, .. } => self.direct(*tenant, name, record, fetched)?,
             Command::Make { order, currency, terms, chance } => {
                 let order = (*order, *currency);
-                self.make_order(*tenant, order, (terms, chance), fetched)?;
+                return self.make_order((position, *tenant), order, (terms, chance), fetched);
             }
             Command::Act { order, action } => {
                 return self.ask_order(position, *tenant, (*order, action), fetched);

@@ -34,6 +34,7 @@ use crate::id::{AccountId, OrderId, Time, TransferId};
 use crate::isolation::Origin;
 use crate::journal::JournalKind;
 use crate::key::ScopedKey;
+use crate::mailbox::OrderMessage;
 #[cfg(feature = "planted")]
 use crate::plant::Plant;
 use crate::rejection::ReleasedRejection;
@@ -200,12 +201,18 @@ pub enum Message {
     FreezeConfirmed(TransferId),
     /// A copy of an annotation, for the receiver's statements and events. It is settled like a notice.
     Annotation(Box<(Annotated, StoredAnnotation)>),
+    /// A message for an order on the receiving shard. It is settled like a notice.
+    Order(Box<OrderMessage>),
 }
 
 impl Message {
     /// Whether it carries no money but counts towards [`UNSETTLED_MAX`].
     const fn is_notice(&self) -> bool {
-        matches!(self, Self::Notice(_) | Self::Freeze(_) | Self::Annotation(_))
+        matches!(self, Self::Notice(_) | Self::Freeze(_) | Self::Annotation(_) | Self::Order(_))
+    }
+
+    const fn is_for_order(&self) -> bool {
+        matches!(self, Self::Order(_))
     }
 }
 
@@ -231,6 +238,8 @@ pub(crate) struct Channel {
     markers: VecDeque<(u64, u64)>,
     /// How many notices are among them: derived.
     notices: u64,
+    /// How many of those are messages between orders: derived.
+    order_messages: u64,
 }
 
 /// A channel's counters.
@@ -285,10 +294,12 @@ impl Channel {
             | Message::Freeze(_)
             | Message::FreezeConfirmed(_)
             | Message::Annotation(_)
+            | Message::Order(_)
             | Message::Notice(_) => None,
         });
         let markers = markers.collect();
         let notices = len(sent.iter().filter(|message| message.is_notice()).count());
+        let order_messages = len(sent.iter().filter(|message| message.is_for_order()).count());
         Self {
             cursors,
             sent,
@@ -296,6 +307,7 @@ impl Channel {
             late: None,
             markers,
             notices,
+            order_messages,
         }
     }
 
@@ -309,10 +321,15 @@ impl Channel {
         self.cursors.unsettled.saturating_add(self.notices)
     }
 
+    pub(crate) const fn order_messages(&self) -> u64 {
+        self.order_messages
+    }
+
     /// Sends a message.
     pub(crate) fn send(&mut self, message: Message) {
         if message.is_notice() {
             self.notices = self.notices.saturating_add(1);
+            self.order_messages = self.order_messages.saturating_add(message.is_for_order().into());
         }
         if matches!(message, Message::Pay(_)) {
             self.cursors.unsettled = self.cursors.unsettled.saturating_add(1);
@@ -429,6 +446,7 @@ impl Channel {
                 | Message::Freeze(_)
                 | Message::FreezeConfirmed(_)
                 | Message::Annotation(_)
+                | Message::Order(_)
                 | Message::Notice(_) => None,
             },
         )
@@ -450,12 +468,15 @@ impl Channel {
                 | Message::Freeze(_)
                 | Message::FreezeConfirmed(_)
                 | Message::Annotation(_)
+                | Message::Order(_)
                 | Message::Notice(_) => true,
             };
             if number > self.cursors.acked || !is_settled {
                 return;
             }
-            if self.sent.pop_front().is_some_and(|message| message.is_notice()) {
+            if let Some(notice) = self.sent.pop_front().filter(Message::is_notice) {
+                self.order_messages =
+                    self.order_messages.saturating_sub(notice.is_for_order().into());
                 self.notices = self.notices.saturating_sub(1);
             }
             self.cursors.dropped = number;
@@ -481,6 +502,7 @@ pub(crate) struct Pending {
     /// What its business fields hashed to.
     pub(crate) fingerprint: u128,
     /// The legs that are not settled, a bit for each. For a freeze, the shards that have not confirmed it.
+    /// Zero if the request waits for its order's answer.
     pub(crate) open: u64,
     /// The legs that came back, a bit for each.
     pub(crate) returned: u64,
@@ -493,6 +515,16 @@ pub(crate) struct Pending {
 }
 
 impl Pending {
+    const fn awaits_answer(&self) -> bool {
+        self.open == 0
+    }
+
+    /// The order that stays awake while this is pending.
+    pub(crate) fn order(&self) -> Option<OrderId> {
+        let asked = self.awaits_answer().then(|| OrderId::from_u128(self.scoped.subject));
+        self.spent_by.as_ref().map(|spent_by| spent_by.0).or(asked)
+    }
+
     const fn is_freeze(&self) -> bool {
         self.scoped.operation.changes_freeze()
     }
@@ -660,6 +692,12 @@ impl Channels {
         if pending.open == 0 { self.pending.remove(request) } else { None }
     }
 
+    /// Takes out a request that waits for an order's answer.
+    pub(crate) fn take_answered(&mut self, request: &TransferId, by: OrderId) -> Option<Pending> {
+        self.pending.get_mut(request).filter(|it| it.awaits_answer() && it.order() == Some(by))?;
+        self.pending.remove(request)
+    }
+
     /// Whether cursors, payments and the requests that wait for them agree.
     pub(crate) fn are_sound(&self) -> bool {
         let mut open: HashMap<TransferId, u64, Fixed> = HashMap::default();
@@ -685,13 +723,14 @@ impl Channels {
                 *legs |= bit;
             }
         }
+        let has_no_legs = |pending: &Pending| pending.is_freeze() || pending.awaits_answer();
         let waits = |(transfer, pending): (&TransferId, &Pending)| {
-            (pending.is_freeze() || open.get(transfer) == Some(&pending.open))
+            (has_no_legs(pending) || open.get(transfer) == Some(&pending.open))
                 && self.by_key(&pending.scoped).is_some_and(|(found, _)| found == *transfer)
         };
-        let freezes = self.pending.iter().filter(|(_, pending)| pending.is_freeze()).count();
+        let without_legs = self.pending.iter().filter(|(_, pending)| has_no_legs(pending)).count();
         payers == self.by_payer
-            && self.pending.len() == open.len().saturating_add(freezes)
+            && self.pending.len() == open.len().saturating_add(without_legs)
             && self.pending.iter().all(waits)
             && self.pending.iter().filter(|(_, pending)| pending.reverses.is_some()).count()
                 == self.undoing.len()

@@ -34,7 +34,7 @@ pub struct Family(pub u8);
 impl Family {
     /// The versions of a dormant order.
     pub const DORMANT: Self = Self(80);
-    /// A page of the dormant orders that fall due in one hour.
+    /// A page of the dormant orders that fall due in one period.
     pub const DEADLINES: Self = Self(81);
     /// The dormant order that watches an order's refunds.
     pub const WATCHERS: Self = Self(82);

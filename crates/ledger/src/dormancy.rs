@@ -2,18 +2,22 @@
 //!
 //! A settled charge can be refunded for a year, and nearly never is. An order that its product
 //! [allows to](crate::Product::may_sleep), and that is not due soon, becomes a child record at the end
-//! of an entry. It is woken at the start of an entry that names it, or in the hour of its deadline.
+//! of an entry. It is woken at the start of an entry that names it or has a message for it, and at its deadline.
 //! Everything in between sees an ordinary open order.
 //!
 //! Invariants:
 //! - An order is dormant exactly if its newest [`Family::DORMANT`] child is not empty.
 //! - A dormant order has no money, so control accounts are still audited from memory.
 //! - An order that watches another one's refunds is awake while that one is.
+//! - An order is awake while its transfer to another shard, or a request that it must answer, is pending.
 
 mod deadlines;
 
-use bincode::Encode;
+use std::collections::BTreeSet;
 
+use bincode::{Decode, Encode};
+
+use self::deadlines::Deadline;
 pub(crate) use self::deadlines::Deadlines;
 use crate::apply::TIMERS_PER_BATCH_MAX;
 use crate::batch::{Batch, Command};
@@ -26,11 +30,13 @@ use crate::fetched::Fetched;
 use crate::id::{AccountId, OrderId, Time};
 use crate::journal::JournalKind;
 use crate::ledger::Ledger;
+use crate::lists::LiveEntry;
 use crate::order::Order;
+use crate::order_kind::SubKind;
 use crate::product::Input;
 
-/// An order stays awake if it is due within two hours. It would be woken up to an hour early.
-const AWAKE_MS: u64 = 2 * deadlines::HOUR_MS;
+/// An order stays awake if it is due within 30 seconds. One that waits a minute for a full channel does not.
+const AWAKE_MS: u64 = 30 * 1_000;
 
 /// A request or a deadline usually leaves at most two orders idle: a charge and its watcher.
 const SLEEPS_PER_STEP: usize = 2;
@@ -49,14 +55,28 @@ impl OrderId {
     }
 }
 
+/// A dormant order as it is stored.
+#[derive(Encode, Decode)]
+struct Sleeper {
+    order: Order,
+    /// Its entry in a list, if it has left memory too.
+    listed: Option<LiveEntry>,
+}
+
+impl Sleeper {
+    fn read(value: &[u8]) -> Result<Option<Self>, Corrupt> {
+        let sleeper = (!value.is_empty()).then(|| codec::get_cold(value)).transpose();
+        sleeper.map_err(|error| Corrupt::new("dormant order", error.to_string()))
+    }
+}
+
 impl Order {
     /// Reads a child of [`OrderId::dormant`]. `None` if it says that the order was woken.
     ///
     /// # Errors
     /// When the bytes are no order.
     pub fn from_dormant(value: &[u8]) -> Result<Option<Self>, Corrupt> {
-        let order = (!value.is_empty()).then(|| codec::get_cold(value)).transpose();
-        order.map_err(|error| Corrupt::new("dormant order", error.to_string()))
+        Ok(Sleeper::read(value)?.map(|sleeper| sleeper.order))
     }
 }
 
@@ -74,12 +94,12 @@ impl Ledger {
         }
     }
 
-    /// Wakes the orders that a batch names, and a bounded number whose hour has come.
-    pub(crate) fn wake_orders(&mut self, batch: &Batch, fetched: &Fetched) {
-        for parent in self.named_sleepers(batch) {
-            self.wake(parent, fetched);
-        }
+    /// Wakes a bounded number of due orders, and those that a batch names. Returns the deadlines of the
+    /// latter, which stay filed.
+    pub(crate) fn wake_orders(&mut self, batch: &Batch, fetched: &Fetched) -> BTreeSet<Deadline> {
+        let named = self.named_sleepers(batch);
         self.wake_due(batch, fetched);
+        named.into_iter().filter_map(|parent| self.wake_at(parent, fetched)).collect()
     }
 
     /// Where the orders that a batch can reach would be, if they were dormant.
@@ -93,16 +113,32 @@ impl Ledger {
                 parents.extend([id.dormant(), id.dormant_watcher()]);
             }
         };
-        for command in batch.requests().iter().map(|request| request.command.bare()) {
+        self.mailbox.front().for_each(|message| name(message.to.payee()));
+        for request in batch.requests() {
+            let command = request.command.bare();
             if let Command::Transfer { credit, .. } = command {
                 name(*credit);
             } else if let Command::Deliver { message: Some((_, Message::Pay(paid))), .. } = command
             {
                 name(if paid.kind == JournalKind::Refund { paid.debit } else { paid.credit });
+            } else if let Command::Deliver { message: Some((_, Message::Order(sent))), .. } =
+                command
+            {
+                name(sent.to.payee());
+            } else if let Command::Close { account } = command {
+                let finder = |kind: SubKind| self.products.product(kind.into())?.of_account();
+                for find in SubKind::ALL.into_iter().filter_map(finder) {
+                    find(&self.directory, request.tenant, *account)
+                        .iter()
+                        .for_each(|id| name(id.payee()));
+                }
             } else if let Command::Defer(deferred) = command {
                 name(deferred.payer);
-            } else if let Command::Make { order, .. } = command {
+            } else if let Command::Make { order, terms, .. } = command {
                 name(order.payee());
+                if let Some(product) = self.products.of(*order) {
+                    product.recipients(Input::Terms(terms), &mut name);
+                }
             } else if let Command::Act { order, action } = command {
                 name(order.payee());
                 if let Some(product) = self.products.of(*order) {
@@ -113,32 +149,45 @@ impl Ledger {
         parents
     }
 
-    fn sleeper(&self, parent: Parent, fetched: &Fetched) -> Option<Order> {
-        Order::from_dormant(self.newest_child(parent, fetched)?).expect("the ledger wrote it")
+    fn sleeper(&self, parent: Parent, fetched: &Fetched) -> Option<Sleeper> {
+        Sleeper::read(self.newest_child(parent, fetched)?).expect("the ledger wrote it")
     }
 
-    fn wake(&mut self, parent: Parent, fetched: &Fetched) {
-        let Some(order) = self.sleeper(parent, fetched) else { return };
+    /// Wakes the order under a parent, if there is one, and returns its deadline.
+    fn wake_at(&mut self, parent: Parent, fetched: &Fetched) -> Option<Deadline> {
+        let sleeper = self.sleeper(parent, fetched)?;
+        let deadline = sleeper.order.due.zip(Some(sleeper.order.id));
+        self.wake(sleeper);
+        deadline
+    }
+
+    fn wake(&mut self, Sleeper { order, listed }: Sleeper) {
         self.write_dormant(&order, &[]);
         self.dormant_orders = self.dormant_orders.saturating_sub(1);
         self.count_dormant_debt(&order, i128::saturating_sub);
         // An order that another one has made may have taken the id of this empty one.
         if self.orders.get(&order.id).is_none() {
             self.orders.put(order);
+            if let Some(entry) = listed {
+                self.live_index.insert(entry);
+            }
         }
     }
 
     /// Makes a bounded number of idle orders dormant, and returns how many. After an upgrade, this
     /// is also how the orders of feature level 1 leave memory.
-    pub(crate) fn sleep_orders(&mut self, requests: usize) -> u16 {
+    pub(crate) fn sleep_orders(&mut self, steps: usize, filed: &BTreeSet<Deadline>) -> u16 {
         let mut slept = 0_u16;
-        for _ in 0..requests.saturating_add(TIMERS_PER_BATCH_MAX).saturating_mul(SLEEPS_PER_STEP) {
+        for _ in 0..steps.saturating_add(TIMERS_PER_BATCH_MAX).saturating_mul(SLEEPS_PER_STEP) {
             let Some(order) = self.next_sleeper().cloned() else { break };
             self.orders.remove(&order.id);
-            self.write_dormant(&order, &encode(&order));
+            let sleeper = Sleeper { listed: self.store_live_entry(&order), order: order.clone() };
+            self.write_dormant(&order, &encode(&sleeper));
             self.dormant_orders = self.dormant_orders.saturating_add(1);
             self.count_dormant_debt(&order, i128::saturating_add);
-            self.file_deadline(&order);
+            if let Some(deadline) = order.due.zip(Some(order.id)).filter(|it| !filed.contains(it)) {
+                self.file_deadline(deadline);
+            }
             slept = slept.saturating_add(1);
         }
         slept
@@ -158,7 +207,7 @@ impl Ledger {
 
     /// When an order is next to be made dormant or woken.
     pub(crate) fn next_dormancy_timer(&self) -> Option<Time> {
-        self.next_sleeper().map(|_| self.now).or_else(|| self.deadlines.first_hour())
+        self.next_sleeper().map(|_| self.now).or_else(|| self.deadlines.first_period())
     }
 }
 

@@ -26,6 +26,7 @@ use crate::id::{AccountId, TenantId, Time, TransferId};
 use crate::journal::LinePlace;
 use crate::ledger::{Books, Ledger, Stored, Totals};
 use crate::lists::{LiveEntry, Migration};
+use crate::mailbox::{Mailbox, OrderMessage};
 use crate::order::Order;
 use crate::orders::Kept;
 use crate::retention::Retention;
@@ -80,6 +81,7 @@ pub struct Image {
     orders: Vec<Arc<Page<Kept>>>,
     dormant_orders: u64,
     deadlines: Deadlines,
+    mailbox: Mailbox,
     sent: Vec<Arc<Page<Gift>>>,
     bucket_freezes: Arc<BTreeMap<(AccountId, TenantId), FreezeScope>>,
     channels: Vec<(u16, Channel)>,
@@ -121,6 +123,7 @@ impl Ledger {
             orders: self.orders.image(),
             dormant_orders: self.dormant_orders,
             deadlines: self.deadlines.clone(),
+            mailbox: self.mailbox.clone(),
             sent: self.sent.image(),
             bucket_freezes: Arc::clone(&self.bucket_freezes),
             channels: self
@@ -227,6 +230,7 @@ impl Image {
             .chain(self.list_pages())
             .chain(self.freeze_pages())
             .chain(self.order_pages())
+            .chain(self.mailbox_pages())
             .chain(self.sent_pages())
             .chain(waiting)
             .chain(debt.map(|debt| (page_name(b'x', 0), page_bytes(debt))))
@@ -236,12 +240,20 @@ impl Image {
     /// The number of dormant orders, then their deadlines.
     fn dormancy_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         let count = Some(self.dormant_orders).filter(|count| *count > 0);
-        let mut hours = self.deadlines.hours();
+        let mut periods = self.deadlines.periods();
         let deadlines = (0_u32..).map_while(move |number| {
-            let page: Vec<_> = hours.by_ref().take(PAGE_ROWS).collect();
+            let page: Vec<_> = periods.by_ref().take(PAGE_ROWS).collect();
             (!page.is_empty()).then(|| (page_name(b'z', number), page_bytes(&page)))
         });
         count.map(|count| (page_name(b'y', 0), page_bytes(&count))).into_iter().chain(deadlines)
+    }
+
+    fn mailbox_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let mut messages = self.mailbox.0.iter();
+        (0_u32..).map_while(move |number| {
+            let page: Vec<_> = messages.by_ref().take(PAGE_MESSAGES).collect();
+            (!page.is_empty()).then(|| (page_name(b'q', number), page_bytes(&page)))
+        })
     }
 
     fn freeze_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
@@ -382,6 +394,8 @@ pub struct Restore {
     facts: Option<Facts>,
     cursors: BTreeMap<u16, Cursors>,
     messages: BTreeMap<(u16, u32), Vec<Message>>,
+    /// By the names of their pages.
+    mailbox: BTreeMap<Vec<u8>, Vec<OrderMessage>>,
     directory_head: Head,
 }
 
@@ -394,6 +408,7 @@ impl Restore {
             facts: None,
             cursors: BTreeMap::new(),
             messages: BTreeMap::new(),
+            mailbox: BTreeMap::new(),
             directory_head: Head::default(),
         }
     }
@@ -467,18 +482,21 @@ impl Restore {
             }
             Some(b'y') => self.ledger.dormant_orders = read_page(value)?,
             Some(b'z') => {
-                for (hour, stack) in read_page::<Vec<_>>(value)? {
-                    self.ledger.deadlines.put(hour, stack);
+                for (start, stack) in read_page::<Vec<_>>(value)? {
+                    self.ledger.deadlines.put(start, stack);
                 }
             }
             Some(b'x') => self.ledger.dormant_debt = read_page(value)?,
+            Some(b'q') => {
+                self.mailbox.insert(name.to_vec(), read_page(value)?);
+            }
             Some(b'c') => self.channel_page(name, value)?,
             Some(b'w') => {
                 for (transfer, pending) in read_page::<Vec<(TransferId, Pending)>>(value)? {
                     if !self.ledger.channels.all_wait_before(&transfer) {
                         return Err(Corrupt::new("waiting requests", "they are out of order"));
                     }
-                    self.ledger.channels.wait(transfer, pending);
+                    self.ledger.keep_pending(transfer, pending);
                 }
             }
             Some(b'd') => self.directory_page(name, value)?,
@@ -525,7 +543,8 @@ impl Restore {
     /// # Errors
     /// When pages are missing, are another shard's, or do not add up to the digest they were written with.
     pub fn finish(self) -> Result<Ledger, Corrupt> {
-        let Self { mut ledger, facts, cursors, messages, directory_head } = self;
+        let Self { mut ledger, facts, cursors, messages, mailbox, directory_head } = self;
+        ledger.mailbox = Mailbox(mailbox.into_values().flatten().collect());
         Arc::make_mut(&mut ledger.directory).restore_head(directory_head);
         for (peer, cursors) in cursors {
             let pages = messages.range((peer, 0)..=(peer, u32::MAX));

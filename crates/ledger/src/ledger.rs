@@ -23,6 +23,7 @@ use crate::image::Image;
 use crate::journal::{BlockWriter, Journal, LinePlace, Links, Posting, PostingKey, Row};
 use crate::key::ScopedKey;
 use crate::lists::{AccountIndex, LiveIndex, Migration};
+use crate::mailbox::Mailbox;
 use crate::orders::Orders;
 use crate::outcome::Outcome;
 use crate::plant::Plant;
@@ -80,6 +81,7 @@ pub struct Ledger {
     /// How many orders are dormant, and when they are due.
     pub(crate) dormant_orders: u64,
     pub(crate) deadlines: Deadlines,
+    pub(crate) mailbox: Mailbox,
     /// What the business does with them.
     pub(crate) products: &'static dyn Products,
     pub(crate) sent: Sent,
@@ -123,6 +125,10 @@ pub struct Ledger {
     pub(crate) children_written: u32,
     /// See [`crate::Decided::child_bytes`].
     pub(crate) child_bytes: usize,
+    /// See [`crate::Decided::failed_step`].
+    pub(crate) failed_step: Option<(OrderId, Rejection)>,
+    /// A metric, and not part of the state.
+    pub(crate) failed_steps: u64,
 }
 
 impl Ledger {
@@ -142,6 +148,7 @@ impl Ledger {
             orders: Orders::new(),
             dormant_orders: 0,
             deadlines: Deadlines::default(),
+            mailbox: Mailbox::default(),
             products: &NoProducts,
             sent: Sent::new(),
             bucket_freezes: Arc::default(),
@@ -169,6 +176,8 @@ impl Ledger {
             numbering: Numbering::default(),
             children_written: 0,
             child_bytes: 0,
+            failed_step: None,
+            failed_steps: 0,
         }
     }
 
@@ -370,6 +379,7 @@ impl Ledger {
             .chain(self.next_migration())
             .chain(self.orders.next_deadline())
             .chain(self.next_dormancy_timer())
+            .chain(self.has_messages().then_some(self.now))
             .chain(self.next_telling());
         timers.min()
     }
@@ -387,6 +397,7 @@ impl Ledger {
         let (channels, cuts) = (self.channels.digest(), self.cuts.digest());
         let dormant = self.deadlines.digest().wrapping_add(self.dormant_orders.into());
         let (recent, orders) = (self.recent.digest(), self.orders.digest().wrapping_add(dormant));
+        let channels = channels.wrapping_add(self.mailbox.digest());
         let rest =
             [recent, orders, self.sent.digest(), channels, cuts, self.directory.digest(), facts];
         let freezes = self.bucket_freezes.iter().map(|freeze| hash::part(&freeze));

@@ -68,6 +68,7 @@ mod key;
 mod ledger;
 mod list;
 pub mod lists;
+mod mailbox;
 mod movement;
 mod order;
 mod order_kind;
@@ -132,13 +133,15 @@ pub use journal::{
 };
 pub use key::{KEY_SKEW_MS, Key, Operation, ReleasedOperation, ScopedKey};
 pub use ledger::{Books, Ledger, Totals};
+pub use mailbox::{MESSAGE_BYTES_MAX, MESSAGES_MAX, OrderMessage};
 pub use movement::{Clearing, Draw, Movement, Payout};
 pub use order::{BODY_BYTES_MAX, Order};
 pub use order_kind::{OrderKind, SubKind};
 pub use outcome::{Answer, Decided, Outcome, Posted, Said};
 pub use plant::Plant;
 pub use product::{
-    EventRules, Input, Links, NoProducts, Present, Product, Products, Purpose, RefundWatch, Trigger,
+    EventRules, Input, Links, NoProducts, OrdersOfAccount, Present, Product, Products, Purpose,
+    RefundWatch, Trigger,
 };
 pub use protection::{Debit, DebitId, Guard};
 pub use receivables::Receivables;

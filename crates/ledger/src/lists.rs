@@ -13,7 +13,10 @@
 //! an object moves from memory to disk once, with its final state. Each state has an index for the tenant and one for
 //! each account, and a list of all states is their union.
 //!
-//! Invariant: once [`crate::Ledger::are_lists_ready`], each listed object is indexed under exactly one state.
+//! A dormant order is on disk under its live state too, once for each state in which it has slept. Readers skip it in
+//! the states that it has left.
+//!
+//! Invariant: once [`crate::Ledger::are_lists_ready`], each listed object is indexed under its state.
 
 mod accounts;
 mod backfill;

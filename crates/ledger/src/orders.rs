@@ -48,6 +48,8 @@ pub(crate) struct Orders {
     unclaimed: BTreeSet<OrderId>,
     /// Those that may become dormant, by deadline.
     idle: BTreeSet<(Time, OrderId)>,
+    /// Those that stay awake for pending requests, and how many each has: derived from the channels.
+    pinned: HashMap<OrderId, u32, Fixed>,
     products: &'static dyn Products,
     digest: u128,
     /// What they have together, in minor units: added up from the orders, and not from what was posted.
@@ -110,6 +112,7 @@ impl Orders {
             linked: Linked::default(),
             unclaimed: BTreeSet::new(),
             idle: BTreeSet::new(),
+            pinned: HashMap::default(),
             products: &NoProducts,
             digest: 0,
             balances: Balances::new(),
@@ -131,11 +134,29 @@ impl Orders {
         product.filter(|product| order.balance == 0 && product.may_sleep(order)).is_some_and(
             |product| {
                 let Links { awaits, follows, group, watches, .. } = product.links(order);
-                let is_unlinked = awaits.is_none() && follows.is_none() && group.is_none();
-                is_unlinked
+                (awaits.is_none() || product.of_account().is_some())
+                    && follows.is_none()
+                    && group.is_none()
+                    && !self.pinned.contains_key(&order.id)
                     && watches.is_none_or(|it| !it.is_pending && !self.open.contains(&it.of))
             },
         )
+    }
+
+    /// Keeps an order awake until [`Self::unpin`].
+    pub(crate) fn pin(&mut self, id: OrderId) {
+        let pins = self.pinned.entry(id).or_default();
+        *pins = pins.saturating_add(1);
+        if let Some(key) = self.get(&id).map(idle_key) {
+            self.idle.remove(&key);
+        }
+    }
+
+    pub(crate) fn unpin(&mut self, id: OrderId) {
+        if let Some(pins) = self.pinned.remove(&id).filter(|pins| *pins > 1) {
+            self.pinned.insert(id, pins.saturating_sub(1));
+        }
+        self.idle.extend(self.get(&id).filter(|order| self.is_idle(order)).map(idle_key));
     }
 
     /// An order has entered or left memory, which decides whether its watchers may sleep.
@@ -221,7 +242,8 @@ impl Orders {
     /// Writes an order that has not ended.
     pub(crate) fn put(&mut self, order: Order) {
         let (id, len, is_idle) = (order.id, self.len(), self.is_idle(&order));
-        let Self { open, idle, by_deadline, linked, unclaimed, products, digest, balances } = self;
+        let Self { open, idle, by_deadline, linked, unclaimed, products, digest, balances, .. } =
+            self;
         count_balance(balances, &order, i128::saturating_add);
         if order.kind() == AccountKind::Unclaimed {
             unclaimed.insert(order.id);
@@ -266,6 +288,11 @@ impl Orders {
     pub(crate) fn first_due(&self, now: Time) -> Option<OrderId> {
         let (deadline, id) = self.by_deadline.first()?;
         (*deadline <= now).then_some(*id)
+    }
+
+    /// Whether more than so many orders are due.
+    pub(crate) fn has_more_due(&self, count: usize, now: Time) -> bool {
+        self.by_deadline.iter().take_while(|(due, _)| *due <= now).nth(count).is_some()
     }
 
     /// The next deadline and order, in that order.

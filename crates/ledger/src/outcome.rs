@@ -42,13 +42,13 @@ pub type Outcome = Result<Posted, Rejection>;
 pub struct Decided {
     /// What is said to each request, in order.
     pub answers: Vec<Said>,
-    /// The requests of earlier batches that have their outcome now.
+    /// The requests that were pending, and have their outcome now.
     pub finals: Vec<(ScopedKey, Outcome)>,
     /// The peers for which messages have joined their channels.
     pub sent_to: PeerSet,
     /// What orders gave of their own choosing, in minor units, by the place of the request in the batch: shares of envelopes.
     pub shares: Vec<(u16, u32)>,
-    /// Orders that were due or became dormant. They add history that the entry's size does not show.
+    /// Orders that were due, got a message or became dormant. They add history that the entry's size does not show.
     pub settled: u16,
     /// About how much memory its child records take, without the journal. That can be far more than its
     /// size in the log: a short request that posts a hold copies and indexes the hold's metadata.
@@ -57,6 +57,8 @@ pub struct Decided {
     pub errands: Vec<OrderId>,
     /// Who has new events, each with his tenant: once for each report, and for each posting of an account that an order follows.
     pub reported: Vec<(TenantId, AccountId)>,
+    /// The first order whose step failed with no caller to hear of it, and why.
+    pub failed_step: Option<(OrderId, Rejection)>,
 }
 
 /// What a batch says to one request.

@@ -49,6 +49,21 @@ pub trait Product {
     /// fetched before apply, and read with [`Present::newest`].
     fn reads(&self, _order: OrderId, _input: Input<'_>, _each: &mut dyn FnMut(Parent)) {}
 
+    /// As [`Self::reads`], for [`Trigger::Received`]. A message that reads waits for the next entry.
+    fn message_reads(&self, _order: OrderId, _message: &[u8], _each: &mut dyn FnMut(Parent)) {}
+
+    /// Whether a message to an order that does not exist creates it, with the sender's tenant and
+    /// currency. The order gets [`Trigger::Received`] with an empty body; a rejection creates nothing.
+    fn is_made_by_message(&self) -> bool {
+        false
+    }
+
+    /// For a sub-kind whose ids derive from the account that it keeps open ([`Links::awaits`]): how to find
+    /// them. Closing the account wakes these orders, so they may be dormant meanwhile.
+    fn of_account(&self) -> Option<OrdersOfAccount> {
+        None
+    }
+
     /// What the ledger indexes an open order by.
     fn links(&self, _order: &Order) -> Links {
         Links::default()
@@ -69,9 +84,10 @@ pub trait Product {
         None
     }
 
-    /// Whether the order may become dormant, once it has no money, no link but a [`RefundWatch`], and
-    /// no deadline soon. A request, a payment, a watched refund or its deadline wakes it; a message from
-    /// another order does not. Of the watchers of one order, at most one may sleep.
+    /// Whether the order may become dormant, once it has no money, no deadline soon, and no link but a
+    /// [`RefundWatch`] or its own account ([`Self::of_account`]). A request, a payment, a message, a watched
+    /// refund or its deadline wakes it; a payment by an order of the same shard does not.
+    /// Of the watchers of one order, at most one may sleep.
     fn may_sleep(&self, _order: &Order) -> bool {
         false
     }
@@ -106,6 +122,9 @@ pub trait Product {
         false
     }
 }
+
+/// Every id that a product may have derived from a tenant's account.
+pub type OrdersOfAccount = fn(&Directory, TenantId, AccountId) -> Vec<OrderId>;
 
 /// The registry from order kind to product.
 pub trait Products: EventRules + Debug + Send + Sync {
@@ -211,6 +230,22 @@ pub enum Trigger<'a> {
     Asked(&'a [u8]),
     /// A message comes from [`crate::Effect::Tell`] or a [`RefundWatch`]. Callers cannot send one.
     Told(&'a [u8]),
+    /// Another order of the tenant has sent a message with [`crate::Effect::Send`].
+    Received {
+        /// The sender. Callers cannot forge it.
+        from: OrderId,
+        /// The message.
+        message: &'a [u8],
+    },
+    /// A message that it sent has changed nothing, and comes back.
+    Undelivered {
+        /// The target.
+        to: OrderId,
+        /// The message.
+        message: &'a [u8],
+        /// The rejection of the target's step, or [`Rejection::OrderNotFound`] if the target is missing or has ended.
+        why: Rejection,
+    },
     /// Its deadline has come.
     Due,
     /// The step at its deadline was dropped, because its transfer or its new order was rejected.
@@ -280,7 +315,8 @@ impl<'a> Present<'a> {
         self.directory.level()
     }
 
-    /// The name of the request and of its journal. It has a meaning only for [`Trigger::Asked`].
+    /// The name of the request and of its journal. It has a meaning only for a caller's terms or action, a
+    /// deadline, [`Trigger::Received`] and [`Trigger::Undelivered`].
     #[must_use]
     pub fn transfer(self) -> TransferId {
         self.ledger.transfer_at(self.position)

@@ -129,6 +129,7 @@ impl Standing {
                 | Message::Freeze(_)
                 | Message::FreezeConfirmed(_)
                 | Message::Annotation(_)
+                | Message::Order(_)
                 | Message::Notice(_) => None,
             },
         )
@@ -148,6 +149,7 @@ impl Standing {
             | Message::Freeze(_)
             | Message::FreezeConfirmed(_)
             | Message::Annotation(_)
+            | Message::Order(_)
             | Message::Notice(_) => None,
         })
     }

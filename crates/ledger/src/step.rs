@@ -6,7 +6,8 @@
 use crate::amount::Amount;
 use crate::children::{CHILD_BYTES_MAX, Parent};
 use crate::event::REPORT_BYTES_MAX;
-use crate::id::{AccountId, OrderId, Time};
+use crate::id::{AccountId, OrderId, Time, TransferId};
+use crate::mailbox::MESSAGE_BYTES_MAX;
 use crate::movement::{Draw, Movement};
 use crate::order::{BODY_BYTES_MAX, Order};
 use crate::order_kind::OrderKind;
@@ -16,6 +17,9 @@ use crate::rejection::Rejection;
 
 /// Maximum bytes of [`Spending::note`], which stays in memory while the transfer is pending.
 pub const NOTE_BYTES_MAX: usize = 256;
+
+/// Maximum messages of one step, which bounds what an entry adds to the mailbox and the channels.
+const SENDS_MAX: usize = 16;
 
 /// An order's next state, and what happens with that change.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,6 +58,13 @@ pub enum Effect {
     Make(Making),
     /// Sends [`Trigger::Told`] to another order of the shard, if that is open.
     Tell(OrderId, Vec<u8>),
+    /// Sends [`Trigger::Received`] to an order of the tenant on any shard, exactly once, and in order for
+    /// each pair of orders. A message has at most [`MESSAGE_BYTES_MAX`].
+    Send(OrderId, Vec<u8>),
+    /// Leaves the caller's key pending until this order gives [`Self::Answer`].
+    AnswerLater,
+    /// Gives the outcome of a request ([`crate::Present::transfer`]) that waits for this order, if it still does.
+    Answer(TransferId, Result<(), Rejection>),
     /// Records an event.
     Report(Report),
     /// Writes a child record of at most [`CHILD_BYTES_MAX`]. Below feature level 2 it is dropped.
@@ -169,6 +180,10 @@ impl Step {
         };
     }
 
+    pub(crate) fn answers_later(&self) -> bool {
+        self.effects.iter().any(|effect| matches!(effect, Effect::AnswerLater))
+    }
+
     /// The one effect that moves money or rejects the call.
     pub(crate) fn exclusive(&self) -> Option<&Effect> {
         self.effects.iter().find(|effect| effect.is_exclusive())
@@ -215,7 +230,12 @@ impl Step {
                     && !matches!(self.exclusive(), Some(Effect::Spend(_)))
             }
         };
+        let sends = self.effects.iter().filter(|effect| matches!(effect, Effect::Send(..)));
+        let can_answer_later =
+            || self.next != Next::End && matches!(self.exclusive(), None | Some(Effect::Post(_)));
         is_next_valid
+            && sends.count() <= SENDS_MAX
+            && (!self.answers_later() || can_answer_later())
             && self.body.as_ref().is_none_or(|body| body.len() <= BODY_BYTES_MAX)
             && self.effects.iter().all(|effect| effect.is_valid(trigger))
             && self.effects.iter().filter(|effect| effect.is_exclusive()).count() <= 1
@@ -231,16 +251,24 @@ impl Effect {
     fn is_valid(&self, trigger: Trigger<'_>) -> bool {
         let is_asked = matches!(trigger, Trigger::Asked(_));
         // Other triggers can occur inside a transfer or inside another order's step.
-        let has_own_position = is_asked || trigger == Trigger::Due;
+        let has_own_position = is_asked
+            || matches!(
+                trigger,
+                Trigger::Due | Trigger::Received { .. } | Trigger::Undelivered { .. }
+            );
         match self {
-            Self::RequireOwner(_) => matches!(trigger, Trigger::Made { .. } | Trigger::Paid { .. }),
+            Self::RequireOwner(_) => {
+                has_own_position || matches!(trigger, Trigger::Made { .. } | Trigger::Paid { .. })
+            }
             Self::Post(movement) => has_own_position && movement.is_valid(),
             Self::Spend(spending) => has_own_position && spending.note.len() <= NOTE_BYTES_MAX,
             Self::Make(making) => has_own_position && making.kind.control().control().is_some(),
             Self::Tell(..) => has_own_position,
             Self::Report(report) => report.what.len() <= REPORT_BYTES_MAX,
             Self::Child(_, value) => value.len() <= CHILD_BYTES_MAX,
-            Self::ExternalCall => true,
+            Self::Send(_, message) => message.len() <= MESSAGE_BYTES_MAX,
+            Self::AnswerLater => is_asked || matches!(trigger, Trigger::Made { .. }),
+            Self::ExternalCall | Self::Answer(..) => true,
             Self::Meter(_) => matches!(trigger, Trigger::Made { .. }),
             Self::Share(_) | Self::Reject(_) | Self::Protect(..) => is_asked,
         }

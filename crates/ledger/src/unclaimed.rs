@@ -88,6 +88,8 @@ impl Product for Unclaimed {
             Trigger::Made { .. }
             | Trigger::Paid { .. }
             | Trigger::Told(_)
+            | Trigger::Received { .. }
+            | Trigger::Undelivered { .. }
             | Trigger::Refused(_)
             | Trigger::Spent { .. } => Err(Rejection::InvalidCommand),
         }

@@ -150,9 +150,11 @@ impl Product for Offers {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
                 ask(order, action, now)
             }
-            Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => {
-                Err(Rejection::InvalidCommand)
-            }
+            Trigger::Told(_)
+            | Trigger::Received { .. }
+            | Trigger::Undelivered { .. }
+            | Trigger::Refused(_)
+            | Trigger::Spent { .. } => Err(Rejection::InvalidCommand),
             Trigger::Due => Ok(end(Body::of(order), order.balance)),
         }
     }

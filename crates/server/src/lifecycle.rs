@@ -202,6 +202,9 @@ fn read_ledger(replica: &Replica, readings: &mut Vec<Reading>) {
     for (place, orders) in [("memory", awake), ("disk", dormant)] {
         readings.push(of(series::ORDERS, float(orders)).with("place", &place));
     }
+    let (messages, failed) = replica.with_ledger(|it| (it.order_messages(), it.failed_steps()));
+    readings.push(of(series::MESSAGES, float(messages)));
+    readings.push(of(series::FAILED_STEPS, float(failed)));
     readings.push(of(series::OUTBOX, float(unread)));
     let seconds = |at: Time| std::time::Duration::from_millis(at.0).as_secs_f64();
     readings.push(of(series::LOG_TIME, seconds(now)));

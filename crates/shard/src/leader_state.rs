@@ -448,6 +448,9 @@ impl LeaderState {
         if is_future && self.refuses_future_keys {
             return Err(Failure::KeyFromFuture);
         }
+        if outgoing::waits_for_messages(command, books) {
+            return Err(Failure::PeerBehind);
+        }
         let away = outgoing::away(&request.command, self.place, books);
         if self.outgoing.has_room(&away, books) { Ok(away) } else { Err(Failure::PeerBehind) }
     }

@@ -6,13 +6,16 @@ use std::collections::BTreeMap;
 use consensus::Replica;
 use ledger::directory::LEVEL_2;
 use ledger::{
-    AccountId, Command, HoldId, Input, Ledger, Rejection, Request, Shards, Time, UNSETTLED_MAX,
+    AccountId, Command, HoldId, Input, Ledger, MESSAGES_MAX, OrderKind, Rejection, Request, Shards,
+    Time, UNSETTLED_MAX,
 };
 
 /// What the leader state asks of the ledger.
 pub trait Books {
     /// How many payments and notices to a peer are not settled.
     fn unsettled(&self, peer: u16) -> u64;
+    /// How many messages between orders wait here or in a channel.
+    fn order_messages(&self) -> u64;
     /// Whom an active hold will pay.
     fn payee_of(&self, hold: HoldId) -> Option<AccountId>;
     /// What a request hears for ever, if the log need not be asked.
@@ -26,6 +29,10 @@ pub trait Books {
 impl Books for Ledger {
     fn unsettled(&self, peer: u16) -> u64 {
         Self::unsettled(self, peer)
+    }
+
+    fn order_messages(&self) -> u64 {
+        Self::order_messages(self)
     }
 
     fn payee_of(&self, hold: HoldId) -> Option<AccountId> {
@@ -54,6 +61,10 @@ pub(crate) struct WholeBooks<'a> {
 impl Books for WholeBooks<'_> {
     fn unsettled(&self, peer: u16) -> u64 {
         self.ledger.unsettled(peer)
+    }
+
+    fn order_messages(&self) -> u64 {
+        self.ledger.order_messages()
     }
 
     fn payee_of(&self, hold: HoldId) -> Option<AccountId> {
@@ -110,6 +121,14 @@ impl Outgoing {
             }
         }
     }
+}
+
+/// Whether a command must wait because too many messages between orders do. Sub-kinds start the exchanges.
+pub(crate) fn waits_for_messages(command: &Command, books: &impl Books) -> bool {
+    let (Command::Make { order, .. } | Command::Act { order, .. }) = command.bare() else {
+        return false;
+    };
+    matches!(order.product(), Some(OrderKind::Sub(_))) && books.order_messages() >= MESSAGES_MAX
 }
 
 /// The payments of a command to other shards than `place`'s.

@@ -322,7 +322,10 @@ impl ShardRuntime {
     /// A work has ended.
     pub fn done(&mut self, done: Done) -> Vec<RuntimeEffect> {
         match done.0 {
-            End::Landed { entry, sealed, result } => self.landed(*entry, sealed, result),
+            End::Landed { entry, sealed, result } => {
+                self.landed(*entry, sealed, result);
+                self.deliver_messages();
+            }
             End::Carried { peer, applied, leader_term } => {
                 self.carried((peer, applied), leader_term);
             }
@@ -530,6 +533,18 @@ impl ShardRuntime {
         refuse(frame, failure)
     }
 
+    /// Messages between orders do not wait for the next tick, because a caller may be waiting for them.
+    fn deliver_messages(&mut self) {
+        let is_idle = self.leader_state.as_ref().is_some_and(LeaderState::is_idle);
+        if is_idle
+            && !self.ticking
+            && !self.draining
+            && self.replica.with_ledger(ledger::Ledger::has_messages)
+        {
+            self.let_time_pass(self.log_now());
+        }
+    }
+
     /// Proposes an empty batch when something has fallen due, a day has ended or the clock has jumped, and no request carries the time.
     fn let_time_pass(&mut self, now: Time) {
         let (timer, log_time) =
@@ -568,7 +583,10 @@ impl ShardRuntime {
     fn time_passed(&mut self, leader_term: u64, result: Result<Applied, ProposeError>) {
         self.ticking = false;
         match result {
-            Ok(applied) => self.follow_timers(leader_term, &applied.decided),
+            Ok(applied) => {
+                self.follow_timers(leader_term, &applied.decided);
+                self.deliver_messages();
+            }
             Err(error) => {
                 tracing::debug!(%error, "a timer's batch was not applied; the next tick tries again");
             }

@@ -176,6 +176,7 @@ fn part(command: &Command) -> Option<Part> {
         | Message::Freeze(_)
         | Message::FreezeConfirmed(_)
         | Message::Annotation(_)
+        | Message::Order(_)
         | Message::Notice(_) => None,
     }
 }

@@ -12,7 +12,7 @@ use crate::id::{OrderId, TenantId, TransferId};
 use crate::journal::{Journal, JournalKind, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::movement::Payout;
-use crate::outcome::{Answer, Posted};
+use crate::outcome::{Answer, Outcome, Posted};
 use crate::plant::Plant;
 use crate::product::Trigger;
 use crate::protection::DebitId;
@@ -50,14 +50,7 @@ impl Ledger {
         }
         match message {
             Message::Pay(payment) => {
-                self.cuts.arrived(from, payment.currency, payment.amount.minor());
-                let refusal = self.take_payment(position, from, payment).err();
-                if let Some(why) = refusal
-                    && let Some(order) = OrderId::of_payee(payment.debit)
-                {
-                    let payout = Payout { receiver: payment.credit, amount: payment.amount };
-                    self.report_not_received(order, (payout, why.rejection().widen()));
-                }
+                let refusal = self.payment_arrived(position, from, payment);
                 self.unanswered.push((from, *number, refusal));
             }
             Message::Settled { from: first, to: last, refused: back } => {
@@ -81,10 +74,14 @@ impl Ledger {
                 self.store_annotation(copy.0, &copy.1);
                 self.unanswered.push((from, *number, None));
             }
+            Message::Order(message) => {
+                self.mailbox.0.push_back((**message).clone());
+                self.unanswered.push((from, *number, None));
+            }
             Message::Freeze(freeze) => self.take_freeze(from, freeze),
             Message::FreezeConfirmed(request) => {
                 if let Some(done) = self.channels.freeze_confirmed(request, from) {
-                    self.conclude(*request, done);
+                    self.conclude(*request, &done);
                 }
             }
             Message::Marker(cut) => self.meet_cut(*cut, Extent::Sums, from),
@@ -94,6 +91,18 @@ impl Ledger {
         self.channels.peer(from).applied(*number);
         self.channels.peer(from).acknowledge(acked);
         taken
+    }
+
+    /// Credits a payment, or returns why it is refused.
+    #[inline]
+    fn payment_arrived(&mut self, position: u16, from: u16, payment: &Payment) -> Option<Refusal> {
+        self.cuts.arrived(from, payment.currency, payment.amount.minor());
+        let why = self.take_payment(position, from, payment).err()?;
+        if let Some(order) = OrderId::of_payee(payment.debit) {
+            let payout = Payout { receiver: payment.credit, amount: payment.amount };
+            self.report_not_received(order, (payout, why.rejection().widen()));
+        }
+        Some(why)
     }
 
     /// Money from another shard: its shard owes us, and we owe the payee. Of a reversal the payee was the payer: he gets
@@ -204,13 +213,13 @@ impl Ledger {
     /// One leg of a request is settled; with the last one the request has its outcome.
     fn leg_settled(&mut self, payment: &Payment, refused: Option<Refusal>) {
         if let Some(done) = self.channels.leg_settled(payment, refused) {
-            self.conclude(payment.transfer, done);
+            self.conclude(payment.transfer, &done);
         }
     }
 
     /// Gives a request that waited for other shards its outcome.
     #[inline]
-    fn conclude(&mut self, transfer: TransferId, done: Pending) {
+    fn conclude(&mut self, transfer: TransferId, done: &Pending) {
         let outcome = match done.why {
             Some(why) => Err(Rejection::Returned { why, legs: done.returned }),
             None => Ok(Posted { transfer, at: self.now }),
@@ -218,11 +227,17 @@ impl Ledger {
         if let (Some(reversed), Ok(_)) = (done.reverses, outcome) {
             self.recent.keep_reversal(self.now, reversed, transfer);
         }
-        if let Some(spent_by) = done.spent_by {
-            let (order, note) = *spent_by;
+        if let Some((order, note)) = done.spent_by.as_deref() {
+            self.orders.unpin(*order);
             let refused = done.why.map(|why| why.rejection().widen());
-            self.notify_order(&order, Trigger::Spent { note: &note, refused });
+            self.notify_order(order, Trigger::Spent { note, refused });
         }
+        self.keep_final(done, outcome);
+    }
+
+    /// Stores the outcome of a request that was pending.
+    #[inline]
+    pub(crate) fn keep_final(&mut self, done: &Pending, outcome: Outcome) {
         let kept = KeptOutcome { fingerprint: done.fingerprint, outcome, at: self.now };
         self.recent.keep_outcome(done.scoped, kept);
         self.finals.push((done.scoped, outcome));

@@ -27,6 +27,14 @@ pub(crate) struct Dispatch {
     pub(crate) origin: Option<Origin>,
 }
 
+impl Dispatch {
+    /// No payment at all: the key waits for [`crate::Effect::Answer`].
+    pub(crate) fn until_answered(currency: Currency) -> Self {
+        let (kind, away) = (JournalKind::Order, Vec::new());
+        Self { currency, kind, legs: 0, away, reverses: None, spent_by: None, origin: None }
+    }
+}
+
 /// One leg whose payee is on another shard.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Away {
@@ -94,6 +102,14 @@ impl Ledger {
         }
         let (returned, why) = (0, None);
         let pending = Pending { scoped, fingerprint, open, returned, why, reverses, spent_by };
+        self.keep_pending(transfer, pending);
+    }
+
+    #[inline]
+    pub(crate) fn keep_pending(&mut self, transfer: TransferId, pending: Pending) {
+        if let Some(order) = pending.order() {
+            self.orders.pin(order);
+        }
         self.channels.wait(transfer, pending);
     }
 }

@@ -1,39 +1,52 @@
-//! The deadlines of dormant orders, by the hour.
+//! The deadlines of dormant orders, in a hierarchical timing wheel.
 //!
-//! Each hour has a stack of order ids. Its top page is in memory, and the pages below are child
-//! records, so memory grows with the hours and not with the orders. An id stays on its stack when
-//! the order is woken early, and is skipped later.
+//! A deadline is filed under its hour. When that begins, it moves to its minute, then to its second and
+//! its millisecond. Its order is neither read nor woken until it is due.
+//!
+//! Each such *period* has a stack of deadlines. The top page is in memory, and the pages below are child
+//! records, so memory grows with the periods and not with the orders. A deadline stays filed when its
+//! order is woken early, and is skipped if the order has another one by then.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bincode::{Decode, Encode};
 
+use crate::apply::TIMERS_PER_BATCH_MAX;
 use crate::batch::Batch;
 use crate::children::{Family, Parent};
 use crate::commands::due_beside;
 use crate::fetched::Fetched;
 use crate::id::{OrderId, Time};
 use crate::ledger::Ledger;
-use crate::order::Order;
 use crate::{codec, hash};
 
-pub(super) const HOUR_MS: u64 = 60 * 60 * 1_000;
+/// An hour, a minute and a second.
+const PERIODS_MS: [u64; 3] = [60 * 60 * 1_000, 60 * 1_000, 1_000];
 
-/// Ids in a page: 2 KiB, or at most 18 MB for a year in which every hour has deadlines.
-const PAGE_IDS: usize = 128;
+/// Deadlines in a page: 4 KiB, or at most 36 MB for a year in which every hour has some.
+const PAGE_DEADLINES: usize = 128;
 
-/// One hour's ids.
-#[derive(Clone, Debug, Default, Hash, Encode, Decode)]
+/// When an order is due.
+pub(crate) type Deadline = (Time, OrderId);
+
+/// One period's deadlines.
+#[derive(Clone, Debug, Default, Encode, Decode)]
 pub(crate) struct Stack {
     pages_below: u32,
-    top: Vec<OrderId>,
+    top: Vec<Deadline>,
 }
 
-/// The stacks, by the start of their hours. None is empty.
+impl Stack {
+    fn part(&self, start: Time, deadline: &Deadline) -> u128 {
+        hash::part(&(start, self.pages_below, deadline))
+    }
+}
+
+/// The stacks, by the start of their periods. None is empty.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Deadlines {
-    hours: BTreeMap<Time, Arc<Stack>>,
+    periods: BTreeMap<Time, Arc<Stack>>,
     digest: u128,
 }
 
@@ -42,78 +55,122 @@ impl Deadlines {
         self.digest
     }
 
-    pub(crate) fn hours(&self) -> impl Iterator<Item = (&Time, &Arc<Stack>)> {
-        self.hours.iter()
+    pub(crate) fn periods(&self) -> impl Iterator<Item = (&Time, &Arc<Stack>)> {
+        self.periods.iter()
     }
 
-    pub(super) fn first_hour(&self) -> Option<Time> {
-        self.hours.keys().next().copied()
+    pub(super) fn first_period(&self) -> Option<Time> {
+        self.periods.keys().next().copied()
     }
 
-    pub(crate) fn put(&mut self, hour: Time, stack: Stack) {
-        if !stack.top.is_empty() {
-            self.digest = self.digest.wrapping_add(hash::part(&(hour, &stack)));
-            self.hours.insert(hour, Arc::new(stack));
+    /// Sets the stack of a period that has none.
+    pub(crate) fn put(&mut self, start: Time, stack: Stack) {
+        let parts = stack.top.iter().map(|deadline| stack.part(start, deadline));
+        self.digest = parts.fold(self.digest, u128::wrapping_add);
+        self.periods.insert(start, Arc::new(stack));
+    }
+
+    fn push(&mut self, start: Time, deadline: Deadline) {
+        let stack = Arc::make_mut(self.periods.entry(start).or_default());
+        self.digest = self.digest.wrapping_add(stack.part(start, &deadline));
+        stack.top.push(deadline);
+    }
+
+    /// Takes all but the first deadlines off a top page. If none is left, the stack is removed.
+    fn pop(&mut self, start: Time, left: usize) -> Vec<Deadline> {
+        let stack = Arc::make_mut(self.periods.entry(start).or_default());
+        let popped = stack.top.split_off(left);
+        let parts = popped.iter().map(|deadline| stack.part(start, deadline));
+        self.digest = parts.fold(self.digest, u128::wrapping_sub);
+        if left == 0 {
+            self.periods.remove(&start);
         }
-    }
-
-    fn take(&mut self, hour: Time) -> Stack {
-        let Some(stack) = self.hours.remove(&hour) else { return Stack::default() };
-        self.digest = self.digest.wrapping_sub(hash::part(&(hour, &stack)));
-        Arc::unwrap_or_clone(stack)
+        popped
     }
 }
 
+/// What one entry takes off a stack.
+struct Portion<'a> {
+    start: Time,
+    /// How many deadlines stay on the top page.
+    left: usize,
+    taken: &'a [Deadline],
+    /// The page that becomes the top.
+    next_page: Option<u32>,
+}
+
 impl Ledger {
-    pub(super) fn file_deadline(&mut self, order: &Order) {
-        let Some(hour) = hour_of(order) else { return };
-        let mut stack = self.deadlines.take(hour);
-        if stack.top.len() >= PAGE_IDS {
-            self.add_child(page(hour, stack.pages_below), &super::encode(&stack.top));
-            stack = Stack { pages_below: stack.pages_below.saturating_add(1), top: Vec::new() };
+    /// Files a future deadline under the longest period that has not begun.
+    pub(super) fn file_deadline(&mut self, deadline @ (due, _): Deadline) {
+        let starts =
+            PERIODS_MS.map(|ms| Time(due.0.saturating_sub(due.0.checked_rem(ms).unwrap_or(0))));
+        let start = starts.into_iter().find(|start| *start > self.now).unwrap_or(due);
+        let full = self.deadlines.periods.get(&start).filter(|it| it.top.len() >= PAGE_DEADLINES);
+        if let Some(number) = full.map(|stack| stack.pages_below) {
+            let top = self.deadlines.pop(start, 0);
+            self.add_child(page(start, number), &super::encode(&top));
+            self.deadlines
+                .put(start, Stack { pages_below: number.saturating_add(1), top: Vec::new() });
         }
-        stack.top.push(order.id);
-        self.deadlines.put(hour, stack);
+        self.deadlines.push(start, deadline);
     }
 
-    /// The first stack whose hour has come, and how many ids of its top a batch leaves there.
-    fn due_stack(&self, batch: &Batch) -> Option<(Time, &Stack, usize)> {
-        let (hour, stack) = self.deadlines.hours.first_key_value()?;
-        let left = stack.top.len().saturating_sub(due_beside(batch.requests().len()));
-        (*hour <= self.now.max(batch.at())).then_some((*hour, stack, left))
+    /// A batch takes as many deadlines as it can run, oldest period first, and none while orders in memory are behind.
+    fn due_portions(&self, batch: &Batch) -> Vec<Portion<'_>> {
+        let now = self.now.max(batch.at());
+        let (mut portions, mut budget) = (Vec::new(), due_beside(batch.requests().len()));
+        for (&start, stack) in self.deadlines.periods.range(..=now) {
+            if portions.is_empty() && self.orders.has_more_due(TIMERS_PER_BATCH_MAX, now) {
+                break;
+            }
+            let left = stack.top.len().saturating_sub(budget);
+            let taken = stack.top.get(left..).unwrap_or_default();
+            let next_page = stack.pages_below.checked_sub(1).filter(|_| left == 0);
+            portions.push(Portion { start, left, taken, next_page });
+            budget = budget.saturating_sub(taken.len());
+            if budget == 0 || next_page.is_some() {
+                break;
+            }
+        }
+        portions
     }
 
     /// What [`Self::wake_due`] reads.
     pub(super) fn due_sleepers(&self, batch: &Batch) -> Vec<Parent> {
-        let Some((hour, stack, left)) = self.due_stack(batch) else { return Vec::new() };
-        let below = stack.pages_below.checked_sub(1).filter(|_| left == 0);
-        let orders =
-            stack.top.iter().skip(left).flat_map(|id| [id.dormant(), id.dormant_watcher()]);
-        orders.chain(below.map(|number| page(hour, number))).collect()
+        let (mut parents, now) = (Vec::new(), self.now.max(batch.at()));
+        for Portion { start, taken, next_page, .. } in self.due_portions(batch) {
+            let due = taken.iter().filter(|(due, _)| *due <= now);
+            parents.extend(due.flat_map(|(_, id)| [id.dormant(), id.dormant_watcher()]));
+            parents.extend(next_page.map(|number| page(start, number)));
+        }
+        parents
     }
 
+    /// Must run before the entry changes any order, so that it takes the portions that were fetched.
     pub(super) fn wake_due(&mut self, batch: &Batch, fetched: &Fetched) {
-        let Some((hour, _, left)) = self.due_stack(batch) else { return };
-        let mut stack = self.deadlines.take(hour);
-        for id in stack.top.drain(left..) {
-            if self.sleeper(id.dormant(), fetched).as_ref().and_then(hour_of) == Some(hour) {
-                self.wake(id.dormant(), fetched);
-                self.wake(id.dormant_watcher(), fetched);
+        let portions = self.due_portions(batch).into_iter();
+        let portions: Vec<_> = portions.map(|it| (it.start, it.left, it.next_page)).collect();
+        for (start, left, next_page) in portions {
+            for (due, id) in self.deadlines.pop(start, left) {
+                if due > self.now {
+                    self.file_deadline((due, id));
+                } else if let Some(sleeper) = self.sleeper(id.dormant(), fetched)
+                    && sleeper.order.due == Some(due)
+                {
+                    self.wake(sleeper);
+                    self.wake_at(id.dormant_watcher(), fetched);
+                }
+            }
+            if let Some(number) = next_page {
+                let below = self.newest_child(page(start, number), fetched);
+                let top =
+                    below.and_then(|it| codec::get_cold(it).ok()).expect("the ledger wrote it");
+                self.deadlines.put(start, Stack { pages_below: number, top });
             }
         }
-        if let Some(number) = stack.pages_below.checked_sub(1).filter(|_| left == 0) {
-            let below = self.newest_child(page(hour, number), fetched);
-            let top = below.and_then(|ids| codec::get_cold(ids).ok()).expect("the ledger wrote it");
-            stack = Stack { pages_below: number, top };
-        }
-        self.deadlines.put(hour, stack);
     }
 }
 
-fn hour_of(order: &Order) -> Option<Time> {
-    order.due.map(|due| Time(due.0.saturating_sub(due.0 % HOUR_MS)))
-}
-
-fn page(hour: Time, number: u32) -> Parent {
-    Parent { family: Family::DEADLINES, owner: u128::from(hour.0) << 32 | u128::from(number) }
+fn page(start: Time, number: u32) -> Parent {
+    Parent { family: Family::DEADLINES, owner: u128::from(start.0) << 32 | u128::from(number) }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::listing::{Listing, event_index};
+use super::listing::{ListState, Listing, event_index};
 use super::live::LiveEntry;
 use crate::children::{Parent, Sequence};
 use crate::event::{EventKey, EventPlace};
@@ -70,7 +70,7 @@ impl Ledger {
         let product = self.products.of(order.id);
         if let Some(listing) = product.and_then(|it| it.child_listing(order, parent.family)) {
             let (id, tenant) = (order.id.to_u128(), order.tenant);
-            self.write_final(LiveEntry { id, tenant, position, listing });
+            self.write_to_disk(LiveEntry { id, tenant, position, listing, stored_states: Some(0) });
         }
     }
 
@@ -84,7 +84,7 @@ impl Ledger {
 
     pub(super) fn list_new(&mut self, (tenant, id): (TenantId, u128), at: Time, listing: Listing) {
         let position = self.next_sequence(at);
-        self.write_entry(LiveEntry { id, tenant, position, listing });
+        self.write_entry(LiveEntry { id, tenant, position, listing, stored_states: Some(0) });
     }
 
     /// Updates an object's live entry. Returns whether it had one.
@@ -92,20 +92,34 @@ impl Ledger {
         let Some(entry) = self.live_index.get(listing.kind, id) else { return false };
         if entry.listing != listing {
             self.live_index.remove(&entry);
-            self.write_entry(LiveEntry { listing, ..entry });
+            let is_same = listing.accounts == entry.listing.accounts;
+            let stored_states = entry.stored_states.filter(|states| is_same || *states == 0);
+            self.write_entry(LiveEntry { listing, stored_states, ..entry });
         }
         true
     }
 
+    /// Moves the live entry of an order that becomes dormant to disk, and returns it for the order to keep.
+    pub(crate) fn store_live_entry(&mut self, order: &Order) -> Option<LiveEntry> {
+        let entry = self.live_index.get(self.order_listing(order)?.kind, order.id.to_u128())?;
+        let ListState::Live(state) = entry.listing.state else { return None };
+        let (stored, bit) = (entry.stored_states?, 1_u32.checked_shl(state.into())?);
+        self.live_index.remove(&entry);
+        if stored & bit == 0 {
+            self.write_to_disk(entry);
+        }
+        Some(LiveEntry { stored_states: Some(stored | bit), ..entry })
+    }
+
     fn write_entry(&mut self, entry: LiveEntry) {
         if entry.listing.state.is_final() {
-            self.write_final(entry);
+            self.write_to_disk(entry);
         } else {
             self.live_index.insert(entry);
         }
     }
 
-    fn write_final(&mut self, LiveEntry { id, tenant, position, listing }: LiveEntry) {
+    fn write_to_disk(&mut self, LiveEntry { id, tenant, position, listing, .. }: LiveEntry) {
         let value: Arc<[u8]> = id.to_be_bytes().into();
         for scope in listing.scopes(tenant) {
             self.recent.keep_child(self.now, (scope.parent(), position), Arc::clone(&value));

@@ -25,7 +25,7 @@ impl ListKind {
 /// A state that a list can be filtered by. Each list numbers its own, and the numbers are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum ListState {
-    /// The object can still leave this state. It costs memory until it reaches a final one.
+    /// The object can still leave this state. It costs memory until it reaches a final one, or is dormant.
     Live(u8),
     /// The object's [`Listing`] never changes again.
     Final(u8),

@@ -25,11 +25,11 @@ pub struct Selection {
 }
 
 impl Selection {
-    /// The scans for the objects in final states.
+    /// The scans for the objects in final states, and for dormant orders. Those may have left their state
+    /// since, so a reader checks [`Self::matches`].
     #[must_use]
     pub fn scans(&self, window: Window) -> Vec<ChildScan> {
-        let stored =
-            self.scopes().filter(|it| it.state.is_final() && it.kind != ListKind::ACCOUNTS);
+        let stored = self.scopes().filter(|it| it.kind != ListKind::ACCOUNTS);
         stored.map(|scope| window.scan(scope.parent())).collect()
     }
 

@@ -241,6 +241,7 @@ fn name(command: &Command) -> &'static str {
         Command::Attached(_) => "attached",
         Command::SetMetadata { .. } => "set-metadata",
         Command::Deliver { message: Some((_, Message::Annotation(_))), .. } => "deliver-annotation",
+        Command::Deliver { message: Some((_, Message::Order(_))), .. } => "deliver-order-message",
         Command::Defer(_) => "defer",
         Command::OperatorFreeze { .. } => "operator-freeze",
         #[cfg(next_level)]

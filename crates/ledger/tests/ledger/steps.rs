@@ -138,7 +138,8 @@ fn an_invalid_step_at_a_deadline_is_retried_a_day_later() {
         let mut world = paid_order(step);
         let before = world.ledger.order(&id(1)).unwrap().clone();
         world.at = DEADLINE;
-        world.apply(Vec::new());
+        let failed = world.decide(Vec::new()).failed_step;
+        assert_eq!(failed, Some((id(1), Rejection::InvalidCommand)), "case {case}");
         let due = Some(DEADLINE.plus_ms(24 * 60 * 60 * 1_000));
         assert_eq!(world.ledger.order(&id(1)), Some(&Order { due, ..before }), "case {case}");
     }

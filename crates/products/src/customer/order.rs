@@ -213,6 +213,9 @@ impl Product for Customers {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
                 ask(Body::of(order), action, (order, present))
             }
+            Trigger::Received { .. } | Trigger::Undelivered { .. } => {
+                Err(Rejection::InvalidCommand)
+            }
             Trigger::Told(said) => {
                 let (Ended { note, has_moved }, Appended::<bool>(is_kept)) =
                     codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;

@@ -164,9 +164,11 @@ impl Product for Endpoints {
                 let due = now.plus_ms(if is_late { LOST_MS } else { LOOK_MS });
                 Ok(Step::wait(due).with(Effect::ExternalCall))
             }
-            Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => {
-                Err(Rejection::InvalidCommand)
-            }
+            Trigger::Told(_)
+            | Trigger::Received { .. }
+            | Trigger::Undelivered { .. }
+            | Trigger::Refused(_)
+            | Trigger::Spent { .. } => Err(Rejection::InvalidCommand),
         }
     }
 

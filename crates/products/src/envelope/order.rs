@@ -149,9 +149,11 @@ impl Product for Envelopes {
                 let Action::Open { receiver } = action;
                 open(order, receiver, now)
             }
-            Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => {
-                Err(Rejection::InvalidCommand)
-            }
+            Trigger::Told(_)
+            | Trigger::Received { .. }
+            | Trigger::Undelivered { .. }
+            | Trigger::Refused(_)
+            | Trigger::Spent { .. } => Err(Rejection::InvalidCommand),
             Trigger::Due => Ok(expire(&Body::of(order), order.balance)),
         }
     }

@@ -59,9 +59,11 @@ impl Product for Charges {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
                 ask(order, action, present)
             }
-            Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => {
-                Err(Rejection::InvalidCommand)
-            }
+            Trigger::Told(_)
+            | Trigger::Received { .. }
+            | Trigger::Undelivered { .. }
+            | Trigger::Refused(_)
+            | Trigger::Spent { .. } => Err(Rejection::InvalidCommand),
             Trigger::Due => go_on(order, present),
         }
     }

@@ -370,6 +370,7 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
             // The ledger asks next what to do, but not in the same instant.
             Ok(paid(body, false, now.plus_ms(1)))
         }
+        Trigger::Received { .. } | Trigger::Undelivered { .. } => Err(Rejection::InvalidCommand),
         Trigger::Told(said) => refunds::arrived(Body::of(order), said, now),
     }
 }

@@ -143,7 +143,15 @@ impl Scene {
                 self.apply(group, Vec::new());
             }
         }
-        while (0..=SHARDS).any(|from| (0..=SHARDS).any(|to| self.deliver(from, to))) {}
+        while self.deliver_to_orders()
+            || (0..=SHARDS).any(|from| (0..=SHARDS).any(|to| self.deliver(from, to)))
+        {}
+    }
+
+    /// Returns whether a shard's mailbox had messages.
+    fn deliver_to_orders(&mut self) -> bool {
+        let group = self.groups.iter().position(|world| world.ledger.has_messages());
+        group.map(|group| self.apply(group, Vec::new())).is_some()
     }
 
     /// Returns whether there was a message.

@@ -73,29 +73,32 @@ impl Ledger {
 
     pub(crate) fn make_order(
         &mut self,
-        tenant: TenantId,
+        (position, tenant): (u16, TenantId),
         (id, currency): (OrderId, Currency),
         (terms, chance): (&[u8], &[u8; 32]),
         fetched: &Fetched,
-    ) -> Result<(), Rejection> {
+    ) -> Result<Option<Dispatch>, Rejection> {
         let is_products = id.product().is_some_and(|kind| kind != AccountKind::Unclaimed.into());
         if !is_products || !self.is_here(&id.payee()) {
             return Err(Rejection::InvalidCommand);
         }
         let children = &self.read_children(id, Input::Terms(terms), fetched);
-        let present = Present { children, ..self.present() };
+        let present = Present { position, children, ..self.present() };
         let terms = self.terms_in_force(id, terms);
         if let Some(order) = self.any_order(&id, fetched) {
             if order.tenant != tenant {
                 return Err(Rejection::OrderExists);
             }
-            return self.product(order)?.made_again(order, (currency, terms), present);
+            return self
+                .product(order)?
+                .made_again(order, (currency, terms), present)
+                .map(|()| None);
         }
         let order = Order::new(id, tenant, currency);
         let step = self.decide_in(present, &order, Trigger::Made { terms, chance })?;
 
         self.write_order(order, &step);
-        Ok(())
+        Ok(step.answers_later().then(|| Dispatch::until_answered(currency)))
     }
 
     /// Runs an action. Returns its transfer to another shard, if it makes one.
@@ -114,6 +117,8 @@ impl Ledger {
         }
         let is_open = order.ended_at.is_none();
         let dispatch = if is_open { self.run_step(position, &order, &step)? } else { None };
+        let dispatch = dispatch
+            .or_else(|| step.answers_later().then(|| Dispatch::until_answered(order.currency)));
 
         self.say_share(position, &step);
         if let Some(Effect::Reject(why)) = step.exclusive() { Err(*why) } else { Ok(dispatch) }

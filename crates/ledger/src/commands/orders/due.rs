@@ -1,13 +1,17 @@
 //! Orders whose deadline has come. No caller waits, so a step that cannot run is postponed.
 
+use crate::account::AccountKind;
 use crate::apply::TIMERS_PER_BATCH_MAX;
 use crate::channels::UNSETTLED_MAX;
-use crate::id::AccountId;
+use crate::fetched::Fetched;
+use crate::id::{AccountId, OrderId};
 use crate::key::{Key, Operation, ScopedKey};
 use crate::ledger::Ledger;
+use crate::mailbox::{MESSAGES_MAX, Round};
+use crate::movement::Movement;
 use crate::order::{Order, RETRY_MS};
 use crate::outcome::Posted;
-use crate::product::Trigger;
+use crate::product::{Present, Trigger};
 use crate::rejection::Rejection;
 use crate::step::{Effect, Step};
 
@@ -16,6 +20,9 @@ const PEER_WAIT_MS: u64 = 60 * 1_000;
 
 /// How far due orders may fill a channel. The burst at midnight leaves a quarter of it to requests.
 const UNSETTLED_DUE_MAX: usize = UNSETTLED_MAX / 4 * 3;
+
+/// The same for messages between orders.
+const MESSAGES_DUE_MAX: u64 = MESSAGES_MAX / 4 * 3;
 
 /// Due orders in an entry: a few in any, and for each request as many as it usually makes due.
 const DUE_MIN: usize = 8;
@@ -31,24 +38,43 @@ pub(crate) fn due_beside(requests: usize) -> usize {
 }
 
 impl Ledger {
-    /// Runs a bounded number of due orders at the positions after the requests. Returns how many.
-    pub(crate) fn settle_due(&mut self, requests: usize) -> u16 {
+    /// Runs a bounded number of messages and due orders at the positions after the requests. Returns how many.
+    pub(crate) fn settle_due(
+        &mut self,
+        requests: usize,
+        mut round: Round,
+        fetched: &Fetched,
+    ) -> u16 {
         let first = u16::try_from(requests).expect("a batch has at most 2,048 requests");
-        let mut settled = 0_u16;
-        for position in (first..).take(due_beside(requests)) {
-            let Some(id) = self.orders.first_due(self.now) else { break };
-            settled = settled.saturating_add(1);
-            self.touch_record(id);
-            let order = self.orders.get(&id).expect("only open orders fall due").clone();
-            if self.run_due(position, &order).is_err() {
-                self.write_order(order, &Step::wait(self.now.plus_ms(RETRY_MS)));
+        let (mut position, mut budget) = (first, due_beside(requests));
+        loop {
+            if !self.deliver_next(position, &mut round, fetched) {
+                let Some(id) = self.orders.first_due(self.now).filter(|_| budget > 0) else {
+                    break;
+                };
+                budget = budget.saturating_sub(1);
+                self.settle_order(position, id);
             }
+            position = position.saturating_add(1);
         }
-        settled
+        self.mailbox.end_round(round);
+        position.saturating_sub(first)
+    }
+
+    fn settle_order(&mut self, position: u16, id: OrderId) {
+        self.touch_record(id);
+        let order = self.orders.get(&id).expect("only open orders fall due").clone();
+        if let Err(why) = self.run_due(position, &order) {
+            // Unclaimed money is expected to be refused, day after day.
+            if order.kind() != AccountKind::Unclaimed {
+                self.note_failed_step(id, why);
+            }
+            self.write_order(order, &Step::wait(self.now.plus_ms(RETRY_MS)));
+        }
     }
 
     fn run_due(&mut self, position: u16, order: &Order) -> Result<(), Rejection> {
-        let step = self.decide(order, Trigger::Due)?;
+        let step = self.decide_in(Present { position, ..self.present() }, order, Trigger::Due)?;
         let is_peer_behind = match step.exclusive() {
             Some(Effect::Post(movement)) => {
                 if movement.is_strict {
@@ -59,14 +85,28 @@ impl Ledger {
             Some(Effect::Spend(spending)) => self.is_behind(&spending.payee),
             _ => false,
         };
-        let step = if is_peer_behind { Step::wait(self.now.plus_ms(PEER_WAIT_MS)) } else { step };
-        match self.run_step(position, order, &step) {
-            Ok(None) => {}
-            Ok(Some(away)) => self.dispatch(position, (self.timer_key(position, order), 0), away),
-            Err(why) => {
-                let instead = self.decide(order, Trigger::Refused(why))?;
-                self.write_order(order.clone(), &instead);
-            }
+        let sends = step.effects.iter().any(|effect| matches!(effect, Effect::Send(..)));
+        let must_wait = is_peer_behind || (sends && self.order_messages() >= MESSAGES_DUE_MAX);
+        let step = if must_wait { Step::wait(self.now.plus_ms(PEER_WAIT_MS)) } else { step };
+        if let Err(why) = self.run_unasked(position, order, &step) {
+            let instead = self.decide(order, Trigger::Refused(why))?;
+            self.write_order(order.clone(), &instead);
+        }
+        Ok(())
+    }
+
+    /// Runs a step that has a position, but no request.
+    pub(super) fn run_unasked(
+        &mut self,
+        position: u16,
+        order: &Order,
+        step: &Step,
+    ) -> Result<(), Rejection> {
+        if let Some(Effect::Post(Movement { draw: Some(draw), .. })) = step.exclusive() {
+            self.touch_account(draw.payer);
+        }
+        if let Some(away) = self.run_step(position, order, step)? {
+            self.dispatch(position, (self.timer_key(position, order), 0), away);
         }
         Ok(())
     }

@@ -1,12 +1,13 @@
 //! How the ledger runs orders.
 //!
-//! A trigger comes from a command (`calls`), a transfer (`paid`) or a deadline (`due`). `run` gets the
+//! A trigger comes from a command (`calls`), a transfer (`paid`), another order (`messages`) or a deadline (`due`). `run` gets the
 //! product's step, validates it and carries it out, with `post` for its journal and `made` for an
 //! order that it creates.
 
 mod calls;
 mod due;
 mod made;
+mod messages;
 mod paid;
 mod post;
 mod run;

@@ -5,7 +5,9 @@ use crate::commands::dispatch::Dispatch;
 use crate::directory::LEVEL_2;
 use crate::id::OrderId;
 use crate::ledger::Ledger;
+use crate::mailbox::MessageKind;
 use crate::order::Order;
+use crate::outcome::Posted;
 use crate::product::{Present, Product, Trigger};
 use crate::rejection::Rejection;
 use crate::step::{Effect, Next, Spending, Step};
@@ -55,7 +57,7 @@ impl Ledger {
         Ok(step)
     }
 
-    /// Runs the step of an action or a deadline. Returns its transfer to another shard, if it makes one.
+    /// Runs the step of an action, a message or a deadline. Returns its transfer to another shard, if it makes one.
     /// Only the exclusive effect can fail, and it does so before anything is written.
     pub(super) fn run_step(
         &mut self,
@@ -79,7 +81,7 @@ impl Ledger {
         }
         for effect in &step.effects {
             if let Effect::Tell(other, message) = effect {
-                self.notify_order(other, Trigger::Told(message));
+                self.tell_order(order, *other, message);
             } else if let (Effect::Spend(Spending { note, .. }), None) = (effect, &dispatch) {
                 self.notify_order(&order.id, Trigger::Spent { note, refused: None });
             }
@@ -105,19 +107,39 @@ impl Ledger {
         Ok(dispatch.map(|dispatch| Dispatch { spent_by: spent_by(), ..dispatch }))
     }
 
-    /// Triggers an order if it is open. No caller waits, so a rejection is dropped.
+    /// Triggers an order if it is open. No caller waits, so a rejection is only counted.
     pub(crate) fn notify_order(&mut self, id: &OrderId, trigger: Trigger<'_>) {
         let Some(order) = self.orders.get(id) else { return };
-        if let Ok(step) = self.decide(order, trigger) {
-            self.write_order(order.clone(), &step);
+        match self.decide(order, trigger) {
+            Ok(step) => self.write_order(order.clone(), &step),
+            Err(why) => self.note_failed_step(*id, why),
         }
     }
 
-    /// Runs the part of a step that every trigger allows: events, the external call and the new state.
+    /// Records the failure of a step that no caller waits for.
+    pub(super) fn note_failed_step(&mut self, order: OrderId, why: Rejection) {
+        self.failed_steps = self.failed_steps.saturating_add(1);
+        self.failed_step.get_or_insert((order, why));
+    }
+
+    /// How many steps without a caller have failed since this value was created or restored.
+    #[must_use]
+    pub const fn failed_steps(&self) -> u64 {
+        self.failed_steps
+    }
+
+    /// Runs the part of a step that every trigger allows: events, messages, answers, the external call and the new state.
     pub(super) fn write_order(&mut self, mut order: Order, step: &Step) {
         for effect in &step.effects {
             if let Effect::Report(report) = effect {
                 self.send_report(&order, report);
+            } else if let Effect::Send(to, message) = effect {
+                self.send_message(&order, *to, MessageKind::Sent, message);
+            } else if let Effect::Answer(transfer, result) = *effect
+                && let Some(done) = self.channels.take_answered(&transfer, order.id)
+            {
+                self.orders.unpin(order.id);
+                self.keep_final(&done, result.map(|()| Posted { transfer, at: self.now }));
             } else if let Effect::Protect(account, is_on) = *effect {
                 self.set_protected(account, is_on);
             } else if let Effect::Meter(account) = *effect {
