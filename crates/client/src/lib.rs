@@ -50,6 +50,7 @@ mod list_query;
 mod lists;
 mod money;
 mod offers;
+mod onboarding;
 mod passwords;
 mod payments;
 mod payroll;
@@ -100,6 +101,10 @@ pub use list_query::{ListPage, ListQuery};
 pub use lists::ListFilter;
 pub use money::Money;
 pub use offers::{NewOffer, Offer, OfferState};
+pub use onboarding::{
+    AbnormalOrder, Anomaly, BreakerSettings, BreakerState, NewService, Service, ServiceChange,
+    ServiceId, ServiceMode, ServiceSettings, ServiceStage,
+};
 pub use passwords::PasswordRequest;
 pub use payments::{NewPayment, PaymentCode};
 pub use payroll::Payroll;

@@ -31,6 +31,7 @@ use wire::proto::v1::envelopes_server::EnvelopesServer;
 use wire::proto::v1::events_server::EventsServer;
 use wire::proto::v1::lists_server::ListsServer;
 use wire::proto::v1::offers_server::OffersServer;
+use wire::proto::v1::onboarding_server::OnboardingServer;
 use wire::proto::v1::repayments_server::RepaymentsServer;
 use wire::proto::v1::security_server::SecurityServer;
 use wire::proto::v1::transfers_server::TransfersServer;
@@ -296,6 +297,7 @@ impl Gateway {
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
         let payments = payments(Arc::clone(&api));
         let others = Routes::new(EnvelopesServer::from_arc(Arc::clone(&api)))
+            .add_service(OnboardingServer::from_arc(Arc::clone(&api)))
             .add_service(OffersServer::from_arc(Arc::clone(&api)))
             .add_service(TransfersServer::from_arc(Arc::clone(&api)))
             .add_service(RepaymentsServer::from_arc(Arc::clone(&api)))

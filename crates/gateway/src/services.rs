@@ -16,6 +16,7 @@ pub(crate) mod envelopes;
 pub(crate) mod events;
 mod lists;
 pub(crate) mod offers;
+mod onboarding;
 pub(crate) mod passwords;
 pub(crate) mod payments;
 pub(crate) mod payroll;

@@ -49,11 +49,13 @@ pub enum AuditAction {
     Level,
     /// A jump of the clock was accepted, or a test clock was advanced.
     Clock,
+    /// A merchant's service was reviewed, configured, promoted or suspended, or its gates were waived.
+    Service,
 }
 
 impl AuditAction {
     /// Every action.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::OpeningBalance,
         Self::Freeze,
         Self::PasswordReset,
@@ -65,6 +67,7 @@ impl AuditAction {
         Self::Membership,
         Self::Level,
         Self::Clock,
+        Self::Service,
     ];
 
     /// Its public name, which is sealed and so never changes.
@@ -82,6 +85,7 @@ impl AuditAction {
             Self::Membership => "membership",
             Self::Level => "level",
             Self::Clock => "clock",
+            Self::Service => "service",
         }
     }
 

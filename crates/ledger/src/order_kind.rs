@@ -22,11 +22,15 @@ pub enum SubKind {
     Bookmark = 1,
     /// A customer's Pay Score.
     Score = 30,
+    /// A merchant's pay-later service.
+    Service = 50,
+    /// One customer's use of a service.
+    ServiceUser = 51,
 }
 
 impl SubKind {
     /// Every sub-kind.
-    pub const ALL: [Self; 2] = [Self::Bookmark, Self::Score];
+    pub const ALL: [Self; 4] = [Self::Bookmark, Self::Score, Self::Service, Self::ServiceUser];
 }
 
 impl OrderKind {
@@ -36,7 +40,9 @@ impl OrderKind {
         match self {
             Self::Main(control) => control,
             // None of these holds money.
-            Self::Sub(SubKind::Bookmark | SubKind::Score) => AccountKind::Endpoint,
+            Self::Sub(
+                SubKind::Bookmark | SubKind::Service | SubKind::ServiceUser | SubKind::Score,
+            ) => AccountKind::Endpoint,
         }
     }
 }

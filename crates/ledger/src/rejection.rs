@@ -8,6 +8,7 @@ use crate::blockers::Blockers;
 use crate::channels::Refusal;
 use crate::id::Time;
 use crate::released::growing_enum;
+use crate::service_stage::ServiceStage;
 
 growing_enum! {
     /// A deterministic "no". Each variant says what its reader can do about it.
@@ -373,6 +374,63 @@ growing_enum! {
         /// Wait until one is decided, then use a new idempotency key.
         #[error("a customer has at most 8 open appeals")]
         TooManyAppeals,
+        /// Check the service's name and its merchant. It may belong to another tenant.
+        #[error("no such service")]
+        ServiceNotFound,
+        /// Use the existing service, or apply with another code.
+        #[error("the merchant already has a service with this code")]
+        ServiceExists,
+        /// Order when the service is in the sandbox, gray or live stage, with a new idempotency key.
+        #[error("the service takes no orders in stage {stage}")]
+        ServiceUnavailable {
+            /// The service's stage.
+            stage: ServiceStage,
+        },
+        /// Read the service, and take the step that its stage allows.
+        #[error("the service is in stage {stage}, which does not allow this step")]
+        ServiceStageConflict {
+            /// The service's stage.
+            stage: ServiceStage,
+        },
+        /// Offer the customer another way to pay until the service is live.
+        #[error("the service is not released to this customer yet")]
+        CustomerNotInRelease,
+        /// Order after the time given, with a new idempotency key.
+        #[error("the service's circuit breaker admits no order until {} (Unix ms)", .until.0)]
+        ServiceBreakerOpen {
+            /// When it admits probes.
+            until: Time,
+        },
+        /// Lower the risk fund, or ask the operator to raise the service's risk cap.
+        #[error("the risk fund of {requested} is above the service's cap of {cap}")]
+        RiskCapExceeded {
+            /// The cap, in minor units.
+            cap: u64,
+            /// The risk fund, in minor units.
+            requested: u64,
+        },
+        /// Apply again with the merchant's ICP licence number and another code.
+        #[error("the application has no ICP licence")]
+        LicenceMissing,
+        /// Record a sandbox run in which all 30 scenarios pass and fewer than 0.01% of the calls fail.
+        #[error("the sandbox gate is not met: {passed} of 30 scenarios passed, and {failures} calls failed")]
+        SandboxGateNotMet {
+            /// The scenarios that passed in the recorded run.
+            passed: u64,
+            /// Its failed calls.
+            failures: u64,
+        },
+        /// Wait until the gray release has enough users, and 15% of them have paid for an order.
+        #[error("the conversion gate is not met: {conversions} of {users} users have paid")]
+        GrayGateNotMet {
+            /// The users of the gray release.
+            users: u64,
+            /// Those who have paid.
+            conversions: u64,
+        },
+        /// Configure a circuit breaker, then promote the service with a new idempotency key.
+        #[error("the service has no circuit breaker")]
+        BreakerNotConfigured,
     }
 }
 
@@ -518,6 +576,17 @@ impl Rejection {
             Self::AuthorizationNeeded => "AUTHORIZATION_NEEDED",
             Self::AuthorizationNotFound => "AUTHORIZATION_NOT_FOUND",
             Self::TooManyAuthorizations => "TOO_MANY_AUTHORIZATIONS",
+            Self::ServiceNotFound => "SERVICE_NOT_FOUND",
+            Self::ServiceExists => "SERVICE_EXISTS",
+            Self::ServiceUnavailable { .. } => "SERVICE_UNAVAILABLE",
+            Self::ServiceStageConflict { .. } => "SERVICE_STAGE_CONFLICT",
+            Self::CustomerNotInRelease => "CUSTOMER_NOT_IN_RELEASE",
+            Self::ServiceBreakerOpen { .. } => "SERVICE_BREAKER_OPEN",
+            Self::RiskCapExceeded { .. } => "RISK_CAP_EXCEEDED",
+            Self::LicenceMissing => "LICENCE_MISSING",
+            Self::SandboxGateNotMet { .. } => "SANDBOX_GATE_NOT_MET",
+            Self::GrayGateNotMet { .. } => "GRAY_GATE_NOT_MET",
+            Self::BreakerNotConfigured => "BREAKER_NOT_CONFIGURED",
             Self::CardVerificationNeeded => "CARD_VERIFICATION_NEEDED",
             Self::HolderNameMismatch => "HOLDER_NAME_MISMATCH",
             Self::VerificationCodeWrong { .. } => "VERIFICATION_CODE_WRONG",

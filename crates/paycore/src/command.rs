@@ -14,8 +14,8 @@ use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, audit, balance, bill, card, charge, clock, cluster, code, config, credit,
     directory, envelope, event, get_transfer, hold, import, keys, list, log, lookup,
-    multi_transfer, offer, password, pay, payroll, read_all, refund, repayment, reverse, statement,
-    tables, tenants, transfer, unclaimed, wallet, webhook,
+    multi_transfer, offer, password, pay, payroll, read_all, refund, repayment, reverse, service,
+    statement, tables, tenants, transfer, unclaimed, wallet, webhook,
 };
 
 /// A replicated double-entry ledger with exactly-once payments
@@ -73,6 +73,7 @@ pub(crate) enum Command {
     Reference(crate::reference::Args),
     Repayment(repayment::Args),
     Reverse(reverse::Args),
+    Service(service::Args),
     Statement(statement::Args),
     Tables(tables::Args),
     Tenants(tenants::Args),
@@ -118,6 +119,7 @@ impl Command {
             Self::Repayment(args) => Some(args.reach().flags()),
             Self::GetTransfer(args) => Some(args.reach.flags()),
             Self::Reverse(args) => Some(args.reach.flags()),
+            Self::Service(args) => Some(args.reach().flags()),
             Self::Statement(args) => Some(args.reach.flags()),
             Self::Tables(args) => Some(args.reach().flags()),
             Self::Tenants(args) => Some(args.reach().flags()),
@@ -206,6 +208,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Reference(args) => crate::reference::run(args, Cli::command(), &around.screen),
         Command::Repayment(args) => repayment::run(args, around),
         Command::Reverse(args) => reverse::run(args, around),
+        Command::Service(args) => service::run(args, around),
         Command::Statement(args) => statement::run(args, around),
         Command::Tables(args) => tables::run(args, around),
         Command::Tenants(args) => tenants::run(args, around),

@@ -6,7 +6,9 @@ use ledger::{
 };
 
 use crate::event::Happened;
-use crate::{bookmark, customer, endpoint, envelope, level, merchant, offer, repayment, risk};
+use crate::{
+    bookmark, customer, endpoint, envelope, level, merchant, offer, repayment, risk, service,
+};
 
 /// Every product, by the kind of its orders.
 const REGISTRY: &[(OrderKind, &dyn Product)] = &[
@@ -16,6 +18,8 @@ const REGISTRY: &[(OrderKind, &dyn Product)] = &[
     (OrderKind::Main(AccountKind::Charge), &merchant::Charges),
     (OrderKind::Main(AccountKind::Customer), &customer::Customers),
     (OrderKind::Main(AccountKind::Endpoint), &endpoint::Endpoints),
+    (OrderKind::Sub(SubKind::Service), &service::Services),
+    (OrderKind::Sub(SubKind::ServiceUser), &service::ServiceUsers),
     (OrderKind::Sub(SubKind::Bookmark), &bookmark::Bookmarks),
 ];
 

@@ -14,6 +14,7 @@ use crate::customer::wallet::WalletEvent;
 use crate::merchant::EventDetails;
 use crate::repayment::{Kind, State};
 use crate::risk::Judged;
+use crate::service::ServiceEvent;
 use crate::versioned::Versioned;
 
 /// What has become of an order. Encoded: words are only ever added at the end.
@@ -279,6 +280,8 @@ pub enum Happened {
         /// The due date.
         due: BusinessDate,
     },
+    /// A merchant's service changed, or its monitor flagged an order.
+    Service(ServiceEvent),
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

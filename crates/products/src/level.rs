@@ -212,6 +212,7 @@ impl Leveled for Happened {
             | Self::OfferCreated { .. }
             | Self::RepaymentCreated { .. } => LEVEL_FIRST,
             Self::AccountUpdated { .. }
+            | Self::Service(_)
             | Self::PlanMissed { .. }
             | Self::SharedCardOwes { .. }
             | Self::Wallet(_) => LEVEL_2,

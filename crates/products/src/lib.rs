@@ -28,6 +28,7 @@ mod refused;
 pub mod repayment;
 mod risk;
 pub mod score;
+pub mod service;
 pub mod tables;
 mod used;
 mod versioned;

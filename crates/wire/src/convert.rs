@@ -25,6 +25,7 @@ mod funding;
 pub mod invalid;
 mod names;
 mod offers;
+mod onboarding;
 mod page;
 mod passwords;
 mod payments;
@@ -80,6 +81,9 @@ pub use names::{
 };
 pub(crate) use names::{plain_account, put_transfer_name, timed_key};
 pub use offers::{new_offer, offer, offer_id};
+pub use onboarding::{
+    ServiceId, abnormal_order, named_service, service, service_by_code, service_name,
+};
 pub use page::PageToken;
 pub use passwords::{
     NewPassword, Password, PasswordIntent, PasswordOwner, new_password, shown_password,

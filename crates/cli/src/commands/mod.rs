@@ -7,6 +7,7 @@
 pub mod account;
 pub mod alias;
 mod annotation;
+mod api_view;
 pub mod audit;
 pub mod balance;
 pub mod bill;
@@ -39,6 +40,7 @@ pub mod read_all;
 pub mod refund;
 pub mod repayment;
 pub mod reverse;
+pub mod service;
 pub mod statement;
 pub mod tables;
 pub mod tenants;

@@ -18,6 +18,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Customers", &["wallet", "customer", "card", "password"]),
     ("Credit", &["credit"]),
     ("Events", &["event", "webhook"]),
+    ("Merchant onboarding", &["service"]),
     ("Administration", &["tenants", "keys", "tables", "unclaimed", "audit", "read-all"]),
     ("Cluster", &["node", "gateway", "cluster", "directory", "clock", "log"]),
     ("Testing", &["bench", "verify", "bank-sim"]),

@@ -23,6 +23,8 @@ pub enum Made {
     Hold(HoldId),
     /// An envelope.
     Envelope(EnvelopeId),
+    /// A merchant's service.
+    Service(ledger::OrderId),
     /// An offer.
     Offer(OfferId),
     /// A repayment.
@@ -43,6 +45,7 @@ impl Made {
             Self::Account(id) => account_name(id),
             Self::Hold(id) => hold_name(id),
             Self::Envelope(id) => envelope_name(id),
+            Self::Service(id) => super::service_name(id),
             Self::Offer(id) => offer_name(id),
             Self::Repayment(id) => repayment_name(id),
             Self::RepaymentIn(slot) => repayment_name(by.made(AccountKind::Repayment, slot).into()),

@@ -9,6 +9,7 @@ use products::{Happened, Judged, Versioned};
 use super::answers::timestamp;
 use super::envelopes::money;
 use super::names::{account_name, card_name, counter_name, hold_name, transfer_name};
+use super::onboarding;
 use super::posting_kind::PostingKind;
 use super::refunds::{RefundId, refund_name};
 use super::wallets;
@@ -99,6 +100,7 @@ fn with_details(
             let (amount, payer_account) = (money(amount.minor()), account_name(payer));
             v1::Event { amount, payer_account, ..shown }
         }
+        Happened::Service(event) => onboarding::event(shown, event, currency),
         Happened::ChargeClosed => shown,
         Happened::Wallet(event) => wallets::event(shown, event, (account, currency)),
         #[cfg(next_level)]
@@ -208,6 +210,7 @@ fn word(happened: &Happened) -> String {
         Happened::SharedCardOwes { .. } => "card.owes_shared",
         Happened::PlanMissed { .. } => "card.plan_missed",
         Happened::AutopayMissed { .. } => "card.autopay_missed",
+        Happened::Service(event) => return onboarding::event_word(event),
         Happened::EnvelopeEmptied { .. } => "envelope.emptied",
         Happened::EnvelopeExpired { .. } => "envelope.expired",
         Happened::OfferPaid { .. } => "offer.paid",

@@ -3,7 +3,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-use ledger::{AccountId, AccountKind, HoldId, IdError, Key, OrderId, TransferId};
+use ledger::{
+    AccountId, AccountKind, HoldId, IdError, Key, OrderId, OrderKind, SubKind, TransferId,
+};
 use products::customer::CardId;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
@@ -74,7 +76,7 @@ pub fn hold_name(id: HoldId) -> String {
 
 /// Writes the ids of orders as everybody outside knows them: each product's begin with a word of their own.
 macro_rules! order_ids {
-    ($($(#[$about:meta])* $name:ident $kind:ident $prefix:literal;)*) => {$(
+    ($($(#[$about:meta])* $name:ident $kinds:ident::$kind:ident $prefix:literal;)*) => {$(
         $(#[$about])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub struct $name(OrderId);
@@ -103,7 +105,7 @@ macro_rules! order_ids {
             type Err = IdError;
 
             fn from_str(text: &str) -> Result<Self, IdError> {
-                read_order(text, $prefix, AccountKind::$kind).map(Self)
+                read_order(text, $prefix, $kinds::$kind.into()).map(Self)
             }
         }
     )*};
@@ -111,22 +113,24 @@ macro_rules! order_ids {
 
 order_ids! {
     /// An envelope: `env_…`.
-    EnvelopeId Envelope "env_";
+    EnvelopeId AccountKind::Envelope "env_";
     /// An offer: `off_…`.
-    OfferId Offer "off_";
+    OfferId AccountKind::Offer "off_";
     /// A credit-card repayment: `rep_…`.
-    RepaymentId Repayment "rep_";
+    RepaymentId AccountKind::Repayment "rep_";
     /// A payment to a merchant: `chg_…`.
-    ChargeId Charge "chg_";
+    ChargeId AccountKind::Charge "chg_";
     /// Unclaimed funds: `ord_…`.
-    UnclaimedId Unclaimed "ord_";
+    UnclaimedId AccountKind::Unclaimed "ord_";
+    /// A merchant's service: `svc_…`.
+    ServiceId SubKind::Service "svc_";
 }
 
-fn read_order(text: &str, prefix: &'static str, kind: AccountKind) -> Result<OrderId, IdError> {
+fn read_order(text: &str, prefix: &'static str, kind: OrderKind) -> Result<OrderId, IdError> {
     let digits = text.strip_prefix(prefix).ok_or(IdError::Prefix(prefix))?;
     // The digits are read as those of any order.
     let order: OrderId = format!("ord_{digits}").parse()?;
-    if order.kind() == Some(kind) { Ok(order) } else { Err(IdError::Digits) }
+    if order.product() == Some(kind) { Ok(order) } else { Err(IdError::Digits) }
 }
 
 /// `envelopes/env_…`
@@ -165,6 +169,8 @@ pub fn counter_name(id: AccountId) -> String {
     let Some(order) = OrderId::credited_by(id) else { return account_name(id) };
     if order.kind() == Some(AccountKind::Envelope) {
         envelope_name(order.into())
+    } else if order.product() == Some(SubKind::Service.into()) {
+        super::service_name(order)
     } else if order.kind() == Some(AccountKind::Offer) {
         offer_name(order.into())
     } else if order.kind() == Some(AccountKind::Repayment) {

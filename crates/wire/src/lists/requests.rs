@@ -2,7 +2,7 @@
 
 use ledger::lists::{ListKind, ListState, Selection};
 use ledger::{AccountId, HoldState, ObjectType, metadata_index};
-use products::lists;
+use products::{lists, service};
 use prost::Message;
 
 use super::filters::metadata_pair;
@@ -79,6 +79,23 @@ impl ListRequest for v1::ListRefundsRequest {
         if !self.charge.is_empty() {
             list.charge = Some(charge_id("charge", &self.charge)?.order());
         }
+        Ok((List::Objects(list), self.query.as_ref()))
+    }
+}
+
+impl ListRequest for v1::ListServicesRequest {
+    type Row = v1::Service;
+
+    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let is_wanted = |stage: &service::Stage| self.stage == 0 || *stage as i32 == self.stage;
+        let states: Vec<_> =
+            service::Stage::ALL.into_iter().filter(is_wanted).map(service::list_state).collect();
+        if states.is_empty() {
+            return Err(Refusal::field("stage", invalid::choice(self.stage, "a stage, or none")));
+        }
+        let account = account_filter(&self.account, behalf)?;
+        let selection = Selection { tenant: behalf.tenant, kind: service::LIST, states, account };
+        let list = ObjectList { selection, shown_state: None, metadata: None, charge: None };
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }

@@ -1,6 +1,6 @@
 //! Rejections as a number and two operands.
 
-use ledger::{Blockers, Limit, Refusal, Rejection, Time};
+use ledger::{Blockers, Limit, Refusal, Rejection, ServiceStage, Time};
 
 /// What a rejection says besides its name, as it travels.
 trait Operand: Sized {
@@ -65,6 +65,24 @@ impl Operand for Limit {
 
     fn from_text(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|limit| limit.name() == text)
+    }
+}
+
+impl Operand for ServiceStage {
+    fn to_word(&self) -> u64 {
+        (*self as u64).saturating_sub(Self::Applied as u64)
+    }
+
+    fn from_word(word: u64) -> Self {
+        Self::ALL.into_iter().find(|stage| stage.to_word() == word).unwrap_or(Self::Applied)
+    }
+
+    fn to_text(&self) -> String {
+        self.name().to_owned()
+    }
+
+    fn from_text(text: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|stage| stage.name() == text)
     }
 }
 
@@ -243,4 +261,15 @@ numbered! {
     259 AppealNotOpen { incident };
     260 AppealFinal { incident };
     261 TooManyAppeals;
+    310 ServiceNotFound;
+    311 ServiceExists;
+    312 ServiceUnavailable { stage };
+    313 ServiceStageConflict { stage };
+    314 CustomerNotInRelease;
+    315 ServiceBreakerOpen { until };
+    316 RiskCapExceeded { cap, requested };
+    317 LicenceMissing;
+    318 SandboxGateNotMet { passed, failures };
+    319 GrayGateNotMet { users, conversions };
+    320 BreakerNotConfigured;
 }

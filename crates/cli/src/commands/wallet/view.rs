@@ -2,27 +2,12 @@
 
 mod security;
 
-use app::output::{Paint, Show};
-use client::{Authorization, Currency, Protection, StandingAuthorization};
-use serde::Serialize;
+use client::{Authorization, Protection, StandingAuthorization};
 use transcode::to_json;
 use wire::proto::v1::{self, AuthorizedKind};
 
-use crate::commands::views::Amount;
-
-#[derive(Debug, Serialize)]
-#[serde(transparent)]
-pub(super) struct View {
-    json: serde_json::Value,
-    #[serde(skip)]
-    text: String,
-}
-
-impl Show for View {
-    fn text(&self, _: Paint) -> String {
-        self.text.clone()
-    }
-}
+pub(super) use crate::commands::api_view::{View, id};
+use crate::commands::api_view::{field, money};
 
 impl View {
     pub(super) fn bound(one: &Authorization) -> Self {
@@ -68,22 +53,6 @@ impl View {
     }
 }
 
-/// The last part of a resource name.
-pub(super) fn id(name: &str) -> &str {
-    name.rsplit('/').next().unwrap_or(name)
-}
-
 const fn state(is_protected: bool) -> &'static str {
     if is_protected { "protected" } else { "not protected" }
-}
-
-fn field<'a>(json: &'a serde_json::Value, name: &str) -> &'a str {
-    json.get(name).and_then(|value| value.as_str()).unwrap_or_default()
-}
-
-fn money(money: Option<&v1::Money>) -> String {
-    let read = |it: &v1::Money| {
-        Some(Amount::new(it.units_minor, Currency::from_code(&it.currency_code).ok()?))
-    };
-    money.and_then(read).map(|amount| amount.to_string()).unwrap_or_default()
 }

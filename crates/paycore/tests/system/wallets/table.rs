@@ -55,6 +55,8 @@ const NEVER_DEBIT: &str = "AcceptOffer AdvanceClock BindCard CancelRepaymentPlan
     CloseAccount CloseCharge ConfirmCard CorrectRepayment CreateApiKey CreateAuthorization CreateBookmark
     CreateCharge CreatePaymentCode CreateStandingAuthorization DeleteAlias FreezeAccount LabelCard OpenAccount
     ProtectWallet PublishTable PutAlias PutTenant RaiseLevel ReleaseUnclaimed ReplayEvents ResolveRepayment
+    CreateService ReviewService SignService RecordSandboxRun ConfigureService PromoteService WaiveServiceGates
+    SuspendService ResumeService OffboardService
     ReturnOffer RevokeApiKey RevokeAuthorization RotateEndpointSecret SetAccountMetadata SetCardReminder
     SetCustomerIdentity SetCustomerLevel SetCustomerLimit SetEndpoint SetPassword SetTenantIsolation SetTenantPair
     SetWalletDefaults SettleBankDay SettleCharge ShareCardReminder ShareCharge StopAutopay StopEndpoint UnbindCard

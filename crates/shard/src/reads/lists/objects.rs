@@ -70,6 +70,11 @@ impl Reader<'_> {
         self.annotate(charges, |row, memo, metadata| v1::Charge { memo, metadata, ..row }).await
     }
 
+    pub(super) async fn services(&self) -> Rows<v1::Service> {
+        let (now, position) = (self.replica.with_ledger(Ledger::now), self.position());
+        Ok(self.orders().await?.filter_map(|_, order| convert::service(&order, now, position)))
+    }
+
     pub(super) async fn envelopes(&self) -> Rows<v1::Envelope> {
         let (now, position) = (self.replica.with_ledger(Ledger::now), self.position());
         let envelopes = self.orders().await?.filter_map(|_, order| {

@@ -1,0 +1,136 @@
+//! `paycore service`: merchants' services and their onboarding.
+
+mod args;
+mod view;
+
+use std::path::Path;
+
+use app::exit::Failure;
+use app::{Invocation, block_on};
+use client::{BreakerSettings, NewService, Service, ServiceChange, ServiceId, ServiceSettings};
+use serde::Deserialize;
+
+pub use self::args::Args;
+use self::args::{Apply, Command, Configure, Target};
+use super::context::{CliContext, read_money, told};
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let context = &CliContext::new(around)?;
+    let (target, change) = match &args.command {
+        Command::Apply(args) => return apply(args, context),
+        Command::Show { service, .. } => return view::service(&read(context, service)?, context),
+        Command::List { account, stage, page, .. } => {
+            let merchant = account.as_ref().map(|name| context.account(name)).transpose()?;
+            let found = block_on(async {
+                Ok(context.connect().await?.list_services(merchant, *stage, &page.query()).await?)
+            })?;
+            return view::services(&found, context);
+        }
+        Command::Monitor { service, page, .. } => {
+            let id = resolve(context, service)?;
+            let found = block_on(async {
+                Ok(context.connect().await?.list_abnormal_orders(id, &page.query()).await?)
+            })?;
+            return view::abnormal_orders(&found, context);
+        }
+        Command::Review(target) => (target, ServiceChange::StartReview),
+        Command::Approve(target) => (target, ServiceChange::Approve),
+        Command::Reject(args) => (&args.target, ServiceChange::Reject(args.note())),
+        Command::Sign { target, contract, tester } => {
+            let testers = tester.iter().map(|it| context.account(it)).collect::<Result<_, _>>()?;
+            (target, ServiceChange::Sign { contract: contract.clone(), testers })
+        }
+        Command::RecordSandbox { target, report } => (target, sandbox_run(report)?),
+        Command::Configure(args) => (&args.target, settings(args, context)?),
+        Command::Promote(target) => (target, ServiceChange::Promote),
+        Command::Waive { target, to } => (target, ServiceChange::Waive(*to)),
+        Command::Suspend(args) => (&args.target, ServiceChange::Suspend(args.note())),
+        Command::Resume(target) => (target, ServiceChange::Resume),
+        Command::Offboard(target) => (target, ServiceChange::Offboard),
+    };
+    send(target, &change, context)
+}
+
+/// The service that an argument names: `svc_…`, or `MERCHANT/CODE`.
+pub(super) fn resolve(context: &CliContext<'_>, text: &str) -> Result<ServiceId, Failure> {
+    if let Ok(id) = wire::convert::named_service("service", text) {
+        return Ok(id.into());
+    }
+    let Some((merchant, code)) = text.rsplit_once('/') else {
+        return Err(Failure::usage(format!(
+            "{text:?} is not a service; write its id, svc_…, or MERCHANT/CODE"
+        )));
+    };
+    let merchant = context.account(merchant)?;
+    block_on(async { Ok(context.connect().await?.find_service(merchant, code).await?) })
+}
+
+fn read(context: &CliContext<'_>, text: &str) -> Result<Service, Failure> {
+    let id = resolve(context, text)?;
+    block_on(async { Ok(context.connect().await?.service(id).await?) })
+}
+
+fn apply(args: &Apply, context: &CliContext<'_>) -> Result<(), Failure> {
+    let (merchant, cap) =
+        (context.account(&args.merchant)?, read_money(&args.risk_cap, &args.currency)?);
+    let key = args.key.idempotency_key.clone().unwrap_or_else(client::new_key);
+    let new = NewService::new(merchant, &args.code, args.mode.into(), args.threshold, cap)
+        .with_title(args.title.clone().unwrap_or_default())
+        .with_licence(args.licence.clone().unwrap_or_default())
+        .with_key(&key);
+    block_on(async {
+        let client = context.connect().await?;
+        let created = client.create_service(&new).await;
+        let id = created.map_err(|error| told(error, Some(cap.currency)).with_key(&key))?;
+        view::service(&client.service(id).await?, context)
+    })
+}
+
+fn send(target: &Target, change: &ServiceChange, context: &CliContext<'_>) -> Result<(), Failure> {
+    let id = resolve(context, &target.service)?;
+    block_on(async {
+        let sent = context
+            .send_new(None, &target.key, async |client, key| {
+                client.change_service(id, change, key).await
+            })
+            .await?;
+        view::service(&sent.client.service(id).await?, context)
+    })
+}
+
+fn settings(args: &Configure, context: &CliContext<'_>) -> Result<ServiceChange, Failure> {
+    let amount = |text: &String| {
+        let current = read(context, &args.target.service)?.risk_cap.unwrap_or_default();
+        read_money(text, &current.currency_code).map(|money| money.amount)
+    };
+    let Configure { min_calls, failure_percent, window_seconds, open_seconds, probes, .. } = *args;
+    let breaker =
+        BreakerSettings { min_calls, failure_percent, window_seconds, open_seconds, probes };
+    Ok(ServiceChange::Configure(ServiceSettings {
+        threshold: args.threshold,
+        risk_cap: args.risk_cap.as_ref().map(amount).transpose()?,
+        gray_one_in: args.gray_one_in,
+        gray_users: args.gray_users,
+        breaker: args.breaker.then_some(breaker),
+    }))
+}
+
+fn sandbox_run(path: &Path) -> Result<ServiceChange, Failure> {
+    #[derive(Deserialize)]
+    struct Report {
+        summary: Summary,
+    }
+    #[derive(Deserialize)]
+    struct Summary {
+        passed: u32,
+        calls: u32,
+        failures: u32,
+    }
+    let text = app::input::read_text(path).map_err(|why| Failure::io(path.display(), &why))?;
+    let report: Report = app::input::parse_json(path, &text).map_err(|why| {
+        Failure::usage(why).with_hint("use the output of `paycore sandbox run -o json`")
+    })?;
+    let Summary { passed, calls, failures } = report.summary;
+    Ok(ServiceChange::RecordSandboxRun { passed, calls, failures })
+}

@@ -1,0 +1,166 @@
+//! The `Onboarding` service. Each change is one request to the service's record.
+
+use ledger::lists::Window;
+use ledger::{Order, OrderId, Rejection, Time};
+use products::service::AbnormalOrder;
+use runtime::Instant;
+use tonic::{Code, Request, Response, Status};
+use wire::convert::{self, Behalf, Intent, ToIntent, named_service};
+use wire::lists::Pager;
+use wire::proto::v1;
+use wire::proto::v1::onboarding_server::Onboarding;
+use wire::status;
+
+use super::payments::is_rejected;
+use crate::call::Caller;
+use crate::grpc::{Api, refused};
+
+type Reply<T> = Result<Response<T>, Status>;
+
+fn not_found() -> Status {
+    status::rejection(&Rejection::ServiceNotFound, false)
+}
+
+impl Api {
+    /// Reads a service's record, with the log time and position of the read.
+    pub(crate) async fn service_record(
+        &self,
+        behalf: Behalf<'_>,
+        id: OrderId,
+        deadline: Instant,
+    ) -> Result<(Order, Time, v1::Position), Status> {
+        let found = self.reads.order(behalf, id, (false, deadline)).await;
+        found.map_err(|status| if status.code() == Code::NotFound { not_found() } else { status })
+    }
+
+    async fn show_service(
+        &self,
+        behalf: Behalf<'_>,
+        id: OrderId,
+        deadline: Instant,
+    ) -> Reply<v1::Service> {
+        let (record, now, position) = self.service_record(behalf, id, deadline).await?;
+        convert::service(&record, now, position).map(Response::new).ok_or_else(not_found)
+    }
+
+    async fn onboard_as_tenant(&self, call: Request<impl ToIntent>) -> Reply<v1::Posted> {
+        let (grant, caller) = self.moving(&call)?;
+        self.change_service(grant.read(call.get_ref()).map_err(refused)?, caller).await
+    }
+
+    async fn onboard_as_operator(&self, call: Request<impl ToIntent>) -> Reply<v1::Posted> {
+        let (grant, caller) = self.moving(&call)?;
+        grant.check_operates().map_err(refused)?;
+        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        self.change_service(grant.attribute(intent), caller).await
+    }
+
+    async fn change_service(&self, intent: Intent, caller: Caller) -> Reply<v1::Posted> {
+        let sent = self.send(intent, caller).await;
+        if is_rejected(&sent) == Some(Rejection::OrderNotFound.code()) {
+            return Err(not_found());
+        }
+        sent.map(Response::new)
+    }
+}
+
+#[tonic::async_trait]
+impl Onboarding for Api {
+    async fn create_service(&self, call: Request<v1::CreateServiceRequest>) -> Reply<v1::Posted> {
+        self.onboard_as_tenant(call).await
+    }
+
+    async fn review_service(&self, call: Request<v1::ReviewServiceRequest>) -> Reply<v1::Posted> {
+        self.onboard_as_operator(call).await
+    }
+
+    async fn sign_service(&self, call: Request<v1::SignServiceRequest>) -> Reply<v1::Posted> {
+        self.onboard_as_tenant(call).await
+    }
+
+    async fn record_sandbox_run(
+        &self,
+        call: Request<v1::RecordSandboxRunRequest>,
+    ) -> Reply<v1::Posted> {
+        self.onboard_as_tenant(call).await
+    }
+
+    async fn configure_service(
+        &self,
+        call: Request<v1::ConfigureServiceRequest>,
+    ) -> Reply<v1::Posted> {
+        self.onboard_as_operator(call).await
+    }
+
+    async fn promote_service(&self, call: Request<v1::PromoteServiceRequest>) -> Reply<v1::Posted> {
+        self.onboard_as_operator(call).await
+    }
+
+    async fn waive_service_gates(
+        &self,
+        call: Request<v1::WaiveServiceGatesRequest>,
+    ) -> Reply<v1::Posted> {
+        self.onboard_as_operator(call).await
+    }
+
+    async fn suspend_service(&self, call: Request<v1::SuspendServiceRequest>) -> Reply<v1::Posted> {
+        self.onboard_as_operator(call).await
+    }
+
+    async fn resume_service(&self, call: Request<v1::ResumeServiceRequest>) -> Reply<v1::Posted> {
+        self.onboard_as_operator(call).await
+    }
+
+    async fn offboard_service(
+        &self,
+        call: Request<v1::OffboardServiceRequest>,
+    ) -> Reply<v1::Posted> {
+        self.onboard_as_tenant(call).await
+    }
+
+    async fn get_service(&self, call: Request<v1::GetServiceRequest>) -> Reply<v1::Service> {
+        let (grant, caller) = self.reader(&call)?;
+        let id = named_service("name", &call.get_ref().name).map_err(refused)?;
+        self.show_service(grant.behalf(), id, caller.deadline).await
+    }
+
+    async fn find_service(&self, call: Request<v1::FindServiceRequest>) -> Reply<v1::Service> {
+        let (grant, caller) = self.reader(&call)?;
+        let id = convert::service_by_code(call.get_ref(), grant.behalf()).map_err(refused)?;
+        self.show_service(grant.behalf(), id, caller.deadline).await
+    }
+
+    async fn list_services(
+        &self,
+        call: Request<v1::ListServicesRequest>,
+    ) -> Reply<v1::ListServicesResponse> {
+        let (grant, caller) = self.reader(&call)?;
+        let page = self.reads.list(grant.behalf(), call.get_ref(), caller.deadline).await?;
+        let (services, next_page_token) = (page.rows, page.next_page_token);
+        Ok(Response::new(v1::ListServicesResponse { services, next_page_token }))
+    }
+
+    async fn list_abnormal_orders(
+        &self,
+        call: Request<v1::ListAbnormalOrdersRequest>,
+    ) -> Reply<v1::ListAbnormalOrdersResponse> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let asked = call.get_ref();
+        let id = named_service("service", &asked.service).map_err(refused)?;
+        // This read also checks the tenant, which a scan of child records does not.
+        let (Order { currency, .. }, ..) =
+            self.service_record(grant.behalf(), id, deadline).await?;
+        let (parent, home) = (AbnormalOrder::parent(id), self.router.shards().shard(id.slot()));
+        let pager = Pager::new(asked.query.as_ref(), home..home.saturating_add(1), &parent);
+        let fetch = |shard, window: Window| async move {
+            let found = self.reads.children(shard, &[window.scan(parent)], deadline).await?;
+            Ok(window.children(found.concat()).filter_map(|place, child| {
+                let finding = AbnormalOrder::read(&child.value)?;
+                Some(convert::abnormal_order(finding, currency, convert::timestamp(place.at)))
+            }))
+        };
+        let page = pager.map_err(refused)?.read(fetch).await?;
+        let (abnormal_orders, next_page_token) = (page.rows, page.next_page_token);
+        Ok(Response::new(v1::ListAbnormalOrdersResponse { abnormal_orders, next_page_token }))
+    }
+}

@@ -1,0 +1,74 @@
+//! What the ledger keeps of a service.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Effect, Order, Report, SubKind, Time, codec};
+
+use super::Stage;
+use super::breaker::Breaker;
+use super::event::ServiceEvent;
+use super::gates::{GrayRelease, SandboxRun};
+use super::monitor::OrderCounts;
+use super::terms::Terms;
+use crate::event::Happened;
+use crate::versioned::Version2;
+
+/// A service.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Body {
+    version: Version2,
+    /// The application, with the policy that is in force.
+    pub terms: Terms,
+    /// When the merchant applied.
+    pub created_at: Time,
+    /// The stage of onboarding.
+    pub stage: Stage,
+    /// Why it was rejected or suspended. Empty in other stages.
+    pub note: String,
+    /// The number of the signed contract.
+    pub contract: String,
+    /// The customers who are served from the sandbox stage on.
+    pub testers: Vec<AccountId>,
+    /// Whether an operator has waived a gate.
+    pub is_waived: bool,
+    /// The latest sandbox run.
+    pub sandbox: Option<SandboxRun>,
+    /// The sample of the gray release, and its counts.
+    pub gray: GrayRelease,
+    /// The circuit breaker. Every live service has one.
+    pub breaker: Option<Breaker>,
+    /// What has become of its orders.
+    pub orders: OrderCounts,
+}
+
+impl Body {
+    /// A service that has just been applied for.
+    #[must_use]
+    pub fn new(terms: Terms, now: Time) -> Self {
+        Self {
+            version: Version2,
+            terms,
+            created_at: now,
+            stage: Stage::Applied,
+            note: String::new(),
+            contract: String::new(),
+            testers: Vec::new(),
+            is_waived: false,
+            sandbox: None,
+            gray: GrayRelease::DEFAULT,
+            breaker: None,
+            orders: OrderCounts::default(),
+        }
+    }
+
+    /// The service in an order, if the order is one.
+    #[must_use]
+    pub fn read(order: &Order) -> Option<Self> {
+        let is_service = order.id.product() == Some(SubKind::Service.into());
+        codec::get_hot(&order.body).ok().filter(|_| is_service)
+    }
+
+    pub(super) fn report(&self, event: ServiceEvent) -> Effect {
+        let what = Happened::Service(event).encode();
+        Effect::Report(Report { to: self.terms.merchant, copy_to: None, what })
+    }
+}

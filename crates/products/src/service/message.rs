@@ -1,0 +1,73 @@
+//! The messages between a service order and its service.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Amount, Currency, Rejection, codec};
+
+use super::terms::{Policy, encode};
+
+/// What a service order sends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Message {
+    /// Asks whether the order may go ahead. The reply is an [`Admission`].
+    Admit(Admit),
+    /// Reports on an admitted order. There is no reply.
+    Outcome {
+        /// The order's customer.
+        customer: AccountId,
+        /// The amount concerned, in minor units.
+        amount: u64,
+        /// What happened.
+        outcome: Outcome,
+    },
+}
+
+/// An order that asks for admission.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Admit {
+    /// The order's merchant.
+    pub merchant: AccountId,
+    /// The order's currency.
+    pub currency: Currency,
+    /// The customer who confirms. Without one, the check is provisional and nothing is counted.
+    pub customer: Option<AccountId>,
+    /// The order's risk fund.
+    pub risk_fund: Amount,
+}
+
+/// What happened to an admitted order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Outcome {
+    /// It is done and nothing is owed.
+    Paid,
+    /// Its first attempt to collect failed.
+    CollectionFailed,
+    /// It stayed unpaid until it counted as a default.
+    Defaulted,
+    /// It was cancelled.
+    Cancelled,
+}
+
+/// The reply to [`Message::Admit`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Admission {
+    /// The order may go ahead under these rules.
+    Granted(Policy),
+    /// It may not.
+    Refused(Rejection),
+}
+
+impl Message {
+    /// As it is sent.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        encode(self)
+    }
+}
+
+impl Admission {
+    /// Decodes a service's reply.
+    #[must_use]
+    pub fn read(bytes: &[u8]) -> Option<Self> {
+        codec::get_hot(bytes).ok()
+    }
+}

@@ -1,0 +1,116 @@
+//! The monitor, which counts a service's orders and flags the abnormal ones. It blocks nothing.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Amount, Family, OrderId, Parent, Time, codec};
+
+use super::message::Outcome;
+use crate::versioned::Version2;
+
+const ABNORMAL_ORDERS: Family = Family(150);
+
+/// A total this close to the cap usually means a lost item or an overcharge.
+const NEAR_CAP_PERCENT: u64 = 90;
+
+/// Five orders in ten minutes are more than one person rents or buys.
+const BURST_ORDERS: u8 = 5;
+const BURST_MS: u64 = 10 * 60 * 1_000;
+
+/// Why an order is abnormal. Encoded: variants are only added at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Anomaly {
+    /// Its first attempt to collect failed.
+    CollectionFailed,
+    /// It counts as a default.
+    Defaulted,
+    /// It was paid with at least 90% of the service's risk cap.
+    NearRiskCap,
+    /// It is at least its customer's fifth in ten minutes.
+    Burst,
+}
+
+impl Anomaly {
+    pub(super) fn of(outcome: Outcome, amount: u64, risk_cap: Amount) -> Option<Self> {
+        match outcome {
+            Outcome::CollectionFailed => Some(Self::CollectionFailed),
+            Outcome::Defaulted => Some(Self::Defaulted),
+            Outcome::Paid => {
+                let limit = risk_cap.minor().saturating_mul(NEAR_CAP_PERCENT);
+                (amount.saturating_mul(100) >= limit).then_some(Self::NearRiskCap)
+            }
+            Outcome::Cancelled => None,
+        }
+    }
+}
+
+/// A finding of the monitor, stored as a child record of the service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct AbnormalOrder {
+    /// The service order.
+    pub order: OrderId,
+    /// Its customer.
+    pub customer: AccountId,
+    /// The amount owed or paid, or the risk fund in a burst, in minor units.
+    pub amount: u64,
+    /// What is abnormal.
+    pub anomaly: Anomaly,
+}
+
+impl AbnormalOrder {
+    /// The parent of a service's findings.
+    #[must_use]
+    pub const fn parent(service: OrderId) -> Parent {
+        Parent { family: ABNORMAL_ORDERS, owner: service.to_u128() }
+    }
+
+    /// Decodes a child record.
+    #[must_use]
+    pub fn read(bytes: &[u8]) -> Option<Self> {
+        codec::get_hot(bytes).ok().map(|(Version2, finding)| finding)
+    }
+}
+
+/// A customer's orders in the ten minutes that the first of them began.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Burst {
+    until: Time,
+    orders: u8,
+}
+
+impl Burst {
+    pub(super) fn add_order(&mut self, now: Time) -> Option<Anomaly> {
+        if self.until <= now {
+            *self = Self { until: now.plus_ms(BURST_MS), orders: 0 };
+        }
+        self.orders = self.orders.saturating_add(1);
+        (self.orders >= BURST_ORDERS).then_some(Anomaly::Burst)
+    }
+}
+
+/// What has become of a service's orders since it was created.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct OrderCounts {
+    /// Confirmations that the service admitted.
+    pub admitted: u64,
+    /// Orders that are paid.
+    pub paid: u64,
+    /// Orders whose first attempt to collect failed.
+    pub collection_failed: u64,
+    /// Orders that counted as a default.
+    pub defaulted: u64,
+    /// Orders that were cancelled after their admission.
+    pub cancelled: u64,
+    /// Findings of the monitor.
+    pub flagged: u64,
+}
+
+impl OrderCounts {
+    pub(super) const fn add(&mut self, outcome: Outcome) {
+        let count = match outcome {
+            Outcome::Paid => &mut self.paid,
+            Outcome::CollectionFailed => &mut self.collection_failed,
+            Outcome::Defaulted => &mut self.defaulted,
+            Outcome::Cancelled => &mut self.cancelled,
+        };
+        *count = count.saturating_add(1);
+    }
+}

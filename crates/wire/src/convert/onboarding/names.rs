@@ -1,0 +1,47 @@
+//! The names of services.
+
+use ledger::OrderId;
+use products::service::{is_code, record_id};
+
+use crate::convert::fields::Fields;
+pub use crate::convert::names::ServiceId;
+use crate::convert::{Behalf, Refusal, invalid};
+use crate::proto::v1;
+
+const SERVICES: &str = "services/";
+
+/// `services/svc_…`
+#[must_use]
+pub fn service_name(id: OrderId) -> String {
+    format!("{SERVICES}{}", ServiceId::from(id))
+}
+
+/// Reads a service's name, with or without its collection.
+///
+/// # Errors
+/// [`Refusal::InvalidField`].
+pub fn named_service(field: &'static str, name: &str) -> Result<OrderId, Refusal> {
+    let id = name.strip_prefix(SERVICES).unwrap_or(name).parse().map(ServiceId::order);
+    id.map_err(|error| Refusal::field(field, invalid::id(name, &error)))
+}
+
+/// The id of the service that a merchant has under a code.
+///
+/// # Errors
+/// When a field is invalid, or the alias is unknown.
+pub fn service_by_code(
+    asked: &v1::FindServiceRequest,
+    behalf: Behalf<'_>,
+) -> Result<OrderId, Refusal> {
+    let mut fields = Fields::of(behalf);
+    let merchant = fields.account("merchant_account", &asked.merchant_account);
+    check_code(&mut fields, &asked.code);
+    Ok(record_id(behalf.tenant, fields.done(merchant)?, &asked.code))
+}
+
+pub(super) fn check_code(fields: &mut Fields<'_>, code: &str) {
+    if !is_code(code) {
+        let expected = "1 to 32 letters, digits, hyphens or underscores";
+        fields.wrong("code", invalid::text(code, "is not a service code", expected));
+    }
+}
