@@ -18,6 +18,7 @@ mod initial_tables;
 mod journal;
 mod levels;
 mod limits;
+mod messages;
 mod model;
 mod next_level;
 mod scripts;
