@@ -44,7 +44,7 @@ pub struct AuditSum {
 
 impl AuditSum {
     /// The shortfall: what customers are owed, less the reserve, opening balances and unsettled bank funds. It is 0
-    /// unless banks have made unfunded payouts that exceed fee income. The operator must cover it from its own funds.
+    /// unless the day's loans, or banks' unfunded payouts, exceed income. Loans are funded when the day ends.
     #[must_use]
     pub fn uncovered(&self) -> i64 {
         let owed = self.customers.saturating_add(self.under_way).saturating_add(self.orders);
@@ -58,15 +58,23 @@ impl Client {
     /// # Errors
     /// An [`Error`] if the call is refused or fails. An imbalance is not an error; see [`Audit::discrepancies`].
     pub async fn audit(&self) -> Result<Audit, Error> {
+        Audit::read(&self.audit_books().await?).ok_or(Error::Unreadable("audit"))
+    }
+
+    /// As [`Self::audit`], but returns the API's whole response, which includes the books of consumer credit.
+    ///
+    /// # Errors
+    /// As [`Self::audit`].
+    pub async fn audit_books(&self) -> Result<v1::AuditResponse, Error> {
         let ask = |client: Self, request| async move { client.admin().audit(request).await };
-        let answer = self.read(v1::AuditRequest {}, ask).await?;
-        Audit::read(&answer).ok_or(Error::Unreadable("audit"))
+        self.read(v1::AuditRequest {}, ask).await
     }
 }
 
 impl Audit {
     /// Reads an answer; `None` when it makes no sense.
-    pub(crate) fn read(answer: &v1::AuditResponse) -> Option<Self> {
+    #[must_use]
+    pub fn read(answer: &v1::AuditResponse) -> Option<Self> {
         let sum = |sum: &v1::AuditSum| {
             Some(AuditSum {
                 currency: Currency::from_code(&sum.currency_code).ok()?,

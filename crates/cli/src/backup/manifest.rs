@@ -68,6 +68,9 @@ pub(crate) struct Sum {
     /// What was earned by fees.
     #[serde(default)]
     pub(crate) fees: i64,
+    /// Credit funding and income, less receivables and write-offs. Absent if that is zero.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) credit: Option<i64>,
     /// What was brought in when accounts were opened.
     pub(crate) opening: i64,
 }

@@ -207,6 +207,7 @@ fn sums(parts: &BTreeMap<u16, Cut>) -> Vec<Sum> {
         };
         let under_way = parts.values().flat_map(|part| part.arriving.iter().chain(&part.returning));
         let under_way = under_way.filter(|((_, of), _)| *of == currency).map(|(_, sum)| *sum);
+        let credit = minor(parts.values().map(|part| ledger::credit_net(&part.totals, currency)));
         Sum {
             currency: currency.code().to_owned(),
             customers: of(|kind| !kind.is_system()),
@@ -215,9 +216,13 @@ fn sums(parts: &BTreeMap<u16, Cut>) -> Vec<Sum> {
                 .saturating_sub(of(|kind| kind == AccountKind::Late)),
             orders: of(|kind| kind.control().is_some()),
             banks: of(|kind| matches!(kind, AccountKind::BankOut(_))).saturating_sub(of(|kind| {
-                matches!(kind, AccountKind::BankIn(_) | AccountKind::Reserve(_))
+                matches!(
+                    kind,
+                    AccountKind::BankIn(_) | AccountKind::Reserve(_) | AccountKind::FundingReserve
+                )
             })),
             fees: of(|kind| kind == AccountKind::Fees),
+            credit: (credit != 0).then_some(credit),
             opening: of(|kind| kind == AccountKind::Opening),
         }
     };

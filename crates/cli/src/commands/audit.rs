@@ -1,5 +1,6 @@
 //! `paycore audit`: whether the books of the whole cluster add up, now, while money moves.
 
+mod credit;
 mod export;
 mod log;
 mod verify;
@@ -9,6 +10,7 @@ use std::time::{Duration, Instant};
 use client::{Audit, AuditSum, Client};
 use serde::Serialize;
 
+use self::credit::CreditBooks;
 use super::context::CliContext;
 use super::views::Amount;
 use app::Invocation;
@@ -96,8 +98,13 @@ fn check(args: &Args, around: &Invocation) -> Result<(), Failure> {
 
 async fn audit(client: &Client, context: &CliContext<'_>) -> Result<(), Failure> {
     let began = Instant::now();
-    let audit = client.audit().await?;
-    let shown = context.screen().stream(&Found::new(&audit, began.elapsed()));
+    let books = client.audit_books().await?;
+    let audit = Audit::read(&books).ok_or(client::Error::Unreadable("audit"))?;
+    let mut found = Found::new(&audit, began.elapsed());
+    for ((shown, sum), sent) in found.sums.iter_mut().zip(&audit.sums).zip(&books.sums) {
+        shown.credit = sent.credit.map(|credit| CreditBooks::new(&credit, sum.currency));
+    }
+    let shown = context.screen().stream(&found);
     match audit.discrepancies.len() {
         0 => shown,
         found => Err(Failure::verdict(
@@ -128,6 +135,8 @@ struct Sum {
     reserve: Amount,
     #[serde(skip_serializing_if = "Option::is_none")]
     uncovered: Option<Amount>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    credit: Option<CreditBooks>,
 }
 
 impl Found {
@@ -155,6 +164,7 @@ impl Sum {
             opening: amount(sum.opening),
             reserve: amount(sum.reserve),
             uncovered: (sum.uncovered() > 0).then(|| amount(sum.uncovered())),
+            credit: None,
         }
     }
 }
@@ -172,8 +182,9 @@ impl Show for Found {
             text.push_str(&format!(
                 "\n  customers {customers} · under way {under_way} · suspense {suspense} · in orders {orders} · at banks {banks} · fees {fees} · opening {opening} · settled into the reserve {reserve}"
             ));
+            text.extend(sum.credit.as_ref().map(CreditBooks::text));
             if let Some(uncovered) = &sum.uncovered {
-                text.push_str(&format!("\n  {uncovered} of what customers are owed is not covered until suspense is collected"));
+                text.push_str(&format!("\n  {uncovered} of what customers are owed is not covered until suspense is collected or the day's loans are funded"));
             }
         }
         for found in discrepancies {

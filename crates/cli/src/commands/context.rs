@@ -5,7 +5,7 @@ use std::io::{BufRead, IsTerminal, Read};
 use std::time::{Duration, Instant};
 
 use client::{Account, AccountId, Client, Freshness, Money, Posted, Request};
-use ledger::{Blocker, Currency, ReleasedRejection as Rejection};
+use ledger::{Blocker, Blockers, Currency, ReleasedRejection as Rejection};
 use serde::Serialize;
 
 use app::Invocation;
@@ -242,6 +242,11 @@ const fn way_out(blocker: Blocker) -> &'static str {
     }
 }
 
+const NEWER_WAYS_OUT: [(Blockers, &str); 2] = [
+    (Blockers::DEBT, "repay its credit (`paycore credit repay`)"),
+    (Blockers::SERVICE_ORDERS, "have its service orders paid or cancelled"),
+];
+
 /// A failure in a person's words: the ledger counts minor units, people do not.
 pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure {
     let rejection = error.rejection();
@@ -255,7 +260,8 @@ pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure 
         return failure.saying(format!("the bank may still pay until {}", time(until)));
     }
     if let Some(Rejection::AccountInUse { blockers }) = rejection {
-        let ways: Vec<_> = blockers.iter().map(way_out).collect();
+        let newer = NEWER_WAYS_OUT.into_iter().filter(|(blocker, _)| blockers.contains(*blocker));
+        let ways: Vec<_> = blockers.iter().map(way_out).chain(newer.map(|(_, way)| way)).collect();
         return failure.with_hint(ways.join("; "));
     }
     let Some(currency) = currency else { return failure };

@@ -30,6 +30,7 @@ mod whole_cuts;
 mod hex;
 #[path = "../mutants/mod.rs"]
 mod mutants;
+mod receivables;
 mod samples;
 mod wholes;
 #[path = "../world/mod.rs"]

@@ -24,6 +24,7 @@ pub(super) struct Conserved {
     suspense: i64,
     banks: i64,
     fees: i64,
+    credit: i64,
     opening: i64,
 }
 
@@ -37,6 +38,7 @@ impl Conserved {
             suspense: sum.suspense_minor,
             banks: sum.banks_minor,
             fees: sum.fees_minor,
+            credit: sum.credit.map_or(0, |credit| credit.net_minor),
             opening: sum.opening_minor,
         }
     }

@@ -9,11 +9,13 @@ use super::template::CURRENCY;
 use crate::verify::Check;
 
 /// By how much customers are owed more than there is for them, in minor units of the run's currency; below zero when they are owed less.
+/// The part that credit explains is left out: loans that await the day's funding, write-offs and collected income.
 pub(super) fn gap(audit: &v1::AuditResponse) -> i64 {
     audit.sums.iter().find(|sum| sum.currency_code == CURRENCY).map_or(0, |sum| {
         let owed = sum.customers_minor.saturating_add(sum.under_way_minor);
         let there = sum.opening_minor.saturating_sub(sum.banks_minor);
-        owed.saturating_add(sum.orders_minor).saturating_sub(there)
+        let credit = sum.credit.map_or(0, |credit| credit.net_minor);
+        owed.saturating_add(sum.orders_minor).saturating_add(credit).saturating_sub(there)
     })
 }
 

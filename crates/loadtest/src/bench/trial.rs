@@ -44,6 +44,7 @@ impl Before {
             for kind in [AccountKind::Suspense, AccountKind::Opening]
                 .into_iter()
                 .chain(AccountKind::CONTROLS)
+                .chain(AccountKind::CREDIT)
                 .chain(dues)
             {
                 let id = own(before.shards, kind, shard);
@@ -81,6 +82,10 @@ pub(super) async fn balance(
             owes = owes.saturating_add(books.has(kind, shard).await);
         }
         let mut owed = opening;
+        for kind in AccountKind::CREDIT {
+            let sum = if kind.side() == ledger::Side::Debit { &mut owed } else { &mut owes };
+            *sum = sum.saturating_add(books.has(kind, shard).await);
+        }
         for peer in (0..shards.count()).filter(|peer| *peer != shard) {
             let due_to = books.has(AccountKind::DueTo(peer), shard).await;
             owes = owes.saturating_add(due_to);

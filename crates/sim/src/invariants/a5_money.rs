@@ -27,9 +27,15 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     });
     // What it has taken from a card came from outside, settled or not; what it has paid out late was no account's.
     let outside = view.total(|kind| {
-        matches!(kind, AccountKind::BankIn(_) | AccountKind::Reserve(_) | AccountKind::Late)
+        matches!(
+            kind,
+            AccountKind::BankIn(_)
+                | AccountKind::Reserve(_)
+                | AccountKind::Late
+                | AccountKind::FundingReserve
+        )
     });
-    let found = has.saturating_sub(outside);
+    let found = has.saturating_sub(outside).saturating_sub(super::i11_coverage::unfunded(view));
     let opened = u64::try_from(view.accounts.len()).unwrap_or(u64::MAX);
     let expected = i128::from(OPENING).saturating_mul(i128::from(opened));
     if found != expected {
