@@ -37,6 +37,7 @@ mod cards;
 mod charges;
 mod client;
 mod clock;
+mod closures;
 mod credentials;
 mod customers;
 mod dial;
@@ -79,6 +80,7 @@ pub use cards::{CardDetails, CardRequest, CardVerification, Cards, PlanEntry, Pl
 pub use charges::{Charge, ChargeDetails, ChargeRequest, ChargeState};
 pub use client::Client;
 pub use clock::ClockReading;
+pub use closures::{Closure, ClosureCause, ClosureNotice, ClosureRequest, ClosureState};
 pub use customers::{
     Autopay, AutopayEnd, Card, CardBill, Customer, CustomerRequest, Identity, NewCard, Part,
     Schedule,

@@ -25,6 +25,7 @@ use wire::proto::v1::bookmarks_server::BookmarksServer;
 use wire::proto::v1::cards_server::CardsServer;
 use wire::proto::v1::charges_server::ChargesServer;
 use wire::proto::v1::clock_server::ClockServer;
+use wire::proto::v1::closures_server::ClosuresServer;
 use wire::proto::v1::customers_server::CustomersServer;
 use wire::proto::v1::directory_server::DirectoryServer;
 use wire::proto::v1::envelopes_server::EnvelopesServer;
@@ -305,6 +306,7 @@ impl Gateway {
             .add_service(CustomersServer::from_arc(Arc::clone(&api)))
             .add_service(CardsServer::from_arc(Arc::clone(&api)))
             .add_service(SecurityServer::from_arc(Arc::clone(&api)))
+            .add_service(ClosuresServer::from_arc(Arc::clone(&api)))
             .add_service(WalletsServer::from_arc(Arc::clone(&api)))
             .add_service(EventsServer::from_arc(Arc::clone(&api)))
             .add_service(AnnotationsServer::from_arc(Arc::clone(&api)))

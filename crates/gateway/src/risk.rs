@@ -127,6 +127,11 @@ impl Part {
 
     /// What is asked of an order, where that moves money or will.
     fn of_action(order: OrderId, action: &[u8], payer: Option<AccountId>) -> Option<Self> {
+        if order.product() == Some(ledger::SubKind::Closure.into()) {
+            let payout = get_hot::<products::closure::Action>(action).ok()?.payout()?;
+            let (minor, currency) = (Some(payout.amount.minor()), Some(payout.currency));
+            return Some(Self { by: "card", payer: payer?, payees: Vec::new(), minor, currency });
+        }
         if order.kind() == Some(AccountKind::Charge) {
             let Ok(merchant::Action::Share(shares)) = get_hot(action) else { return None };
             let minor =

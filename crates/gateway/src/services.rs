@@ -10,6 +10,7 @@ pub(crate) mod buckets;
 pub(crate) mod cards;
 pub(crate) mod charges;
 mod clock;
+mod closures;
 pub(crate) mod customers;
 mod dispatch;
 pub(crate) mod envelopes;

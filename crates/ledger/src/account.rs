@@ -333,11 +333,19 @@ pub struct Freezes {
     user: Option<FreezeScope>,
     risk: Option<FreezeScope>,
     judicial: Option<FreezeScope>,
-    /// The risk freeze that the operator placed, which a tenant can neither lift nor narrow.
-    operator: Option<FreezeScope>,
+    /// `None` if it would be empty, as at feature level 1.
+    imposed: Option<Imposed>,
 }
 
-extended!(Freezes { user, risk; judicial + operator });
+extended!(Freezes { user, risk; judicial + imposed });
+
+/// The risk freezes that a tenant can neither lift nor narrow.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
+struct Imposed {
+    operator: Option<FreezeScope>,
+    /// The freeze of a forced close, which stops debits.
+    is_closing: bool,
+}
 
 impl Freezes {
     /// The freeze of one authority.
@@ -345,9 +353,9 @@ impl Freezes {
     pub const fn of(&self, authority: Authority) -> Option<FreezeScope> {
         match authority {
             Authority::User => self.user,
-            Authority::Risk => match (self.risk, self.operator) {
+            Authority::Risk => match (self.risk, self.imposed_scope()) {
                 (Some(FreezeScope::All), _) | (_, None) => self.risk,
-                (_, Some(_)) => self.operator,
+                (_, Some(_)) => self.imposed_scope(),
             },
             Authority::Judicial => self.judicial,
         }
@@ -365,12 +373,31 @@ impl Freezes {
     }
 
     /// These freezes after the operator has replaced or lifted the risk freeze, whoever placed it.
-    pub(crate) const fn with_operator_risk(self, scope: Option<FreezeScope>) -> Self {
-        Self { risk: None, operator: scope, ..self }
+    pub(crate) fn with_operator_risk(self, operator: Option<FreezeScope>) -> Self {
+        Self { risk: None, ..self }
+            .with_imposed(Imposed { operator, ..self.imposed.unwrap_or_default() })
+    }
+
+    /// These freezes with or without the [closing freeze](crate::Closing).
+    #[must_use]
+    pub fn with_closing(self, is_closing: bool) -> Self {
+        self.with_imposed(Imposed { is_closing, ..self.imposed.unwrap_or_default() })
+    }
+
+    fn with_imposed(self, imposed: Imposed) -> Self {
+        Self { imposed: (imposed != Imposed::default()).then_some(imposed), ..self }
+    }
+
+    const fn imposed_scope(self) -> Option<FreezeScope> {
+        match self.imposed {
+            Some(Imposed { operator: Some(scope), .. }) => Some(scope),
+            Some(_) => Some(FreezeScope::Debit),
+            None => None,
+        }
     }
 
     pub(crate) const fn has_operator_risk(self) -> bool {
-        self.operator.is_some()
+        self.imposed.is_some()
     }
 
     /// The widest scope among the freezes.
@@ -385,13 +412,14 @@ impl Freezes {
         self.user.is_some()
             || self.risk.is_some()
             || self.judicial.is_some()
-            || self.operator.is_some()
+            || self.imposed.is_some()
     }
 
     /// Whether any freeze stops credits.
     #[must_use]
     pub fn stops_credit(&self) -> bool {
-        [self.user, self.risk, self.judicial, self.operator].contains(&Some(FreezeScope::All))
+        [self.user, self.risk, self.judicial, self.imposed_scope()]
+            .contains(&Some(FreezeScope::All))
     }
 }
 
@@ -446,7 +474,7 @@ impl Account {
             holds: 0,
             currency,
             kind,
-            freezes: Freezes { user: None, risk: None, judicial: None, operator: None },
+            freezes: Freezes { user: None, risk: None, judicial: None, imposed: None },
             closed: false,
             protected: false,
             payments: None,

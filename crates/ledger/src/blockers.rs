@@ -99,17 +99,26 @@ impl Blockers {
     pub const DEBT: Self = Self(1 << 9);
     /// Service orders that are not over.
     pub const SERVICE_ORDERS: Self = Self(1 << 10);
+    /// A court's freeze. It blocks only a forced close.
+    pub const COURT_ORDER: Self = Self(1 << 11);
 
     /// The newer blockers, each with its name and description.
-    const ADDED: [(Self, &'static str, &'static str); 2] = [
+    const ADDED: [(Self, &'static str, &'static str); 3] = [
         (Self::DEBT, "debt", "unpaid credit"),
         (Self::SERVICE_ORDERS, "service_orders", "open service orders"),
+        (Self::COURT_ORDER, "court_order", "a judicial freeze"),
     ];
 
     /// The members of both sets.
     #[must_use]
     pub const fn union(self, other: Self) -> Self {
         Self(self.0 | other.0)
+    }
+
+    /// This set without one blocker.
+    #[must_use]
+    pub const fn without(self, blocker: Blocker) -> Self {
+        Self(self.0 & !blocker.bit())
     }
 
     /// Whether it has all members of another set.

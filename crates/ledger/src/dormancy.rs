@@ -113,6 +113,7 @@ impl Ledger {
                 parents.extend([id.dormant(), id.dormant_watcher()]);
             }
         };
+        self.orders_of_closing_accounts(batch).for_each(|id| name(id.payee()));
         self.mailbox.front().for_each(|message| name(message.to.payee()));
         for request in batch.requests() {
             let command = request.command.bare();
@@ -125,13 +126,6 @@ impl Ledger {
                 command
             {
                 name(sent.to.payee());
-            } else if let Command::Close { account } = command {
-                let finder = |kind: SubKind| self.products.product(kind.into())?.of_account();
-                for find in SubKind::ALL.into_iter().filter_map(finder) {
-                    find(&self.directory, request.tenant, *account)
-                        .iter()
-                        .for_each(|id| name(id.payee()));
-                }
             } else if let Command::Defer(deferred) = command {
                 name(deferred.payer);
             } else if let Command::Make { order, terms, .. } = command {
@@ -147,6 +141,27 @@ impl Ledger {
             }
         }
         parents
+    }
+
+    /// The orders that may block an account which this entry tries to close.
+    fn orders_of_closing_accounts(&self, batch: &Batch) -> impl Iterator<Item = OrderId> {
+        let closed_by = move |order, input: &[u8]| self.products.of(order)?.closes(input);
+        let messages = self
+            .mailbox
+            .front()
+            .filter_map(move |it| Some((it.tenant, closed_by(it.to, &it.bytes)?)));
+        let requests = batch.requests().iter().filter_map(move |request| {
+            if let Command::Act { order, action } = request.command.bare() {
+                return Some((request.tenant, closed_by(*order, action)?));
+            }
+            let Command::Close { account } = request.command.bare() else { return None };
+            Some((request.tenant, *account))
+        });
+        messages.chain(requests).flat_map(move |(tenant, account)| {
+            let finder = move |kind: SubKind| self.products.product(kind.into())?.of_account();
+            let finders = SubKind::ALL.into_iter().filter_map(finder);
+            finders.flat_map(move |find| find(&self.directory, tenant, account))
+        })
     }
 
     fn sleeper(&self, parent: Parent, fetched: &Fetched) -> Option<Sleeper> {

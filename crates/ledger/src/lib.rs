@@ -41,6 +41,7 @@ mod bucket_freezes;
 mod buckets;
 mod channels;
 mod children;
+mod closing;
 pub mod codec;
 mod cold;
 mod commands;
@@ -111,6 +112,7 @@ pub use bucket_freezes::BucketFreeze;
 pub use buckets::{Buckets, Unsettled};
 pub use channels::{Message, Numbered, Payment, PeerSet, Refusal, UNSETTLED_MAX};
 pub use children::{CHILD_BYTES_MAX, Child, ChildScan, Direction, Family, Parent, Sequence};
+pub use closing::Closing;
 pub use cold::{
     ColdName, ColdRecord, ColdValue, Corrupt, Incoming, KeptOutcome, cold_digest, event_ranges,
     made_at, parent_key, posting_filter, posting_range,

@@ -20,6 +20,8 @@ pub enum OrderKind {
 pub enum SubKind {
     /// A write-once text.
     Bookmark = 1,
+    /// The closing of a wallet, with its unclaimed balance.
+    Closure = 10,
     /// A customer's Pay Score.
     Score = 30,
     /// A merchant's pay-later service.
@@ -30,7 +32,8 @@ pub enum SubKind {
 
 impl SubKind {
     /// Every sub-kind.
-    pub const ALL: [Self; 4] = [Self::Bookmark, Self::Score, Self::Service, Self::ServiceUser];
+    pub const ALL: [Self; 5] =
+        [Self::Bookmark, Self::Closure, Self::Score, Self::Service, Self::ServiceUser];
 }
 
 impl OrderKind {
@@ -39,6 +42,7 @@ impl OrderKind {
     pub const fn control(self) -> AccountKind {
         match self {
             Self::Main(control) => control,
+            Self::Sub(SubKind::Closure) => AccountKind::Unclaimed,
             // None of these holds money.
             Self::Sub(
                 SubKind::Bookmark | SubKind::Service | SubKind::ServiceUser | SubKind::Score,

@@ -245,7 +245,7 @@ impl Orders {
         let Self { open, idle, by_deadline, linked, unclaimed, products, digest, balances, .. } =
             self;
         count_balance(balances, &order, i128::saturating_add);
-        if order.kind() == AccountKind::Unclaimed {
+        if order.id.kind() == Some(AccountKind::Unclaimed) {
             unclaimed.insert(order.id);
         }
         open.change(order.id, |before| {

@@ -64,6 +64,12 @@ pub trait Product {
         None
     }
 
+    /// The account that an action or a message may close. Its dormant orders are woken first, as for
+    /// [`Command::Close`], so such a message waits for the next entry.
+    fn closes(&self, _input: &[u8]) -> Option<AccountId> {
+        None
+    }
+
     /// What the ledger indexes an open order by.
     fn links(&self, _order: &Order) -> Links {
         Links::default()

@@ -323,6 +323,18 @@ growing_enum! {
             /// The latest time allowed.
             latest: Time,
         },
+        /// Read the wallet's closure. Its notice may have been cancelled.
+        #[error("the wallet has no notice of a forced close")]
+        NoClosureNotice,
+        /// Object to the notice, or have the operator cancel it first.
+        #[error("the wallet already has a notice of a forced close")]
+        ClosureUnderWay,
+        /// Read the wallet's closure for the decision. A notice takes one objection.
+        #[error("the owner has already objected to this notice")]
+        AlreadyObjected,
+        /// Read the wallet's closure. The objection may have been decided.
+        #[error("no objection to this notice waits for a decision")]
+        NoObjection,
         /// Check the account, or open its score first.
         #[error("the account has no Pay Score")]
         ScoreNotOpened,
@@ -593,6 +605,10 @@ impl Rejection {
             Self::VerificationExpired => "VERIFICATION_EXPIRED",
             Self::TooManyVerifications { .. } => "TOO_MANY_VERIFICATIONS",
             Self::PlanTimeOutOfRange { .. } => "PLAN_TIME_OUT_OF_RANGE",
+            Self::NoClosureNotice => "NO_CLOSURE_NOTICE",
+            Self::ClosureUnderWay => "CLOSURE_UNDER_WAY",
+            Self::AlreadyObjected => "ALREADY_OBJECTED",
+            Self::NoObjection => "NO_OBJECTION",
             Self::ScoreNotOpened => "SCORE_NOT_OPENED",
             Self::ScoreExists => "SCORE_EXISTS",
             Self::ScoreNameNeeded => "SCORE_NAME_NEEDED",

@@ -50,6 +50,8 @@ pub enum Effect {
     Protect(AccountId, bool),
     /// Starts an account's [payment meter](crate::Account::payments), after the check of [`Self::RequireOwner`].
     Meter(AccountId),
+    /// Freezes, unfreezes or closes a wallet of the order's shard and tenant, after the step's money has moved.
+    Closing(AccountId, crate::Closing),
     /// Moves money into and out of the order.
     Post(Movement),
     /// Makes an ordinary transfer. Its outcome comes back as [`Trigger::Spent`].
@@ -65,6 +67,8 @@ pub enum Effect {
     AnswerLater,
     /// Gives the outcome of a request ([`crate::Present::transfer`]) that waits for this order, if it still does.
     Answer(TransferId, Result<(), Rejection>),
+    /// Replaces the body of a wallet's record, for a product that applies the wallet's rules itself.
+    UpdateRecord(AccountId, Vec<u8>),
     /// Records an event.
     Report(Report),
     /// Writes a child record of at most [`CHILD_BYTES_MAX`]. Below feature level 2 it is dropped.
@@ -99,7 +103,7 @@ pub struct Making {
     pub kind: OrderKind,
     /// Its encoded terms.
     pub terms: Vec<u8>,
-    /// Pays it at once: from an account, or from its maker ([`OrderId::payee`]) if they share a control account.
+    /// Pays it at once: from an account, or from its maker ([`OrderId::payee`]).
     pub paid: Option<Draw>,
 }
 
@@ -107,7 +111,7 @@ impl Making {
     /// The amount that comes out of the maker's own balance.
     pub(crate) fn handed_over(&self, maker: &Order) -> Option<Amount> {
         let Draw { payer, amount } = self.paid?;
-        (payer == maker.id.payee() && self.kind.control() == maker.kind()).then_some(amount)
+        (payer == maker.id.payee()).then_some(amount)
     }
 }
 
@@ -263,7 +267,8 @@ impl Effect {
             Self::Post(movement) => has_own_position && movement.is_valid(),
             Self::Spend(spending) => has_own_position && spending.note.len() <= NOTE_BYTES_MAX,
             Self::Make(making) => has_own_position && making.kind.control().control().is_some(),
-            Self::Tell(..) => has_own_position,
+            Self::Tell(..) | Self::Closing(..) => has_own_position,
+            Self::UpdateRecord(_, body) => has_own_position && body.len() <= BODY_BYTES_MAX,
             Self::Report(report) => report.what.len() <= REPORT_BYTES_MAX,
             Self::Child(_, value) => value.len() <= CHILD_BYTES_MAX,
             Self::Send(_, message) => message.len() <= MESSAGE_BYTES_MAX,

@@ -12,8 +12,8 @@ use app::exit::{Failure, USAGE};
 use app::options::Global;
 use app::{Invocation, bare_screen};
 use cli::commands::{
-    account, alias, audit, balance, bill, card, charge, clock, cluster, code, config, credit,
-    directory, envelope, event, get_transfer, hold, import, keys, list, log, lookup,
+    account, alias, audit, balance, bill, card, charge, clock, closure, cluster, code, config,
+    credit, directory, envelope, event, get_transfer, hold, import, keys, list, log, lookup,
     multi_transfer, offer, password, pay, payroll, read_all, refund, repayment, reverse, service,
     statement, tables, tenants, transfer, unclaimed, wallet, webhook,
 };
@@ -80,6 +80,7 @@ pub(crate) enum Command {
     Transfer(transfer::Args),
     Unclaimed(unclaimed::Args),
     Verify(loadtest::verify::Args),
+    Closure(closure::Args),
     Wallet(wallet::Args),
     Webhook(webhook::Args),
 }
@@ -125,6 +126,7 @@ impl Command {
             Self::Tenants(args) => Some(args.reach().flags()),
             Self::Transfer(args) => Some(args.reach.flags()),
             Self::Unclaimed(args) => Some(args.reach().flags()),
+            Self::Closure(args) => Some(args.reach().flags()),
             Self::Wallet(args) => Some(args.reach().flags()),
             Self::Webhook(args) => Some(args.reach().flags()),
             Self::BankSim(args) => args.flags(),
@@ -215,6 +217,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Transfer(args) => transfer::run(args, around),
         Command::Unclaimed(args) => unclaimed::run(args, around),
         Command::Verify(args) => loadtest::verify::run(args, around),
+        Command::Closure(args) => closure::run(args, around),
         Command::Wallet(args) => wallet::run(args, around),
         Command::Webhook(args) => webhook::run(args, around),
     }

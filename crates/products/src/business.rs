@@ -20,6 +20,7 @@ const REGISTRY: &[(OrderKind, &dyn Product)] = &[
     (OrderKind::Main(AccountKind::Endpoint), &endpoint::Endpoints),
     (OrderKind::Sub(SubKind::Service), &service::Services),
     (OrderKind::Sub(SubKind::ServiceUser), &service::ServiceUsers),
+    (OrderKind::Sub(SubKind::Closure), &crate::closure::Closures),
     (OrderKind::Sub(SubKind::Bookmark), &bookmark::Bookmarks),
 ];
 

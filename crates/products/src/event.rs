@@ -282,6 +282,8 @@ pub enum Happened {
     },
     /// A merchant's service changed, or its monitor flagged an order.
     Service(ServiceEvent),
+    /// The closing of a wallet has moved on.
+    Closure(crate::closure::ClosureEvent),
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

@@ -214,6 +214,7 @@ impl Leveled for Happened {
             Self::AccountUpdated { .. }
             | Self::Service(_)
             | Self::PlanMissed { .. }
+            | Self::Closure(_)
             | Self::SharedCardOwes { .. }
             | Self::Wallet(_) => LEVEL_2,
             #[cfg(next_level)]

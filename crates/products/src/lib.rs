@@ -11,6 +11,7 @@ pub mod bank;
 pub mod bookmark;
 mod business;
 mod calendar;
+pub mod closure;
 pub mod credit;
 pub mod customer;
 pub mod division;

@@ -68,6 +68,10 @@ fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Jud
     if order.kind() == AccountKind::Charge {
         return Some((merchant::Body::of(order).terms.merchant, Judged::Order(order.id)));
     }
+    if crate::closure::is_closure(order.id) {
+        let payout = Judged::Order(posted.made(AccountKind::Repayment, order.id.slot()));
+        return Some((crate::closure::Body::read(order)?.account, payout));
+    }
     if order.kind() != AccountKind::Customer {
         return None;
     }

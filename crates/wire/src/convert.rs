@@ -14,6 +14,7 @@ mod buckets;
 mod cards;
 mod charges;
 mod clock;
+mod closures;
 mod customers;
 mod derive;
 mod directory;
@@ -60,6 +61,7 @@ pub use clock::advance_target;
 pub use products::customer::{CardId, Portion};
 
 pub use bookmarks::bookmark_id;
+pub use closures::{ClosureCall, ClosureRequest, closure};
 pub use customers::{
     BoundCard, CardNumber, NewCard, bill, customer, customer_intent, named_card, new_card,
     new_customer,

@@ -220,7 +220,9 @@ impl<'a> CliContext<'a> {
 /// What somebody does who wants to close an account that still has such a thing.
 const fn way_out(blocker: Blocker) -> &'static str {
     match blocker {
-        Blocker::Balance => "pay out the balance (`paycore transfer`, `paycore card withdraw`)",
+        Blocker::Balance => {
+            "pay out the balance (`paycore transfer`), or sweep it (`paycore closure sweep`)"
+        }
         Blocker::Holds => "end the holds (`paycore hold void`), or let them expire",
         Blocker::Payments => "wait until its payments to other shards have arrived",
         Blocker::Charges => {

@@ -15,6 +15,7 @@ pub mod card;
 mod certs;
 pub mod charge;
 pub mod clock;
+pub mod closure;
 pub mod cluster;
 pub mod code;
 pub mod config;

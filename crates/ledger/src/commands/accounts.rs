@@ -84,7 +84,9 @@ impl Ledger {
     ) -> Result<(), Rejection> {
         let account = self.owned(&id, tenant)?;
         account.check_open()?;
-        scope.or(account.freezes.of(Authority::Risk)).ok_or(Rejection::NotFrozen)?;
+        scope
+            .or(account.freezes.with_closing(false).of(Authority::Risk))
+            .ok_or(Rejection::NotFrozen)?;
 
         let after = if self.directory.level() >= LEVEL_2 {
             account.after_operator_freeze(scope)
@@ -110,7 +112,7 @@ impl Ledger {
 
     /// What keeps an account open. Of the orders on other shards only those are known here that it has sent, and what has just fallen due
     /// counts until its turn comes.
-    fn blockers(&self, account: &Account) -> Blockers {
+    pub(crate) fn blockers(&self, account: &Account) -> Blockers {
         let awaits = |kind| self.orders.await_account(account, kind);
         let found = Blocker::ALL.into_iter().filter(|blocker| match blocker {
             Blocker::Balance => account.posted != 0,

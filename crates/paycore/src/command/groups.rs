@@ -15,7 +15,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         "Payment products",
         &["pay", "charge", "refund", "code", "envelope", "offer", "repayment", "payroll"],
     ),
-    ("Customers", &["wallet", "customer", "card", "password"]),
+    ("Customers", &["wallet", "customer", "card", "password", "closure"]),
     ("Credit", &["credit"]),
     ("Events", &["event", "webhook"]),
     ("Merchant onboarding", &["service"]),

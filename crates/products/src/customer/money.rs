@@ -5,12 +5,33 @@ use ledger::{AccountKind, Draw, Limit, Making, Order, Present, Rejection};
 use super::counters::{Cap, Count, Origin};
 use super::order::Wanted;
 use super::owner::Others;
+use super::wallet::Payee;
 use super::{Body, Card, CardId};
 use crate::calendar::BusinessDate;
+use crate::closure::CardPayout;
 use crate::repayment::{self, BankCard, Funding, Kind};
 use crate::tables::{Cards, Payments};
 
 impl Body {
+    /// Authorizes and counts the withdrawal of a closing wallet's money. Returns its terms, and the authorization's event.
+    pub(crate) fn approve_payout(
+        &mut self,
+        CardPayout { card, amount, currency }: CardPayout,
+        (record, present): (&Order, Present<'_>),
+    ) -> Result<(repayment::Terms, Option<ledger::Report>), Rejection> {
+        payers_card(self, card)?;
+        let consent = self.authorize((Payee::Card(card), amount), super::Way::Online, present)?;
+        let wanted = Wanted { kind: Kind::Withdrawal, card, from: None, amount, currency };
+        let making = moves_within(
+            self,
+            (wanted, consent.limit),
+            Origin::requested(None),
+            (record, present),
+        )?;
+        let terms = ledger::codec::get_hot(&making.terms).map_err(|_| Rejection::InvalidCommand)?;
+        Ok((terms, consent.event))
+    }
+
     fn bank_card(&self, id: CardId) -> Result<(BankCard, bool), Rejection> {
         let Card { bank, token, window_ms, is_others, .. } =
             self.card(id).ok_or(Rejection::CardNotFound)?.clone();

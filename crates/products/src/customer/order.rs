@@ -206,7 +206,7 @@ impl Product for Customers {
     ) -> Result<Step, Rejection> {
         let now = present.now;
         match trigger {
-            Trigger::Made { terms, chance: _ } => make(terms),
+            Trigger::Made { terms, chance: _ } => make(order, terms, present),
             // He has no money here.
             Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
             Trigger::Asked(action) => {
@@ -255,12 +255,14 @@ impl Product for Customers {
     }
 }
 
-fn make(terms: &[u8]) -> Result<Step, Rejection> {
+fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     let Terms { account } = codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
     if AccountKind::reserves(account) || OrderId::of_payee(account).is_some() {
         return Err(Rejection::AccountNotFound);
     }
-    Ok(Body::new(account).step().with(Effect::RequireOwner(account)))
+    // The owner of a closed wallet binds a card to claim its money.
+    let is_claimant = crate::closure::holds_money(account, order, present);
+    Ok(Body::new(account).step().with((!is_claimant).then_some(Effect::RequireOwner(account))))
 }
 
 fn ask(

@@ -100,6 +100,7 @@ pub struct Terms {
     /// The card that it goes to; the account, when absent.
     pub to: Option<BankCard>,
     /// Whom it goes to through the account, of a payment: an account, or another order.
+    /// Of a closed wallet's withdrawal: the closure that gets the money back if the bank declines.
     pub payee: Option<AccountId>,
     /// The customer's record that is told how it ends, if that counts it against his limits, and what it is then reminded of.
     pub counted: Option<(OrderId, Vec<u8>)>,
@@ -192,6 +193,12 @@ impl Terms {
             Bank::Payers => self.from.as_ref(),
             Bank::Cards => self.to.as_ref(),
         }
+    }
+
+    /// The closure that made this withdrawal, if one did.
+    fn closure(&self) -> Option<OrderId> {
+        OrderId::of_payee(self.payee?)
+            .filter(|id| self.kind == Kind::Withdrawal && crate::closure::is_closure(*id))
     }
 
     /// How long a bank may take, in milliseconds.
@@ -393,6 +400,9 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     }
     let are_there = (from.is_some(), to.is_some(), terms.payee.is_some());
     let is_way = match kind {
+        Kind::Withdrawal if terms.closure().is_some() => {
+            are_there == (false, true, true) && present.level() >= ledger::directory::LEVEL_2
+        }
         Kind::Repayment => matches!(are_there, (_, true, false)),
         Kind::Withdrawal | Kind::Refund => are_there == (false, true, false),
         Kind::TopUp => are_there == (true, false, false),
@@ -467,7 +477,9 @@ fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result
     }
     let is_waiting = body.course.is_none() && now < body.until;
     let is_returned = body.terms.kind == Kind::Refund && OrderId::of_payee(payer).is_some();
-    let is_payer = payer == body.terms.account || is_returned;
+    let is_payer = payer == body.terms.account
+        || is_returned
+        || body.terms.closure().map(OrderId::payee) == Some(payer);
     if !is_waiting || !is_payer || Ok(amount) != body.terms.whole() {
         return Err(Rejection::OrderNotPayable);
     }
@@ -516,7 +528,9 @@ fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step,
     let (paying, paid) = (AccountKind::BankIn(bank(Bank::Payers)), Some(bank(Bank::Cards)));
     let paid = paid.map(AccountKind::BankOut);
     let comes_in = Clearing { debit: Some(paying), credit: None, amount: whole };
-    let pays = [Payout { receiver: body.terms.account, amount: whole }];
+    let closure = body.terms.closure();
+    let pays =
+        [Payout { receiver: closure.map_or(body.terms.account, OrderId::payee), amount: whole }];
     let step = match moved {
         // The ledger has done it when it was paid.
         Move::FromWallet => body.step(due),
@@ -546,7 +560,8 @@ fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step,
             body.step(due).post(Movement::clear([owed])).end()
         }
     };
-    Ok(step)
+    let closure = closure.filter(|_| matches!(moved, Move::ToCard | Move::Back));
+    Ok(step.with(closure.map(|closure| Effect::Tell(closure, Vec::new()))))
 }
 
 /// A bank has not paid, and never will. For a while it is asked whether it has all the same.

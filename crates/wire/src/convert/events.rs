@@ -101,6 +101,7 @@ fn with_details(
             v1::Event { amount, payer_account, ..shown }
         }
         Happened::Service(event) => onboarding::event(shown, event, currency),
+        Happened::Closure(event) => super::closures::event(shown, event, currency),
         Happened::ChargeClosed => shown,
         Happened::Wallet(event) => wallets::event(shown, event, (account, currency)),
         #[cfg(next_level)]
@@ -231,6 +232,7 @@ fn word(happened: &Happened) -> String {
         Happened::PasswordLocked => "customer.password_locked",
         Happened::AccountFrozen { .. } => "account.frozen",
         Happened::AccountUnfrozen { .. } => "account.unfrozen",
+        Happened::Closure(event) => super::closures::event_word(event),
         Happened::AccountClosed => "account.closed",
         Happened::AccountUpdated { .. } => "account.updated",
         Happened::EnvelopeClosed { .. } => "envelope.closed",

@@ -348,7 +348,11 @@ pub fn repayment(
         kind: repayment_kind(terms.kind).into(),
         from_card: banks.card_name(terms.from.as_ref()),
         fee: Some(money(order.currency, terms.fee)),
-        payee: terms.payee.map(counter_name).unwrap_or_default(),
+        payee: terms
+            .payee
+            .filter(|_| terms.kind != Kind::Withdrawal)
+            .map(counter_name)
+            .unwrap_or_default(),
         value_date: value_date.unwrap_or_default(),
         progress: progress.into_iter().map(reached).collect(),
         manual_time: payment.and_then(|payment| payment.manual_since(now)).map(timestamp),

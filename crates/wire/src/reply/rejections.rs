@@ -249,6 +249,10 @@ numbered! {
     158 VerificationExpired;
     159 TooManyVerifications { until };
     160 PlanTimeOutOfRange { earliest, latest };
+    180 NoClosureNotice;
+    181 ClosureUnderWay;
+    182 AlreadyObjected;
+    183 NoObjection;
     250 ScoreNotOpened;
     251 ScoreExists;
     252 ScoreNameNeeded;

@@ -42,6 +42,9 @@ impl Ledger {
             // Orders of one kind share a control account, so money between them needs no journal.
             if making.handed_over(maker).is_none() {
                 paid = Some((self.drawn(&order, draw)?, amount));
+            } else if maker.kind() != order.kind() {
+                let control = self.system_account(maker.kind(), maker.currency);
+                paid = Some((control.moved(crate::Side::Debit, amount)?, amount));
             }
             step.update(&mut order, self.now);
             step =

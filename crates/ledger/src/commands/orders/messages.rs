@@ -84,7 +84,12 @@ impl Ledger {
             return false;
         }
         let needs_fetch = |message: &OrderMessage| {
-            self.orders.get(&message.to).is_none() || !reads(self.products, message).is_empty()
+            self.orders.get(&message.to).is_none()
+                || self
+                    .products
+                    .of(message.to)
+                    .is_some_and(|it| it.closes(&message.bytes).is_some())
+                || !reads(self.products, message).is_empty()
         };
         let Some(message) = self.mailbox.take(round, needs_fetch) else { return false };
         if let Err(why) = self.receive(position, &message, fetched) {

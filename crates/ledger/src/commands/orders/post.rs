@@ -62,7 +62,9 @@ impl Ledger {
         if payer.currency != order.currency {
             return Err(Rejection::CurrencyMismatch);
         }
-        payer.after_debit(draw.amount)
+        let after =
+            Account { freezes: payer.freezes.against(order), ..payer }.after_debit(draw.amount)?;
+        Ok(Account { freezes: payer.freezes, ..after })
     }
 
     /// Refunds have no origin: they reach any tenant.
@@ -93,6 +95,9 @@ impl Ledger {
             self.write(position, &Journal::new(kind, &legs));
         }
         for (leg, refused) in unclaimed {
+            if movement.is_refund && self.return_to_closure(order, refused.0) {
+                continue;
+            }
             self.keep_unclaimed((transfer, leg), (order.id, order.currency), refused);
             self.report_not_received(order.id, refused);
         }

@@ -82,6 +82,8 @@ impl Ledger {
         for effect in &step.effects {
             if let Effect::Tell(other, message) = effect {
                 self.tell_order(order, *other, message);
+            } else if let Effect::Closing(wallet, change) = *effect {
+                self.change_closing(order, wallet, change);
             } else if let (Effect::Spend(Spending { note, .. }), None) = (effect, &dispatch) {
                 self.notify_order(&order.id, Trigger::Spent { note, refused: None });
             }
@@ -142,6 +144,8 @@ impl Ledger {
                 self.keep_final(&done, result.map(|()| Posted { transfer, at: self.now }));
             } else if let Effect::Protect(account, is_on) = *effect {
                 self.set_protected(account, is_on);
+            } else if let Effect::UpdateRecord(wallet, body) = effect {
+                self.update_record(order.tenant, *wallet, body);
             } else if let Effect::Meter(account) = *effect {
                 self.start_meter(account);
             } else if matches!(effect, Effect::ExternalCall) {

@@ -45,14 +45,15 @@ const DEBITS: &[&str] = &[
     "CreateWithdrawal",
 ];
 
-/// The debit comes at another time than its authorization, or is a card's. `products` tests these with its own clock.
-const INDIRECT: &str = "PostHold SetAutopay SetRepaymentPlan CreateTopUp";
+/// The debit comes at another time than its authorization, is a card's, or closes the wallet. `products` tests these with its own clock.
+const INDIRECT: &str = "PostHold SetAutopay SetRepaymentPlan CreateTopUp SweepWallet ClaimBalance";
 
 /// The first words of methods that only read.
 const READS: &str = "Get List BatchList Find Lookup Read Watch Download Export Audit";
 
 const NEVER_DEBIT: &str = "AcceptOffer AdvanceClock BindCard CancelRepaymentPlan CheckPassword ClaimEnvelope
     CloseAccount CloseCharge ConfirmCard CorrectRepayment CreateApiKey CreateAuthorization CreateBookmark
+    CancelClosure DismissObjection ForceClose ObjectToClosure SetDormancy
     CreateCharge CreatePaymentCode CreateStandingAuthorization DeleteAlias FreezeAccount LabelCard OpenAccount
     ProtectWallet PublishTable PutAlias PutTenant RaiseLevel ReleaseUnclaimed ReplayEvents ResolveRepayment
     CreateService ReviewService SignService RecordSandboxRun ConfigureService PromoteService WaiveServiceGates

@@ -56,6 +56,9 @@ impl Guard for WalletGuard {
 
     /// A card payment passes the bank's money through the wallet, and its refunds the other way.
     fn has_approved(&self, order: &Order, wallet: AccountId) -> bool {
+        if crate::closure::is_closure(order.id) {
+            return true;
+        }
         let record = record_id(order.tenant, wallet);
         if order.id.kind() != Some(AccountKind::Repayment) {
             return order.id == record;

@@ -77,10 +77,7 @@ impl Body {
     }
 
     /// A protected wallet uses up one password check for each change that loosens its protection.
-    pub(in crate::customer) fn confirm_loosening(
-        &mut self,
-        present: Present<'_>,
-    ) -> Result<(), Rejection> {
+    pub(crate) fn confirm_loosening(&mut self, present: Present<'_>) -> Result<(), Rejection> {
         if present.is_protected(self.account) { self.confirm_schedule(present) } else { Ok(()) }
     }
 

@@ -1,0 +1,107 @@
+//! The `Closures` service.
+
+use products::closure::{Action, Wallet};
+use tonic::{Code, Request, Response, Status};
+use wire::convert::{self, ClosureRequest};
+use wire::proto::v1;
+use wire::proto::v1::closures_server::Closures;
+
+use crate::grpc::{Api, refused};
+
+impl Api {
+    async fn change_closure(
+        &self,
+        call: Request<impl ClosureRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.moving(&call)?;
+        let mut call = call.into_inner().read(grant.behalf()).map_err(refused)?;
+        let is_privileged = match &mut call.action {
+            Action::ForceClose | Action::Cancel | Action::Dismiss => {
+                grant.check_operates().map_err(refused)?;
+                true
+            }
+            Action::Claim { is_approved, .. } => {
+                *is_approved = grant.check_operates().is_ok();
+                *is_approved
+            }
+            Action::Close { .. } | Action::SetDormancy(_) | Action::Object(_) => false,
+        };
+        let Wallet { tenant, account } = call.wallet;
+        let (wallet, _) =
+            self.reads.account_by_id((tenant, account), (false, caller.deadline)).await?;
+        self.send(call.make(wallet.currency), caller.deadline.into()).await?;
+        let intent = if is_privileged { grant.attribute(call.act()) } else { call.act() };
+        self.carry_out(Ok(intent), caller).await.map(Response::new)
+    }
+}
+
+#[tonic::async_trait]
+impl Closures for Api {
+    async fn sweep_wallet(
+        &self,
+        call: Request<v1::SweepWalletRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.change_closure(call).await
+    }
+
+    async fn claim_balance(
+        &self,
+        call: Request<v1::ClaimBalanceRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.change_closure(call).await
+    }
+
+    async fn set_dormancy(
+        &self,
+        call: Request<v1::SetDormancyRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.change_closure(call).await
+    }
+
+    async fn force_close(
+        &self,
+        call: Request<v1::ForceCloseRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.change_closure(call).await
+    }
+
+    async fn object_to_closure(
+        &self,
+        call: Request<v1::ObjectToClosureRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.change_closure(call).await
+    }
+
+    async fn cancel_closure(
+        &self,
+        call: Request<v1::CancelClosureRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.change_closure(call).await
+    }
+
+    async fn dismiss_objection(
+        &self,
+        call: Request<v1::DismissObjectionRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.change_closure(call).await
+    }
+
+    async fn get_closure(
+        &self,
+        call: Request<v1::GetClosureRequest>,
+    ) -> Result<Response<v1::Closure>, Status> {
+        let (grant, caller) = self.reader(&call)?;
+        let (behalf, how) = (grant.behalf(), (false, caller.deadline));
+        let account =
+            convert::named_account("account", &call.get_ref().account, behalf).map_err(refused)?;
+        // The account is read first, so a closed wallet is never shown without its swept money.
+        let (wallet, _) = self.reads.account_by_id((behalf.tenant, account), how).await?;
+        let id = Wallet { tenant: behalf.tenant, account }.closure();
+        let order = match self.reads.order(behalf, id, how).await {
+            Ok((order, ..)) => Some(order),
+            Err(status) if status.code() == Code::NotFound => None,
+            Err(status) => return Err(status),
+        };
+        Ok(Response::new(convert::closure(&wallet, order.as_ref())))
+    }
+}

@@ -1,0 +1,146 @@
+//! What callers send to a closure, and the events that it reports.
+
+use std::ops::RangeInclusive;
+
+use bincode::{Decode, Encode};
+use ledger::{
+    AccountId, Amount, Blockers, Currency, OrderId, Report, SubKind, TenantId, Time, codec,
+};
+
+use super::body::Cause;
+use crate::customer::CardId;
+use crate::customer::wallet::record_id;
+use crate::event::Happened;
+
+/// The idle periods that a tenant may set: a month to ten years.
+pub const IDLE_DAYS: RangeInclusive<u16> = 30..=3_650;
+
+/// The usual idle period.
+pub const IDLE_DAYS_DEFAULT: u16 = 365;
+
+/// Maximum bytes of an objection's statement: a paragraph.
+pub const STATEMENT_BYTES_MAX: usize = 1_024;
+
+/// A wallet and its tenant, from which the ids of its orders are derived.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Wallet {
+    /// The tenant.
+    pub tenant: TenantId,
+    /// The account.
+    pub account: AccountId,
+}
+
+impl Wallet {
+    /// The id of its closure.
+    #[must_use]
+    pub fn closure(self) -> OrderId {
+        let bits = record_id(self.tenant, self.account).to_u128();
+        OrderId::of_kind(SubKind::Closure.into(), bits, self.account.slot())
+    }
+}
+
+/// Creates a closure, which does nothing until it gets an action.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Terms {
+    /// The wallet.
+    pub account: AccountId,
+}
+
+/// Money for one of the owner's cards.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct CardPayout {
+    /// The card.
+    pub card: CardId,
+    /// The amount.
+    pub amount: Amount,
+    /// Must be the wallet's currency.
+    pub currency: Currency,
+}
+
+/// An action on a closure.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Action {
+    /// Closes the wallet and sweeps its balance.
+    Close {
+        /// The wallet, whose dormant orders are fetched before the closure itself is read.
+        account: AccountId,
+        /// The whole balance. Without a card it becomes unclaimed money.
+        to_card: Option<CardPayout>,
+    },
+    /// Pays unclaimed money to a card.
+    Claim {
+        /// The card and amount.
+        payout: CardPayout,
+        /// Whether the operator sends it.
+        is_approved: bool,
+    },
+    /// Gives notice after so many idle days, or never.
+    SetDormancy(Option<u16>),
+    /// The operator gives notice for risk.
+    ForceClose,
+    /// The owner objects to the notice, with a statement.
+    Object(String),
+    /// The operator withdraws the notice, which upholds an objection.
+    Cancel,
+    /// The operator dismisses the objection.
+    Dismiss,
+}
+
+impl Terms {
+    /// As a command carries them.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        encode(self)
+    }
+}
+
+impl Action {
+    /// As a command carries it.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        encode(self)
+    }
+
+    /// The money that it sends to a card.
+    #[must_use]
+    pub const fn payout(&self) -> Option<CardPayout> {
+        match *self {
+            Self::Close { to_card, .. } => to_card,
+            Self::Claim { payout, .. } => Some(payout),
+            Self::SetDormancy(_)
+            | Self::ForceClose
+            | Self::Object(_)
+            | Self::Cancel
+            | Self::Dismiss => None,
+        }
+    }
+}
+
+/// A change to a closure. Payouts report the events of a withdrawal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum ClosureEvent {
+    /// The wallet is frozen, and will be closed at this time.
+    Notified(Cause, Time),
+    /// The owner objected.
+    Objected,
+    /// The objection was dismissed.
+    Dismissed,
+    /// The notice was withdrawn, and its freeze lifted.
+    Cancelled,
+    /// The notice has run out, and these keep the wallet open.
+    Blocked(Blockers),
+    /// So much waits for the owner's claim.
+    Unclaimed(Amount),
+}
+
+impl ClosureEvent {
+    pub(super) fn to(self, account: AccountId) -> Option<Report> {
+        Happened::Closure(self).to(account)
+    }
+}
+
+pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(64);
+    codec::put_hot(content, &mut bytes);
+    bytes
+}

@@ -1,0 +1,156 @@
+//! The stored state of a closure, and its next deadline.
+
+use bincode::{Decode, Encode};
+use ledger::{Account, AccountId, Blockers, Order, OrderId, Step, Time, codec};
+
+use super::action::encode;
+use crate::versioned::Version2;
+
+/// Days from a notice to the forced close.
+pub const NOTICE_DAYS: u16 = 30;
+
+/// Days that the operator has for an objection. After them it is upheld.
+pub const REVIEW_DAYS: u16 = 30;
+
+/// Days between two looks at a wallet's activity. Payments thus never wake the closure.
+const CHECK_DAYS: u16 = 30;
+
+const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// Why a wallet is closed by force.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Cause {
+    /// It was not used for its idle period.
+    Dormancy,
+    /// The operator decided so.
+    Risk,
+}
+
+/// How far the closing of a wallet has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    /// There is no notice.
+    Open,
+    /// The notice period runs.
+    Notified,
+    /// An objection waits for the operator.
+    Objected,
+    /// The notice has run out, but something blocks the close.
+    Closing,
+    /// The wallet is closed.
+    Closed,
+}
+
+/// The dormancy timer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Dormancy {
+    /// The idle period.
+    pub idle_days: u16,
+    /// The wallet has not changed between this time and the last look.
+    pub idle_since: Time,
+    pub(super) account_version: u64,
+}
+
+/// The announcement of a forced close.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Notice {
+    /// Why.
+    pub cause: Cause,
+    /// The earliest time of the close.
+    pub close_at: Time,
+    /// The owner's one objection.
+    pub objection: Option<Objection>,
+    /// What blocked the last attempt to close.
+    pub blockers: Blockers,
+}
+
+/// The owner's objection to a notice.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Objection {
+    /// What the owner said.
+    pub statement: String,
+    /// When it is upheld without a decision. `None` once it is dismissed.
+    pub review_by: Option<Time>,
+}
+
+/// What the ledger keeps of a closure. The unclaimed money is the order's balance.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Body {
+    version: Version2,
+    /// The wallet.
+    pub account: AccountId,
+    /// The dormancy timer, if it is set.
+    pub dormancy: Option<Dormancy>,
+    /// The notice in force, or the one under which the wallet was closed.
+    pub notice: Option<Notice>,
+    /// The latest withdrawal to a card.
+    pub payout: Option<OrderId>,
+    /// Withdrawals that a bank may still decline.
+    pub payouts_pending: u32,
+}
+
+impl Dormancy {
+    pub(super) fn ends(self) -> Time {
+        days_after(self.idle_since, self.idle_days)
+    }
+}
+
+impl Notice {
+    /// The deadline of an objection that waits for the operator.
+    #[must_use]
+    pub fn review_by(&self) -> Option<Time> {
+        self.objection.as_ref()?.review_by
+    }
+}
+
+impl Body {
+    /// The closure of a wallet to which nothing has happened.
+    #[must_use]
+    pub const fn new(account: AccountId) -> Self {
+        Self {
+            version: Version2,
+            account,
+            dormancy: None,
+            notice: None,
+            payout: None,
+            payouts_pending: 0,
+        }
+    }
+
+    /// Reads the closure in an order.
+    #[must_use]
+    pub fn read(order: &Order) -> Option<Self> {
+        codec::get_hot(&order.body).ok()
+    }
+
+    /// Its state. An empty wallet can also be closed without its closure.
+    #[must_use]
+    pub fn state(&self, wallet: &Account) -> State {
+        match &self.notice {
+            _ if wallet.closed => State::Closed,
+            None => State::Open,
+            Some(notice) if notice.review_by().is_some() => State::Objected,
+            Some(notice) if notice.blockers.is_empty() => State::Notified,
+            Some(_) => State::Closing,
+        }
+    }
+
+    /// Stores the closure of an open wallet. A blocked close is tried again each day.
+    pub(super) fn waiting(&self, now: Time) -> Step {
+        let due = match &self.notice {
+            Some(notice) if now < notice.close_at => notice.review_by().or(Some(notice.close_at)),
+            Some(notice) => notice.review_by().or(Some(days_after(now, 1))),
+            None => self.dormancy.map(|it| it.ends().min(days_after(now, CHECK_DAYS))),
+        };
+        Step::new(encode(self), due)
+    }
+
+    /// Stores the closure of a closed wallet.
+    pub(super) fn closed(&self) -> Step {
+        Step::new(encode(self), None)
+    }
+}
+
+pub(super) fn days_after(time: Time, days: u16) -> Time {
+    time.plus_ms(DAY_MS.saturating_mul(days.into()))
+}

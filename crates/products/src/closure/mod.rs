@@ -1,0 +1,30 @@
+//! Closing a wallet (销户): by its owner with a sweep of the balance, or by force after a notice.
+//!
+//! A wallet has at most one *closure*, an order on its shard.
+//!
+//! ```text
+//! open ──the owner sweeps──────────────────────────────────────────────▶ closed
+//! open ──dormancy or risk──▶ notified ──30 days──▶ closing ──no blocker──▶ closed
+//!                            notified or closing ──objection──▶ objected ──▶ open, or back
+//! ```
+//!
+//! The sweep and the close are one step, so a wallet never waits for a bank. Money that no card
+//! takes, or that a bank declines, stays in the closure as unclaimed money until the owner claims it.
+//!
+//! Invariants:
+//! - A wallet is closed only if nothing but its balance blocks it. Debt is never dropped.
+//! - An open wallet has the closing freeze exactly while its closure has a notice.
+//! - Money leaves a closure only as a withdrawal to the owner's own card, under the wallet's rules.
+
+mod action;
+mod body;
+mod forced;
+mod order;
+mod sweep;
+
+pub use action::{
+    Action, CardPayout, ClosureEvent, IDLE_DAYS, IDLE_DAYS_DEFAULT, STATEMENT_BYTES_MAX, Terms,
+    Wallet,
+};
+pub use body::{Body, Cause, Dormancy, NOTICE_DAYS, Notice, Objection, REVIEW_DAYS, State};
+pub(crate) use order::{Closures, holds_money, is_closure};

@@ -1,0 +1,122 @@
+//! A closure as an order of the ledger.
+
+use ledger::directory::LEVEL_2;
+use ledger::{
+    Account, AccountId, AuditAction, Currency, Effect, Input, Order, OrderId, Present, Privileged,
+    Product, Rejection, Step, SubKind, Trigger, codec,
+};
+
+use super::action::{Action, Terms, Wallet};
+use super::body::{Body, Cause};
+
+/// The rules of closures.
+pub(crate) struct Closures;
+
+/// A closure while it takes one step.
+pub(super) struct Closure<'a> {
+    pub(super) order: &'a Order,
+    pub(super) body: Body,
+    pub(super) wallet: &'a Account,
+    pub(super) present: Present<'a>,
+}
+
+impl Product for Closures {
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
+        let closure = || Closure::read(order, present).ok_or(Rejection::InvalidCommand);
+        match trigger {
+            Trigger::Made { terms, .. } => {
+                let Terms { account } =
+                    codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
+                if order.id != (Wallet { tenant: order.tenant, account }).closure() {
+                    return Err(Rejection::InvalidCommand);
+                }
+                Ok(Body::new(account).waiting(present.now).with(Effect::RequireOwner(account)))
+            }
+            Trigger::Asked(action) => {
+                closure()?.act(codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?)
+            }
+            Trigger::Due => closure()?.reach_deadline(),
+            Trigger::Received { from, .. } if from == order.id => closure()?.enforce(),
+            Trigger::Told(_) => Ok(closure()?.end_payout()),
+            // The daily attempt to close has failed, and the next one is scheduled.
+            Trigger::Undelivered { .. } => Ok(Step::unchanged(order)),
+            Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
+            Trigger::Received { .. } | Trigger::Refused(_) | Trigger::Spent { .. } => {
+                Err(Rejection::InvalidCommand)
+            }
+        }
+    }
+
+    fn level(&self, _: Input<'_>) -> u32 {
+        LEVEL_2
+    }
+
+    fn closes(&self, input: &[u8]) -> Option<AccountId> {
+        let Action::Close { account, .. } = codec::get_hot(input).ok()? else { return None };
+        Some(account)
+    }
+
+    /// A declined payout must find it awake.
+    fn may_sleep(&self, order: &Order) -> bool {
+        Body::read(order).is_some_and(|body| body.payouts_pending == 0)
+    }
+
+    fn made_again(&self, _: &Order, _: (Currency, &[u8]), _: Present<'_>) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn privileged(&self, order: &Order, input: Input<'_>, _: bool) -> Option<Privileged> {
+        let Input::Action(action) = input else { return None };
+        let (action, detail) = match codec::get_hot(action).ok()? {
+            Action::ForceClose => (AuditAction::Freeze, "gave notice of a forced close"),
+            Action::Cancel => (AuditAction::Freeze, "cancelled the forced close"),
+            Action::Dismiss => (AuditAction::Freeze, "dismissed the objection to a forced close"),
+            Action::Claim { is_approved: true, .. } => {
+                (AuditAction::Suspense, "paid a claim on the closed wallet")
+            }
+            Action::Claim { .. }
+            | Action::Close { .. }
+            | Action::SetDormancy(_)
+            | Action::Object(_) => return None,
+        };
+        Some(action.on(Body::read(order)?.account.to_string(), detail))
+    }
+}
+
+impl<'a> Closure<'a> {
+    fn read(order: &'a Order, present: Present<'a>) -> Option<Self> {
+        let body = Body::read(order)?;
+        Some(Self { order, wallet: present.account(body.account)?, body, present })
+    }
+
+    fn act(self, action: Action) -> Result<Step, Rejection> {
+        match action {
+            Action::Claim { payout, is_approved } => self.claim(payout, is_approved),
+            _ if self.wallet.closed => Err(Rejection::AccountClosed),
+            Action::Close { account, .. } if account != self.wallet.id => {
+                Err(Rejection::InvalidCommand)
+            }
+            Action::Close { to_card, .. } => self.close(to_card),
+            Action::SetDormancy(idle_days) => self.set_dormancy(idle_days),
+            Action::ForceClose => self.give_notice(Cause::Risk),
+            Action::Object(statement) => self.object(statement),
+            Action::Cancel => self.cancel(),
+            Action::Dismiss => self.dismiss(),
+        }
+    }
+}
+
+pub(crate) fn is_closure(order: OrderId) -> bool {
+    order.product() == Some(SubKind::Closure.into())
+}
+
+/// Whether a closed wallet has money to claim, in the tenant and currency of a new customer record.
+pub(crate) fn holds_money(account: AccountId, record: &Order, present: Present<'_>) -> bool {
+    let closure = present.open_order(Wallet { tenant: record.tenant, account }.closure());
+    closure.is_some_and(|closure| closure.balance > 0 && closure.currency == record.currency)
+}

@@ -1,0 +1,102 @@
+//! The money of a closure: the sweep that closes a wallet, and later claims.
+
+use ledger::{
+    AccountId, AccountKind, Amount, Blocker, Blockers, Closing, Draw, Effect, Making, Movement,
+    Posted, Rejection, Step,
+};
+
+use super::action::{CardPayout, ClosureEvent, encode};
+use super::order::Closure;
+use crate::customer::wallet::record_id;
+use crate::event::Happened;
+use crate::{customer, repayment};
+
+impl Closure<'_> {
+    /// The blockers that a sweep does not remove.
+    pub(super) fn obligations(&self) -> Blockers {
+        self.present.blockers(self.wallet).without(Blocker::Balance)
+    }
+
+    /// The owner closes the wallet.
+    pub(super) fn close(self, to_card: Option<CardPayout>) -> Result<Step, Rejection> {
+        if self.wallet.freezes.stops_debit() {
+            return Err(Rejection::AccountFrozen);
+        }
+        let leaves_money = to_card.is_some_and(|it| it.amount.minor() < self.wallet.available());
+        let blockers =
+            if leaves_money { self.present.blockers(self.wallet) } else { self.obligations() };
+        if !blockers.is_empty() {
+            return Err(Rejection::AccountInUse { blockers });
+        }
+        // A payout has an authorization of its own.
+        let consent = if to_card.is_none() { self.confirm()? } else { None };
+        Ok(self.sweep(to_card)?.with(consent))
+    }
+
+    /// A protected wallet is closed only after a password check.
+    fn confirm(&self) -> Result<Option<Effect>, Rejection> {
+        if !self.wallet.protected {
+            return Ok(None);
+        }
+        let record = self.present.open_order(record_id(self.order.tenant, self.wallet.id));
+        let mut customer = customer::Body::of(record.ok_or(Rejection::PasswordNotSet)?);
+        customer.confirm_loosening(self.present)?;
+        Ok(Some(Effect::UpdateRecord(self.wallet.id, encode(&customer))))
+    }
+
+    pub(super) fn sweep(self, to_card: Option<CardPayout>) -> Result<Step, Rejection> {
+        let payer = self.wallet.id;
+        let step = match (to_card, self.wallet.available()) {
+            (Some(payout), _) => self.pay(payer, payout)?,
+            (None, 0) => self.body.closed(),
+            (None, balance) => {
+                let amount = Amount::from_minor(balance)?;
+                let draw = Movement::default().after_drawing(Some(Draw { payer, amount }));
+                self.body.closed().post(draw).report(ClosureEvent::Unclaimed(amount).to(payer))
+            }
+        };
+        Ok(step
+            .with(Effect::Closing(payer, Closing::Close))
+            .report(Happened::AccountClosed.to(payer)))
+    }
+
+    /// A closed wallet cannot be unfrozen, so the operator's approval takes the place of that.
+    pub(super) fn claim(self, payout: CardPayout, is_approved: bool) -> Result<Step, Rejection> {
+        let (available, requested) = (self.order.balance, payout.amount.minor());
+        if available < requested {
+            return Err(Rejection::Insufficient { available, requested });
+        }
+        if (self.is_for_risk() || self.wallet.freezes.stops_debit()) && !is_approved {
+            return Err(Rejection::AccountFrozen);
+        }
+        let payer = self.order.id.payee();
+        self.pay(payer, payout)
+    }
+
+    /// Starts a withdrawal without a fee. The closure is its payee if the bank declines it.
+    fn pay(mut self, payer: AccountId, payout: CardPayout) -> Result<Step, Rejection> {
+        let Self { order, wallet, present, .. } = self;
+        let record = present.open_order(record_id(order.tenant, wallet.id));
+        let record = record.ok_or(Rejection::CardNotFound)?;
+        let mut customer = customer::Body::of(record);
+        let (terms, event) = customer.approve_payout(payout, (record, present))?;
+        let terms = repayment::Terms { fee: 0, payee: Some(order.id.payee()), ..terms }.encode();
+
+        let (kind, paid) =
+            (AccountKind::Repayment.into(), Some(Draw { payer, amount: payout.amount }));
+        let posted = Posted { transfer: present.transfer(), at: present.now };
+        self.body.payout = Some(posted.made(kind, order.id.slot()));
+        self.body.payouts_pending = self.body.payouts_pending.saturating_add(1);
+        let step = self.body.closed().with(Effect::Make(Making { kind, terms, paid }));
+        Ok(step.with(Effect::UpdateRecord(wallet.id, encode(&customer))).report(event))
+    }
+
+    /// A bank has paid or declined. The owner hears what is left to claim.
+    pub(super) fn end_payout(mut self) -> Step {
+        self.body.payouts_pending = self.body.payouts_pending.saturating_sub(1);
+        let left = Amount::from_minor(self.order.balance).ok();
+        self.body
+            .closed()
+            .report(left.and_then(|left| ClosureEvent::Unclaimed(left).to(self.wallet.id)))
+    }
+}
