@@ -94,7 +94,7 @@ pub async fn read_body(mut response: Response, bytes_max: usize) -> anyhow::Resu
 }
 
 /// Whether `text` is `http://` or `https://`, a host and an optional port, and nothing else.
-pub(crate) fn is_origin(text: &str) -> bool {
+pub fn is_origin(text: &str) -> bool {
     let has_scheme = text.starts_with("https://") || text.starts_with("http://");
     let is_bare = |url: Url| url.path() == "/" && url.port() != Some(0);
     has_scheme && !text.contains(['@', '?', '#', ' ']) && Url::parse(text).is_ok_and(is_bare)

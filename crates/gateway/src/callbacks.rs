@@ -86,15 +86,23 @@ impl Callbacks {
     /// # Errors
     /// Says what is wrong. It does not repeat the path or query, which may hold a secret.
     pub fn check(&self, url: &str) -> Result<(), String> {
+        Self::check_url(url, self.is_private)
+    }
+
+    /// [`Self::check`] for a sender that has no secret.
+    ///
+    /// # Errors
+    /// As [`Self::check`].
+    pub fn check_url(url: &str, allows_private: bool) -> Result<(), String> {
         let url = Url::parse(url).map_err(|why| format!("{why}; write https://HOST/PATH"))?;
         let (scheme, host) = (url.scheme(), url.host_str().unwrap_or_default());
-        if !(scheme == "https" || self.is_private && scheme == "http") {
+        if !(scheme == "https" || allows_private && scheme == "http") {
             return Err(format!("the scheme {scheme:?} is not allowed; write https://HOST/PATH"));
         }
         if !url.username().is_empty() || url.password().is_some() {
             return Err("contains credentials; send them in `header` instead".to_owned());
         }
-        if !self.is_private && names_private(&url) {
+        if !allows_private && names_private(&url) {
             return Err(format!("{host} is a private address; use a public one"));
         }
         Ok(())

@@ -50,6 +50,8 @@ pub struct WebhookTransport {
     pub timeout: Duration,
     /// The egress proxy.
     pub proxy: Option<Proxy>,
+    /// Whether receivers may have private addresses, and no TLS.
+    pub allows_private: bool,
 }
 
 impl CallbackSpec {
@@ -78,7 +80,11 @@ impl CallbackSpec {
 
     pub(super) fn transport(&self, directory: &Path) -> Result<WebhookTransport, Failure> {
         let proxy = self.proxy.as_ref().map(|url| self.read_proxy(url, directory)).transpose()?;
-        Ok(WebhookTransport { timeout: Duration::from_millis(self.timeout_ms), proxy })
+        Ok(WebhookTransport {
+            timeout: Duration::from_millis(self.timeout_ms),
+            proxy,
+            allows_private: self.private,
+        })
     }
 
     fn read_proxy(&self, url: &str, directory: &Path) -> Result<Proxy, Failure> {

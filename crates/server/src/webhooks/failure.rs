@@ -6,7 +6,7 @@ use std::io;
 use products::endpoint::DeliveryFailure;
 use tokio_rustls::rustls;
 
-use super::resolver::ResolveError;
+use app::receivers::ResolveError;
 
 pub(super) fn classify(error: &reqwest::Error, has_proxy: bool) -> DeliveryFailure {
     let cause = causes(error).find_map(|cause| {

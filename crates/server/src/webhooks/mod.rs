@@ -6,7 +6,6 @@
 mod encryption;
 mod failure;
 mod http;
-mod resolver;
 mod retry_after;
 mod sender;
 

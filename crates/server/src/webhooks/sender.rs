@@ -47,7 +47,7 @@ impl Sender {
     /// # Errors
     /// When the HTTP client cannot be set up.
     pub(crate) fn new(callbacks: Callbacks, transport: WebhookTransport) -> Result<Self, Failure> {
-        let http = Http::new(callbacks.is_private, transport)?;
+        let http = Http::new(transport)?;
         Ok(Self { callbacks: Arc::new(callbacks), http })
     }
 
@@ -82,12 +82,8 @@ impl Sender {
         body: &Body,
         now: Time,
     ) -> Result<Target, DeliveryFailure> {
-        // The URL may have been stored while the topology allowed private receivers.
-        let url = Url::parse(&body.url).ok().filter(|_| self.callbacks.check(&body.url).is_ok());
+        let url = self.http.transport.admit(&body.url).await;
         let url = url.ok_or(DeliveryFailure::BlockedAddress)?;
-        if self.http.would_proxy_to_private(&url).await {
-            return Err(DeliveryFailure::BlockedAddress);
-        }
         let mut headers = HeaderMap::new();
         if let Some(header) = body.header() {
             let Some((name, value)) = self.decrypt(endpoint, header) else {
