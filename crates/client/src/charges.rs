@@ -315,6 +315,8 @@ pub struct ChargeDetails {
     pub created_at: Option<Time>,
     /// When it was paid, in log time. `None` if it is unpaid, or was paid at feature level 1.
     pub paid_at: Option<Time>,
+    /// The fee rate, in parts per million.
+    pub fee_ppm: u32,
     /// The memo, or empty.
     pub memo: String,
     /// The metadata.
@@ -326,6 +328,7 @@ impl ChargeDetails {
         Some(Self {
             charge: Charge::read(charge)?,
             created_at: time(charge.create_time.as_ref()),
+            fee_ppm: charge.fee_ppm,
             paid_at: time(charge.pay_time.as_ref()),
             memo: charge.memo.clone(),
             metadata: charge.metadata.clone().into_iter().collect(),

@@ -251,6 +251,7 @@ pub fn charge(order: &Order, now: Time, position: v1::Position) -> v1::Charge {
         out_trade_no: body.out_trade_no().to_owned(),
         ttl: std::time::Duration::from_millis(body.ttl_ms()).try_into().ok(),
         create_time: Some(timestamp(body.created_at())),
+        fee_ppm: body.terms.fee.ppm(),
         pay_time: body.paid_at().map(timestamp),
         ..v1::Charge::default()
     }
