@@ -73,6 +73,7 @@ pub(crate) enum Command {
     Reference(crate::reference::Args),
     Repayment(repayment::Args),
     Reverse(reverse::Args),
+    Sandbox(sandbox::Args),
     Service(service::Args),
     Statement(statement::Args),
     Tables(tables::Args),
@@ -139,6 +140,7 @@ impl Command {
             | Self::Demo(_)
             | Self::Gateway(_)
             | Self::Node(_)
+            | Self::Sandbox(_)
             | Self::Verify(_) => None,
         }
     }
@@ -210,6 +212,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Reference(args) => crate::reference::run(args, Cli::command(), &around.screen),
         Command::Repayment(args) => repayment::run(args, around),
         Command::Reverse(args) => reverse::run(args, around),
+        Command::Sandbox(args) => sandbox::run(args, around),
         Command::Service(args) => service::run(args, around),
         Command::Statement(args) => statement::run(args, around),
         Command::Tables(args) => tables::run(args, around),

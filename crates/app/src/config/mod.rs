@@ -33,6 +33,7 @@ pub use layers::{Layers, config_home};
 pub use passwords::PasswordSpec;
 pub use problem::{Problem, check_toml, nearest};
 pub use risk::RiskSpec;
+pub use secret::read as read_secret;
 pub use settings::{Log, Trace};
 pub use settings::{LogFormat, Settings};
 pub use test_clock::test_time;

@@ -10,7 +10,7 @@ use crate::exit::Failure;
 ///
 /// # Errors
 /// When it cannot be read, or is none.
-pub(super) fn read(path: &Path) -> Result<MacKey, Failure> {
+pub fn read(path: &Path) -> Result<MacKey, Failure> {
     let text = crate::input::read_text(path).map_err(|why| Failure::io(path.display(), &why))?;
     MacKey::read(text.trim()).ok_or_else(|| {
         let what = format!("{}: the secret must be 64 hexadecimal digits", path.display());

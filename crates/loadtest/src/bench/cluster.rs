@@ -457,7 +457,7 @@ fn text(path: &Path) -> anyhow::Result<String> {
 
 /// Ports that nobody has, below those that systems give to whoever connects: on a busy machine one of these is taken before its process
 /// listens, or while that is dead. Another server may still take one before we do; then the process that was to have it says so.
-fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
+pub fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
     let is_free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
     let mut blocks: Vec<u16> = PORTS.step_by(PORTS_A_BLOCK).collect();
     blocks.shuffle(&mut rand::rng());

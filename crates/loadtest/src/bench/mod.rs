@@ -68,6 +68,7 @@ mod unary;
 mod watch;
 
 pub use args::{Args, Workload};
+pub use cluster::free_ports;
 pub use command::run;
 pub(crate) use files::Files;
 pub(crate) use intents::Intents;

@@ -18,7 +18,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Customers", &["wallet", "customer", "card", "password", "closure"]),
     ("Credit", &["credit"]),
     ("Events", &["event", "webhook"]),
-    ("Merchant onboarding", &["service"]),
+    ("Merchant onboarding", &["service", "sandbox"]),
     ("Administration", &["tenants", "keys", "tables", "unclaimed", "audit", "read-all"]),
     ("Cluster", &["node", "gateway", "cluster", "directory", "clock", "log"]),
     ("Testing", &["bench", "verify", "bank-sim"]),

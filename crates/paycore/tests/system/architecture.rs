@@ -36,7 +36,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
     ("import", &["app", "client", "ledger", "wire"]),
     ("wechatpay", &["app", "client", "wire"]),
-    ("sandbox", &["app", "client", "wire"]),
+    ("sandbox", &["app", "client", "gateway", "loadtest", "wire"]),
     ("feed", &["app", "client", "wire"]),
     (
         "cli",
@@ -68,6 +68,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "ledger",
             "loadtest",
             "runtime",
+            "sandbox",
             "server",
             "wire",
         ],

@@ -1,0 +1,131 @@
+//! `paycore sandbox`.
+
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use app::Invocation;
+use app::exit::{Failure, Verdict};
+use app::outbound::TlsFiles;
+use app::output::{Format, Screen};
+use reqwest::Url;
+use serde_json::{Value, json};
+
+use crate::keys::Keys;
+use crate::receiver::{Receiver, ReceiverFault};
+use crate::report::{Report, Row};
+use crate::scenarios::SCENARIOS;
+use crate::session::Session;
+
+/// Test a webhook receiver with 30 abnormal payment scenarios
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Command {
+    /// Print the keys that the receiver needs; creates the secret file if it is missing
+    #[command(after_help = "Example:\n  paycore sandbox keys")]
+    Keys(SecretFile),
+    /// Play the scenarios against a receiver, on a temporary local cluster
+    ///
+    /// Start the receiver first, with the keys from `paycore sandbox keys`. It must answer a repeated event with 2xx and
+    /// the header `Paycore-Duplicate: true`. Exits with 1 if the receiver fails a scenario.
+    #[command(after_help = "Example:\n  paycore sandbox run http://127.0.0.1:8080/")]
+    Run(Box<Run>),
+}
+
+#[derive(Debug, clap::Args)]
+struct SecretFile {
+    /// File from which the sandbox's webhook keys are derived
+    #[arg(long, value_name = "FILE", default_value = "sandbox.secret")]
+    secret: PathBuf,
+}
+
+#[derive(Debug, clap::Args)]
+struct Run {
+    /// The receiver's URL
+    #[arg(value_name = "URL", value_parser = url)]
+    url: Url,
+    /// Play only these scenarios, such as 3,6
+    #[arg(long, value_name = "NUMBERS", value_delimiter = ',', value_parser = clap::value_parser!(u8).range(1..=30))]
+    only: Vec<u8>,
+    /// Header to send with every webhook, as 'NAME: VALUE'
+    #[arg(long, value_name = "HEADER", value_parser = header)]
+    header: Option<Value>,
+    #[command(flatten)]
+    file: SecretFile,
+}
+
+fn url(text: &str) -> Result<Url, &'static str> {
+    let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+    url.ok_or("write http://HOST:PORT/PATH or https://HOST/PATH")
+}
+
+fn header(text: &str) -> Result<Value, &'static str> {
+    let (name, value) = text.split_once(':').ok_or("write 'NAME: VALUE'")?;
+    Ok(json!({"name": name.trim(), "value": value.trim()}))
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// When the receiver fails a scenario, or the sandbox cannot play one.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let screen = &around.screen;
+    match &args.command {
+        Command::Keys(file) => screen.show(&Keys::read_or_create(&file.secret)?),
+        Command::Run(run) => app::block_on(async {
+            tokio::select! {
+                played = Box::pin(play(run, screen)) => played,
+                asked = app::signals::asked_to_stop() => {
+                    asked.and(Err(Failure::verdict(Verdict::Crashed, "interrupted")))
+                }
+            }
+        }),
+    }
+}
+
+async fn play(run: &Run, screen: &Screen) -> Result<(), Failure> {
+    let keys = Keys::read(&run.file.secret)?;
+    let client = TlsFiles::default().client("the receiver", run.url.as_str(), Path::new(""))?;
+    let receiver = Receiver::new(client, run.url.clone());
+    screen.say(format_args!("starting three nodes, a gateway and a simulated bank"));
+    let mut session = Session::start(&keys, receiver, run.header.clone()).await.map_err(stopped)?;
+    // A receiver that is down, or has other keys, would fail every scenario for the same reason.
+    session.deliver().await.map_err(stopped)?;
+
+    let is_table = screen.format() == Format::Table;
+    if is_table {
+        screen.line(&screen.paint().dim(Row::HEADER))?;
+    }
+    let mut rows = Vec::new();
+    for scenario in
+        SCENARIOS.iter().filter(|it| run.only.is_empty() || run.only.contains(&it.number))
+    {
+        let began = Instant::now();
+        session.receiver.calls = 0;
+        let outcome = scenario.play(&mut session).await.into();
+        let (calls, ms) = (session.receiver.calls, began.elapsed().as_millis());
+        let row = Row { number: scenario.number, name: scenario.name, outcome, calls, ms };
+        if is_table {
+            screen.show(&row)?;
+        }
+        rows.push(row);
+        session.reset().await.map_err(stopped)?;
+    }
+    session.cluster.cli("audit").await.map_err(stopped)?;
+    let report = Report::new(rows);
+    screen.show(&report)?;
+    report.verdict()
+}
+
+fn stopped(why: anyhow::Error) -> Failure {
+    match why.downcast::<ReceiverFault>() {
+        Ok(fault) => Failure::verdict(Verdict::Violated, fault.to_string()).with_hint(
+            "check that the receiver is running, with the keys from `paycore sandbox keys`",
+        ),
+        Err(why) => Failure::verdict(Verdict::Crashed, format!("the sandbox failed: {why:#}")),
+    }
+}

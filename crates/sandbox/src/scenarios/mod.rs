@@ -1,0 +1,13 @@
+//! The scenarios. Each causes its abnormal case, checks what the cluster made of it, and has the
+//! resulting webhooks delivered. Each has its own customer and orders, so any one can be played alone.
+
+mod callbacks;
+mod catalogue;
+mod checkout;
+mod idempotency;
+mod outages;
+mod payments;
+mod refunds;
+mod service_orders;
+
+pub(crate) use catalogue::SCENARIOS;
