@@ -63,6 +63,7 @@ mod repayments;
 mod request;
 mod retry;
 mod security;
+pub mod service_orders;
 mod session;
 mod suspense;
 mod tls;
@@ -131,6 +132,6 @@ pub use wallets::{
 };
 pub use wire::convert::{
     CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, Portion, RefundId, RefundIdError,
-    RepaymentId, UnclaimedId,
+    RepaymentId, ServiceOrderId, UnclaimedId,
 };
 pub use wire::proto::v1::{AuditAction, AuditRecord, DaySeal};

@@ -68,7 +68,7 @@ pub struct Payment {
     /// Its key, as 32 hexadecimal digits: the same one, whenever it is asked about again.
     pub key: String,
     /// What moves the money: `transfer`, `payment` (counted against the payer's limits), `hold`, `card`, `autopay` (monthly, or a plan's total) or
-    /// `share` (of a charge).
+    /// `share` (of a charge), or `service` (consent to later debits).
     pub by: &'static str,
     /// Whose money it is: `accounts/acc_…`, or the charge of which parts go to others.
     pub payer: String,
@@ -107,6 +107,11 @@ impl Part {
         }
     }
 
+    /// A customer's consent to a service order or a service. The amount is not known yet.
+    fn of_service(payer: AccountId, payee: OrderId) -> Self {
+        Self { by: "service", payer, payees: vec![payee.payee()], minor: None, currency: None }
+    }
+
     /// Each account that a request of many legs debits, with its own legs.
     fn of_legs(legs: &[Leg], currency: Currency) -> Vec<Self> {
         let mut payers: BTreeMap<AccountId, (Vec<AccountId>, u64)> = BTreeMap::new();
@@ -140,6 +145,9 @@ impl Part {
             let (payer, minor) = (order.payee(), Some(minor));
             return Some(Self { by: "share", payer, payees, minor, currency: None });
         }
+        if let Some(customer) = products::service_order::confirming_customer(order, action) {
+            return Some(Self::of_service(customer, order));
+        }
         let payer = payer.filter(|_| order.kind() == Some(AccountKind::Customer))?;
         let payees = Vec::new();
         match get_hot(action).ok()? {
@@ -165,6 +173,9 @@ impl Part {
                 let minor = Some(amounts.fold(0, u64::saturating_add));
                 Some(Self { by: "autopay", payer, payees, minor, currency: Some(plan.currency) })
             }
+            customer::Action::Service(customer::ServiceAction::Authorize { service, .. }) => {
+                Some(Self::of_service(payer, service))
+            }
             customer::Action::Bind(_)
             | customer::Action::Card(_)
             | customer::Action::Label { .. }
@@ -177,6 +188,7 @@ impl Part {
             | customer::Action::Prove(_)
             | customer::Action::Identify(_)
             | customer::Action::Wallet(_)
+            | customer::Action::Service(_)
             | customer::Action::IdentifyAs(..)
             | customer::Action::Remind(..) => None,
         }

@@ -25,6 +25,7 @@ pub(crate) mod read_all;
 mod refunds;
 pub(crate) mod repayments;
 mod security;
+mod service_orders;
 pub(crate) mod suspense;
 pub(crate) mod turn;
 mod wallets;

@@ -86,6 +86,7 @@ mod released;
 mod retention;
 mod risk_history;
 mod sent;
+mod service_order_state;
 mod service_stage;
 mod slots;
 mod standing;
@@ -144,13 +145,14 @@ pub use outcome::{Answer, Decided, Outcome, Posted, Said};
 pub use plant::Plant;
 pub use product::{
     EventRules, Input, Links, NoProducts, OrdersOfAccount, Present, Product, Products, Purpose,
-    RefundWatch, Trigger,
+    RefundWatch, Successor, Trigger,
 };
 pub use protection::{Debit, DebitId, Guard};
 pub use receivables::Receivables;
 pub use rejection::{Limit, Rejection, ReleasedRejection};
 pub use retention::RETENTION_MS;
 pub use risk_history::RiskRecord;
+pub use service_order_state::ServiceOrderState;
 pub use service_stage::ServiceStage;
 pub use slots::{SHARDS_MAX, SLOTS, Shards, Slot};
 pub use standing::{Disagreement, Standing, disagreements, parts};

@@ -24,6 +24,10 @@ pub enum SubKind {
     Closure = 10,
     /// A customer's Pay Score.
     Score = 30,
+    /// An order that is used first and paid afterwards.
+    ServiceOrder = 40,
+    /// A customer's authorization of a service.
+    ServiceAuthorization = 41,
     /// A merchant's pay-later service.
     Service = 50,
     /// One customer's use of a service.
@@ -32,8 +36,15 @@ pub enum SubKind {
 
 impl SubKind {
     /// Every sub-kind.
-    pub const ALL: [Self; 5] =
-        [Self::Bookmark, Self::Closure, Self::Score, Self::Service, Self::ServiceUser];
+    pub const ALL: [Self; 7] = [
+        Self::Bookmark,
+        Self::Closure,
+        Self::Score,
+        Self::ServiceOrder,
+        Self::ServiceAuthorization,
+        Self::Service,
+        Self::ServiceUser,
+    ];
 }
 
 impl OrderKind {
@@ -43,6 +54,9 @@ impl OrderKind {
         match self {
             Self::Main(control) => control,
             Self::Sub(SubKind::Closure) => AccountKind::Unclaimed,
+            Self::Sub(SubKind::ServiceOrder | SubKind::ServiceAuthorization) => {
+                AccountKind::ServiceOrder
+            }
             // None of these holds money.
             Self::Sub(
                 SubKind::Bookmark | SubKind::Service | SubKind::ServiceUser | SubKind::Score,

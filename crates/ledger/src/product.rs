@@ -111,6 +111,11 @@ pub trait Product {
         Err(Rejection::OrderExists)
     }
 
+    /// The order that takes over this one's money, if its next [`crate::Effect::Make`] creates one.
+    fn successor(&self, _order: &Order) -> Option<Successor> {
+        None
+    }
+
     /// The audit record for an input that succeeded, if only an operator may send it. `is_attributed`
     /// says that the request names its actor.
     fn privileged(
@@ -276,6 +281,15 @@ pub enum Purpose {
     RefundFunding,
     /// [`OrderId::deposit_payee`].
     RefundDeposit,
+}
+
+/// An order that is created with its maker's money, as if the original payer had paid it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Successor {
+    /// Its id, which the payer may know in advance. It gets the kind that is made, and its maker's slot.
+    pub id: OrderId,
+    /// The account that the money came from.
+    pub payer: AccountId,
 }
 
 /// An open order's entries in the ledger's indexes. They are derived from the order, and never stored.

@@ -443,6 +443,74 @@ growing_enum! {
         /// Configure a circuit breaker, then promote the service with a new idempotency key.
         #[error("the service has no circuit breaker")]
         BreakerNotConfigured,
+        /// Read the order. Confirm a created order, complete a confirmed one, and cancel only before completion.
+        #[error("the service order is {}, which does not allow this", state.name())]
+        ServiceOrderState {
+            /// The order's state.
+            state: crate::ServiceOrderState,
+        },
+        /// Read the order in a moment. If it is still created, try again with a new idempotency key.
+        #[error("another request is confirming the service order")]
+        ConfirmationInProgress,
+        /// Send a total that equals the items less the discounts.
+        #[error("the total is not the items ({items}) less the discounts ({discounts}), in minor units")]
+        TotalMismatch {
+            /// The sum of the items, in minor units.
+            items: u64,
+            /// The sum of the discounts, in minor units.
+            discounts: u64,
+        },
+        /// Keep the total within the deposit, or within the service's risk cap if the order has no deposit.
+        #[error("the total of {requested} is above the order's cap of {cap}, in minor units")]
+        RiskFundExceeded {
+            /// The largest total, in minor units.
+            cap: u64,
+            /// The total sent, in minor units.
+            requested: u64,
+        },
+        /// Create another order for the difference.
+        #[error("the total can only go down: {requested} is above {total}, in minor units")]
+        TotalIncreased {
+            /// The order's total, in minor units.
+            total: u64,
+            /// The total sent, in minor units.
+            requested: u64,
+        },
+        /// Wait for the attempt's result. If the order is still unpaid, try again with a new idempotency key.
+        #[error("an attempt to collect the service order is open")]
+        CollectionInProgress,
+        /// Wait until the order is due. Only the customer can pay earlier.
+        #[error("the pay-later order is still in its return period")]
+        CollectionNotDue {
+            /// When the order is due.
+            until: Time,
+        },
+        /// Lower the total if the order is unpaid, or refund its charge.
+        #[error("the service order has no open return period")]
+        ReturnPeriodOver {
+            /// When the order became due.
+            until: Time,
+        },
+        /// Return no more than the order's total.
+        #[error("the return of {requested} is above the total of {total}, in minor units")]
+        ReturnExceeded {
+            /// The order's total, in minor units.
+            total: u64,
+            /// The value returned, in minor units.
+            requested: u64,
+        },
+        /// Have the customer authorize the service, or create an order that the customer confirms.
+        #[error("the customer has not authorized this service")]
+        ServiceNotAuthorized,
+        /// Read the order for the reason class, and offer another way to pay.
+        #[error("Pay Score does not grant this benefit to the customer")]
+        ScoreRefused,
+        /// Finish or cancel one of the customer's orders first.
+        #[error("the customer has 64 open orders for this service")]
+        TooManyServiceOrders,
+        /// Pay from another source, with a new idempotency key.
+        #[error("the payment of the service order was declined")]
+        PaymentDeclined,
     }
 }
 
@@ -588,6 +656,19 @@ impl Rejection {
             Self::AuthorizationNeeded => "AUTHORIZATION_NEEDED",
             Self::AuthorizationNotFound => "AUTHORIZATION_NOT_FOUND",
             Self::TooManyAuthorizations => "TOO_MANY_AUTHORIZATIONS",
+            Self::ServiceOrderState { .. } => "SERVICE_ORDER_STATE",
+            Self::ConfirmationInProgress => "CONFIRMATION_IN_PROGRESS",
+            Self::TotalMismatch { .. } => "TOTAL_MISMATCH",
+            Self::RiskFundExceeded { .. } => "RISK_FUND_EXCEEDED",
+            Self::TotalIncreased { .. } => "TOTAL_INCREASED",
+            Self::CollectionInProgress => "COLLECTION_IN_PROGRESS",
+            Self::CollectionNotDue { .. } => "COLLECTION_NOT_DUE",
+            Self::ReturnPeriodOver { .. } => "RETURN_PERIOD_OVER",
+            Self::ReturnExceeded { .. } => "RETURN_EXCEEDED",
+            Self::ServiceNotAuthorized => "SERVICE_NOT_AUTHORIZED",
+            Self::ScoreRefused => "SCORE_REFUSED",
+            Self::TooManyServiceOrders => "TOO_MANY_SERVICE_ORDERS",
+            Self::PaymentDeclined => "PAYMENT_DECLINED",
             Self::ServiceNotFound => "SERVICE_NOT_FOUND",
             Self::ServiceExists => "SERVICE_EXISTS",
             Self::ServiceUnavailable { .. } => "SERVICE_UNAVAILABLE",

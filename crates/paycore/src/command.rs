@@ -15,7 +15,7 @@ use cli::commands::{
     account, alias, audit, balance, bill, card, charge, clock, closure, cluster, code, config,
     credit, directory, envelope, event, get_transfer, hold, import, keys, list, log, lookup,
     multi_transfer, offer, password, pay, payroll, read_all, refund, repayment, reverse, service,
-    statement, tables, tenants, transfer, unclaimed, wallet, webhook,
+    service_order, statement, tables, tenants, transfer, unclaimed, wallet, webhook,
 };
 
 /// A replicated double-entry ledger with exactly-once payments
@@ -75,6 +75,7 @@ pub(crate) enum Command {
     Reverse(reverse::Args),
     Sandbox(sandbox::Args),
     Service(service::Args),
+    ServiceOrder(service_order::Args),
     Statement(statement::Args),
     Tables(tables::Args),
     Tenants(tenants::Args),
@@ -121,6 +122,7 @@ impl Command {
             Self::Repayment(args) => Some(args.reach().flags()),
             Self::GetTransfer(args) => Some(args.reach.flags()),
             Self::Reverse(args) => Some(args.reach.flags()),
+            Self::ServiceOrder(args) => Some(args.reach().flags()),
             Self::Service(args) => Some(args.reach().flags()),
             Self::Statement(args) => Some(args.reach.flags()),
             Self::Tables(args) => Some(args.reach().flags()),
@@ -213,6 +215,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Repayment(args) => repayment::run(args, around),
         Command::Reverse(args) => reverse::run(args, around),
         Command::Sandbox(args) => sandbox::run(args, around),
+        Command::ServiceOrder(args) => service_order::run(args, around),
         Command::Service(args) => service::run(args, around),
         Command::Statement(args) => statement::run(args, around),
         Command::Tables(args) => tables::run(args, around),

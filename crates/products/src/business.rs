@@ -6,6 +6,8 @@ use ledger::{
 };
 
 use crate::event::Happened;
+use crate::service_order::ServiceOrders;
+use crate::service_order::authorization::Authorizations;
 use crate::{
     bookmark, customer, endpoint, envelope, level, merchant, offer, repayment, risk, service,
 };
@@ -22,6 +24,8 @@ const REGISTRY: &[(OrderKind, &dyn Product)] = &[
     (OrderKind::Sub(SubKind::ServiceUser), &service::ServiceUsers),
     (OrderKind::Sub(SubKind::Closure), &crate::closure::Closures),
     (OrderKind::Sub(SubKind::Bookmark), &bookmark::Bookmarks),
+    (OrderKind::Sub(SubKind::ServiceOrder), &ServiceOrders),
+    (OrderKind::Sub(SubKind::ServiceAuthorization), &Authorizations),
 ];
 
 /// The rules that a node passes to its ledgers.

@@ -15,6 +15,7 @@ use crate::merchant::EventDetails;
 use crate::repayment::{Kind, State};
 use crate::risk::Judged;
 use crate::service::ServiceEvent;
+use crate::service_order::ServiceOrderEvent;
 use crate::versioned::Versioned;
 
 /// What has become of an order. Encoded: words are only ever added at the end.
@@ -284,6 +285,8 @@ pub enum Happened {
     Service(ServiceEvent),
     /// The closing of a wallet has moved on.
     Closure(crate::closure::ClosureEvent),
+    /// A service order or an authorization of a service changed.
+    ServiceOrder(ServiceOrderEvent),
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

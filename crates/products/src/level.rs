@@ -148,7 +148,7 @@ impl Leveled for customer::Action {
             | Self::Remind(..)
             | Self::IdentifyAs(..)
             | Self::Repay(..) => LEVEL_FIRST,
-            Self::Card(..) | Self::Wallet(_) => LEVEL_2,
+            Self::Card(..) | Self::Service(_) | Self::Wallet(_) => LEVEL_2,
         }
     }
 }
@@ -215,6 +215,7 @@ impl Leveled for Happened {
             | Self::Service(_)
             | Self::PlanMissed { .. }
             | Self::Closure(_)
+            | Self::ServiceOrder(_)
             | Self::SharedCardOwes { .. }
             | Self::Wallet(_) => LEVEL_2,
             #[cfg(next_level)]

@@ -30,6 +30,7 @@ pub mod repayment;
 mod risk;
 pub mod score;
 pub mod service;
+pub mod service_order;
 pub mod tables;
 mod used;
 mod versioned;

@@ -10,7 +10,7 @@ use ledger::{
 
 use crate::customer::{self, Action, CardAction, CardId, NewPlan, Payment};
 use crate::event::Happened;
-use crate::merchant;
+use crate::{merchant, service_order};
 
 /// What a verdict is about. Encoded: it only grows at the end (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -72,6 +72,9 @@ fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Jud
         let payout = Judged::Order(posted.made(AccountKind::Repayment, order.id.slot()));
         return Some((crate::closure::Body::read(order)?.account, payout));
     }
+    if let Some(customer) = service_order::confirming_customer(order.id, action) {
+        return Some((customer, Judged::Order(order.id)));
+    }
     if order.kind() != AccountKind::Customer {
         return None;
     }
@@ -84,6 +87,8 @@ fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Jud
     | Action::Card(CardAction::SetPlan(NewPlan { card, .. })) = action
     {
         Judged::Autopay(card)
+    } else if let Action::Service(customer::ServiceAction::Authorize { service, .. }) = action {
+        Judged::Order(service)
     } else {
         return None;
     };

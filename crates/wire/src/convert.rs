@@ -39,6 +39,7 @@ mod refusal;
 mod repayments;
 mod requests;
 mod security;
+mod service_orders;
 mod settlement;
 mod statement;
 mod statements;
@@ -77,9 +78,9 @@ pub use envelopes::{NewOrder, envelope, envelope_id, new_envelope};
 pub use events::{EventPage, event};
 pub use funding::{FundedRefund, FundingStep};
 pub use names::{
-    ChargeId, EnvelopeId, OfferId, RepaymentId, UnclaimedId, account_name, card_name, charge_name,
-    counter_name, envelope_name, hold_name, key, offer_name, read_counter, repayment_name,
-    transfer_name, untimed_key,
+    ChargeId, EnvelopeId, OfferId, RepaymentId, ServiceOrderId, UnclaimedId, account_name,
+    card_name, charge_name, counter_name, envelope_name, hold_name, key, offer_name, read_counter,
+    repayment_name, service_order_name, transfer_name, untimed_key,
 };
 pub(crate) use names::{plain_account, put_transfer_name, timed_key};
 pub use offers::{new_offer, offer, offer_id};
@@ -107,6 +108,10 @@ pub use repayments::{
 pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};
 pub use security::{password_status, risk_decision};
+pub use service_orders::{
+    KnownService, authorize_service, funding_order, new_service_order, service_authorization,
+    service_order, service_order_by_number, service_order_id, service_order_state,
+};
 pub use settlement::bank_settlement;
 pub use statement::{Page, WantedPostings, get_cursor, sixteen};
 pub use statements::{WantedStatements, batch_page_size};

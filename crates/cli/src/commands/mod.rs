@@ -42,6 +42,7 @@ pub mod refund;
 pub mod repayment;
 pub mod reverse;
 pub mod service;
+pub mod service_order;
 pub mod statement;
 pub mod tables;
 pub mod tenants;

@@ -66,7 +66,7 @@ pub(super) fn resolve(context: &CliContext<'_>, text: &str) -> Result<ServiceId,
     block_on(async { Ok(context.connect().await?.find_service(merchant, code).await?) })
 }
 
-fn read(context: &CliContext<'_>, text: &str) -> Result<Service, Failure> {
+pub(super) fn read(context: &CliContext<'_>, text: &str) -> Result<Service, Failure> {
     let id = resolve(context, text)?;
     block_on(async { Ok(context.connect().await?.service(id).await?) })
 }

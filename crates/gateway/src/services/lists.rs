@@ -9,7 +9,10 @@ use crate::call::Caller;
 use crate::grpc::Api;
 
 impl Api {
-    async fn list_page<R: ListRequest>(&self, call: Request<R>) -> Result<Page<R::Row>, Status> {
+    pub(super) async fn list_page<R: ListRequest>(
+        &self,
+        call: Request<R>,
+    ) -> Result<Page<R::Row>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
         self.reads.list(grant.behalf(), call.get_ref(), deadline).await
     }

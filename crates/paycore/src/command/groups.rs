@@ -13,7 +13,17 @@ const GROUPS: &[(&str, &[&str])] = &[
     ),
     (
         "Payment products",
-        &["pay", "charge", "refund", "code", "envelope", "offer", "repayment", "payroll"],
+        &[
+            "pay",
+            "charge",
+            "refund",
+            "code",
+            "envelope",
+            "offer",
+            "repayment",
+            "payroll",
+            "service-order",
+        ],
     ),
     ("Customers", &["wallet", "customer", "card", "password", "closure"]),
     ("Credit", &["credit"]),

@@ -11,6 +11,7 @@ use super::wallet::AuthorizationId;
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::refused::Refused;
+use crate::service_order::Ticket;
 use crate::used::Used;
 
 /// What is counted.
@@ -99,8 +100,15 @@ pub(super) struct Counted {
 pub(super) struct Origin {
     /// The autopay that made it, if one did.
     pub(super) attempt: Option<Attempt>,
-    /// How the customer chose its amount, and the plan entry that created it.
-    portion: Appended<(Option<Portion>, Appended<Option<EntryId>>)>,
+    /// How the customer chose its amount, and what else asked for it.
+    portion: Appended<(Option<Portion>, Appended<Option<Requester>>)>,
+}
+
+/// What asks for an order, from feature level 2 on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+enum Requester {
+    Plan(EntryId),
+    ServiceOrder(Ticket),
 }
 
 impl Origin {
@@ -113,7 +121,14 @@ impl Origin {
     }
 
     pub(super) const fn planned(entry: EntryId) -> Self {
-        Self { attempt: None, portion: Appended((None, Appended(Some(entry)))) }
+        Self { attempt: None, portion: Appended((None, Appended(Some(Requester::Plan(entry))))) }
+    }
+
+    pub(super) const fn service_order(ticket: Ticket) -> Self {
+        Self {
+            attempt: None,
+            portion: Appended((None, Appended(Some(Requester::ServiceOrder(ticket))))),
+        }
     }
 
     pub(super) const fn portion(&self) -> Option<Portion> {
@@ -122,8 +137,13 @@ impl Origin {
     }
 
     pub(super) const fn entry(&self) -> Option<EntryId> {
-        let Appended((_, Appended(entry))) = self.portion;
-        entry
+        let Appended((_, Appended(requester))) = self.portion;
+        if let Some(Requester::Plan(entry)) = requester { Some(entry) } else { None }
+    }
+
+    pub(super) const fn ticket(&self) -> Option<Ticket> {
+        let Appended((_, Appended(requester))) = self.portion;
+        if let Some(Requester::ServiceOrder(ticket)) = requester { Some(ticket) } else { None }
     }
 }
 

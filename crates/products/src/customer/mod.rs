@@ -15,6 +15,7 @@ mod owner;
 mod password;
 mod payment;
 mod reminder;
+mod services;
 pub mod wallet;
 
 use std::fmt;
@@ -38,9 +39,11 @@ pub use owner::{OWNER_ACCOUNTS_MAX, Owner};
 pub use password::{LOCKED_MS, Password, Proof, SHOWN_MS, TRIES_MAX as PASSWORD_TRIES_MAX};
 pub use payment::{Payment, Way};
 pub use reminder::REMIND_DAYS_MAX;
+pub use services::{PREFERRED_SOURCES_MAX, ServiceAction};
 
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
+use crate::service_order::Source;
 use crate::used::Used;
 use crate::versioned::Version2;
 
@@ -149,6 +152,7 @@ struct Level2 {
     version: Version2,
     wallet: wallet::Wallet,
     cards: cards::CardState,
+    preferred_sources: Appended<Vec<Source>>,
 }
 
 impl Body {

@@ -13,6 +13,7 @@ use super::identity::Identity;
 use super::owner::owner_of;
 use super::password::{self, Proof};
 use super::payment::{self, Payment, Way};
+use super::services::{self, ServiceAction};
 use super::wallet::{Payee, WalletAction};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
 use crate::appended::Appended;
@@ -74,6 +75,8 @@ pub enum Action {
     Wallet(WalletAction),
     /// To verify a card, plan its repayments or share its reminders.
     Card(CardAction),
+    /// Authorizes a service, or sets the funding order.
+    Service(ServiceAction),
 }
 
 /// How a customer came to the amount of a repayment 全额或部分还款. It is his word: a bill may have changed since he saw it.
@@ -190,6 +193,7 @@ fn payee(action: &[u8]) -> Option<AccountId> {
         | Action::Identify(_)
         | Action::IdentifyAs(..)
         | Action::Wallet(_)
+        | Action::Service(_)
         | Action::Remind(..) => None,
     }
 }
@@ -213,8 +217,11 @@ impl Product for Customers {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
                 ask(Body::of(order), action, (order, present))
             }
-            Trigger::Received { .. } | Trigger::Undelivered { .. } => {
-                Err(Rejection::InvalidCommand)
+            Trigger::Received { from, message } => {
+                services::receive(from, message, (order, present))
+            }
+            Trigger::Undelivered { message, why, .. } => {
+                Ok(services::not_granted(order, message, why))
             }
             Trigger::Told(said) => {
                 let (Ended { note, has_moved }, Appended::<bool>(is_kept)) =
@@ -308,7 +315,7 @@ fn ask(
         Action::Password { old, new } => return Ok(password::change(body, (old, new), now)),
         Action::Wallet(action) => return action.run(body, (order, present)),
         Action::Prove(proof) => return password::prove(body, proof, now),
-        Action::Pay(wanted) => return payment::pay(&mut body, wanted, (order, present)),
+        Action::Pay(wanted) => return payment::pay(&mut body, (wanted, None), (order, present)),
         Action::Identify(identity) => {
             if !identity.is_sound() {
                 return Err(Rejection::InvalidCommand);
@@ -320,6 +327,7 @@ fn ask(
             return ask(body, Action::Identify(identity), (order, present));
         }
         Action::Card(action) => return cards::ask(body, action, (order, present)),
+        Action::Service(action) => return services::ask(body, action, (order, present)),
         Action::Remind(card, days) => body.set_reminder(card, days, now)?,
         Action::Owes(card, bill) => {
             let asking = body.autopays.iter_mut().find(|one| one.card == card && one.is_asking);
@@ -372,6 +380,7 @@ const fn changed(action: &Action) -> Option<Happened> {
         | Action::Password { .. }
         | Action::Prove(_)
         | Action::Wallet(_)
+        | Action::Service(_)
         | Action::Card(_)
         | Action::Pay(_) => None,
     }
@@ -443,7 +452,8 @@ fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
     let declined = counted.origin.0.attempt.filter(|_| !has_moved);
     let event = declined.and_then(|attempt| body.declined(attempt, now));
     let planned = counted.origin.0.entry().and_then(|entry| body.end_entry(entry, has_moved));
-    body.step().report(event).report(planned)
+    let not_paid = services::not_paid(&counted).filter(|_| !has_moved);
+    body.step().report(event).report(planned).with(not_paid)
 }
 
 /// The time of an autopay, a planned repayment or a reminder has come: to ask for the bill, or to repay.

@@ -6,12 +6,13 @@ use ledger::{
     Spending, Step, Time,
 };
 
-use super::counters::Count;
+use super::counters::{Count, Origin};
 use super::owner::Others;
-use super::wallet::Payee;
+use super::wallet::{Consent, Payee};
 use super::{Body, CardId, money};
 use crate::calendar::BusinessDate;
 use crate::repayment::{self, Kind};
+use crate::service_order::Ticket;
 use crate::tables::Payments;
 
 /// How somebody comes to pay: what he may pay in a day depends on it (PBoC, 银发〔2017〕296号).
@@ -47,9 +48,10 @@ pub struct Payment {
 }
 
 /// What he pays from his account leaves it in the entry that counts it. What a card pays is asked of its bank first.
+/// A service order, which has a ticket, got its consent when it was confirmed.
 pub(super) fn pay(
     body: &mut Body,
-    payment: Payment,
+    (payment, ticket): (Payment, Option<Ticket>),
     (customer, present): (&Order, Present<'_>),
 ) -> Result<Step, Rejection> {
     let Payment { payee, amount, currency, way, is_confirmed, from, until } = payment;
@@ -65,7 +67,10 @@ pub(super) fn pay(
         return Err(Rejection::AccountNotFound);
     }
     let is_protected = present.is_protected(body.account);
-    let consent = body.authorize((Payee::of(payee), amount), way, present)?;
+    let consent = match ticket {
+        Some(_) => Consent::default(),
+        None => body.authorize((Payee::of(payee), amount), way, present)?,
+    };
     let is_confirmed = consent.is_verified || (is_confirmed && !is_protected);
     let table = Payments::at(directory, now);
     let mut limits = vec![body.own_limit()];
@@ -82,7 +87,8 @@ pub(super) fn pay(
         limits.extend(body.class_limits(&table));
     }
     limits.extend(consent.limit);
-    let counted = body.count((BusinessDate::at(now), amount.minor()), &limits, &others)?;
+    let mut counted = body.count((BusinessDate::at(now), amount.minor()), &limits, &others)?;
+    counted.origin.0 = ticket.map(Origin::service_order).unwrap_or_default();
 
     let (account, note) = (body.account, counted.encode());
     let step = body.step().report(consent.event);

@@ -14,6 +14,7 @@ use super::course::State;
 use super::order::{Body, DAY_MS, Kind, Terms, tell_customer};
 use crate::envelope::OPEN_MS;
 use crate::merchant::REFUND_DAYS;
+use crate::service_order::{charge_of, is_service_order};
 
 /// How much longer a payment waits than its payee refunds: a last day ends at midnight, and the payee's shard may be behind.
 const GRACE_MS: u64 = 2 * DAY_MS;
@@ -44,7 +45,10 @@ pub(super) fn watches(&Body { ref terms, course, .. }: &Body) -> Option<RefundWa
 /// Whether this is the one payment of a charge, with nothing left to do but wait for refunds.
 pub(super) fn awaits_charge_refunds(body: &Body) -> bool {
     let is_its_payment = |RefundWatch { of, .. }| {
-        of.kind() == Some(AccountKind::Charge) && body.terms.payee == Some(of.payee())
+        let is_for_service =
+            body.terms.payee.and_then(OrderId::of_payee).is_some_and(is_service_order);
+        of.kind() == Some(AccountKind::Charge)
+            && (is_for_service || body.terms.payee == Some(of.payee()))
     };
     body.refunds.0.is_told && watches(body).is_some_and(is_its_payment)
 }
@@ -99,6 +103,7 @@ pub(super) fn wait(mut body: Body, now: Time) -> Step {
 /// The order that may refund a payment, and for how many milliseconds.
 fn refunder(terms: &Terms) -> Option<(OrderId, u64)> {
     let payee = OrderId::of_payee(terms.payee?)?;
+    let payee = if is_service_order(payee) { charge_of(payee) } else { payee };
     let kind = payee.kind()?;
     if kind == AccountKind::Charge {
         return Some((payee, DAY_MS.saturating_mul(REFUND_DAYS.into())));

@@ -10,7 +10,7 @@ use consensus::Replica;
 use ledger::directory::LEVEL_2;
 use ledger::lists::{ListKind, Window};
 use ledger::{Ledger, codec};
-use products::lists::{CHARGES, ENVELOPES, REFUNDS};
+use products::lists::{CHARGES, ENVELOPES, REFUNDS, SERVICE_AUTHORIZATIONS, SERVICE_ORDERS};
 use wire::Failure;
 use wire::limits::PAGE_SIZE_MAX;
 use wire::lists::List;
@@ -38,6 +38,8 @@ pub(super) async fn rows(replica: &Replica, question: &[u8]) -> Result<ListRows,
             match list.selection.kind {
                 ListKind::ACCOUNTS => reader.accounts().await.map(ListRows::new),
                 ListKind::HOLDS => reader.holds().await.map(ListRows::new),
+                SERVICE_ORDERS => reader.service_orders().await.map(ListRows::new),
+                SERVICE_AUTHORIZATIONS => reader.service_authorizations().await.map(ListRows::new),
                 CHARGES => reader.charges().await.map(ListRows::new),
                 products::service::LIST => reader.services().await.map(ListRows::new),
                 ENVELOPES => reader.envelopes().await.map(ListRows::new),

@@ -107,6 +107,7 @@ fn of_customer(action: Action) -> Option<Happened> {
         | Action::Pay(_)
         | Action::Prove(_)
         | Action::Wallet(_)
+        | Action::Service(_)
         | Action::Card(_)
         | Action::Owes(..) => None,
     }

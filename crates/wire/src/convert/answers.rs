@@ -5,8 +5,9 @@ use products::customer::CardId;
 use prost_types::Timestamp;
 
 use super::names::{
-    ChargeId, EnvelopeId, OfferId, RepaymentId, account_name, card_name, charge_name,
-    envelope_name, hold_name, offer_name, repayment_name, transfer_name,
+    ChargeId, EnvelopeId, OfferId, RepaymentId, ServiceOrderId, account_name, card_name,
+    charge_name, envelope_name, hold_name, offer_name, repayment_name, service_order_name,
+    transfer_name,
 };
 use super::refusal::Refusal;
 use crate::failure::Failure;
@@ -27,6 +28,8 @@ pub enum Made {
     Service(ledger::OrderId),
     /// An offer.
     Offer(OfferId),
+    /// A service order that was created or changed.
+    ServiceOrder(ServiceOrderId),
     /// A repayment.
     Repayment(RepaymentId),
     /// A repayment that a customer's record has made, in this slot: its id follows from the entry.
@@ -47,6 +50,7 @@ impl Made {
             Self::Envelope(id) => envelope_name(id),
             Self::Service(id) => super::service_name(id),
             Self::Offer(id) => offer_name(id),
+            Self::ServiceOrder(id) => service_order_name(id),
             Self::Repayment(id) => repayment_name(id),
             Self::RepaymentIn(slot) => repayment_name(by.made(AccountKind::Repayment, slot).into()),
             Self::Charge(id) => charge_name(id),

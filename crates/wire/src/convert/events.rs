@@ -102,6 +102,7 @@ fn with_details(
         }
         Happened::Service(event) => onboarding::event(shown, event, currency),
         Happened::Closure(event) => super::closures::event(shown, event, currency),
+        Happened::ServiceOrder(event) => super::service_orders::event(shown, event, currency),
         Happened::ChargeClosed => shown,
         Happened::Wallet(event) => wallets::event(shown, event, (account, currency)),
         #[cfg(next_level)]
@@ -209,6 +210,7 @@ fn word(happened: &Happened) -> String {
         Happened::Wallet(event) => wallets::event_word(event),
         Happened::CardOwes { .. } => "card.owes",
         Happened::SharedCardOwes { .. } => "card.owes_shared",
+        Happened::ServiceOrder(event) => super::service_orders::event_word(event.change),
         Happened::PlanMissed { .. } => "card.plan_missed",
         Happened::AutopayMissed { .. } => "card.autopay_missed",
         Happened::Service(event) => return onboarding::event_word(event),

@@ -18,6 +18,7 @@ const ACCOUNTS: &str = "accounts/";
 const HOLDS: &str = "holds/";
 const TRANSFERS: &str = "transfers/";
 const ENVELOPES: &str = "envelopes/";
+const SERVICE_ORDERS: &str = "service-orders/";
 const OFFERS: &str = "offers/";
 const REPAYMENTS: &str = "repayments/";
 pub(super) const CHARGES: &str = "charges/";
@@ -120,6 +121,8 @@ order_ids! {
     RepaymentId AccountKind::Repayment "rep_";
     /// A payment to a merchant: `chg_…`.
     ChargeId AccountKind::Charge "chg_";
+    /// A service order: `sord_…`.
+    ServiceOrderId SubKind::ServiceOrder "sord_";
     /// Unclaimed funds: `ord_…`.
     UnclaimedId AccountKind::Unclaimed "ord_";
     /// A merchant's service: `svc_…`.
@@ -137,6 +140,12 @@ fn read_order(text: &str, prefix: &'static str, kind: OrderKind) -> Result<Order
 #[must_use]
 pub fn envelope_name(id: EnvelopeId) -> String {
     format!("{ENVELOPES}{id}")
+}
+
+/// `service-orders/sord_…`
+#[must_use]
+pub fn service_order_name(id: ServiceOrderId) -> String {
+    format!("{SERVICE_ORDERS}{id}")
 }
 
 /// `offers/off_…`
@@ -173,6 +182,8 @@ pub fn counter_name(id: AccountId) -> String {
         super::service_name(order)
     } else if order.kind() == Some(AccountKind::Offer) {
         offer_name(order.into())
+    } else if products::service_order::is_service_order(order) {
+        service_order_name(order.into())
     } else if order.kind() == Some(AccountKind::Repayment) {
         repayment_name(order.into())
     } else if order.kind() == Some(AccountKind::Charge) {
@@ -192,6 +203,9 @@ pub fn read_counter(text: &str) -> Result<AccountId, IdError> {
     }
     if text.starts_with(ENVELOPES) {
         return read_envelope(text).map(|envelope| envelope.order().payee());
+    }
+    if text.starts_with(SERVICE_ORDERS) {
+        return read_service_order(text).map(|order| order.order().payee());
     }
     if text.starts_with(OFFERS) {
         return read_offer(text).map(|offer| offer.order().payee());
@@ -255,6 +269,11 @@ pub(super) fn read_hold(text: &str) -> Result<HoldId, IdError> {
 /// Reads an envelope's name, with or without its collection in front.
 pub(super) fn read_envelope(text: &str) -> Result<EnvelopeId, IdError> {
     text.strip_prefix(ENVELOPES).unwrap_or(text).parse()
+}
+
+/// Reads a service order's name, with or without its collection in front.
+pub(super) fn read_service_order(text: &str) -> Result<ServiceOrderId, IdError> {
+    text.strip_prefix(SERVICE_ORDERS).unwrap_or(text).parse()
 }
 
 /// Reads an offer's name, with or without its collection in front.

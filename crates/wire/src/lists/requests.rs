@@ -70,6 +70,30 @@ impl ListRequest for v1::ListChargesRequest {
     }
 }
 
+impl ListRequest for v1::ListServiceOrdersRequest {
+    type Row = v1::ServiceOrder;
+
+    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let states = ledger::ServiceOrderState::ALL.map(|state| {
+            (crate::convert::service_order_state(state), lists::service_order_state(state))
+        });
+        let list =
+            plain_objects(behalf, lists::SERVICE_ORDERS, (self.state, &states), &self.account)?;
+        Ok((List::Objects(list), self.query.as_ref()))
+    }
+}
+
+impl ListRequest for v1::ListServiceAuthorizationsRequest {
+    type Row = v1::ServiceAuthorization;
+
+    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let states = [(0, lists::SERVICE_AUTHORIZATION_MADE)];
+        let list =
+            plain_objects(behalf, lists::SERVICE_AUTHORIZATIONS, (0, &states), &self.account)?;
+        Ok((List::Objects(list), self.query.as_ref()))
+    }
+}
+
 impl ListRequest for v1::ListRefundsRequest {
     type Row = v1::Refund;
 
@@ -127,13 +151,30 @@ impl ListRequest for v1::ListTenantEventsRequest {
     }
 }
 
-/// `known` pairs each public state of the list with the state that it is indexed under.
+/// A list of objects that can have metadata.
 fn objects<S: Into<i32> + Copy>(
     behalf: Behalf<'_>,
     (kind, object_type): (ListKind, ObjectType),
-    (state, known): (i32, &[(S, ListState)]),
+    states: (i32, &[(S, ListState)]),
     account: &str,
     metadata: &Metadata,
+) -> Result<ObjectList, Refusal> {
+    let list = plain_objects(behalf, kind, states, account)?;
+    read_annotation("", metadata)?;
+    let metadata = metadata_pair(metadata)?.map(|(key, value)| MetadataFilter {
+        key: key.to_owned(),
+        value: value.to_owned(),
+        index: metadata_index(behalf.tenant, object_type, key, value),
+    });
+    Ok(ObjectList { metadata, ..list })
+}
+
+/// `known` pairs each public state of the list with the state that it is indexed under.
+fn plain_objects<S: Into<i32> + Copy>(
+    behalf: Behalf<'_>,
+    kind: ListKind,
+    (state, known): (i32, &[(S, ListState)]),
+    account: &str,
 ) -> Result<ObjectList, Refusal> {
     let (tenant, shown_state) = (behalf.tenant, (state != 0).then_some(state));
     let wanted = known.iter().filter(|&&(public, _)| state == 0 || public.into() == state);
@@ -141,14 +182,8 @@ fn objects<S: Into<i32> + Copy>(
     if states.is_empty() {
         return Err(Refusal::field("state", invalid::choice(state, "a listed value, or none")));
     }
-    read_annotation("", metadata)?;
-    let metadata = metadata_pair(metadata)?.map(|(key, value)| MetadataFilter {
-        key: key.to_owned(),
-        value: value.to_owned(),
-        index: metadata_index(tenant, object_type, key, value),
-    });
     let selection = Selection { tenant, kind, states, account: account_filter(account, behalf)? };
-    Ok(ObjectList { selection, shown_state, metadata, charge: None })
+    Ok(ObjectList { selection, shown_state, metadata: None, charge: None })
 }
 
 fn account_filter(name: &str, behalf: Behalf<'_>) -> Result<Option<AccountId>, Refusal> {

@@ -1,6 +1,6 @@
 //! Rejections as a number and two operands.
 
-use ledger::{Blockers, Limit, Refusal, Rejection, ServiceStage, Time};
+use ledger::{Blockers, Limit, Refusal, Rejection, ServiceOrderState, ServiceStage, Time};
 
 /// What a rejection says besides its name, as it travels.
 trait Operand: Sized {
@@ -49,42 +49,31 @@ impl Operand for Refusal {
     }
 }
 
-impl Operand for Limit {
-    fn to_word(&self) -> u64 {
-        Self::ALL.iter().zip(0..).find(|(limit, _)| *limit == self).map_or(0, |(_, word)| word)
-    }
+/// An enum that travels as its place in `ALL`, and as its name in metadata.
+macro_rules! named_operands {
+    ($($name:ident),*) => {$(
+        impl Operand for $name {
+            fn to_word(&self) -> u64 {
+                Self::ALL.iter().zip(0..).find(|(one, _)| *one == self).map_or(0, |(_, word)| word)
+            }
 
-    fn from_word(word: u64) -> Self {
-        let known = usize::try_from(word).ok().and_then(|word| Self::ALL.get(word));
-        known.copied().unwrap_or(Self::Single)
-    }
+            fn from_word(word: u64) -> Self {
+                let [first, ..] = Self::ALL;
+                Self::ALL.into_iter().find(|one| one.to_word() == word).unwrap_or(first)
+            }
 
-    fn to_text(&self) -> String {
-        self.name().to_owned()
-    }
+            fn to_text(&self) -> String {
+                self.name().to_owned()
+            }
 
-    fn from_text(text: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|limit| limit.name() == text)
-    }
+            fn from_text(text: &str) -> Option<Self> {
+                Self::ALL.into_iter().find(|one| one.name() == text)
+            }
+        }
+    )*};
 }
 
-impl Operand for ServiceStage {
-    fn to_word(&self) -> u64 {
-        (*self as u64).saturating_sub(Self::Applied as u64)
-    }
-
-    fn from_word(word: u64) -> Self {
-        Self::ALL.into_iter().find(|stage| stage.to_word() == word).unwrap_or(Self::Applied)
-    }
-
-    fn to_text(&self) -> String {
-        self.name().to_owned()
-    }
-
-    fn from_text(text: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|stage| stage.name() == text)
-    }
-}
+named_operands!(Limit, ServiceOrderState, ServiceStage);
 
 /// In metadata their names, with commas between.
 impl Operand for Blockers {
@@ -265,6 +254,19 @@ numbered! {
     259 AppealNotOpen { incident };
     260 AppealFinal { incident };
     261 TooManyAppeals;
+    280 ServiceOrderState { state };
+    281 ConfirmationInProgress;
+    282 TotalMismatch { items, discounts };
+    283 RiskFundExceeded { cap, requested };
+    284 TotalIncreased { total, requested };
+    285 CollectionInProgress;
+    286 CollectionNotDue { until };
+    287 ReturnPeriodOver { until };
+    288 ReturnExceeded { total, requested };
+    289 ServiceNotAuthorized;
+    290 ScoreRefused;
+    291 TooManyServiceOrders;
+    292 PaymentDeclined;
     310 ServiceNotFound;
     311 ServiceExists;
     312 ServiceUnavailable { stage };

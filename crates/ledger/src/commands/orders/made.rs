@@ -1,7 +1,8 @@
 //! An order that another order creates, and perhaps pays, within its own step.
 
-use crate::account::Account;
+use crate::account::{Account, Side};
 use crate::amount::Amount;
+use crate::id::OrderId;
 use crate::journal::Remote;
 use crate::ledger::Ledger;
 use crate::movement::Draw;
@@ -33,7 +34,11 @@ impl Ledger {
             self.touch_account(draw.payer);
         }
         let posted = Posted { transfer: self.transfer_at(position), at: self.now };
-        let id = posted.made(making.kind, maker.id.slot());
+        let successor = self.product(maker)?.successor(maker);
+        let id = successor.map_or_else(
+            || posted.made(making.kind, maker.id.slot()),
+            |it| OrderId::of_kind(making.kind, it.id.to_u128(), maker.id.slot()),
+        );
         let mut order = Order::new(id, maker.tenant, maker.currency);
         let terms = &making.terms;
         let mut step = self.decide(&order, Trigger::Made { terms, chance: &[0; 32] })?;
@@ -42,10 +47,11 @@ impl Ledger {
             // Orders of one kind share a control account, so money between them needs no journal.
             if making.handed_over(maker).is_none() {
                 paid = Some((self.drawn(&order, draw)?, amount));
-            } else if maker.kind() != order.kind() {
+            } else if order.kind() != maker.kind() {
                 let control = self.system_account(maker.kind(), maker.currency);
-                paid = Some((control.moved(crate::Side::Debit, amount)?, amount));
+                paid = Some((control.moved(Side::Debit, amount)?, amount));
             }
+            let payer = successor.map_or(payer, |it| it.payer);
             step.update(&mut order, self.now);
             step =
                 self.decide(&order, Trigger::Paid { payer, amount, purpose: Purpose::Payment })?;

@@ -77,6 +77,19 @@ pub(super) fn rejections() -> Vec<Rejection> {
         Rejection::AppealNotOpen { incident: 17 },
         Rejection::AppealFinal { incident: 17 },
         Rejection::TooManyAppeals,
+        Rejection::ServiceOrderState { state: ledger::ServiceOrderState::Revoked },
+        Rejection::ConfirmationInProgress,
+        Rejection::TotalMismatch { items: 450, discounts: 460 },
+        Rejection::RiskFundExceeded { cap: 450, requested: 460 },
+        Rejection::TotalIncreased { total: 450, requested: 460 },
+        Rejection::CollectionInProgress,
+        Rejection::CollectionNotDue { until: AT },
+        Rejection::ReturnPeriodOver { until: AT },
+        Rejection::ReturnExceeded { total: 450, requested: 460 },
+        Rejection::ServiceNotAuthorized,
+        Rejection::ScoreRefused,
+        Rejection::TooManyServiceOrders,
+        Rejection::PaymentDeclined,
     ]
 }
 

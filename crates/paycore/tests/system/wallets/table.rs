@@ -46,7 +46,8 @@ const DEBITS: &[&str] = &[
 ];
 
 /// The debit comes at another time than its authorization, is a card's, or closes the wallet. `products` tests these with its own clock.
-const INDIRECT: &str = "PostHold SetAutopay SetRepaymentPlan CreateTopUp SweepWallet ClaimBalance";
+const INDIRECT: &str = "PostHold SetAutopay SetRepaymentPlan CreateTopUp SweepWallet ClaimBalance
+    ConfirmServiceOrder CompleteServiceOrder CollectServiceOrder PayServiceOrder";
 
 /// The first words of methods that only read.
 const READS: &str = "Get List BatchList Find Lookup Read Watch Download Export Audit";
@@ -58,6 +59,8 @@ const NEVER_DEBIT: &str = "AcceptOffer AdvanceClock BindCard CancelRepaymentPlan
     ProtectWallet PublishTable PutAlias PutTenant RaiseLevel ReleaseUnclaimed ReplayEvents ResolveRepayment
     CreateService ReviewService SignService RecordSandboxRun ConfigureService PromoteService WaiveServiceGates
     SuspendService ResumeService OffboardService
+    CreateServiceOrder CancelServiceOrder ModifyServiceOrder ReturnServiceOrder SyncServiceOrder AuthorizeService
+    WithdrawServiceAuthorization SetFundingOrder
     ReturnOffer RevokeApiKey RevokeAuthorization RotateEndpointSecret SetAccountMetadata SetCardReminder
     SetCustomerIdentity SetCustomerLevel SetCustomerLimit SetEndpoint SetPassword SetTenantIsolation SetTenantPair
     SetWalletDefaults SettleBankDay SettleCharge ShareCardReminder ShareCharge StopAutopay StopEndpoint UnbindCard

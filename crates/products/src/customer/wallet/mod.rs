@@ -23,4 +23,4 @@ pub(crate) use guard::WalletGuard;
 pub use guard::record_id;
 pub use limits::Allowance;
 pub use scheduled::Scheduled;
-pub(super) use state::Wallet;
+pub(super) use state::{Consent, Wallet};

@@ -75,6 +75,21 @@ impl Reader<'_> {
         Ok(self.orders().await?.filter_map(|_, order| convert::service(&order, now, position)))
     }
 
+    pub(super) async fn service_orders(&self) -> Rows<v1::ServiceOrder> {
+        let (now, position) = (self.replica.with_ledger(Ledger::now), self.position());
+        Ok(self.orders().await?.filter_map(|_, order| {
+            convert::service_order(&order, now, position).filter(|row| self.has_state(row.state))
+        }))
+    }
+
+    pub(super) async fn service_authorizations(&self) -> Rows<v1::ServiceAuthorization> {
+        let read = products::service_order::authorization::Body::read;
+        Ok(self
+            .orders()
+            .await?
+            .filter_map(|_, order| read(&order).map(convert::service_authorization)))
+    }
+
     pub(super) async fn envelopes(&self) -> Rows<v1::Envelope> {
         let (now, position) = (self.replica.with_ledger(Ledger::now), self.position());
         let envelopes = self.orders().await?.filter_map(|_, order| {

@@ -1,0 +1,134 @@
+//! The customer's side of service orders: consent, the funding order, and payment.
+//!
+//! Confirming an order or authorizing a service is like setting a schedule: it takes the password
+//! once, and later debits need none. They count against the limits, and wait while the password is locked.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, Step};
+
+use super::counters::Counted;
+use super::payment::{self, Payment, Way};
+use super::{Body, money};
+use crate::event::Happened;
+use crate::merchant::is_trade_no;
+use crate::service_order::authorization::Parties;
+use crate::service_order::{Reply, Source, Ticket, ToAuthorization, ToCustomer, authorization_id};
+
+/// Sources that a customer can put first. The others follow by themselves.
+pub const PREFERRED_SOURCES_MAX: usize = 8;
+
+/// What a customer sets for service orders.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum ServiceAction {
+    /// Lets a service create orders without confirmation.
+    Authorize {
+        /// The service's record.
+        service: OrderId,
+        /// Its merchant.
+        merchant: AccountId,
+        /// The merchant's number for the authorization, or empty.
+        code: String,
+    },
+    /// Puts these sources first in the funding order.
+    Prefer(Vec<Source>),
+}
+
+impl Body {
+    /// The preferred sources, then the wallet, then the customer's own cards. Credit is never implied.
+    #[must_use]
+    pub fn funding_order(&self) -> Vec<Source> {
+        let cards = self.cards.iter().filter(|card| !card.is_others);
+        let cards = cards.map(|card| Source::Card(card.id));
+        let mut implied: Vec<_> = std::iter::once(Source::Wallet).chain(cards).collect();
+        let mut sources = self.level_2().preferred_sources.0.clone();
+        sources.retain(|source| *source == Source::Credit || implied.contains(source));
+        implied.retain(|source| !sources.contains(source));
+        sources.extend(implied);
+        sources
+    }
+}
+
+pub(super) fn ask(
+    mut body: Body,
+    action: ServiceAction,
+    (record, present): (&Order, Present<'_>),
+) -> Result<Step, Rejection> {
+    body.confirm_schedule(present)?;
+    let customer = body.account;
+    match action {
+        ServiceAction::Authorize { service, merchant, code } => {
+            if !code.is_empty() && !is_trade_no(&code) {
+                return Err(Rejection::InvalidCommand);
+            }
+            if merchant == customer {
+                return Err(Rejection::SameAccount);
+            }
+            let parties = Parties { customer, service, merchant };
+            let grant = ToAuthorization::Grant { parties, code, request: present.transfer() };
+            let id = authorization_id(record.tenant, customer, service);
+            Ok(body.step().with(grant.to(id)).with(Effect::AnswerLater))
+        }
+        ServiceAction::Prefer(sources) => {
+            let is_repeated = |source| sources.iter().filter(|other| *other == source).count() > 1;
+            if sources.len() > PREFERRED_SOURCES_MAX || sources.iter().any(is_repeated) {
+                return Err(Rejection::InvalidCommand);
+            }
+            for source in &sources {
+                if let Source::Card(card) = source {
+                    money::payers_card(&body, *card)?;
+                }
+            }
+            body.level_2_mut().preferred_sources.0 = sources;
+            Ok(body.step().report(Happened::CustomerChanged.to(customer)))
+        }
+    }
+}
+
+pub(super) fn receive(
+    from: OrderId,
+    message: &[u8],
+    (record, present): (&Order, Present<'_>),
+) -> Result<Step, Rejection> {
+    let (mut body, unchanged) = (Body::of(record), Step::unchanged(record));
+    match ToCustomer::read(message)? {
+        ToCustomer::Consent => {
+            body.confirm_schedule(present)?;
+            Ok(body.step().with(Reply::Consented.to(from)))
+        }
+        ToCustomer::Sources => {
+            body.check_unlocked(present.now)?;
+            Ok(unchanged.with(Reply::Sources(body.funding_order()).to(from)))
+        }
+        ToCustomer::Pay { amount, card, number } => {
+            body.check_unlocked(present.now)?;
+            let payment = Payment {
+                payee: from.payee(),
+                amount,
+                currency: record.currency,
+                way: Way::Online,
+                is_confirmed: false,
+                from: card,
+                until: None,
+            };
+            let ticket = Some(Ticket { order: from, number });
+            let step = payment::pay(&mut body, (payment, ticket), (record, present))?;
+            Ok(step.with(card.map(|_| Reply::BankAsked.to(from))))
+        }
+        ToCustomer::Granted(request) => Ok(unchanged.with(Effect::Answer(request, Ok(())))),
+    }
+}
+
+/// Answers the request whose grant the authorization has rejected. A reply to a cancelled order needs nothing.
+pub(super) fn not_granted(record: &Order, message: &[u8], why: Rejection) -> Step {
+    let step = Step::unchanged(record);
+    let Ok(ToAuthorization::Grant { request, .. }) = ToAuthorization::read(message) else {
+        return step;
+    };
+    step.with(Effect::Answer(request, Err(why)))
+}
+
+/// Tells a service order that its payment has failed, if the payment was for one.
+pub(super) fn not_paid(counted: &Counted) -> Option<Effect> {
+    let Ticket { order, number } = counted.origin.0.ticket()?;
+    Some(Reply::NotPaid(number).to(order))
+}

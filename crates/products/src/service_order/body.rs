@@ -1,0 +1,181 @@
+//! The stored state of a service order.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Order, OrderId, Rejection, ServiceOrderState, Time, TransferId};
+
+use super::ids::{charge_of, digest, is_service_order};
+use super::message::decode;
+use super::plan::{Collection, HOUR_MS};
+use super::terms::{Source, Terms};
+use crate::rate::Rate;
+use crate::score::ReasonClass;
+use crate::versioned::Version2;
+
+/// How long an order waits for its confirmation: 30 days.
+const CONFIRM_MS: u64 = 30 * 24 * HOUR_MS;
+
+/// What the ledger keeps of a service order.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Body {
+    version: Version2,
+    /// Its terms, with the latest lines.
+    pub terms: Terms,
+    /// Identifies the original terms, to tell a repetition from a conflict.
+    fingerprint: u128,
+    pub(super) stage: Stage,
+    /// When it was created.
+    pub created_at: Time,
+    /// Its customer and the time of confirmation.
+    pub confirmed: Option<(AccountId, Time)>,
+    /// The largest total, in minor units.
+    pub(super) cap: u64,
+    /// Whether the customer paid the deposit.
+    pub is_deposit_paid: bool,
+    /// Why Pay Score refused the latest customer, if it did.
+    pub score_refusal: Option<ReasonClass>,
+    /// Its total and schedule, once it is completed.
+    pub collection: Option<Collection>,
+    /// How many payments it has asked for.
+    pub(super) payments: u32,
+    /// What paid it.
+    pub paid_by: Option<PaidBy>,
+    /// The reason of its cancellation or last modification.
+    pub reason: String,
+    /// When it reached its final state.
+    pub ended_at: Option<Time>,
+}
+
+/// The public states, and the waits between them. A `request` is a call that awaits its outcome.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(super) enum Stage {
+    Created,
+    /// The checks of a confirmation are under way.
+    Confirming {
+        customer: AccountId,
+        request: TransferId,
+        awaits_deposit: bool,
+    },
+    Confirmed,
+    /// Completed, and between attempts.
+    Unpaid,
+    /// An attempt is open. `asked` is the source whose money or refusal is awaited.
+    Collecting {
+        asked: Option<Source>,
+        rest: Vec<Source>,
+        request: Option<TransferId>,
+    },
+    /// The order holds its total, and has yet to hand it to the charge.
+    Collected {
+        payer: AccountId,
+        request: Option<TransferId>,
+    },
+    Done,
+    /// With the reason why an order without confirmation could not start.
+    Revoked(Option<Rejection>),
+    Expired,
+}
+
+/// What paid an order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum PaidBy {
+    /// A source of the customer.
+    Source(Source),
+    /// The deposit.
+    Deposit,
+    /// Something outside the ledger.
+    Elsewhere,
+}
+
+impl Body {
+    pub(super) fn new(terms: Terms, now: Time) -> Self {
+        Self {
+            version: Version2,
+            fingerprint: fingerprint(terms.clone()),
+            cap: terms.risk_fund.minor(),
+            terms,
+            stage: Stage::Created,
+            created_at: now,
+            confirmed: None,
+            is_deposit_paid: false,
+            score_refusal: None,
+            collection: None,
+            payments: 0,
+            paid_by: None,
+            reason: String::new(),
+            ended_at: None,
+        }
+    }
+
+    /// Reads a service order. `None` for any other order.
+    #[must_use]
+    pub fn read(order: &Order) -> Option<Self> {
+        is_service_order(order.id).then(|| decode(&order.body).ok())?
+    }
+
+    /// Its state at a log time. It expires at its deadline, even if the timer is late.
+    #[must_use]
+    pub fn state(&self, now: Time) -> ServiceOrderState {
+        match self.stage {
+            Stage::Created if self.expires_at() <= now => ServiceOrderState::Expired,
+            Stage::Created | Stage::Confirming { .. } => ServiceOrderState::Created,
+            Stage::Confirmed => ServiceOrderState::Confirmed,
+            Stage::Unpaid | Stage::Collecting { .. } | Stage::Collected { .. } => {
+                ServiceOrderState::Completed
+            }
+            Stage::Done => ServiceOrderState::Done,
+            Stage::Revoked(_) => ServiceOrderState::Revoked,
+            Stage::Expired => ServiceOrderState::Expired,
+        }
+    }
+
+    /// The customer who confirmed it.
+    #[must_use]
+    pub fn customer(&self) -> Option<AccountId> {
+        self.confirmed.map(|(customer, _)| customer)
+    }
+
+    /// Whether money may be on its way to the merchant.
+    #[must_use]
+    pub const fn is_collecting(&self) -> bool {
+        matches!(self.stage, Stage::Collecting { .. } | Stage::Collected { .. })
+    }
+
+    /// The charge that got the money of the order `id`.
+    #[must_use]
+    pub fn charge(&self, id: OrderId) -> Option<OrderId> {
+        self.paid_by.filter(|_| self.stage == Stage::Done)?.charge(id)
+    }
+
+    pub(super) const fn expires_at(&self) -> Time {
+        self.created_at.plus_ms(CONFIRM_MS)
+    }
+
+    pub(super) fn was_created_with(&self, terms: Terms) -> bool {
+        self.fingerprint == fingerprint(terms)
+    }
+}
+
+/// The fee is not the merchant's choice, and may change between two requests.
+fn fingerprint(terms: Terms) -> u128 {
+    digest(&Terms { fee: Rate::ZERO, ..terms })
+}
+
+impl PaidBy {
+    /// The charge of an order that was paid this way.
+    #[must_use]
+    pub fn charge(self, order: OrderId) -> Option<OrderId> {
+        (self != Self::Elsewhere).then(|| charge_of(order))
+    }
+}
+
+impl fmt::Display for PaidBy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Source(source) => source.fmt(f),
+            Self::Deposit => f.write_str("deposit"),
+            Self::Elsewhere => f.write_str("elsewhere"),
+        }
+    }
+}

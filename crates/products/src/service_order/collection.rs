@@ -1,0 +1,144 @@
+//! Collecting an order's total.
+//!
+//! An attempt asks the customer's sources one after another, each for the whole total. It moves on
+//! only after a certain refusal, so it has no timeout: a bank that is silent may still pay. While an
+//! attempt is open, the total cannot change and no other attempt starts.
+
+use ledger::{AccountId, AccountKind, Amount, Draw, Effect, Making, Rejection, TransferId};
+
+use super::body::{PaidBy, Stage};
+use super::event::Change;
+use super::message::ToCustomer;
+use super::plan::Collection;
+use super::terms::{Source, Terms};
+use super::transition::{Ruling, Transition};
+use crate::rate::Rate;
+use crate::service::Outcome;
+use crate::{merchant, score};
+
+impl Transition<'_> {
+    /// Checks that the order is completed, and between attempts.
+    pub(super) fn check_unpaid(&self) -> Ruling {
+        if self.body.is_collecting() {
+            return Err(Rejection::CollectionInProgress);
+        }
+        if self.body.stage == Stage::Unpaid { Ok(()) } else { Err(self.wrong_state()) }
+    }
+
+    /// Starts an attempt in the customer's funding order.
+    pub(super) fn collect(&mut self) -> Ruling {
+        self.open_attempt(Vec::new(), None)?;
+        let now = self.present.now;
+        let collection = self.collection()?;
+        if now < collection.due_at {
+            return Err(Rejection::CollectionNotDue { until: collection.due_at });
+        }
+        collection.plan_attempt(now);
+        self.ask_customer(ToCustomer::Sources)
+    }
+
+    /// Starts an attempt with the one source that the customer has chosen.
+    pub(super) fn pay_by_hand(&mut self, source: Source) -> Ruling {
+        let request = self.answer_later();
+        self.open_attempt(vec![source], Some(request))?;
+        self.ask_customer(ToCustomer::Consent)
+    }
+
+    fn open_attempt(&mut self, rest: Vec<Source>, request: Option<TransferId>) -> Ruling {
+        self.check_unpaid()?;
+        self.body.stage = Stage::Collecting { asked: None, rest, request };
+        let collection = self.collection()?;
+        collection.attempts = collection.attempts.saturating_add(1);
+        Ok(())
+    }
+
+    /// Asks the next source. If none is left, the attempt fails for the reason given.
+    pub(super) fn ask_next_source(&mut self, why: Rejection) -> Ruling {
+        let Stage::Collecting { asked, rest, .. } = &mut self.body.stage else {
+            return Err(Rejection::InvalidCommand);
+        };
+        *asked = (!rest.is_empty()).then(|| rest.remove(0));
+        match *asked {
+            Some(Source::Wallet) => self.ask_for_money(None),
+            Some(Source::Card(card)) => self.ask_for_money(Some(card)),
+            Some(Source::Credit) => self.ask_next_source(why),
+            None => self.fail_attempt(why),
+        }
+    }
+
+    pub(super) fn fail_attempt(&mut self, why: Rejection) -> Ruling {
+        let (attempts, now) = (self.collection()?.attempts, self.present.now);
+        if matches!(self.body.stage, Stage::Collecting { request: Some(_), .. }) {
+            // A rejected call leaves no trace.
+            self.answer(Err(why));
+            self.collection()?.attempts = attempts.saturating_sub(1);
+        } else {
+            self.report(Change::CollectionFailed(attempts));
+            if attempts == 1 {
+                self.tell_service(Outcome::CollectionFailed);
+            }
+            self.collection()?.plan_attempt(now);
+        }
+        self.body.stage = Stage::Unpaid;
+        self.climb_ladder()
+    }
+
+    /// Reports the steps whose day has come. They wait for an attempt that is open or due, which may succeed.
+    pub(super) fn climb_ladder(&mut self) -> Ruling {
+        let now = self.present.now;
+        if self.body.stage != Stage::Unpaid || self.collection()?.next_attempt <= now {
+            return Ok(());
+        }
+        while self.collection()?.climb(now) {
+            let Collection { total, overdue_day, is_defaulted, .. } = *self.collection()?;
+            if is_defaulted {
+                self.report(Change::Defaulted);
+                self.tell_score(score::Message::Defaulted { at: now, amount: total });
+                self.tell_service(Outcome::Defaulted);
+            } else {
+                self.report(Change::Overdue(overdue_day));
+            }
+        }
+        Ok(())
+    }
+
+    /// Accepts the money that the order has asked for, and no other.
+    pub(super) fn take_money(&mut self, payer: AccountId, amount: Amount) -> Ruling {
+        if payer != self.customer()? || amount.minor() != self.amount() {
+            return Err(Rejection::OrderNotPayable);
+        }
+        if let Stage::Confirming { awaits_deposit: true, .. } = self.body.stage {
+            return self.start_service(true);
+        }
+        let Stage::Collecting { asked: Some(source), request, .. } = self.body.stage else {
+            return Err(Rejection::OrderNotPayable);
+        };
+        self.body.paid_by = Some(PaidBy::Source(source));
+        self.body.stage = Stage::Collected { payer, request };
+        Ok(())
+    }
+
+    /// Creates the charge, and pays it in the customer's name.
+    pub(super) fn hand_over(&mut self) -> Ruling {
+        let Terms { merchant, fee, ref out_order_no, .. } = self.body.terms;
+        let (id, amount) = (self.order.id, Amount::from_minor(self.order.balance)?);
+        let terms = merchant::Terms { merchant, amount, fee, share_cap: Rate::ZERO };
+        self.effects.push(Effect::Make(Making {
+            kind: AccountKind::Charge.into(),
+            terms: terms.encode_numbered(out_order_no),
+            paid: Some(Draw { payer: id.payee(), amount }),
+        }));
+        self.answer(Ok(()));
+        self.end_paid(self.body.paid_by.ok_or(Rejection::InvalidCommand)?)
+    }
+
+    /// An order that its deposit covers was no credit, so it earns no points.
+    pub(super) fn end_paid(&mut self, by: PaidBy) -> Ruling {
+        if self.collection()?.overdue_day == 0 && by != PaidBy::Deposit {
+            self.tell_score(score::Message::OnTime { at: self.present.now });
+        }
+        self.body.paid_by = Some(by);
+        self.end(Stage::Done, Change::Paid(by));
+        Ok(())
+    }
+}

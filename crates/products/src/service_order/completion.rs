@@ -1,0 +1,74 @@
+//! Setting an order's total, and lowering it.
+
+use ledger::{Amount, Rejection};
+
+use super::body::{PaidBy, Stage};
+use super::event::Change;
+use super::plan::Collection;
+use super::terms::Lines;
+use super::transition::{Ruling, Transition};
+
+impl Transition<'_> {
+    pub(super) fn complete(&mut self, lines: Lines, total: u64) -> Ruling {
+        if self.body.stage != Stage::Confirmed {
+            return Err(self.wrong_state());
+        }
+        lines.check_total(total)?;
+        if total > self.body.cap {
+            return Err(Rejection::RiskFundExceeded { cap: self.body.cap, requested: total });
+        }
+        let collection = Collection::new(total, self.body.terms.is_pay_later, self.present.now);
+        (self.body.terms.lines, self.body.collection) = (lines, Some(collection));
+        self.body.stage = Stage::Unpaid;
+        self.report(Change::Completed);
+        self.return_deposit(total);
+        if total == 0 {
+            self.end(Stage::Done, Change::Waived);
+        } else if self.body.is_deposit_paid {
+            self.body.paid_by = Some(PaidBy::Deposit);
+            self.body.stage = Stage::Collected { payer: self.customer()?, request: None };
+        } else if !self.body.terms.is_pay_later {
+            return self.collect();
+        }
+        Ok(())
+    }
+
+    pub(super) fn modify(&mut self, lines: Lines, total: u64, reason: String) -> Ruling {
+        self.check_unpaid()?;
+        lines.check_total(total)?;
+        if total > self.amount() {
+            return Err(Rejection::TotalIncreased { total: self.amount(), requested: total });
+        }
+        self.collection()?.total = total;
+        (self.body.terms.lines, self.body.reason) = (lines, reason);
+        self.report(Change::Modified);
+        if total == 0 {
+            self.end(Stage::Done, Change::Waived);
+        }
+        Ok(())
+    }
+
+    pub(super) fn take_return(&mut self, value: Option<Amount>) -> Ruling {
+        if let Some(Collection { due_at: until, .. }) = self.body.collection
+            && until <= self.present.now
+        {
+            return Err(Rejection::ReturnPeriodOver { until });
+        }
+        self.check_unpaid()?;
+        let total = self.amount();
+        let requested = value.map_or(total, Amount::minor);
+        let rest = total.checked_sub(requested);
+        self.collection()?.total = rest.ok_or(Rejection::ReturnExceeded { total, requested })?;
+        self.body.terms.lines.add_return(requested);
+        self.report(Change::Returned);
+        if rest == Some(0) {
+            self.end(Stage::Revoked(None), Change::Revoked);
+        }
+        Ok(())
+    }
+
+    pub(super) fn mark_paid_elsewhere(&mut self) -> Ruling {
+        self.check_unpaid()?;
+        self.end_paid(PaidBy::Elsewhere)
+    }
+}

@@ -1,0 +1,138 @@
+//! From creation to confirmation or cancellation.
+//!
+//! A confirmation asks in turn for the customer's consent, a place among the customer's open orders,
+//! the service's admission, the score's decision, and the deposit if that is not waived. The caller
+//! waits for the last answer. A cancellation meanwhile wins, and a deposit on its way bounces.
+
+use ledger::{AccountId, AccountKind, Effect, OrderId, Rejection, ServiceOrderState, SubKind};
+
+use super::authorization::Parties;
+use super::body::Stage;
+use super::event::Change;
+use super::ids::order_id;
+use super::message::{ToAuthorization, ToCustomer};
+use super::terms::Terms;
+use super::transition::{Ruling, Transition};
+use crate::score::{self, Benefit, Gate, ReasonClass};
+use crate::service::{self, Admit, Policy};
+
+impl Transition<'_> {
+    pub(super) fn create(&mut self) -> Ruling {
+        let Terms { service, merchant, customer, ref out_order_no, .. } = self.body.terms;
+        check_account(merchant)?;
+        if self.order.id != order_id(self.order.tenant, merchant, out_order_no) {
+            return Err(Rejection::InvalidCommand);
+        }
+        if service.product() != Some(SubKind::Service.into()) {
+            return Err(Rejection::ServiceNotFound);
+        }
+        if merchant.slot() == self.order.id.slot() {
+            self.effects.push(Effect::RequireOwner(merchant));
+        }
+        self.report(Change::Created);
+        let Some(customer) = customer else { return Ok(()) };
+        self.start_confirming(customer)?;
+        self.join()
+    }
+
+    pub(super) fn confirm(&mut self, customer: AccountId) -> Ruling {
+        if self.body.state(self.present.now) != ServiceOrderState::Created {
+            return Err(self.wrong_state());
+        }
+        if self.body.stage != Stage::Created {
+            return Err(Rejection::ConfirmationInProgress);
+        }
+        self.start_confirming(customer)?;
+        self.ask_customer(ToCustomer::Consent)
+    }
+
+    fn start_confirming(&mut self, customer: AccountId) -> Ruling {
+        check_account(customer)?;
+        if customer == self.body.terms.merchant {
+            return Err(Rejection::SameAccount);
+        }
+        let request = self.answer_later();
+        self.body.stage = Stage::Confirming { customer, request, awaits_deposit: false };
+        Ok(())
+    }
+
+    pub(super) fn join(&mut self) -> Ruling {
+        let Terms { service, merchant, customer: named, .. } = self.body.terms;
+        let parties = Parties { customer: self.customer()?, service, merchant };
+        self.tell_authorization(&ToAuthorization::Join { parties, needs_grant: named.is_some() });
+        Ok(())
+    }
+
+    pub(super) fn ask_service(&mut self) -> Ruling {
+        let Terms { service, merchant, risk_fund, .. } = self.body.terms;
+        let (currency, customer) = (self.order.currency, Some(self.customer()?));
+        let admit = service::Message::Admit(Admit { merchant, currency, customer, risk_fund });
+        self.effects.push(Effect::Send(service, admit.encode()));
+        Ok(())
+    }
+
+    pub(super) fn ask_score(&mut self, policy: Policy) {
+        let benefit = if self.body.terms.has_deposit() {
+            Benefit::DepositWaiver
+        } else {
+            self.body.cap = policy.risk_cap.minor();
+            Benefit::PayLater
+        };
+        let gate = Gate { benefit, threshold: policy.threshold, amount: self.amount() };
+        self.tell_score(score::Message::Gate(gate));
+    }
+
+    /// Only a customer who confirms in person pays a deposit.
+    pub(super) fn scored(&mut self, refusal: Option<ReasonClass>) -> Ruling {
+        let Stage::Confirming { awaits_deposit, .. } = &mut self.body.stage else {
+            return Err(Rejection::InvalidCommand);
+        };
+        self.body.score_refusal = refusal;
+        if refusal.is_none() {
+            return self.start_service(false);
+        }
+        if self.body.terms.has_deposit() && self.body.terms.customer.is_none() {
+            *awaits_deposit = true;
+            return self.ask_for_money(None);
+        }
+        self.refuse(Rejection::ScoreRefused);
+        Ok(())
+    }
+
+    pub(super) fn start_service(&mut self, is_deposit_paid: bool) -> Ruling {
+        self.answer(Ok(()));
+        self.body.confirmed = Some((self.customer()?, self.present.now));
+        (self.body.stage, self.body.is_deposit_paid) = (Stage::Confirmed, is_deposit_paid);
+        self.report(Change::Confirmed { is_deposit_paid });
+        Ok(())
+    }
+
+    /// The order can be confirmed again, unless it was created for one customer.
+    pub(super) fn refuse(&mut self, why: Rejection) {
+        self.answer(Err(why));
+        if self.body.terms.customer.is_some() {
+            return self.end(Stage::Revoked(Some(why)), Change::Revoked);
+        }
+        self.tell_authorization(&ToAuthorization::Leave);
+        self.body.stage = Stage::Created;
+    }
+
+    pub(super) fn cancel(&mut self, reason: String) -> Ruling {
+        use ServiceOrderState::{Confirmed, Created, Revoked};
+        if !matches!(self.body.state(self.present.now), Created | Confirmed) {
+            return Err(self.wrong_state());
+        }
+        self.answer(Err(Rejection::ServiceOrderState { state: Revoked }));
+        self.return_deposit(0);
+        self.body.reason = reason;
+        self.end(Stage::Revoked(None), Change::Revoked);
+        Ok(())
+    }
+}
+
+fn check_account(id: AccountId) -> Ruling {
+    if AccountKind::reserves(id) || OrderId::of_payee(id).is_some() {
+        return Err(Rejection::AccountNotFound);
+    }
+    Ok(())
+}

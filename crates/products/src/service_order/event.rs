@@ -1,0 +1,69 @@
+//! The events of service orders and authorizations. The merchant and the customer get the same ones.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, OrderId, Report, codec};
+
+use super::body::PaidBy;
+use crate::event::Happened;
+
+/// A change to a service order or an authorization.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct ServiceOrderEvent {
+    /// What changed.
+    pub change: Change,
+    /// The service's record.
+    pub service: OrderId,
+    /// The merchant.
+    pub merchant: AccountId,
+    /// The customer, once known.
+    pub customer: Option<AccountId>,
+    /// The order's total, or its risk fund before completion, in minor units.
+    pub minor: Option<u64>,
+}
+
+/// What changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Change {
+    /// The order was created.
+    Created,
+    /// The service has started.
+    Confirmed {
+        /// Whether the customer paid the deposit.
+        is_deposit_paid: bool,
+    },
+    /// The total was set.
+    Completed,
+    /// The merchant lowered the total.
+    Modified,
+    /// The customer returned goods.
+    Returned,
+    /// No source paid in the attempt with this number.
+    CollectionFailed(u32),
+    /// The order reached this day of the ladder.
+    Overdue(u32),
+    /// The order was unpaid for 30 days.
+    Defaulted,
+    /// The order is done and paid.
+    Paid(PaidBy),
+    /// The order is done with a total of 0.
+    Waived,
+    /// The order was cancelled, refused or fully returned.
+    Revoked,
+    /// The order was not confirmed in time.
+    Expired,
+    /// The customer authorized the service.
+    Granted,
+    /// The authorization was withdrawn.
+    Withdrawn,
+}
+
+impl ServiceOrderEvent {
+    /// The merchant's number follows the event, where [`Happened::read_whole`] finds it.
+    pub(super) fn report(self, number: &str) -> Report {
+        let mut what = Happened::ServiceOrder(self).encode();
+        if !number.is_empty() {
+            codec::put_hot(&number, &mut what);
+        }
+        Report { to: self.merchant, copy_to: self.customer, what }
+    }
+}

@@ -1,0 +1,82 @@
+//! The messages between a service order, its customer's record and its authorization.
+//! A question is refused by a rejection, which the ledger brings back to its sender.
+
+use bincode::{Decode, Encode};
+use ledger::{Amount, Effect, OrderId, Rejection, TransferId, codec};
+
+use super::authorization::Parties;
+use super::terms::Source;
+use crate::customer::CardId;
+
+/// A message to a customer's record.
+#[derive(Clone, Copy, Debug, Encode, Decode)]
+pub(crate) enum ToCustomer {
+    /// Uses up a password check, if the customer has a password.
+    Consent,
+    /// Asks for the funding order.
+    Sources,
+    /// Pays the sender from a card or the wallet. The money itself is the answer.
+    Pay { amount: Amount, card: Option<CardId>, number: u32 },
+    /// The authorization that this request asked for is stored.
+    Granted(TransferId),
+}
+
+/// A message to a customer's authorization of a service.
+#[derive(Clone, Debug, Encode, Decode)]
+pub(crate) enum ToAuthorization {
+    /// The customer authorizes the service.
+    Grant { parties: Parties, code: String, request: TransferId },
+    /// The sender becomes one of the customer's open orders.
+    Join { parties: Parties, needs_grant: bool },
+    /// The sender is no longer open.
+    Leave,
+}
+
+/// A message to a service order.
+#[derive(Clone, Debug, Encode, Decode)]
+pub(crate) enum Reply {
+    /// Answers [`ToCustomer::Consent`].
+    Consented,
+    /// Answers [`ToAuthorization::Join`].
+    Joined,
+    /// Answers [`ToCustomer::Sources`].
+    Sources(Vec<Source>),
+    /// A card's bank is being asked. That can take days.
+    BankAsked,
+    /// The payment with this number will never arrive.
+    NotPaid(u32),
+}
+
+/// Names one payment that an order has asked for, so that a late answer cannot end a later one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Ticket {
+    pub(crate) order: OrderId,
+    pub(crate) number: u32,
+}
+
+macro_rules! messages {
+    ($($name:ty),*) => {$(
+        impl $name {
+            pub(crate) fn to(&self, order: OrderId) -> Effect {
+                Effect::Send(order, encode(self))
+            }
+
+            pub(crate) fn read(bytes: &[u8]) -> Result<Self, Rejection> {
+                decode(bytes)
+            }
+        }
+    )*};
+}
+
+messages!(ToCustomer, ToAuthorization, Reply);
+
+/// Uses short integers, so that 130 lines fit into one request.
+pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(128);
+    codec::put_cold(content, &mut bytes);
+    bytes
+}
+
+pub(super) fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, Rejection> {
+    codec::get_cold(bytes).map_err(|_| Rejection::InvalidCommand)
+}

@@ -1,0 +1,45 @@
+//! Service orders 先享后付: the customer uses a service first, and pays afterwards.
+//!
+//! ```text
+//! created ──confirm──▶ confirmed ──complete──▶ completed ──collect, sync, or lower to 0──▶ done
+//!    ├──30 days──▶ expired  └──cancel──▶ revoked ◀──return everything──┘
+//!    └──cancel──▶ revoked
+//! ```
+//!
+//! An order lives in a bucket of its merchant, and decides everything about itself. It asks other
+//! orders by message, one question at a time, so each race is settled by the order of one log.
+//!
+//! | It asks | For |
+//! | --- | --- |
+//! | the customer's record | the password, the funding order, and money from the wallet or a card |
+//! | the [`authorization`] | leave to skip confirmation, and to keep the wallet open |
+//! | the service | its stage, threshold and risk cap |
+//! | the score | the benefit |
+//! | the credit line | money |
+//!
+//! The order itself is the payee. It accepts exactly its total, and only during an attempt. It then
+//! hands the money to a new charge, which is settled, billed and refunded like any other.
+
+pub mod authorization;
+mod body;
+mod collection;
+mod completion;
+mod confirmation;
+mod event;
+mod ids;
+mod message;
+mod order;
+mod plan;
+mod terms;
+mod transition;
+
+pub use body::{Body, PaidBy};
+pub use event::{Change, ServiceOrderEvent};
+pub use ids::{authorization_id, charge_of, is_service_order, order_id};
+pub(crate) use message::{Reply, Ticket, ToAuthorization, ToCustomer};
+pub(crate) use order::ServiceOrders;
+pub use plan::Collection;
+pub use terms::{
+    Action, DESCRIPTION_BYTES_MAX, DISCOUNTS_MAX, ITEMS_MAX, Item, LINES_BYTES_MAX, Lines,
+    NAME_BYTES_MAX, REASON_BYTES_MAX, RiskFundKind, Source, Terms, confirming_customer,
+};

@@ -1,0 +1,87 @@
+//! When an unpaid order is retried, and when it climbs the overdue ladder.
+
+use bincode::{Decode, Encode};
+use ledger::Time;
+
+use crate::calendar::BusinessDate;
+
+pub(super) const HOUR_MS: u64 = 60 * 60 * 1_000;
+
+/// Days from the receipt of pay-later goods to their collection.
+const RETURN_DAYS: u32 = 7;
+/// Hours after the due time at which an attempt starts.
+const FIRST_HOURS: [u64; 4] = [0, 1, 4, 12];
+/// The time of day of the later attempts: 10:00, when the customer can react.
+const RETRY_AT_MS: u64 = 10 * HOUR_MS;
+/// Days after the due date on which an order defaults. Until then it is retried daily.
+const DEFAULT_DAY: u32 = 30;
+/// Days between attempts after the default.
+const LATE_RETRY_DAYS: u32 = 7;
+/// Days after the due date: the reminder, personal contact, legal recovery, and the default.
+const LADDER: [u32; 4] = [1, 3, 7, DEFAULT_DAY];
+
+/// The total of a completed order, and the progress of its collection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Collection {
+    /// The total, in minor units.
+    pub total: u64,
+    /// When the order was completed.
+    pub completed_at: Time,
+    /// When the total is first due.
+    pub due_at: Time,
+    /// The attempts started so far.
+    pub attempts: u32,
+    /// When the next automatic attempt starts.
+    pub next_attempt: Time,
+    /// The last step reached before the default, or 0.
+    pub overdue_day: u32,
+    /// Whether the order has defaulted.
+    pub is_defaulted: bool,
+}
+
+impl Collection {
+    pub(super) fn new(total: u64, is_pay_later: bool, now: Time) -> Self {
+        let due_at =
+            if is_pay_later { BusinessDate::at(now).plus_days(RETURN_DAYS).start() } else { now };
+        Self {
+            total,
+            completed_at: now,
+            due_at,
+            attempts: 0,
+            next_attempt: due_at,
+            overdue_day: 0,
+            is_defaulted: false,
+        }
+    }
+
+    /// Plans the first attempt after `now`. Attempts that were missed are not made up.
+    pub(super) fn plan_attempt(&mut self, now: Time) {
+        let due_on = BusinessDate::at(self.due_at);
+        let first = FIRST_HOURS.map(|hours| self.due_at.plus_ms(hours.saturating_mul(HOUR_MS)));
+        let today = BusinessDate::at(now).days_since(due_on).max(1);
+        let later = (today..=today.saturating_add(LATE_RETRY_DAYS))
+            .filter(|day| day.saturating_sub(DEFAULT_DAY).is_multiple_of(LATE_RETRY_DAYS))
+            .map(|day| due_on.plus_days(day).start().plus_ms(RETRY_AT_MS));
+        let next = first.into_iter().chain(later).filter(|at| *at > now).min();
+        self.next_attempt = next.unwrap_or(Time(u64::MAX));
+    }
+
+    /// Takes the next step of the ladder if its day has come, and says whether it did.
+    pub(super) fn climb(&mut self, now: Time) -> bool {
+        match self.next_step().filter(|(_, at)| *at <= now) {
+            Some((DEFAULT_DAY, _)) => self.is_defaulted = true,
+            Some((day, _)) => self.overdue_day = day,
+            None => return false,
+        }
+        true
+    }
+
+    pub(super) fn deadline(self) -> Time {
+        self.next_step().map_or(self.next_attempt, |(_, at)| at.min(self.next_attempt))
+    }
+
+    fn next_step(self) -> Option<(u32, Time)> {
+        let day = LADDER.into_iter().find(|day| *day > self.overdue_day && !self.is_defaulted)?;
+        Some((day, BusinessDate::at(self.due_at).plus_days(day).start()))
+    }
+}
