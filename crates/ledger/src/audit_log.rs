@@ -51,11 +51,13 @@ pub enum AuditAction {
     Clock,
     /// A merchant's service was reviewed, configured, promoted or suspended, or its gates were waived.
     Service,
+    /// A lender decided on a credit line: its limit, a price, a freeze, a bounce or its arrears.
+    Credit,
 }
 
 impl AuditAction {
     /// Every action.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::OpeningBalance,
         Self::Freeze,
         Self::PasswordReset,
@@ -68,6 +70,7 @@ impl AuditAction {
         Self::Level,
         Self::Clock,
         Self::Service,
+        Self::Credit,
     ];
 
     /// Its public name, which is sealed and so never changes.
@@ -85,6 +88,7 @@ impl AuditAction {
             Self::Membership => "membership",
             Self::Level => "level",
             Self::Clock => "clock",
+            Self::Credit => "credit",
             Self::Service => "service",
         }
     }

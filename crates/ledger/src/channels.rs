@@ -26,6 +26,7 @@ use crate::amount::{Amount, Currency};
 use crate::annotated::{Annotated, StoredAnnotation};
 use crate::batch::LEGS_MAX;
 use crate::bucket_freezes::BucketFreeze;
+use crate::commands::Financing;
 use crate::directory::{Name, Record};
 use crate::event::Notice;
 use crate::extended::extended;
@@ -138,14 +139,16 @@ pub struct Payment {
     pub reverses: Option<TransferId>,
     /// The paying side, if the payee's shard must check tenant isolation. Never set at level 1.
     pub origin: Option<Origin>,
+    /// The borrower, if a credit line pays. Never set at level 1.
+    pub financing: Option<Financing>,
 }
 
-extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_whole; reverses + origin });
+extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_whole; reverses + origin + financing });
 
 impl Payment {
-    /// Whether an order has paid it: then no key waits for what becomes of it.
+    /// Whether it is an order's payout: then no key waits for what becomes of it.
     fn is_from_order(&self) -> bool {
-        OrderId::of_payee(self.debit).is_some()
+        OrderId::of_payee(self.debit).is_some() && self.financing.is_none()
     }
 }
 

@@ -161,6 +161,14 @@ impl Directory {
         })
     }
 
+    /// The names of the tables that begin with a prefix, without it: once for each published version.
+    pub fn tables_under<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a str> {
+        let later = self.records.range(Name::Table(prefix.to_owned(), Time(0))..);
+        later.map_while(move |(name, _)| {
+            if let Name::Table(name, _) = name { name.strip_prefix(prefix) } else { None }
+        })
+    }
+
     /// The feature level.
     #[must_use]
     pub fn level(&self) -> u32 {

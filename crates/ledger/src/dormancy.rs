@@ -131,12 +131,12 @@ impl Ledger {
             } else if let Command::Make { order, terms, .. } = command {
                 name(order.payee());
                 if let Some(product) = self.products.of(*order) {
-                    product.recipients(Input::Terms(terms), &mut name);
+                    self.name_reached(product, (request.tenant, Input::Terms(terms)), &mut name);
                 }
             } else if let Command::Act { order, action } = command {
                 name(order.payee());
                 if let Some(product) = self.products.of(*order) {
-                    product.recipients(Input::Action(action), &mut name);
+                    self.name_reached(product, (request.tenant, Input::Action(action)), &mut name);
                 }
             }
         }
@@ -162,6 +162,20 @@ impl Ledger {
             let finders = SubKind::ALL.into_iter().filter_map(finder);
             finders.flat_map(move |find| find(&self.directory, tenant, account))
         })
+    }
+
+    fn name_reached(
+        &self,
+        product: &dyn crate::Product,
+        (tenant, input): (crate::TenantId, Input<'_>),
+        name: &mut impl FnMut(AccountId),
+    ) {
+        product.recipients(input, name);
+        product
+            .consults(tenant, input, self.present())
+            .into_iter()
+            .map(OrderId::payee)
+            .for_each(name);
     }
 
     fn sleeper(&self, parent: Parent, fetched: &Fetched) -> Option<Sleeper> {

@@ -118,6 +118,7 @@ pub use cold::{
     ColdName, ColdRecord, ColdValue, Corrupt, Incoming, KeptOutcome, cold_digest, event_ranges,
     made_at, parent_key, posting_filter, posting_range,
 };
+pub use commands::{FinancedPayment, Financing};
 #[cfg(next_level)]
 pub use commands::{HOLD_MS_AT_ONCE_MAX, LEVEL_EXTEND};
 pub use cut_image::{CUT_IMAGE_MS_MAX, CutImage, Recount};

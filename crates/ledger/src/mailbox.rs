@@ -45,13 +45,17 @@ pub(crate) enum MessageKind {
     Returned(Rejection),
     /// An [`crate::Effect::Tell`] whose target may be dormant.
     Told,
+    /// The amount of a refund that waits in credit clearing. It reaches a line of any tenant.
+    Refund,
 }
 
 impl OrderMessage {
     pub(crate) fn trigger(&self) -> Trigger<'_> {
         let message = &self.bytes;
         match self.kind {
-            MessageKind::Sent => Trigger::Received { from: self.from, message },
+            MessageKind::Sent | MessageKind::Refund => {
+                Trigger::Received { from: self.from, message }
+            }
             MessageKind::Returned(why) => Trigger::Undelivered { to: self.from, message, why },
             MessageKind::Told => Trigger::Told(message),
         }

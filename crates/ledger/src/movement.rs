@@ -3,6 +3,7 @@
 use crate::account::AccountKind;
 use crate::amount::Amount;
 use crate::batch::LEGS_MAX;
+use crate::commands::FinancedPayment;
 use crate::id::{AccountId, Time};
 use crate::journal::JournalKind;
 
@@ -43,6 +44,7 @@ pub struct Movement {
     pub(crate) draw: Option<Draw>,
     pub(crate) clearings: Vec<Clearing>,
     pub(crate) payouts: Vec<Payout>,
+    pub(crate) financed: Option<Box<FinancedPayment>>,
     pub(crate) is_refund: bool,
     pub(crate) is_strict: bool,
     pub(crate) agreed_at: Option<Time>,
@@ -74,6 +76,11 @@ impl Movement {
         Self { draw, ..self }
     }
 
+    /// Ends with a payment out of credit clearing.
+    pub fn financing(self, payment: Option<FinancedPayment>) -> Self {
+        Self { financed: payment.map(Box::new), ..self }
+    }
+
     /// Drops the step if a receiver on this shard cannot be credited: an action is rejected, and a
     /// deadline is retried a day later.
     pub fn strict(self) -> Self {
@@ -96,8 +103,9 @@ impl Movement {
     }
 
     pub(crate) fn legs(&self) -> usize {
-        let draws = usize::from(self.draw.is_some());
-        draws.saturating_add(self.clearings.len()).saturating_add(self.payouts.len())
+        let single =
+            usize::from(self.draw.is_some()).saturating_add(self.financed.is_some().into());
+        single.saturating_add(self.clearings.len()).saturating_add(self.payouts.len())
     }
 
     pub(crate) fn is_valid(&self) -> bool {

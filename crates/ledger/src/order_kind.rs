@@ -22,6 +22,8 @@ pub enum SubKind {
     Bookmark = 1,
     /// The closing of a wallet, with its unclaimed balance.
     Closure = 10,
+    /// A credit line.
+    CreditLine = 20,
     /// A customer's Pay Score.
     Score = 30,
     /// An order that is used first and paid afterwards.
@@ -36,15 +38,14 @@ pub enum SubKind {
 
 impl SubKind {
     /// Every sub-kind.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Bookmark,
         Self::Closure,
         Self::Score,
         Self::ServiceOrder,
         Self::ServiceAuthorization,
         Self::Service,
-        Self::ServiceUser,
-    ];
+        Self::ServiceUser, Self::CreditLine];
 }
 
 impl OrderKind {
@@ -57,6 +58,7 @@ impl OrderKind {
             Self::Sub(SubKind::ServiceOrder | SubKind::ServiceAuthorization) => {
                 AccountKind::ServiceOrder
             }
+            Self::Sub(SubKind::CreditLine) => AccountKind::CreditLine,
             // None of these holds money.
             Self::Sub(
                 SubKind::Bookmark | SubKind::Service | SubKind::ServiceUser | SubKind::Score,

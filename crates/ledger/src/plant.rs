@@ -74,11 +74,17 @@ pub enum Plant {
     FreezeDespiteAppeal,
     /// The leader confirms a read with the acknowledgement of a request that it sent before the read.
     LateAcknowledgement,
+    /// A repayment counts on the date of its credit line's last step.
+    StaleCreditDate,
+    /// A purchase that its payee's shard returned becomes debt.
+    BillReturnedPurchase,
+    /// A closed credit line keeps its limit, and goes on lending.
+    LendAfterClosing,
 }
 
 impl Plant {
     /// Every bug.
-    pub const ALL: [Self; 31] = [
+    pub const ALL: [Self; 34] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -110,6 +116,9 @@ impl Plant {
         Self::SyncInFlight,
         Self::FreezeDespiteAppeal,
         Self::LateAcknowledgement,
+        Self::StaleCreditDate,
+        Self::BillReturnedPurchase,
+        Self::LendAfterClosing,
     ];
 
     /// Its name, as `PAYCORE_PLANT` says it.
@@ -147,6 +156,9 @@ impl Plant {
             Self::SyncInFlight => "sync-in-flight",
             Self::FreezeDespiteAppeal => "freeze-despite-appeal",
             Self::LateAcknowledgement => "late-acknowledgement",
+            Self::StaleCreditDate => "stale-credit-date",
+            Self::BillReturnedPurchase => "bill-returned-purchase",
+            Self::LendAfterClosing => "lend-after-closing",
         }
     }
 

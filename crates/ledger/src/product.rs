@@ -70,6 +70,17 @@ pub trait Product {
         None
     }
 
+    /// The other orders that the decision on an input reads with [`Present::open_order`]. They are woken
+    /// first. `present` is the state before the entry, so its time must not be used.
+    fn consults(
+        &self,
+        _tenant: TenantId,
+        _input: Input<'_>,
+        _present: Present<'_>,
+    ) -> Vec<OrderId> {
+        Vec::new()
+    }
+
     /// What the ledger indexes an open order by.
     fn links(&self, _order: &Order) -> Links {
         Links::default()
@@ -281,6 +292,13 @@ pub enum Purpose {
     RefundFunding,
     /// [`OrderId::deposit_payee`].
     RefundDeposit,
+    /// [`OrderId::payee`], paid by a credit line for the payer.
+    Financed {
+        /// The line. Refunds go to it, and not to the payer.
+        lender: OrderId,
+        /// An instalment fee that the payee bears, in minor units. Zero unless it has the line's tenant.
+        fee: u64,
+    },
 }
 
 /// An order that is created with its maker's money, as if the original payer had paid it.

@@ -29,7 +29,7 @@ pub trait Guard {
     /// The id of a wallet's record.
     fn record(&self, tenant: TenantId, wallet: AccountId) -> OrderId;
 
-    /// The wallet whose record an order is, if it is one.
+    /// The wallet whose record an order is, or may rewrite.
     fn wallet(&self, order: &Order) -> Option<AccountId>;
 
     /// Whether the record has itself approved whatever this order takes from a wallet.

@@ -511,6 +511,76 @@ growing_enum! {
         /// Pay from another source, with a new idempotency key.
         #[error("the payment of the service order was declined")]
         PaymentDeclined,
+        /// Use pay-later or cash-loan, or publish the table credit.NAME and wait until it takes effect.
+        #[error("no such credit product is in force")]
+        CreditProductNotFound,
+        /// Ask for less, or repay first, and use a new idempotency key.
+        #[error("only {available} of the credit limit is available")]
+        CreditLimitExceeded {
+            /// The available limit, in minor units.
+            available: u64,
+        },
+        /// Repay what is past due, then use a new idempotency key.
+        #[error("the credit line is suspended, because a bill is overdue")]
+        CreditSuspended,
+        /// Ask the lender to unfreeze the line. It still accepts repayments.
+        #[error("the lender has frozen the credit line")]
+        CreditFrozen,
+        /// Pay in another way. A closed line still accepts repayments.
+        #[error("the credit line is closed")]
+        CreditClosed,
+        /// Grant a lower limit, or lower one of the person's other lines.
+        #[error("the cap on a person's credit allows a limit of at most {max}")]
+        ExposureCapExceeded {
+            /// The highest limit allowed, in minor units.
+            max: u64,
+        },
+        /// Lower the plan's fee or rate.
+        #[error("the plan's annual rate is above the product's cap")]
+        CostCapExceeded,
+        /// Check the product's table. Merchant-paid instalments need a new purchase of a charge.
+        #[error("the product does not offer this use or number of periods")]
+        CreditNotOffered,
+        /// Send a value within the range, with a new idempotency key.
+        #[error("an amount, day or number of periods is out of range; use {min} to {max}")]
+        CreditOutOfRange {
+            /// The lowest value allowed.
+            min: u64,
+            /// The highest value allowed.
+            max: u64,
+        },
+        /// Check the plan's number. The plan may have ended.
+        #[error("the credit line has no such open plan")]
+        PlanNotFound,
+        /// Restructure, accelerate or write off only a line that is in arrears.
+        #[error("the credit line has no overdue bill")]
+        NotOverdue,
+        /// Repay the draw or settle the loan instead.
+        #[error("the credit line has no such unpaid draw or loan from today")]
+        NotCancellable,
+        /// Check that the line has a current bill, an unbilled purchase or an unbilled instalment.
+        #[error("the credit line has no debt that this applies to")]
+        NoEligibleDebt,
+        /// Settle a plan first.
+        #[error("a credit line has at most 12 open plans")]
+        TooManyPlans,
+        /// Wait until one of them ends, then use a new idempotency key.
+        #[error("a credit line has at most 16 pending payments")]
+        TooManyPending,
+        /// Get a new quote, and settle with a new idempotency key.
+        #[error("the settlement costs {price}, and {quoted} was quoted")]
+        QuoteExpired {
+            /// The quoted price, in minor units.
+            quoted: u64,
+            /// Today's price, in minor units.
+            price: u64,
+        },
+        /// Check the repayment's id. Only a repayment from a card can bounce.
+        #[error("the credit line has no such completed card repayment")]
+        CardRepaymentNotFound,
+        /// Treat it as done.
+        #[error("the repayment has bounced already")]
+        AlreadyBounced,
     }
 }
 
@@ -690,6 +760,24 @@ impl Rejection {
             Self::ClosureUnderWay => "CLOSURE_UNDER_WAY",
             Self::AlreadyObjected => "ALREADY_OBJECTED",
             Self::NoObjection => "NO_OBJECTION",
+            Self::CreditProductNotFound => "CREDIT_PRODUCT_NOT_FOUND",
+            Self::CreditLimitExceeded { .. } => "CREDIT_LIMIT_EXCEEDED",
+            Self::CreditSuspended => "CREDIT_SUSPENDED",
+            Self::CreditFrozen => "CREDIT_FROZEN",
+            Self::CreditClosed => "CREDIT_CLOSED",
+            Self::ExposureCapExceeded { .. } => "EXPOSURE_CAP_EXCEEDED",
+            Self::CostCapExceeded => "COST_CAP_EXCEEDED",
+            Self::CreditNotOffered => "CREDIT_NOT_OFFERED",
+            Self::CreditOutOfRange { .. } => "CREDIT_OUT_OF_RANGE",
+            Self::PlanNotFound => "PLAN_NOT_FOUND",
+            Self::NotOverdue => "NOT_OVERDUE",
+            Self::NotCancellable => "NOT_CANCELLABLE",
+            Self::NoEligibleDebt => "NO_ELIGIBLE_DEBT",
+            Self::TooManyPlans => "TOO_MANY_PLANS",
+            Self::TooManyPending => "TOO_MANY_PENDING",
+            Self::QuoteExpired { .. } => "QUOTE_EXPIRED",
+            Self::CardRepaymentNotFound => "CARD_REPAYMENT_NOT_FOUND",
+            Self::AlreadyBounced => "ALREADY_BOUNCED",
             Self::ScoreNotOpened => "SCORE_NOT_OPENED",
             Self::ScoreExists => "SCORE_EXISTS",
             Self::ScoreNameNeeded => "SCORE_NAME_NEEDED",

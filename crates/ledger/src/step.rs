@@ -58,6 +58,11 @@ pub enum Effect {
     Spend(Spending),
     /// Creates another order, with the id [`crate::Posted::made`].
     Make(Making),
+    /// As [`Self::Make`] with this kind and these terms, and no payment. It needs no journal, so the step may post too.
+    MakeUnpaid(OrderKind, Vec<u8>),
+    /// Replaces the body of another order of the tenant, which the step has read with [`crate::Present::open_order`].
+    /// The order keeps its deadline and its listing.
+    Rewrite(OrderId, Vec<u8>),
     /// Sends [`Trigger::Told`] to another order of the shard, if that is open.
     Tell(OrderId, Vec<u8>),
     /// Sends [`Trigger::Received`] to an order of the tenant on any shard, exactly once, and in order for
@@ -237,7 +242,10 @@ impl Step {
         let sends = self.effects.iter().filter(|effect| matches!(effect, Effect::Send(..)));
         let can_answer_later =
             || self.next != Next::End && matches!(self.exclusive(), None | Some(Effect::Post(_)));
+        let is_making =
+            |effect: &&Effect| matches!(effect, Effect::Make(_) | Effect::MakeUnpaid(..));
         is_next_valid
+            && self.effects.iter().filter(is_making).count() <= 1
             && sends.count() <= SENDS_MAX
             && (!self.answers_later() || can_answer_later())
             && self.body.as_ref().is_none_or(|body| body.len() <= BODY_BYTES_MAX)
@@ -269,6 +277,8 @@ impl Effect {
             Self::Make(making) => has_own_position && making.kind.control().control().is_some(),
             Self::Tell(..) | Self::Closing(..) => has_own_position,
             Self::UpdateRecord(_, body) => has_own_position && body.len() <= BODY_BYTES_MAX,
+            Self::MakeUnpaid(kind, _) => has_own_position && kind.control().control().is_some(),
+            Self::Rewrite(_, body) => body.len() <= BODY_BYTES_MAX,
             Self::Report(report) => report.what.len() <= REPORT_BYTES_MAX,
             Self::Child(_, value) => value.len() <= CHILD_BYTES_MAX,
             Self::Send(_, message) => message.len() <= MESSAGE_BYTES_MAX,

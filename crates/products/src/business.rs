@@ -9,7 +9,8 @@ use crate::event::Happened;
 use crate::service_order::ServiceOrders;
 use crate::service_order::authorization::Authorizations;
 use crate::{
-    bookmark, customer, endpoint, envelope, level, merchant, offer, repayment, risk, service,
+    bookmark, credit, customer, endpoint, envelope, level, merchant, offer, repayment, risk,
+    service,
 };
 
 /// Every product, by the kind of its orders.
@@ -26,6 +27,7 @@ const REGISTRY: &[(OrderKind, &dyn Product)] = &[
     (OrderKind::Sub(SubKind::Bookmark), &bookmark::Bookmarks),
     (OrderKind::Sub(SubKind::ServiceOrder), &ServiceOrders),
     (OrderKind::Sub(SubKind::ServiceAuthorization), &Authorizations),
+    (OrderKind::Sub(SubKind::CreditLine), &credit::order::CreditLines),
 ];
 
 /// The rules that a node passes to its ledgers.

@@ -9,6 +9,7 @@ use ledger::{
 
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
+use crate::credit::order::CreditEvent;
 use crate::customer::CardId;
 use crate::customer::wallet::WalletEvent;
 use crate::merchant::EventDetails;
@@ -287,6 +288,8 @@ pub enum Happened {
     Closure(crate::closure::ClosureEvent),
     /// A service order or an authorization of a service changed.
     ServiceOrder(ServiceOrderEvent),
+    /// A credit line changed. The name of its product follows, in the place of an order number.
+    Credit(CreditEvent),
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

@@ -55,6 +55,9 @@ impl Leveled for offer::Terms {
 impl Leveled for repayment::Terms {
     fn level(&self) -> u32 {
         use repayment::Kind;
+        if self.lender().is_some() {
+            return LEVEL_2;
+        }
         let Self { kind, account: _, amount: _, fee: _, from: _, to: _, payee: _, counted: _ } =
             self;
         match kind {
@@ -213,6 +216,7 @@ impl Leveled for Happened {
             | Self::RepaymentCreated { .. } => LEVEL_FIRST,
             Self::AccountUpdated { .. }
             | Self::Service(_)
+            | Self::Credit(_)
             | Self::PlanMissed { .. }
             | Self::Closure(_)
             | Self::ServiceOrder(_)

@@ -26,6 +26,7 @@
 
 mod applied;
 mod authorizations;
+mod credit;
 
 use std::collections::BTreeSet;
 
@@ -41,6 +42,7 @@ use crate::repayment::{ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAW
 
 pub use applied::{applied, is_built_in};
 pub use authorizations::{AUTHORIZATIONS, Authorizations};
+pub use credit::{CASH_LOAN, CREDIT_PREFIX, CreditProduct, PAY_LATER};
 
 /// The name of the table of [`Cards`].
 pub const CARDS: &str = "cards";
@@ -330,7 +332,9 @@ pub fn check(name: &str, content: &str) -> Result<(), String> {
             let table: BankDays = read(content).map_err(|why| why.to_string())?;
             wrong(table.is_sound())
         }
-        _ => Ok(()),
+        _ => name.strip_prefix(CREDIT_PREFIX).map_or(Ok(()), |product| {
+            read::<CreditProduct>(content).map_err(|why| why.to_string())?.check(product)
+        }),
     }
 }
 

@@ -98,7 +98,9 @@ impl Ledger {
     fn payment_arrived(&mut self, position: u16, from: u16, payment: &Payment) -> Option<Refusal> {
         self.cuts.arrived(from, payment.currency, payment.amount.minor());
         let why = self.take_payment(position, from, payment).err()?;
-        if let Some(order) = OrderId::of_payee(payment.debit) {
+        if let Some(order) =
+            OrderId::of_payee(payment.debit).filter(|_| payment.financing.is_none())
+        {
             let payout = Payout { receiver: payment.credit, amount: payment.amount };
             self.report_not_received(order, (payout, why.rejection().widen()));
         }
@@ -112,7 +114,10 @@ impl Ledger {
         if let Some(order) = OrderId::of_payee(credit).filter(|_| kind == JournalKind::Order) {
             return self.take_paid(position, from, (order, payment)).map_err(refusal);
         }
-        let payee = self.payee(&credit).map_err(refusal)?;
+        let payee = match OrderId::refunded_lender(credit, kind) {
+            Some(_) => self.system_account(AccountKind::CreditClearing, currency),
+            None => self.payee(&credit).map_err(refusal)?,
+        };
         self.check_visible(payment.origin, &payee).map_err(refusal)?;
         if payee.currency != currency {
             return Err(Refusal::CurrencyMismatch);
@@ -136,7 +141,7 @@ impl Ledger {
         } else if kind == JournalKind::Refund
             && let Some(order) = OrderId::of_payee(debit)
         {
-            self.tell_refund(order, Payout { receiver: credit, amount });
+            self.tell_refund((order, currency), Payout { receiver: credit, amount });
         } else if let Some(order) = OrderId::of_payee(debit) {
             self.report_received(order, Payout { receiver: credit, amount });
         }
@@ -183,11 +188,15 @@ impl Ledger {
             let due = draft.system(AccountKind::DueTo(from), currency);
             let due = due.moved(Side::Debit, amount).expect("a due account has no bound");
             let due = draft.put(due);
-            let order = OrderId::of_payee(debit);
+            let order = OrderId::of_payee(debit).filter(|_| payment.financing.is_none());
             unclaimed.extend(order.map(|order| (order, *payment, refusal.rejection().widen())));
             let payer = draft.account(&debit).and_then(|payer| back_to(&payer, payment));
             let payee = payer.unwrap_or_else(|_| {
-                let kind = order.map_or(AccountKind::Suspense, |_| AccountKind::Unclaimed);
+                let kind = match (order, payment.financing) {
+                    (_, Some(_)) => AccountKind::CreditClearing,
+                    (Some(_), None) => AccountKind::Unclaimed,
+                    (None, None) => AccountKind::Suspense,
+                };
                 let waits = draft.system(kind, currency);
                 waits.moved(Side::Credit, amount).expect("a shard's own account has no bound")
             });

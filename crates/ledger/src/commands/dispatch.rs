@@ -3,6 +3,7 @@
 use crate::account::{Account, AccountKind, Side};
 use crate::amount::{Amount, Currency};
 use crate::channels::{Payment, Pending, SpentBy};
+use crate::commands::Financing;
 use crate::id::{AccountId, TransferId};
 use crate::isolation::Origin;
 use crate::journal::{JournalKind, PostedLeg, Remote};
@@ -25,13 +26,24 @@ pub(crate) struct Dispatch {
     pub(crate) spent_by: Option<Box<SpentBy>>,
     /// The paying side, if tenant isolation applies.
     pub(crate) origin: Option<Origin>,
+    /// The borrower, if a credit line pays.
+    pub(crate) financing: Option<Financing>,
 }
 
 impl Dispatch {
     /// No payment at all: the key waits for [`crate::Effect::Answer`].
     pub(crate) fn until_answered(currency: Currency) -> Self {
         let (kind, away) = (JournalKind::Order, Vec::new());
-        Self { currency, kind, legs: 0, away, reverses: None, spent_by: None, origin: None }
+        Self {
+            currency,
+            kind,
+            legs: 0,
+            away,
+            reverses: None,
+            spent_by: None,
+            financing: None,
+            origin: None,
+        }
     }
 }
 
@@ -80,7 +92,8 @@ impl Ledger {
         dispatch: Dispatch,
     ) {
         let transfer = self.transfer_at(position);
-        let Dispatch { currency, kind, legs, away, reverses, spent_by, origin } = dispatch;
+        let Dispatch { currency, kind, legs, away, reverses, spent_by, origin, financing } =
+            dispatch;
         let mut open = 0_u64;
         for Away { leg, debit, credit, amount } in away {
             open |= 1_u64.checked_shl(u32::from(leg)).unwrap_or(0);
@@ -96,6 +109,7 @@ impl Ledger {
                 is_whole,
                 reverses,
                 origin,
+                financing,
             };
             let peer = self.shard_of(&credit);
             self.channels.pay(peer, payment);

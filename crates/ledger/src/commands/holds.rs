@@ -116,7 +116,16 @@ impl Ledger {
         let Hold { debit, credit, currency, .. } = hold;
         let origin = hold.agreed_at.and_then(|at| self.origin(tenant, Some(at)));
         let away = vec![Away { leg: 0, debit, credit, amount }];
-        Ok(Some(Dispatch { currency, kind, legs: 1, away, reverses: None, spent_by: None, origin }))
+        Ok(Some(Dispatch {
+            currency,
+            kind,
+            legs: 1,
+            away,
+            reverses: None,
+            spent_by: None,
+            financing: None,
+            origin,
+        }))
     }
 
     pub(crate) fn void_hold(

@@ -21,3 +21,4 @@ pub(crate) use dispatch::Dispatch;
 #[cfg(next_level)]
 pub use extend::{HOLD_MS_AT_ONCE_MAX, LEVEL_EXTEND};
 pub(crate) use orders::due_beside;
+pub use orders::{FinancedPayment, Financing};

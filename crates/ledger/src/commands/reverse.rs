@@ -104,7 +104,16 @@ impl Ledger {
         let (kind, legs, reverses) = (JournalKind::Reversal, [leg], Some(transfer));
         self.write(position, &Journal { kind, legs: &legs, reverses });
         let away = vec![Away { leg: 0, debit: credit, credit: payer, amount }];
-        Ok(Dispatch { currency, kind, legs: 1, away, reverses, spent_by: None, origin: None })
+        Ok(Dispatch {
+            currency,
+            kind,
+            legs: 1,
+            away,
+            reverses,
+            spent_by: None,
+            financing: None,
+            origin: None,
+        })
     }
 
     fn undoing(&self, tenant: TenantId, legs: &[Leg]) -> Result<Vec<PostedLeg>, Rejection> {

@@ -73,7 +73,16 @@ impl Ledger {
         };
         self.write(position, &Journal::new(kind, &legs));
         let away = vec![Away { leg: 0, debit: payer.id, credit, amount }];
-        Ok(Dispatch { currency, kind, legs: 1, away, reverses: None, spent_by: None, origin })
+        Ok(Dispatch {
+            currency,
+            kind,
+            legs: 1,
+            away,
+            reverses: None,
+            spent_by: None,
+            financing: None,
+            origin,
+        })
     }
 
     /// Moves money by several legs, in order, all or nothing: a later leg may pay with what an earlier one brought.
@@ -137,6 +146,7 @@ impl Ledger {
             away,
             reverses: None,
             spent_by: None,
+            financing: None,
             origin,
         }))
     }

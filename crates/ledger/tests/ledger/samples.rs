@@ -172,6 +172,7 @@ fn pay() -> Message {
         kind: JournalKind::Reversal,
         leg: 3,
         is_whole: true,
+        financing: None,
         origin: None,
         reverses: Some(transfer_id()),
     })

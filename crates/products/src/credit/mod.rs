@@ -2,11 +2,12 @@
 //!
 //! [`Terms::schedule`] turns a principal into monthly payments, exact to the minor unit. No floating
 //! point is used, so a quote and every replica get the same figures.
-//! [`line::Line`] holds what a borrower owes, and bills it.
+//! [`line::Line`] holds what a borrower owes, and bills it. [`order`] puts a line on the ledger.
 
 mod annual_rate;
 mod day_count;
 pub mod line;
+pub mod order;
 mod rounding;
 mod schedule;
 

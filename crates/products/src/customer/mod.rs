@@ -7,6 +7,7 @@
 mod autopay;
 mod cards;
 mod counters;
+pub(crate) mod credit;
 mod cycle;
 mod identity;
 mod money;

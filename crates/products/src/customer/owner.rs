@@ -3,7 +3,7 @@
 //! An owner's accounts live on one shard. Each record counts what it has made itself, and reads the others in the entry in which it decides.
 
 use bincode::{Decode, Encode};
-use ledger::{Limit, Order, Present, Rejection, codec};
+use ledger::{AccountId, Limit, Order, Present, Rejection, codec};
 
 use super::Body;
 use super::counters::{Count, Counted};
@@ -36,6 +36,10 @@ impl Others {
             other.id != own.id && (other.tenant, other.currency) == (own.tenant, own.currency)
         });
         Self(others.map(Body::of).collect())
+    }
+
+    pub(super) fn accounts(&self) -> impl Iterator<Item = AccountId> {
+        self.0.iter().map(|other| other.account)
     }
 
     /// What they have taken in a date's period.

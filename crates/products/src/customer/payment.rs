@@ -6,7 +6,7 @@ use ledger::{
     Spending, Step, Time,
 };
 
-use super::counters::{Count, Origin};
+use super::counters::{Cap, Count, Origin};
 use super::owner::Others;
 use super::wallet::{Consent, Payee};
 use super::{Body, CardId, money};
@@ -26,6 +26,21 @@ pub enum Way {
     DynamicCode,
     /// The merchant has read his code 付款码.
     PaymentCode,
+}
+
+impl Way {
+    /// The daily limit of payments by this kind of code.
+    pub(super) const fn limit(self, table: &Payments, is_confirmed: bool) -> Option<Cap> {
+        match self {
+            Self::Online => None,
+            Self::StaticCode => {
+                Some((Count::StaticCodes, (Limit::StaticQr, table.static_code_day_max_minor)))
+            }
+            Self::DynamicCode | Self::PaymentCode => {
+                Some((Count::Codes, (Limit::Code, table.code_day_max(is_confirmed))))
+            }
+        }
+    }
 }
 
 /// A payment that a customer wants to make.
@@ -74,15 +89,7 @@ pub(super) fn pay(
     let is_confirmed = consent.is_verified || (is_confirmed && !is_protected);
     let table = Payments::at(directory, now);
     let mut limits = vec![body.own_limit()];
-    limits.extend(match way {
-        Way::Online => None,
-        Way::StaticCode => {
-            Some((Count::StaticCodes, (Limit::StaticQr, table.static_code_day_max_minor)))
-        }
-        Way::DynamicCode | Way::PaymentCode => {
-            Some((Count::Codes, (Limit::Code, table.code_day_max(is_confirmed))))
-        }
-    });
+    limits.extend(way.limit(&table, is_confirmed));
     if from.is_none() || is_protected {
         limits.extend(body.class_limits(&table));
     }

@@ -52,6 +52,7 @@ pub(super) struct Level2 {
     ttl_ms: Option<u64>,
     pub(super) paid_at: Option<Time>,
     pub(super) deposit: Option<Deposit>,
+    lender: Option<OrderId>,
 }
 
 impl Body {
@@ -122,6 +123,23 @@ impl Body {
     #[must_use]
     pub fn paid_at(&self) -> Option<Time> {
         self.level_2()?.paid_at
+    }
+
+    /// The credit line that paid it for its payer, if one did.
+    #[must_use]
+    pub fn lender(&self) -> Option<OrderId> {
+        self.level_2()?.lender
+    }
+
+    pub(crate) const fn set_lender(&mut self, lender: OrderId) {
+        if let Some(fields) = self.level_2_mut() {
+            fields.lender = Some(lender);
+        }
+    }
+
+    /// Where refunds go: back to the source of the money.
+    pub(super) fn refunded(&self, payer: AccountId) -> AccountId {
+        self.lender().map_or(payer, OrderId::payee)
     }
 
     const fn level_2(&self) -> Option<&Level2> {

@@ -59,7 +59,8 @@ pub(super) fn pay_out(mut body: Body, payer: AccountId, due: Time) -> Step {
     let Funded { refunds, fee } = std::mem::take(body.funded_mut());
     let fee = Amount::from_minor(fee).ok();
     let from_fees = |amount| Clearing { debit: Some(AccountKind::Fees), credit: None, amount };
-    let to_payer = refunds.into_iter().map(|amount| Payout { receiver: payer, amount });
+    let to_payer =
+        refunds.into_iter().map(|amount| Payout { receiver: body.refunded(payer), amount });
     let to_merchant = fee.map(|amount| Payout { receiver: body.terms.merchant, amount });
     let refunds = Movement::refund(to_payer.chain(to_merchant));
     body.step(due).post(refunds.after_clearing(fee.map(from_fees)))

@@ -50,7 +50,9 @@ impl Product for Charges {
         match trigger {
             Trigger::Made { terms, chance: _ } => make(order.id, terms, present),
             Trigger::Paid { payer, amount, purpose } => match purpose {
-                Purpose::Payment => pay(order, (payer, amount), present),
+                Purpose::Payment | Purpose::Financed { .. } => {
+                    pay(order, (payer, amount), purpose, present)
+                }
                 Purpose::ShareReturn => take_back(order, (payer, amount), present),
                 Purpose::RefundFunding => funded::fund_refund(order, (payer, amount), present),
                 Purpose::RefundDeposit => deposit::take(order, (payer, amount), present),
@@ -189,6 +191,7 @@ fn make(id: OrderId, terms: &[u8], present: Present<'_>) -> Result<Step, Rejecti
 fn pay(
     order: &Order,
     (payer, amount): (AccountId, Amount),
+    purpose: Purpose,
     present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let (mut body, now) = (Body::upgraded(order, present), present.now);
@@ -201,7 +204,14 @@ fn pay(
         return Err(Rejection::AccountFrozen);
     }
     let today = BusinessDate::at(now);
-    let payment = Payment::new((amount, today), fee.of(amount.minor()), share_cap);
+    let mut fee = fee.of(amount.minor());
+    if let Purpose::Financed { lender, fee: instalment_fee } = purpose {
+        body.set_lender(lender);
+        // A shard that has not heard of level 2 yet could not send refunds to the line.
+        body.lender().ok_or(Rejection::OrderNotPayable)?;
+        fee = fee.saturating_add(instalment_fee).min(amount.minor());
+    }
+    let payment = Payment::new((amount, today), fee, share_cap);
     let event = body.report(Happened::ChargePaid { payer, amount });
     body.paid = Some((payer, payment));
     if let Some(fields) = body.level_2_mut() {

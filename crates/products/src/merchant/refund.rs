@@ -166,7 +166,7 @@ pub(super) fn refund(
         }
     };
     let from_fees = |amount| Clearing { debit: Some(AccountKind::Fees), credit: None, amount };
-    let movement = Movement::refund([Payout { receiver: payer, amount }])
+    let movement = Movement::refund([Payout { receiver: body.refunded(payer), amount }])
         .after_drawing(draw)
         .after_clearing(Amount::from_minor(returned_fee).ok().map(from_fees));
 

@@ -3,6 +3,7 @@
 
 mod cost;
 mod course;
+mod credit;
 mod order;
 mod refunds;
 mod settlement;

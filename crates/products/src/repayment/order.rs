@@ -29,7 +29,7 @@ use crate::level;
 use crate::repayment::cost::Funding;
 use crate::repayment::course::{Bank, Course, Goal, Move, State};
 use crate::repayment::refunds::{self, Refunds};
-use crate::repayment::{settlement, suspense};
+use crate::repayment::{credit, settlement, suspense};
 use crate::tables::Cards;
 
 /// How long a repayment waits to be paid: 15 minutes in log time.
@@ -202,7 +202,7 @@ impl Terms {
     }
 
     /// How long a bank may take, in milliseconds.
-    fn window_ms(&self, side: Bank) -> u64 {
+    pub(super) fn window_ms(&self, side: Bank) -> u64 {
         self.card(side).map_or(0, |card| card.window_ms.into())
     }
 }
@@ -412,6 +412,9 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     if !is_way || !from.iter().chain(to).all(BankCard::is_sound) {
         return Err(Rejection::InvalidCommand);
     }
+    if terms.lender().is_some() {
+        return Ok(credit::make(terms, now));
+    }
     // The ledger checks what the account pays. A card must not even be debited.
     let stops = |scope| scope == FreezeScope::All || *kind != Kind::TopUp;
     if from.is_some() && present.freeze(*account, order.tenant).is_some_and(stops) {
@@ -523,6 +526,9 @@ fn hear(order: &Order, said: (Bank, Word), present: Present<'_>) -> Result<Step,
 }
 
 fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step, Rejection> {
+    if let Some(step) = credit::decided(&body, moved, now) {
+        return Ok(step);
+    }
     let (whole, amount) = (body.terms.whole()?, body.terms.amount);
     let bank = |side| body.terms.card(side).map_or(0, |card| card.bank);
     let (paying, paid) = (AccountKind::BankIn(bank(Bank::Payers)), Some(bank(Bank::Cards)));
@@ -565,9 +571,10 @@ fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step,
 }
 
 /// A bank has not paid, and never will. For a while it is asked whether it has all the same.
-fn not_paid(body: Body, now: Time) -> Step {
+pub(super) fn not_paid(body: Body, now: Time) -> Step {
     let body = Body { until: now.plus_ms(LATE_MS), ..body };
-    body.step(now.plus_ms(DAY_MS)).with(tell_end(&body))
+    let told = credit::tell_line(&body.terms, false).or_else(|| tell_end(&body));
+    body.step(now.plus_ms(DAY_MS)).with(told)
 }
 
 pub(super) fn tell_customer(body: &Body, has_moved: bool) -> Option<Effect> {

@@ -4,8 +4,8 @@ use ledger::Time;
 use serde_json::{Map, Value, to_value};
 
 use super::{
-    AUTHORIZATIONS, Authorizations, BANK_DAYS, BankDays, CARDS, CHARGES, Cards, Charges, Cost,
-    PAYMENTS, Payments,
+    AUTHORIZATIONS, Authorizations, BANK_DAYS, BankDays, CARDS, CHARGES, CREDIT_PREFIX, Cards,
+    Charges, Cost, CreditProduct, PAYMENTS, Payments,
 };
 use crate::calendar::BusinessDate;
 use crate::rate::Rate;
@@ -21,6 +21,9 @@ pub fn applied(
     at: Time,
     charges: (Rate, Rate),
 ) -> Option<String> {
+    if name.strip_prefix(CREDIT_PREFIX).is_some_and(|product| !CreditProduct::is_shipped(product)) {
+        published?;
+    }
     let Value::Object(mut values) = built_in(name, at, charges)? else { return None };
     if let Some(published) = published {
         let named: Map<String, Value> = serde_json::from_str(published).ok()?;
@@ -42,7 +45,7 @@ fn built_in(name: &str, at: Time, (fee, share_cap): (Rate, Rate)) -> Option<Valu
         CHARGES => to_value(Charges { fee_ppm: fee.ppm(), share_cap_ppm: share_cap.ppm() }),
         BANK_DAYS => to_value(BankDays::default()),
         AUTHORIZATIONS => to_value(Authorizations::default()),
-        _ => return None,
+        _ => to_value(CreditProduct::defaults(name.strip_prefix(CREDIT_PREFIX)?)),
     };
     values.ok()
 }

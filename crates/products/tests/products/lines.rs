@@ -22,7 +22,7 @@ fn ppm(parts: u32) -> Rate {
 }
 
 fn grant(limit: u64) -> Grant {
-    Grant { decision: 1, limit, exposure_elsewhere: 0 }
+    Grant { limit, exposure_elsewhere: 0 }
 }
 
 /// A line and the accounts that it posts to, reconciled after every step.

@@ -103,7 +103,7 @@ fn with_details(
         Happened::Service(event) => onboarding::event(shown, event, currency),
         Happened::Closure(event) => super::closures::event(shown, event, currency),
         Happened::ServiceOrder(event) => super::service_orders::event(shown, event, currency),
-        Happened::ChargeClosed => shown,
+        Happened::ChargeClosed | Happened::Credit(_) => shown,
         Happened::Wallet(event) => wallets::event(shown, event, (account, currency)),
         #[cfg(next_level)]
         Happened::OfferWaiting { amount } => v1::Event { amount: money(amount.minor()), ..shown },
@@ -207,6 +207,7 @@ fn word(happened: &Happened) -> String {
         Happened::ChargeShared { .. } => "charge.shared",
         Happened::ShareReturned { .. } => "charge.share_returned",
         Happened::ChargeSettled { .. } => "charge.settled",
+        Happened::Credit(_) => "credit_line.changed",
         Happened::Wallet(event) => wallets::event_word(event),
         Happened::CardOwes { .. } => "card.owes",
         Happened::SharedCardOwes { .. } => "card.owes_shared",

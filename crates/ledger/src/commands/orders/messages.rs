@@ -128,7 +128,8 @@ impl Ledger {
     fn target(&self, message: &OrderMessage, fetched: &Fetched) -> Option<Order> {
         let OrderMessage { to, tenant, currency, .. } = *message;
         if let Some(order) = self.orders.get(&to) {
-            return (order.tenant == tenant).then(|| order.clone());
+            return (order.tenant == tenant || message.kind == MessageKind::Refund)
+                .then(|| order.clone());
         }
         let is_new = self.may_make_target(message) && self.any_order(&to, fetched).is_none();
         is_new.then(|| Order::new(to, tenant, currency))

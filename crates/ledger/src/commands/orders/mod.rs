@@ -6,6 +6,7 @@
 
 mod calls;
 mod due;
+mod financing;
 mod made;
 mod messages;
 mod paid;
@@ -13,3 +14,4 @@ mod post;
 mod run;
 
 pub(crate) use due::due_beside;
+pub use financing::{FinancedPayment, Financing};

@@ -3,6 +3,7 @@
 use crate::account::{Account, AccountKind, Side};
 use crate::amount::{Amount, Currency};
 use crate::channels::Payment;
+use crate::commands::Financing;
 use crate::directory::LEVEL_2;
 use crate::id::{AccountId, OrderId};
 use crate::isolation::{OPERATOR, Origin};
@@ -26,7 +27,8 @@ impl Ledger {
         if payer.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
-        let (order, step) = self.paid((id, credit), payer.id, (amount, currency), origin)?;
+        let (order, step) =
+            self.paid((id, credit), (payer.id, None), (amount, currency), origin)?;
         let debit = payer.after_debit(amount)?;
         self.approve_debit(&payer, Debit::new(credit, amount), approval)?;
 
@@ -44,8 +46,12 @@ impl Ledger {
         (id, payment): (OrderId, &Payment),
     ) -> Result<(), Rejection> {
         let Payment { transfer, debit: payer, amount, currency, .. } = *payment;
-        let (order, step) =
-            self.paid((id, payment.credit), payer, (amount, currency), payment.origin)?;
+        let (order, step) = self.paid(
+            (id, payment.credit),
+            (payer, payment.financing),
+            (amount, currency),
+            payment.origin,
+        )?;
         let due = self.system_account(AccountKind::DueFrom(from), currency);
         let debit = due.moved(Side::Debit, amount)?;
 
@@ -55,10 +61,10 @@ impl Ledger {
     }
 
     /// What a payment makes of an order. The product's rejections, except a freeze, become "not payable".
-    fn paid(
+    pub(super) fn paid(
         &self,
         (id, credit): (OrderId, AccountId),
-        payer: AccountId,
+        (payer, financing): (AccountId, Option<Financing>),
         (amount, currency): (Amount, Currency),
         origin: Option<Origin>,
     ) -> Result<(Order, Step), Rejection> {
@@ -78,7 +84,12 @@ impl Ledger {
         }
         let balance = order.balance.checked_add(amount.minor());
         let balance = balance.ok_or(Rejection::OrderNotPayable)?;
-        let purpose = if credit == id.payee() {
+        let purpose = if let Some((financing, lender)) = financing.zip(OrderId::of_payee(payer)) {
+            if financing.fee > 0 && financing.tenant != order.tenant {
+                return Err(Rejection::OrderNotPayable);
+            }
+            Purpose::Financed { lender, fee: financing.fee }
+        } else if credit == id.payee() {
             Purpose::Payment
         } else if credit == id.refund_payee() {
             Purpose::RefundFunding
@@ -87,6 +98,7 @@ impl Ledger {
         } else {
             Purpose::ShareReturn
         };
+        let payer = financing.map_or(payer, Financing::borrower);
         let step = self.decide(order, Trigger::Paid { payer, amount, purpose }).map_err(|why| {
             if why == Rejection::AccountFrozen { why } else { Rejection::OrderNotPayable }
         })?;

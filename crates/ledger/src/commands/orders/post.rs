@@ -1,15 +1,18 @@
 //! Posts a step's movement as one journal, and delivers its payouts.
 
+use super::financing::Financed;
 use crate::account::{Account, AccountKind, Side};
 use crate::amount::{Amount, Currency};
 use crate::channels::Payment;
 use crate::codec;
 use crate::commands::deliver::credited;
+use crate::commands::dispatch::Dispatch;
 use crate::commands::transfer::Draft;
 use crate::id::OrderId;
-use crate::isolation::Origin;
-use crate::journal::{Journal, PostedLeg, Remote};
+use crate::isolation::{OPERATOR, Origin};
+use crate::journal::{Journal, JournalKind, PostedLeg, Remote};
 use crate::ledger::Ledger;
+use crate::mailbox::{MessageKind, OrderMessage};
 use crate::movement::{Clearing, Draw, Movement, Payout};
 use crate::order::Order;
 use crate::product::Trigger;
@@ -25,6 +28,7 @@ struct Routed {
     away: Vec<(u8, Payout)>,
     /// Payouts that their receivers cannot take, likewise.
     unclaimed: Vec<(u8, (Payout, Rejection))>,
+    financed: Financed,
 }
 
 impl Ledger {
@@ -77,11 +81,11 @@ impl Ledger {
         position: u16,
         order: &Order,
         movement: &Movement,
-    ) -> Result<(), Rejection> {
+    ) -> Result<Option<Dispatch>, Rejection> {
         if let Some(draw) = movement.draw {
             self.touch_account(draw.payer);
         }
-        let Routed { legs, credited, away, unclaimed } = self.route(order, movement)?;
+        let Routed { legs, credited, away, unclaimed, financed } = self.route(order, movement)?;
         let (kind, transfer) = (movement.journal_kind(), self.transfer_at(position));
         if let Some((Draw { payer, amount }, leg)) = movement.draw.zip(legs.first()) {
             let debit = Debit {
@@ -113,18 +117,22 @@ impl Ledger {
                 leg,
                 is_whole: false,
                 reverses: None,
+                financing: None,
                 origin: self.payout_origin(order, movement),
             };
             self.channels.pay(self.shard_of(&receiver), payment);
         }
         for payout in credited {
             if movement.is_refund {
-                self.tell_refund(order.id, payout);
+                self.tell_refund((order.id, order.currency), payout);
             } else {
                 self.report_received(order.id, payout);
             }
         }
-        Ok(())
+        if let Some((paid, step)) = financed.paid {
+            self.write_order(paid, &step);
+        }
+        Ok(financed.dispatch)
     }
 
     fn route(&self, order: &Order, movement: &Movement) -> Result<Routed, Rejection> {
@@ -163,21 +171,32 @@ impl Ledger {
             };
             routed.legs.push(PostedLeg { debit, credit, amount, remote: remote(counter) });
         }
+        if let Some(payment) = &movement.financed {
+            routed.financed = draft.finance(order, payment, &mut routed.legs)?;
+        }
         Ok(routed)
     }
 
-    /// Tells the order that watches for this refund, if there is one.
-    pub(crate) fn tell_refund(&mut self, of: OrderId, Payout { receiver, amount }: Payout) {
-        let Some(watcher) = self.orders.watcher(of, receiver) else { return };
+    /// Tells the credit line that is refunded, or the order that watches for this refund.
+    pub(crate) fn tell_refund(
+        &mut self,
+        (of, currency): (OrderId, Currency),
+        Payout { receiver, amount }: Payout,
+    ) {
         let mut message = Vec::with_capacity(8);
         codec::put_hot(&amount, &mut message);
-        self.notify_order(&watcher, Trigger::Told(&message));
+        if let Some(to) = OrderId::refunded_lender(receiver, JournalKind::Refund) {
+            let (tenant, kind, bytes) = (OPERATOR, MessageKind::Refund, message.into());
+            self.mailbox.0.push_back(OrderMessage { from: of, to, tenant, currency, kind, bytes });
+        } else if let Some(watcher) = self.orders.watcher(of, receiver) {
+            self.notify_order(&watcher, Trigger::Told(&message));
+        }
     }
 }
 
 impl Draft<'_> {
     /// Debits or credits a system account.
-    fn book(
+    pub(super) fn book(
         &mut self,
         side: Side,
         kind: AccountKind,
@@ -194,6 +213,10 @@ impl Draft<'_> {
         movement: &Movement,
         payout: Payout,
     ) -> Result<Account, Rejection> {
+        if OrderId::refunded_lender(payout.receiver, movement.journal_kind()).is_some() {
+            let clearing = self.system(AccountKind::CreditClearing, order.currency);
+            return clearing.moved(Side::Credit, payout.amount);
+        }
         let receiver = self.account(&payout.receiver)?;
         self.ledger.check_visible(self.ledger.payout_origin(order, movement), &receiver)?;
         if receiver.currency != order.currency {

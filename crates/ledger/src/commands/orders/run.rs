@@ -10,7 +10,7 @@ use crate::order::Order;
 use crate::outcome::Posted;
 use crate::product::{Present, Product, Trigger};
 use crate::rejection::Rejection;
-use crate::step::{Effect, Next, Spending, Step};
+use crate::step::{Effect, Making, Next, Spending, Step};
 
 impl Ledger {
     pub(super) fn product(&self, order: &Order) -> Result<&'static dyn Product, Rejection> {
@@ -58,7 +58,7 @@ impl Ledger {
     }
 
     /// Runs the step of an action, a message or a deadline. Returns its transfer to another shard, if it makes one.
-    /// Only the exclusive effect can fail, and it does so before anything is written.
+    /// Only the exclusive effect and a new order can fail, and they do so before anything is written.
     pub(super) fn run_step(
         &mut self,
         position: u16,
@@ -68,8 +68,16 @@ impl Ledger {
         let balance = step.balance_after(order).ok_or(Rejection::InvalidCommand)?;
         let debt = step.receivables_after(order).ok_or(Rejection::InvalidCommand)?.stored();
         let (mut dispatch, mut made) = (None, None);
+        for effect in &step.effects {
+            if let Effect::MakeUnpaid(kind, terms) = effect {
+                let making = Making { kind: *kind, terms: terms.clone(), paid: None };
+                made = Some(self.prepare_made(position, order, &making)?);
+            }
+        }
         match step.exclusive() {
-            Some(Effect::Post(movement)) => self.post_movement(position, order, movement)?,
+            Some(Effect::Post(movement)) => {
+                dispatch = self.post_movement(position, order, movement)?;
+            }
             Some(Effect::Spend(spending)) => dispatch = self.spend(position, order, spending)?,
             Some(Effect::Make(making)) => made = Some(self.prepare_made(position, order, making)?),
             _ => {}
@@ -142,6 +150,10 @@ impl Ledger {
             {
                 self.orders.unpin(order.id);
                 self.keep_final(&done, result.map(|()| Posted { transfer, at: self.now }));
+            } else if let Effect::Rewrite(id, body) = effect
+                && let Some(other) = self.orders.get(id).filter(|it| it.tenant == order.tenant)
+            {
+                self.orders.put(Order { body: body.as_slice().into(), ..other.clone() });
             } else if let Effect::Protect(account, is_on) = *effect {
                 self.set_protected(account, is_on);
             } else if let Effect::UpdateRecord(wallet, body) = effect {

@@ -12,14 +12,14 @@
 use super::billing::Bill;
 use super::debts::{FUTURE, Item, Kind};
 use super::{
-    Account, BillEnd, Event, LateCharge, Line, Mark, Options, Outcome, PlanEnd, Receivables,
-    Record, Refusal, sum,
+    Account, BillEnd, Event, LateCharge, Line, Mark, Missing, Options, Outcome, PlanEnd,
+    Receivables, Record, Refusal, sum,
 };
 use crate::{BusinessDate, Fee};
 
 const LADDER: [u8; 5] = [1, 3, 7, BUREAU_DAY, 90];
 const BUREAU_DAY: u8 = 30;
-const NOT_OVERDUE: Refusal = Refusal::Missing("overdue bill");
+const NOT_OVERDUE: Refusal = Refusal::Missing(Missing::OverdueBill);
 
 impl Bill {
     fn next_day(&self) -> Option<u8> {
@@ -108,7 +108,7 @@ impl Outcome {
         let bill = self.line.oldest_overdue().ok_or(NOT_OVERDUE)?;
         let principal = self.line.debts.sum(|item| item.bill == FUTURE);
         if principal == 0 {
-            return Err(Refusal::Missing("unbilled instalment"));
+            return Err(Refusal::Missing(Missing::Debt("unbilled instalment")));
         }
         self.line.debts.roll(FUTURE, bill);
         self.mark(Mark::Accelerated(principal));

@@ -12,7 +12,7 @@ use bincode::{Decode, Encode};
 use super::debts::{FUTURE, Item, Kind};
 use super::plan::{Plan, principal};
 use super::refusal::{require, within};
-use super::{Account, EarlySettlement, Funds, Outcome, PlanEnd, Refusal, share, sum};
+use super::{Account, EarlySettlement, Funds, Missing, Outcome, PlanEnd, Refusal, share, sum};
 use crate::credit::{Model, Period, Terms};
 use crate::{PPM, Rate};
 
@@ -27,13 +27,13 @@ pub enum Prepayment {
 
 impl Outcome {
     fn plan(&mut self, number: u32) -> Result<&mut Plan, Refusal> {
-        self.line.plans.get_mut(&number).ok_or(Refusal::Missing("such plan"))
+        self.line.plans.get_mut(&number).ok_or(Refusal::Missing(Missing::Plan))
     }
 
     pub(super) fn cancel_loan(&mut self, number: u32) -> Result<(), Refusal> {
         let today = self.line.today;
         let plan = self.plan(number)?;
-        require(plan.drawn_on == Some(today), Refusal::Missing("such loan from today"))?;
+        require(plan.drawn_on == Some(today), Refusal::Missing(Missing::LoanToday))?;
         plan.end = PlanEnd::Cancelled;
         let taken = self.line.debts.take_all(|item| item.plan == Some(number));
         self.post_paid(Account::Wallet, taken.into_iter().collect());
@@ -67,7 +67,7 @@ impl Outcome {
     ) -> Result<(), Refusal> {
         let plan = *self.plan(number)?;
         let unbilled = self.line.debts.of(plan.future);
-        require(unbilled > 1, Refusal::Missing("unbilled instalment to divide"))?;
+        require(unbilled > 1, Refusal::Missing(Missing::Debt("unbilled instalment to divide")))?;
         within("amount", amount, 1, unbilled.saturating_sub(1))?;
         self.post_accrued();
         let before = self.line.schedule(number);

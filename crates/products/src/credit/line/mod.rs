@@ -26,6 +26,7 @@ mod record;
 mod refusal;
 mod repaying;
 mod spending;
+mod view;
 
 use std::collections::BTreeMap;
 
@@ -41,8 +42,9 @@ pub use outcome::{Account, Entry, Event, Outcome};
 pub use plan::{Financed, PLANS_MAX, PlanRequest, Pricing};
 pub use quote::{Debt, Owed};
 pub use record::{BillEnd, Mark, PlanEnd, Receipt, Record, Statement};
-pub use refusal::Refusal;
+pub use refusal::{Missing, Refusal};
 pub use spending::HOLDS_MAX;
+pub use view::OpenBill;
 
 use crate::BusinessDate;
 

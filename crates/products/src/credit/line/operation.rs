@@ -50,8 +50,6 @@ pub enum Operation {
 /// A lender's decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Grant {
-    /// Its id, for the credit record.
-    pub decision: u128,
     /// The limit.
     pub limit: u64,
     /// The sum of [`Line::exposure`] over the person's other lines.
@@ -68,7 +66,7 @@ pub enum Funds {
 }
 
 impl Funds {
-    pub(super) const fn source(self) -> Account {
+    pub(crate) const fn source(self) -> Account {
         match self {
             Self::Wallet => Account::Wallet,
             Self::Card => Account::BankInbound,

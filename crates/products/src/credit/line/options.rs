@@ -124,7 +124,7 @@ impl Options {
         Self { allows_purchases: false, ..Self::pay_later() }
     }
 
-    pub(super) fn check(&self, bill_day: u8) -> Result<(), Refusal> {
+    pub(crate) fn check(&self, bill_day: u8) -> Result<(), Refusal> {
         within("billing day", bill_day.into(), 1, 31)?;
         let longest = match self.due {
             Due::AfterDays(days) => days,

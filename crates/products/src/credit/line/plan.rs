@@ -16,7 +16,9 @@ use super::clock::day_after;
 use super::debts::{FUTURE, Item, Kind};
 use super::options::ppm;
 use super::refusal::{require, within};
-use super::{BillEnd, Event, Line, Outcome, PlanEnd, Record, Refusal, Spending, share, sum};
+use super::{
+    BillEnd, Event, Line, Missing, Outcome, PlanEnd, Record, Refusal, Spending, share, sum,
+};
 use crate::credit::day_count::Span;
 use crate::credit::{AnnualRate, DayCount, Model, PERIODS_MAX, Period, Terms, TermsError};
 use crate::{BusinessDate, Rate};
@@ -81,7 +83,7 @@ pub(super) struct Plan {
 }
 
 pub(super) fn principal(minor: u64) -> Result<Amount, Refusal> {
-    Amount::from_minor(minor).map_err(|_| Refusal::Missing("principal to finance"))
+    Amount::from_minor(minor).map_err(|_| Refusal::Missing(Missing::Debt("principal to finance")))
 }
 
 impl Line {
@@ -166,7 +168,7 @@ impl Outcome {
     pub(super) fn start_plan(&mut self, request: PlanRequest) -> Result<(), Refusal> {
         let PlanRequest { financed, periods, pricing } = request;
         within("periods", periods.into(), 1, PERIODS_MAX.into())?;
-        require(self.line.plans.len() < PLANS_MAX, Refusal::TooMany("plans", PLANS_MAX))?;
+        require(self.line.plans.len() < PLANS_MAX, Refusal::TooManyPlans)?;
         let principal = principal(self.finance(financed)?)?;
         let line = &mut self.line;
         let (model, start, division) = (line.model(request)?, line.today, line.options.division);
@@ -182,7 +184,7 @@ impl Outcome {
         let annual_ppm = line.annual_ppm(&terms);
         require(line.options.cost_cap.is_none_or(|cap| annual_ppm <= cap.ppm()), Refusal::CostCap)?;
 
-        let number = line.last_plan.checked_add(1).ok_or(Refusal::Missing("plan number left"))?;
+        let number = line.last_plan.checked_add(1).ok_or(Refusal::TooManyPlans)?;
         let kind = if pricing == Pricing::Daily { Kind::DailyInstalment } else { Kind::Instalment };
         let future = Item { bill: FUTURE, kind, plan: Some(number) };
         let drawn_on = matches!(financed, Financed::New(Spending::Draw(_), ..)).then_some(start);
@@ -207,14 +209,18 @@ impl Outcome {
             Financed::Unbilled(amount) => {
                 line.check_active()?;
                 let purchases = Kind::Purchase.on(line.cycle);
-                require(line.debts.of(purchases) > 0, Refusal::Missing("unbilled purchase"))?;
+                require(
+                    line.debts.of(purchases) > 0,
+                    Refusal::Missing(Missing::Debt("unbilled purchase")),
+                )?;
                 within("amount", amount, 1, line.debts.of(purchases))?;
                 line.debts.reduce(purchases, amount);
                 Ok(amount)
             }
             Financed::Bill => {
                 line.check_active()?;
-                let bill = line.current_bill().ok_or(Refusal::Missing("current bill"))?;
+                let bill =
+                    line.current_bill().ok_or(Refusal::Missing(Missing::Debt("current bill")))?;
                 let taken =
                     line.debts.take_all(|item| item.bill == bill.number && item.kind.may_revolve());
                 if let Some(current) = line.bills.last_mut() {

@@ -1,6 +1,6 @@
 //! Why a line refuses an operation.
 
-use super::Status;
+use super::{HOLDS_MAX, PLANS_MAX, Status};
 use crate::BusinessDate;
 use crate::credit::TermsError;
 
@@ -33,16 +33,45 @@ pub enum Refusal {
     NotOffered(&'static str),
     /// There is nothing to act on.
     #[error("the line has no {0}")]
-    Missing(&'static str),
+    Missing(Missing),
     /// The hold's id is in use.
     #[error("the hold exists; use another id")]
     HoldExists,
-    /// A list is full.
-    #[error("the line already has {1} open {0}; finish one first")]
-    TooMany(&'static str, usize),
+    /// It has the maximum of plans.
+    #[error("the line already has {PLANS_MAX} open plans; finish one first")]
+    TooManyPlans,
+    /// It has the maximum of holds.
+    #[error("the line already has {HOLDS_MAX} open holds; finish one first")]
+    TooManyHolds,
     /// The plan has no schedule.
     #[error(transparent)]
     Terms(#[from] TermsError),
+}
+
+/// What an operation needs and the line lacks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Missing {
+    /// An open plan with that number.
+    #[error("such plan")]
+    Plan,
+    /// A hold with that id.
+    #[error("such hold")]
+    Hold,
+    /// An overdue bill.
+    #[error("overdue bill")]
+    OverdueBill,
+    /// Cash to cancel.
+    #[error("unpaid draw from today")]
+    DrawToday,
+    /// A loan to cancel.
+    #[error("such loan from today")]
+    LoanToday,
+    /// A repayment that can bounce.
+    #[error("such card repayment")]
+    CardRepayment,
+    /// This kind of debt.
+    #[error("{0}")]
+    Debt(&'static str),
 }
 
 pub(super) fn within(field: &'static str, value: u64, min: u64, max: u64) -> Result<(), Refusal> {

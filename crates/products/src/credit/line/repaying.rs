@@ -12,7 +12,9 @@ use std::cmp::Reverse;
 
 use super::debts::{FUTURE, Item, Kind};
 use super::refusal::{require, within};
-use super::{Account, Allocation, Funds, LIMIT_MAX, Mark, Outcome, Receipt, Record, Refusal, sum};
+use super::{
+    Account, Allocation, Funds, LIMIT_MAX, Mark, Missing, Outcome, Receipt, Record, Refusal, sum,
+};
 
 /// The largest payment, which is the ledger's largest amount.
 const PAYMENT_MAX: u64 = 100 * LIMIT_MAX;
@@ -74,7 +76,7 @@ impl Outcome {
     pub(super) fn refund(&mut self, mut money: u64, plan: Option<u32>) -> Result<(), Refusal> {
         within("amount", money, 1, LIMIT_MAX)?;
         let has_existed = plan.is_none_or(|number| (1..=self.line.last_plan).contains(&number));
-        require(has_existed, Refusal::Missing("such plan"))?;
+        require(has_existed, Refusal::Missing(Missing::Plan))?;
         self.post_accrued();
         let (debts, purchases) = (&mut self.line.debts, Kind::Purchase.on(self.line.cycle));
         let mut taken = debts.take(&mut money, |item| item.bill == FUTURE && item.plan == plan);
@@ -94,7 +96,7 @@ impl Outcome {
         let line = &mut self.line;
         require(
             funds == Funds::Card && date <= line.today,
-            Refusal::Missing("such card repayment"),
+            Refusal::Missing(Missing::CardRepayment),
         )?;
         let amount = sum([paid.total(), recovered, excess]);
         let owed = line.receivables().total().saturating_add(line.written_off);

@@ -7,10 +7,12 @@
 //! A limit can always be lowered, even below the debt. Closing sets it to zero for good, and the
 //! debt goes on accruing and being billed.
 
+use ledger::Plant;
+
 use super::debts::Kind;
 use super::refusal::{require, within};
 use super::{
-    Account, Funds, Grant, LIMIT_MAX, Line, Mark, Outcome, Refusal, Spending, Status, sum,
+    Account, Funds, Grant, LIMIT_MAX, Line, Mark, Missing, Outcome, Refusal, Spending, Status,
 };
 
 /// Maximum open holds of a line.
@@ -30,7 +32,7 @@ impl Line {
     }
 
     fn used(&self) -> u64 {
-        sum(self.holds.values().copied()).saturating_add(self.receivables().principal)
+        self.held().saturating_add(self.receivables().principal)
     }
 
     pub(super) fn check_open(&self) -> Result<(), Refusal> {
@@ -38,7 +40,8 @@ impl Line {
     }
 
     pub(super) fn check_active(&self) -> Result<(), Refusal> {
-        require(self.status() == Status::Active, Refusal::Status(self.status()))
+        let is_planted = Plant::LendAfterClosing.is_on() && self.is_closed;
+        require(self.status() == Status::Active || is_planted, Refusal::Status(self.status()))
     }
 
     fn check_available(&self, amount: u64) -> Result<(), Refusal> {
@@ -49,12 +52,12 @@ impl Line {
 
     pub(super) fn hold(&mut self, id: u128, amount: u64) -> Result<(), Refusal> {
         self.check_available(amount)?;
-        require(self.holds.len() < HOLDS_MAX, Refusal::TooMany("holds", HOLDS_MAX))?;
+        require(self.holds.len() < HOLDS_MAX, Refusal::TooManyHolds)?;
         require(self.holds.insert(id, amount).is_none(), Refusal::HoldExists)
     }
 
     pub(super) fn release(&mut self, id: u128) -> Result<u64, Refusal> {
-        self.holds.remove(&id).ok_or(Refusal::Missing("such hold"))
+        self.holds.remove(&id).ok_or(Refusal::Missing(Missing::Hold))
     }
 }
 
@@ -113,7 +116,7 @@ impl Outcome {
         let line = &mut self.line;
         let cash = Kind::Cash.on(line.cycle);
         let most = line.drawn_today.min(line.debts.of(cash));
-        require(most > 0, Refusal::Missing("unpaid draw from today"))?;
+        require(most > 0, Refusal::Missing(Missing::DrawToday))?;
         within("amount", amount, 1, most)?;
         line.debts.reduce(cash, amount);
         line.drawn_today = most.saturating_sub(amount);
@@ -126,6 +129,8 @@ impl Outcome {
             self.mark(Mark::Closed);
         }
         self.line.is_closed = true;
-        self.line.limit = 0;
+        if !Plant::LendAfterClosing.is_on() {
+            self.line.limit = 0;
+        }
     }
 }

@@ -9,6 +9,7 @@ use sha2::{Digest, Sha256};
 
 use super::Payee;
 use crate::calendar::BusinessDate;
+use crate::credit;
 use crate::customer::counters::Committed;
 use crate::customer::order::encode;
 use crate::customer::owner::Others;
@@ -51,17 +52,21 @@ impl Guard for WalletGuard {
     }
 
     fn wallet(&self, order: &Order) -> Option<AccountId> {
+        if let Some(line) = credit::order::Body::read(order) {
+            return Some(line.account);
+        }
         (order.id.kind() == Some(AccountKind::Customer)).then(|| Body::of(order).account)
     }
 
     /// A card payment passes the bank's money through the wallet, and its refunds the other way.
+    /// A credit line asks the record within its own step.
     fn has_approved(&self, order: &Order, wallet: AccountId) -> bool {
         if crate::closure::is_closure(order.id) {
             return true;
         }
         let record = record_id(order.tenant, wallet);
         if order.id.kind() != Some(AccountKind::Repayment) {
-            return order.id == record;
+            return order.id.is_lender() || order.id == record;
         }
         let terms = repayment::Body::of(order).terms;
         terms.kind == Kind::Payment && terms.counted.is_some_and(|(maker, _)| maker == record)

@@ -68,7 +68,7 @@ impl Body {
     }
 
     /// The level's daily limit for money to cards.
-    pub(super) fn card_limit(&self, directory: &Directory, now: Time) -> Cap {
+    pub(in crate::customer) fn card_limit(&self, directory: &Directory, now: Time) -> Cap {
         let by_level = Cards::at(directory, now).day_max_minor;
         let max = by_level.get(usize::from(self.level).saturating_sub(1)).copied().unwrap_or(0);
         (Count::Moved, (Limit::Day, max))

@@ -1,0 +1,127 @@
+//! The stored state of a credit line, and its id.
+
+use std::collections::BTreeMap;
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Directory, Order, OrderId, SubKind, TenantId, Time, codec};
+use sha2::{Digest, Sha256};
+
+use super::draft::Draft;
+use super::pending::Pending;
+use super::{Activity, Terms};
+use crate::BusinessDate;
+use crate::credit::line::Line;
+use crate::customer::CardId;
+use crate::tables::CreditProduct;
+use crate::versioned::Version2;
+
+/// What the ledger keeps of a credit line.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Body {
+    version: Version2,
+    /// The borrower's wallet.
+    pub account: AccountId,
+    /// The product's name.
+    pub product: String,
+    /// When it was opened.
+    pub opened_at: Time,
+    /// The id of the lender's latest decision.
+    pub decision: String,
+    /// The limit of that decision. A score can lift the line's limit above it.
+    pub approved: u64,
+    /// The card that autopay debits instead of the wallet.
+    pub autopay_card: Option<CardId>,
+    /// The debt, as of the line's own date. See [`Self::as_of`].
+    pub line: Line,
+    /// The highest limit to which a score may lift it within the exposure cap.
+    pub(super) ceiling: u64,
+    /// Oldest first.
+    pub(super) pending: Vec<Pending>,
+    /// The charge behind each open plan of a purchase.
+    pub(super) plan_payees: BTreeMap<u32, AccountId>,
+    /// The latest bills that the borrower's score has not been told of.
+    pub(super) unscored: Vec<BillResult>,
+}
+
+/// Whether a bill was paid on time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(super) struct BillResult {
+    pub(super) date: BusinessDate,
+    /// What became overdue, or zero.
+    pub(super) overdue: u64,
+}
+
+impl Body {
+    pub(super) fn new(terms: Terms, line: Line, opened_at: Time) -> Self {
+        let Terms { account, product, decision, limit, bill_day: _ } = terms;
+        Self {
+            version: Version2,
+            account,
+            product,
+            opened_at,
+            decision,
+            approved: limit,
+            autopay_card: None,
+            line,
+            ceiling: limit,
+            pending: Vec::new(),
+            plan_payees: BTreeMap::new(),
+            unscored: Vec::new(),
+        }
+    }
+
+    /// Reads the line in an order. `None` if the order is not a line.
+    #[must_use]
+    pub fn read(order: &Order) -> Option<Self> {
+        super::is_line(order.id).then(|| codec::get_cold(&order.body).ok())?
+    }
+
+    /// The line as a request at this time would find it, after all its timers. `spendable` is what
+    /// autopay can take from the wallet. The line's date stays behind while a card repayment is pending.
+    #[must_use]
+    pub fn as_of(order: &Order, now: Time, spendable: u64) -> Option<Self> {
+        let mut draft = Draft::projection(order, Self::read(order)?, now, spendable);
+        draft.catch_up();
+        Some(draft.body)
+    }
+
+    /// The activities that wait for a bank or another shard, oldest first.
+    pub fn pending(&self) -> impl Iterator<Item = &Activity> {
+        self.pending.iter().map(|pending| &pending.activity)
+    }
+
+    /// In the compact encoding, because every version of a dormant line is kept on disk.
+    pub(super) fn stored(&self) -> Vec<u8> {
+        let mut bytes = Vec::with_capacity(256);
+        codec::put_cold(self, &mut bytes);
+        bytes
+    }
+}
+
+/// The id of a wallet's line of a product. It is in the wallet's slot.
+#[must_use]
+pub fn line_id(tenant: TenantId, account: AccountId, product: &str) -> OrderId {
+    let digest = Sha256::new()
+        .chain_update(b"paycore/credit")
+        .chain_update(tenant.0.to_be_bytes())
+        .chain_update(account.to_u128().to_be_bytes())
+        .chain_update(product)
+        .finalize();
+    let bits = digest.iter().take(16).fold(0, |bits, byte| bits << 8 | u128::from(*byte));
+    OrderId::of_kind(SubKind::CreditLine.into(), bits, account.slot())
+}
+
+/// The ids of all lines that a wallet can have: one for each product.
+pub fn line_ids(
+    directory: &Directory,
+    tenant: TenantId,
+    account: AccountId,
+) -> impl Iterator<Item = OrderId> {
+    CreditProduct::names(directory).into_iter().map(move |name| line_id(tenant, account, name))
+}
+
+pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(96);
+    codec::put_hot(content, &mut bytes);
+    bytes
+}

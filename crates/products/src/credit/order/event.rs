@@ -1,0 +1,66 @@
+//! The events of a credit line. They go to its wallet.
+
+use bincode::{Decode, Encode};
+
+use super::{ActivityId, ActivityKind, ActivityState};
+use crate::BusinessDate;
+use crate::credit::line::{Autopay, BillEnd, PlanEnd, Statement, Status};
+
+/// A change to a credit line. Amounts are minor units.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum CreditEvent {
+    /// The line was opened with this limit.
+    Opened(u64),
+    /// The limit was set to this.
+    LimitSet(u64),
+    /// The line has a new status.
+    Status(Status),
+    /// Autopay was set.
+    AutopaySet(Autopay),
+    /// An activity is done, has failed or has bounced.
+    Activity {
+        /// Its name.
+        id: ActivityId,
+        /// What it does.
+        kind: ActivityKind,
+        /// Its new state.
+        state: ActivityState,
+        /// Its amount.
+        amount: u64,
+        /// The plan that it starts or changes.
+        plan: Option<u32>,
+    },
+    /// A bill was issued.
+    Billed(Statement),
+    /// A bill is due soon.
+    Reminder {
+        /// Its number.
+        bill: u32,
+        /// What is left to pay.
+        unpaid: u64,
+        /// Its due date.
+        due: BusinessDate,
+    },
+    /// Autopay could not collect all that it should.
+    AutopayMissed {
+        /// The bill's number.
+        bill: u32,
+        /// What was not collected.
+        missing: u64,
+    },
+    /// A bill has reached a step of the arrears ladder.
+    Overdue {
+        /// Its number.
+        bill: u32,
+        /// The step: day 1, 3, 7, 30 or 90.
+        day: u8,
+    },
+    /// The bill with this number has ended.
+    BillEnded(u32, BillEnd),
+    /// The plan with this number has ended.
+    PlanEnded(u32, PlanEnd),
+    /// This much unbilled principal was called in.
+    Accelerated(u64),
+    /// This much was written off.
+    WrittenOff(u64),
+}

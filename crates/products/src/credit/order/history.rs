@@ -1,0 +1,168 @@
+//! A line's history, as child records.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Effect, Family, OrderId, Parent, TransferId, codec};
+
+use crate::BusinessDate;
+use crate::credit::line::{Receipt, Record};
+use crate::customer::CardId;
+
+/// A part of a line's history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum History {
+    /// Each bill as issued, and how it ended: [`Dated`].
+    Bills,
+    /// The schedules of the plan with this number, and how it ended: [`Dated`].
+    Plan(u32),
+    /// The credit record: [`Dated`].
+    Marks,
+    /// Every [`Activity`] that is no longer pending.
+    Activities,
+    /// The versions of one of them. The newest says whether it has bounced.
+    Activity(ActivityId),
+}
+
+impl History {
+    /// The parent of its records.
+    #[must_use]
+    pub fn parent(self, line: OrderId) -> Parent {
+        let family = match self {
+            Self::Bills => Family(110),
+            Self::Plan(number) => return Parent::named(Family(111), &(line, number)),
+            Self::Marks => Family(112),
+            Self::Activities => Family(113),
+            Self::Activity(id) => return Parent::named(Family(114), &(line, id)),
+        };
+        Parent { family, owner: line.to_u128() }
+    }
+
+    pub(super) fn child(self, line: OrderId, record: &impl Encode) -> Effect {
+        let mut value = Vec::with_capacity(64);
+        codec::put_cold(record, &mut value);
+        Effect::Child(self.parent(line), value)
+    }
+}
+
+/// A record with its business date, which is before its log time if the line was catching up.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Dated {
+    /// The date.
+    pub date: BusinessDate,
+    /// The record.
+    pub record: Record,
+    /// The lender's decision id if the record sets a limit, or empty.
+    pub decision: String,
+}
+
+impl Dated {
+    /// Decodes a child record.
+    #[must_use]
+    pub fn read(value: &[u8]) -> Option<Self> {
+        codec::get_cold(value).ok()
+    }
+}
+
+/// Names an activity within its line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum ActivityId {
+    /// The request or message that began it.
+    Request(TransferId),
+    /// The autopay of the bill with this number.
+    Autopay(u32),
+}
+
+impl ActivityId {
+    /// Reads a transfer id, or `autopay-` and a bill's number.
+    #[must_use]
+    pub fn read(text: &str) -> Option<Self> {
+        match text.strip_prefix("autopay-") {
+            Some(bill) => bill.parse().ok().map(Self::Autopay),
+            None => text.parse().ok().map(Self::Request),
+        }
+    }
+}
+
+impl fmt::Display for ActivityId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Request(transfer) => transfer.fmt(f),
+            Self::Autopay(bill) => write!(f, "autopay-{bill}"),
+        }
+    }
+}
+
+/// What an activity does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum ActivityKind {
+    /// Pays a merchant.
+    Purchase,
+    /// Draws cash, or pays out a loan.
+    Draw,
+    /// Returns a draw or loan on its first day.
+    Cancellation,
+    /// Takes a merchant's refund.
+    Refund,
+    /// Repays debt, or settles or prepays a plan.
+    Repayment,
+    /// Turns debt into a plan.
+    Conversion,
+}
+
+/// How far an activity is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum ActivityState {
+    /// It waits for a bank or another shard.
+    Pending,
+    /// It has changed the debt.
+    Done,
+    /// It was declined or returned, and has changed nothing.
+    Failed,
+    /// The bank took the repayment back.
+    Bounced,
+}
+
+/// One line of a credit statement.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Activity {
+    /// Its name.
+    pub id: ActivityId,
+    /// What it does.
+    pub kind: ActivityKind,
+    /// How far it is.
+    pub state: ActivityState,
+    /// The business date on which it counts.
+    pub date: BusinessDate,
+    /// The amount, in minor units.
+    pub amount: u64,
+    /// The charge or account that was paid, or that refunds.
+    pub payee: Option<AccountId>,
+    /// The card that pays or is paid.
+    pub card: Option<CardId>,
+    /// That card's bank, and the order that asks it.
+    pub bank: Option<(u16, OrderId)>,
+    /// The plan that it starts or changes.
+    pub plan: Option<u32>,
+    /// Where a repayment went.
+    pub receipt: Option<Receipt>,
+}
+
+impl Activity {
+    pub(super) const fn new(
+        id: ActivityId,
+        kind: ActivityKind,
+        date: BusinessDate,
+        amount: u64,
+    ) -> Self {
+        let state = ActivityState::Pending;
+        let (payee, card, bank, plan, receipt) = (None, None, None, None, None);
+        Self { id, kind, state, date, amount, payee, card, bank, plan, receipt }
+    }
+
+    /// Decodes a child record.
+    #[must_use]
+    pub fn read(value: &[u8]) -> Option<Self> {
+        codec::get_cold(value).ok()
+    }
+}

@@ -1,0 +1,33 @@
+//! A credit line as an order of the ledger.
+//!
+//! The order lives on its wallet's shard, never holds money and never ends, so its history outlasts
+//! closing. It sleeps between timers. Each step brings the [`Line`](super::line::Line) up to date,
+//! performs the request, and commits one journal with the records and events.
+//!
+//! Money whose fate is decided elsewhere, by a bank or another shard, is *pending*. It passes
+//! through the shard's credit clearing account, and changes the debt only once it is confirmed.
+//!
+//! Start reading at `action.rs`, then `draft.rs` and `timers.rs`.
+
+mod action;
+mod body;
+mod draft;
+mod event;
+mod exposure;
+mod history;
+mod journal;
+mod message;
+mod pending;
+mod product;
+mod rejection;
+mod requests;
+mod timers;
+
+pub use action::{Action, Instalments, Purchase, Terms};
+pub use body::{Body, line_id, line_ids};
+pub use event::CreditEvent;
+pub use history::{Activity, ActivityId, ActivityKind, ActivityState, Dated, History};
+pub use message::{Collected, Message};
+pub use pending::{BANK_WAIT_MS, PENDING_MAX};
+pub(crate) use product::CreditLines;
+pub use product::{LINES, is_line, list_state};

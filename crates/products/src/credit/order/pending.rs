@@ -1,0 +1,186 @@
+//! Activities that have begun but not yet changed the debt.
+//!
+//! | Activity | Waits for | Meanwhile |
+//! | --- | --- | --- |
+//! | A purchase on another shard | That shard | A hold reserves the limit |
+//! | A draw to a card | The bank | A hold reserves the limit |
+//! | A repayment from a card | The bank | The line's date stands still |
+//! | A later purchase, draw or repayment | The line's date | Its money has moved, through credit clearing |
+//!
+//! A hold has no expiry of its own, because the money may have been paid. It ends with its payment:
+//! the shard always answers, and the bank's order fails once the bank can no longer pay.
+
+use bincode::{Decode, Encode};
+use ledger::{
+    AccountId, AccountKind, Amount, Effect, OrderId, Plant, Posted, Present, Rejection, Time,
+};
+
+use super::action::{funds, lending};
+use super::body::encode;
+use super::draft::Draft;
+use super::journal::{CLEARING, Route, WALLET};
+use super::{Activity, ActivityId, ActivityKind, ActivityState, Collected};
+use crate::credit::line::{Allocation, Financed, HOLDS_MAX, Operation, Outcome, PlanRequest};
+use crate::customer::credit::Approved;
+use crate::repayment::{self, Kind};
+
+/// Maximum pending activities of a line. Each can have a hold.
+pub const PENDING_MAX: usize = HOLDS_MAX;
+
+/// How long a line's date waits for a card repayment: a day, the longest that a bank may take.
+pub const BANK_WAIT_MS: u64 = repayment::WINDOW_MS_MAX as u64;
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Pending {
+    pub(super) activity: Activity,
+    /// What it does to the line once it is confirmed.
+    pub(super) operation: Operation,
+    pub(super) is_confirmed: bool,
+    pub(super) hold: Option<u128>,
+    /// The order that asked for a collection, and the payee that it named.
+    pub(super) collector: Option<(OrderId, AccountId)>,
+    approved: Approved,
+    since: Time,
+    /// The first refund that overtook this purchase, and the sum of all that did.
+    early_refunds: Option<(ActivityId, u64)>,
+}
+
+impl Pending {
+    pub(super) const fn new(
+        activity: Activity,
+        operation: Operation,
+        approved: Approved,
+        since: Time,
+    ) -> Self {
+        let (is_confirmed, hold, collector, early_refunds) = (false, None, None, None);
+        Self { activity, operation, is_confirmed, hold, collector, approved, since, early_refunds }
+    }
+
+    /// Whether it has a card, but no order that asks the bank yet.
+    pub(super) const fn is_unsent(&self) -> bool {
+        self.approved.card.is_some()
+    }
+
+    pub(super) const fn waits_until(&self) -> Time {
+        self.since.plus_ms(BANK_WAIT_MS)
+    }
+
+    /// Whether the line must not pass its date.
+    pub(super) fn stops_clock(&self, now: Time) -> bool {
+        self.is_confirmed
+            || (self.activity.kind == ActivityKind::Repayment && now < self.waits_until())
+    }
+}
+
+impl Draft<'_> {
+    pub(super) fn check_room(&self) -> Result<(), Rejection> {
+        if self.body.pending.len() < PENDING_MAX { Ok(()) } else { Err(Rejection::TooManyPending) }
+    }
+
+    /// Makes the bank's order for the newest activity that lacks one. A step can make only one order.
+    pub(super) fn call_bank(&mut self, present: Present<'_>) -> Result<(), Rejection> {
+        let Some(pending) = self.body.pending.iter_mut().rfind(|it| it.is_unsent()) else {
+            return Ok(());
+        };
+        let (line, card) = (self.order.id, pending.approved.card.take());
+        let posted = Posted { transfer: present.transfer(), at: self.now };
+        let made = posted.made(AccountKind::Repayment, line.slot());
+        pending.activity.bank = card.as_ref().map(|card| (card.bank, made));
+        let (kind, from, to, payee) = if pending.activity.kind == ActivityKind::Draw {
+            (Kind::Withdrawal, None, card, None)
+        } else {
+            (Kind::Payment, card, None, Some(line.payee()))
+        };
+        let (account, amount) = (self.body.account, Amount::from_minor(pending.activity.amount)?);
+        let counted = Some((line, encode(&pending.activity.id)));
+        let terms = repayment::Terms { kind, account, amount, fee: 0, from, to, payee, counted };
+        self.effects.push(Effect::MakeUnpaid(AccountKind::Repayment.into(), terms.encode()));
+        Ok(())
+    }
+
+    /// Takes in whether a pending activity's money has moved.
+    pub(super) fn resolve(&mut self, id: ActivityId, has_moved: bool) -> Result<(), Rejection> {
+        let place =
+            self.body.pending.iter().position(|it| it.activity.id == id && !it.is_confirmed);
+        let mut pending = self.body.pending.remove(place.ok_or(Rejection::InvalidCommand)?);
+        self.end_use(&pending.approved, has_moved);
+        if let Some((collector, payee)) = pending.collector {
+            let answer = Collected { payee, is_paid: has_moved };
+            self.effects.push(Effect::Send(collector, encode(&answer)));
+        }
+        if has_moved || (Plant::BillReturnedPurchase.is_on() && pending.activity.card.is_none()) {
+            if pending.hold.is_some() {
+                pending.activity.date = self.today();
+            }
+            self.body.pending.push(Pending { is_confirmed: true, ..pending });
+            self.book_confirmed();
+            return Ok(());
+        }
+        if let Some(hold) = pending.hold {
+            self.perform(Operation::Release(hold))?;
+        }
+        self.record(pending.activity, ActivityState::Failed);
+        self.book_early_refunds(&pending);
+        Ok(())
+    }
+
+    /// Books the confirmed activities whose date the line has reached.
+    pub(super) fn book_confirmed(&mut self) {
+        let today = self.body.line.today();
+        let is_ready = |it: &Pending| it.is_confirmed && it.activity.date <= today;
+        while let Some(place) = self.body.pending.iter().position(is_ready) {
+            let pending = self.body.pending.remove(place);
+            let Pending { activity, .. } = pending;
+            // Otherwise its money stays in credit clearing, where the audit shows it.
+            let Ok(outcome) = self.outcome_of(&pending) else { continue };
+            if activity.kind == ActivityKind::Repayment {
+                let used = outcome.debited(funds(activity.card).source());
+                self.journal.add(CLEARING, WALLET, activity.amount.saturating_sub(used));
+            }
+            let route = if activity.card.is_some() { Route::Direct } else { Route::Cleared };
+            self.complete(activity, outcome, route);
+            self.book_early_refunds(&pending);
+        }
+    }
+
+    /// The money has moved, so a plan that can no longer be started, settled or prepaid as agreed
+    /// gives way to a plain purchase, draw or repayment.
+    fn outcome_of(&self, pending: &Pending) -> Result<Outcome, Rejection> {
+        let Activity { amount, card, .. } = pending.activity;
+        let agreed = self.preview(pending.operation);
+        if agreed.as_ref().is_ok_and(|outcome| outcome.debited(funds(card).source()) <= amount) {
+            return agreed;
+        }
+        if let Operation::StartPlan(PlanRequest { financed, .. }) = pending.operation
+            && let Financed::New(spending, ..) = financed
+        {
+            return self.preview(lending(spending, amount, None, pending.hold));
+        }
+        if pending.hold.is_some() {
+            return agreed;
+        }
+        self.preview(Operation::Repay(funds(card), amount, Allocation::OldestFirst))
+    }
+
+    /// Takes a refund out of credit clearing. Its charge has checked that it stays within the purchase.
+    pub(super) fn refund(&mut self, id: ActivityId, charge: AccountId, minor: u64) {
+        let payee = Some(charge);
+        if let Some(purchase) = self.body.pending.iter_mut().find(|it| it.activity.payee == payee) {
+            let (_, sum) = purchase.early_refunds.get_or_insert((id, 0));
+            *sum = sum.saturating_add(minor);
+            return;
+        }
+        let plan = self.body.plan_payees.iter().find(|(_, paid)| **paid == charge);
+        let plan = plan.map(|(number, _)| *number);
+        if let Ok(outcome) = self.preview(Operation::Refund(minor, plan)) {
+            let activity = Activity::new(id, ActivityKind::Refund, self.today(), minor);
+            self.complete(Activity { payee, plan, ..activity }, outcome, Route::Direct);
+        }
+    }
+
+    fn book_early_refunds(&mut self, purchase: &Pending) {
+        if let Some(((id, minor), charge)) = purchase.early_refunds.zip(purchase.activity.payee) {
+            self.refund(id, charge, minor);
+        }
+    }
+}

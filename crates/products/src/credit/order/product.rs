@@ -1,0 +1,185 @@
+//! Credit lines as the ledger sees them.
+
+use bincode::Decode;
+use ledger::directory::LEVEL_2;
+use ledger::lists::{ListKind, ListState, Listing};
+use ledger::{
+    AccountId, AccountKind, Amount, AuditAction, Effect, Input, Links, Order, OrderId,
+    OrdersOfAccount, Parent, Plant, Present, Privileged, Product, Rejection, Step, SubKind,
+    TenantId, Trigger, codec,
+};
+
+use super::action::granted;
+use super::draft::Draft;
+use super::exposure::lines_of_person;
+use super::{Action, ActivityId, Body, History, Message, Terms, line_ids};
+use crate::credit::line::Status;
+use crate::score::CreditMessage;
+use crate::{BusinessDate, Rate};
+
+/// The list of credit lines, by wallet.
+pub const LINES: ListKind = ListKind(110);
+
+/// A line's state in [`LINES`]. None is final, because a bounce can bring debt back.
+#[must_use]
+pub const fn list_state(status: Status) -> ListState {
+    ListState::Live(match status {
+        Status::Active => 1,
+        Status::Suspended => 2,
+        Status::Frozen => 3,
+        Status::ClosedWithDebt => 4,
+        Status::Closed => 5,
+    })
+}
+
+/// Whether an id is that of a credit line.
+#[must_use]
+pub fn is_line(id: OrderId) -> bool {
+    id.is_lender()
+}
+
+/// The rules of credit lines.
+pub(crate) struct CreditLines;
+
+impl Product for CreditLines {
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
+        if let Trigger::Made { terms, .. } = trigger {
+            return Draft::open(order, decode(terms)?, present)?.into_step(present);
+        }
+        let body = Body::read(order).ok_or(Rejection::InvalidCommand)?;
+        let mut draft = Draft::new(order, body, present);
+        match trigger {
+            Trigger::Asked(action) => {
+                let (action, currency) = Action::read(action).ok_or(Rejection::InvalidCommand)?;
+                if currency.is_some_and(|currency| currency != order.currency) {
+                    return Err(Rejection::CurrencyMismatch);
+                }
+                if Plant::StaleCreditDate.is_on() && matches!(action, Action::Repay { .. }) {
+                    draft.now = draft.body.line.today().start();
+                }
+                draft.catch_up();
+                draft.ask(action, present)?;
+            }
+            Trigger::Due => _ = draft.advance(),
+            Trigger::Received { from, message } => receive(&mut draft, from, message, present)?,
+            // This trigger cannot post, and a message can.
+            Trigger::Spent { note, refused } => {
+                let message =
+                    Message::Resolved { note: note.to_vec(), has_moved: refused.is_none() };
+                return Ok(Step::unchanged(order).with(Effect::Send(order.id, message.encode())));
+            }
+            Trigger::Undelivered { .. } => return Ok(Step::unchanged(order)),
+            Trigger::Refused(why) => return Err(why),
+            Trigger::Made { .. } | Trigger::Paid { .. } | Trigger::Told(_) => {
+                return Err(Rejection::InvalidCommand);
+            }
+        }
+        draft.into_step(present)
+    }
+
+    fn level(&self, _: Input<'_>) -> u32 {
+        LEVEL_2
+    }
+
+    fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
+        if let Some(Action::Pay(purchase)) = action(input) {
+            each(purchase.payee);
+        }
+    }
+
+    fn reads(&self, order: OrderId, input: Input<'_>, each: &mut dyn FnMut(Parent)) {
+        if let Some(Action::Bounce(id)) = action(input) {
+            each(History::Activity(id).parent(order));
+        }
+    }
+
+    fn consults(&self, tenant: TenantId, input: Input<'_>, present: Present<'_>) -> Vec<OrderId> {
+        let account = match (input, action(input)) {
+            (Input::Terms(terms), _) => decode(terms).ok().map(|terms: Terms| terms.account),
+            (_, Some(Action::SetLimit { account, .. })) => Some(account),
+            (Input::Action(_), _) => None,
+        };
+        account.into_iter().flat_map(|account| lines_of_person(tenant, account, present)).collect()
+    }
+
+    fn of_account(&self) -> Option<OrdersOfAccount> {
+        Some(|directory, tenant, account| line_ids(directory, tenant, account).collect())
+    }
+
+    /// Debt keeps the wallet open, even if it is written off.
+    fn links(&self, order: &Order) -> Links {
+        let owes = |Body { line, pending, .. }: &Body| {
+            line.receivables().total() > 0 || line.written_off() > 0 || !pending.is_empty()
+        };
+        Links {
+            awaits: Body::read(order).filter(owes).map(|body| body.account),
+            ..Links::default()
+        }
+    }
+
+    fn listing(&self, order: &Order) -> Option<Listing> {
+        let Body { account, line, .. } = Body::read(order)?;
+        Some(Listing { kind: LINES, state: list_state(line.status()), accounts: [account; 2] })
+    }
+
+    fn may_sleep(&self, _: &Order) -> bool {
+        true
+    }
+
+    fn privileged(&self, order: &Order, input: Input<'_>, _: bool) -> Option<Privileged> {
+        let detail = match input {
+            Input::Terms(terms) => {
+                let Terms { limit, decision, .. } = decode(terms).ok()?;
+                format!("opened the line and {}", granted(limit, &decision))
+            }
+            Input::Action(_) => action(input)?.lenders_decision()?,
+        };
+        let Body { account, product, .. } = Body::read(order)?;
+        Some(AuditAction::Credit.on(account.to_string(), format!("{product}: {detail}")))
+    }
+}
+
+fn receive(
+    draft: &mut Draft<'_>,
+    from: OrderId,
+    message: &[u8],
+    present: Present<'_>,
+) -> Result<(), Rejection> {
+    draft.catch_up();
+    if from.kind() == Some(AccountKind::Charge) {
+        let amount: Amount = decode(message)?;
+        draft.journal.is_refund = draft.journal.drawn() == 0;
+        draft.refund(ActivityId::Request(present.transfer()), from.payee(), amount.minor());
+    } else if from.product() == Some(SubKind::Score.into()) {
+        match CreditMessage::read(message).ok_or(Rejection::InvalidCommand)? {
+            CreditMessage::Opened { since } => {
+                draft.body.unscored.retain(|bill| bill.date >= BusinessDate::at(since));
+            }
+            CreditMessage::Uplift { ppm } => {
+                draft.lift(Rate::from_ppm(ppm).ok_or(Rejection::InvalidCommand)?)?;
+            }
+        }
+    } else {
+        match Message::read(message)? {
+            Message::Collect { payee, charge, amount } => {
+                draft.pay_for(from, (payee, charge), amount, present)?;
+            }
+            Message::Resolved { note, has_moved } => draft.resolve(decode(&note)?, has_moved)?,
+        }
+    }
+    Ok(())
+}
+
+fn action(input: Input<'_>) -> Option<Action> {
+    let Input::Action(action) = input else { return None };
+    Action::read(action).map(|(action, _)| action)
+}
+
+fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, Rejection> {
+    codec::get_hot(bytes).map_err(|_| Rejection::InvalidCommand)
+}

@@ -1,0 +1,281 @@
+//! What a line does for a request, once it is up to date.
+
+use ledger::{
+    AccountId, AccountKind, Amount, FinancedPayment, OrderId, Present, Rejection, TransferId,
+};
+
+use super::action::{funds, lending};
+use super::body::encode;
+use super::draft::Draft;
+use super::journal::{CLEARING, Route, WALLET};
+use super::pending::Pending;
+use super::{
+    Action, Activity, ActivityId, ActivityKind, ActivityState, CreditEvent, History, Instalments,
+    Purchase,
+};
+use crate::credit::line::{Autopay, Event, Operation, PLANS_MAX, Pricing, Spending};
+use crate::customer::CardId;
+use crate::customer::credit::CreditUse;
+
+impl Draft<'_> {
+    pub(super) fn ask(&mut self, action: Action, present: Present<'_>) -> Result<(), Rejection> {
+        let operation = action.operation().ok_or(Rejection::InvalidCommand);
+        let repayment = self.activity(ActivityKind::Repayment, 0, present);
+        let cancellation = Activity { kind: ActivityKind::Cancellation, ..repayment };
+        match action {
+            Action::Pay(purchase) => self.pay(purchase, present),
+            Action::Draw { amount, card, plan } => self.draw(amount, card, plan, present),
+            Action::CancelDraw(_) => self.pay_price(cancellation, operation?, None),
+            Action::CancelLoan(plan) => {
+                self.pay_price(Activity { plan: Some(plan), ..cancellation }, operation?, None)
+            }
+            Action::Repay { amount, card, .. } => self.repay(
+                Activity { amount: amount.minor(), card, ..repayment },
+                operation?,
+                present,
+            ),
+            Action::Settle { plan, card, quoted } => {
+                self.pay_price(Activity { plan: Some(plan), card, ..repayment }, operation?, quoted)
+            }
+            Action::Prepay { plan, card, .. } => {
+                self.pay_price(Activity { plan: Some(plan), card, ..repayment }, operation?, None)
+            }
+            Action::SetAutopay { autopay, card } => self.set_autopay(autopay, card),
+            Action::ConvertPurchase { payee, .. } => self.convert(operation?, payee, present),
+            Action::ConvertBill(_) | Action::Restructure { .. } => {
+                self.convert(operation?, None, present)
+            }
+            Action::SetLimit { account, decision, limit } if account == self.body.account => {
+                self.set_limit(decision, limit, present)
+            }
+            Action::SetLimit { .. } => Err(Rejection::InvalidCommand),
+            Action::Bounce(id) => self.bounce(id, present),
+            Action::Close | Action::SetFrozen(_) | Action::Accelerate | Action::WriteOff => {
+                self.perform(operation?)
+            }
+        }
+    }
+
+    fn activity(&self, kind: ActivityKind, minor: u64, present: Present<'_>) -> Activity {
+        Activity::new(ActivityId::Request(present.transfer()), kind, self.today(), minor)
+    }
+
+    /// Envelopes, offers and the borrower's own wallet would turn credit into interest-free cash.
+    fn pay(&mut self, purchase: Purchase, present: Present<'_>) -> Result<(), Rejection> {
+        let Purchase { payee, amount, plan, way, is_confirmed, until } = purchase;
+        if until.is_some_and(|until| until <= self.now) {
+            return Err(Rejection::CodeExpired);
+        }
+        if payee == self.body.account {
+            return Err(Rejection::SameAccount);
+        }
+        let is_merchant_paid = plan.is_some_and(|plan| plan.pricing == Pricing::MerchantPaid);
+        match OrderId::of_payee(payee) {
+            Some(order) if order.kind() != Some(AccountKind::Charge) || order.payee() != payee => {
+                return Err(Rejection::OrderNotPayable);
+            }
+            None if is_merchant_paid => return Err(Rejection::CreditNotOffered),
+            Some(_) | None => {}
+        }
+        let activity = self.activity(ActivityKind::Purchase, amount.minor(), present);
+        let usage = CreditUse::Purchase { payee, way, is_confirmed };
+        let pending =
+            self.lend(Activity { payee: Some(payee), ..activity }, plan, usage, present)?;
+        self.finance(pending, payee, present)
+    }
+
+    /// Pays for another order, which has the borrower's authorization.
+    pub(super) fn pay_for(
+        &mut self,
+        collector: OrderId,
+        (payee, charge): (AccountId, AccountId),
+        amount: Amount,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let activity = self.activity(ActivityKind::Purchase, amount.minor(), present);
+        let activity = Activity { payee: Some(charge), ..activity };
+        let mut pending = self.lend(activity, None, CreditUse::Collection, present)?;
+        pending.collector = Some((collector, payee));
+        self.finance(pending, payee, present)
+    }
+
+    /// A payee on this shard is paid within the step, or the whole step is rejected.
+    fn finance(
+        &mut self,
+        pending: Pending,
+        payee: AccountId,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let Activity { id, amount, .. } = pending.activity;
+        let fee = |event| if let Event::MerchantFee(fee) = event { Some(fee) } else { None };
+        let fee = self.preview(pending.operation)?.events.into_iter().find_map(fee).unwrap_or(0);
+        let (borrower, amount) = (self.body.account, Amount::from_minor(amount)?);
+        self.payment = Some(FinancedPayment { borrower, payee, amount, fee, note: encode(&id) });
+        self.body.pending.push(pending);
+        if present.is_here(payee) { self.resolve(id, true) } else { Ok(()) }
+    }
+
+    fn draw(
+        &mut self,
+        amount: Amount,
+        card: Option<CardId>,
+        plan: Option<Instalments>,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let activity = self.activity(ActivityKind::Draw, amount.minor(), present);
+        let pending =
+            self.lend(Activity { card, ..activity }, plan, CreditUse::Draw(card), present)?;
+        self.body.pending.push(pending);
+        if card.is_some() {
+            return Ok(());
+        }
+        self.wallet(present)?.after_credit(amount)?;
+        self.journal.add(CLEARING, WALLET, amount.minor());
+        self.resolve(activity.id, true)
+    }
+
+    /// Checks a purchase or draw, and holds its amount.
+    fn lend(
+        &mut self,
+        activity: Activity,
+        plan: Option<Instalments>,
+        usage: CreditUse,
+        present: Present<'_>,
+    ) -> Result<Pending, Rejection> {
+        let Activity { amount, payee, card, .. } = activity;
+        self.check_wallet(present)?;
+        let TransferId { index, position, .. } = present.transfer();
+        let hold = u128::from(index) << u16::BITS | u128::from(position);
+        self.perform(Operation::Hold(hold, amount))?;
+        self.check_room()?;
+        let spending =
+            if payee.is_some() { Spending::Purchase } else { Spending::Draw(funds(card)) };
+        let operation = lending(spending, amount, plan, Some(hold));
+        if plan.is_some() {
+            self.check_plan_room()?;
+            _ = self.preview(operation)?;
+        }
+        let mut pending = Pending::new(activity, operation, self.approve(usage, amount)?, self.now);
+        pending.hold = Some(hold);
+        Ok(pending)
+    }
+
+    fn wallet<'p>(&self, present: Present<'p>) -> Result<&'p ledger::Account, Rejection> {
+        let wallet = present.account(self.body.account);
+        wallet.filter(|it| it.tenant == self.order.tenant).ok_or(Rejection::AccountNotFound)
+    }
+
+    /// A wallet that cannot spend cannot borrow either.
+    pub(super) fn check_wallet(&self, present: Present<'_>) -> Result<(), Rejection> {
+        let wallet = self.wallet(present)?;
+        wallet.check_open()?;
+        if wallet.freezes.stops_debit() { Err(Rejection::AccountFrozen) } else { Ok(()) }
+    }
+
+    /// Pending plans count too, so that they can start when they are confirmed.
+    fn check_plan_room(&self) -> Result<(), Rejection> {
+        let is_plan = |it: &&Pending| matches!(it.operation, Operation::StartPlan(_));
+        let pending = self.body.pending.iter().filter(is_plan).count();
+        let has_room = self.body.line.plans().count().saturating_add(pending) < PLANS_MAX;
+        if has_room { Ok(()) } else { Err(Rejection::TooManyPlans) }
+    }
+
+    fn convert(
+        &mut self,
+        operation: Operation,
+        payee: Option<AccountId>,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        self.check_plan_room()?;
+        let outcome = self.preview(operation)?;
+        let principal = outcome.line.plans().last().map_or(0, |(_, terms)| terms.principal.minor());
+        let activity = self.activity(ActivityKind::Conversion, principal, present);
+        self.complete(Activity { payee, ..activity }, outcome, Route::Direct);
+        Ok(())
+    }
+
+    /// The wallet must have the whole amount, although an overpayment never leaves it.
+    fn repay(
+        &mut self,
+        activity: Activity,
+        operation: Operation,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let available = self.wallet(present)?.available().saturating_sub(self.journal.drawn());
+        if activity.card.is_none() && available < activity.amount {
+            return Err(Rejection::Insufficient { available, requested: activity.amount });
+        }
+        self.collect(activity, operation, CreditUse::Repayment(activity.card))
+    }
+
+    /// Collects what an operation costs on the line's date.
+    fn pay_price(
+        &mut self,
+        activity: Activity,
+        operation: Operation,
+        quoted: Option<Amount>,
+    ) -> Result<(), Rejection> {
+        let price = self.preview(operation)?.debited(funds(activity.card).source());
+        if let Some(quoted) = quoted.map(Amount::minor).filter(|quoted| *quoted < price) {
+            return Err(Rejection::QuoteExpired { quoted, price });
+        }
+        let activity = Activity { amount: price, date: self.body.line.today(), ..activity };
+        self.collect(activity, operation, CreditUse::Repayment(activity.card))
+    }
+
+    /// Takes the borrower's money for an operation. A rejection changes nothing in the draft.
+    pub(super) fn collect(
+        &mut self,
+        activity: Activity,
+        operation: Operation,
+        usage: CreditUse,
+    ) -> Result<(), Rejection> {
+        let outcome = self.preview(operation)?;
+        if activity.card.is_none() && activity.date <= self.body.line.today() {
+            let approved = self.approve(usage, activity.amount)?;
+            self.end_use(&approved, true);
+            self.complete(activity, outcome, Route::Direct);
+            return Ok(());
+        }
+        self.check_room()?;
+        let approved = self.approve(usage, activity.amount)?;
+        self.body.pending.push(Pending::new(activity, operation, approved, self.now));
+        if activity.card.is_some() {
+            return Ok(());
+        }
+        self.journal.add(WALLET, CLEARING, activity.amount);
+        self.resolve(activity.id, true)
+    }
+
+    fn set_autopay(&mut self, autopay: Autopay, card: Option<CardId>) -> Result<(), Rejection> {
+        let is_on = autopay != Autopay::Off;
+        if let Some(borrower) = self.borrower.as_mut().filter(|_| is_on) {
+            borrower.confirm_autopay(card)?;
+        }
+        self.body.autopay_card = card.filter(|_| is_on);
+        self.report(CreditEvent::AutopaySet(autopay));
+        self.perform(Operation::SetAutopay(autopay))
+    }
+
+    /// An overpayment comes back out of the wallet. If the wallet lacks it, or is protected, it becomes debt.
+    fn bounce(&mut self, id: ActivityId, present: Present<'_>) -> Result<(), Rejection> {
+        let found = present.newest(History::Activity(id).parent(self.order.id));
+        let Some(activity @ Activity { receipt: Some(mut receipt), bank: Some((bank, _)), .. }) =
+            found.and_then(Activity::read)
+        else {
+            return Err(Rejection::CardRepaymentNotFound);
+        };
+        if activity.state == ActivityState::Bounced {
+            return Err(Rejection::AlreadyBounced);
+        }
+        let used = receipt.paid.total().saturating_add(receipt.recovered);
+        let overpaid = activity.amount.saturating_sub(used);
+        let is_protected = present.is_protected(self.body.account);
+        receipt.excess = if is_protected { 0 } else { overpaid.min(self.spendable()) };
+        let lent = overpaid.saturating_sub(receipt.excess);
+        receipt.paid.principal = receipt.paid.principal.saturating_add(lent);
+        self.record(Activity { date: self.body.line.today(), ..activity }, ActivityState::Bounced);
+        self.commit(self.preview(Operation::Bounce(receipt))?, Route::Bank(bank));
+        Ok(())
+    }
+}

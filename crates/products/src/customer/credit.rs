@@ -1,0 +1,191 @@
+//! A wallet's password, authorizations and limits, applied to its credit lines.
+//!
+//! A line's step reads the customer record and writes it back, so the two change together. Credit
+//! is treated as a card is: the class limits apply to it only in a protected wallet.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Amount, Effect, Limit, Order, Present, Rejection, TenantId};
+
+use super::counters::{Cap, Counted};
+use super::money::payers_card;
+use super::order::encode;
+use super::owner::{Others, owner_of};
+use super::wallet::{Payee, record_id};
+use super::{Body, CardId, Way};
+use crate::BusinessDate;
+use crate::repayment::BankCard;
+use crate::tables::{Cards, Payments};
+
+/// What a line is about to do. A card takes the wallet's place.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum CreditUse {
+    Purchase {
+        payee: AccountId,
+        way: Way,
+        is_confirmed: bool,
+    },
+    /// A purchase that the borrower authorized when confirming a service.
+    Collection,
+    Draw(Option<CardId>),
+    Repayment(Option<CardId>),
+    /// A repayment that the borrower authorized when setting autopay.
+    Autopay(Option<CardId>),
+}
+
+/// An approved use. It counts against the limits until [`Borrower::end`] says otherwise.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Approved {
+    pub(crate) card: Option<BankCard>,
+    counted: Vec<u8>,
+}
+
+/// A customer record during one step of a line.
+pub(crate) struct Borrower<'a> {
+    line: &'a Order,
+    account: AccountId,
+    present: Present<'a>,
+    /// The record, once the step has changed it.
+    changed: Option<Body>,
+    events: Vec<Effect>,
+}
+
+impl CreditUse {
+    const fn card(self) -> Option<CardId> {
+        match self {
+            Self::Purchase { .. } | Self::Collection => None,
+            Self::Draw(card) | Self::Repayment(card) | Self::Autopay(card) => card,
+        }
+    }
+
+    const fn way(self) -> Way {
+        if let Self::Purchase { way, .. } = self { way } else { Way::Online }
+    }
+}
+
+impl<'a> Borrower<'a> {
+    pub(crate) const fn new(line: &'a Order, account: AccountId, present: Present<'a>) -> Self {
+        Self { line, account, present, changed: None, events: Vec::new() }
+    }
+
+    /// A copy of the record. A plain wallet may have none.
+    fn record(&self, card: Option<CardId>) -> Result<Option<(&'a Order, Body)>, Rejection> {
+        match self.present.open_order(record_id(self.line.tenant, self.account)) {
+            Some(order) => {
+                Ok(Some((order, self.changed.clone().unwrap_or_else(|| Body::of(order)))))
+            }
+            None if self.present.is_protected(self.account) => Err(Rejection::PasswordNotSet),
+            None if card.is_some() => Err(Rejection::CardNotFound),
+            None => Ok(None),
+        }
+    }
+
+    pub(crate) fn card_order_max(&self) -> u64 {
+        Cards::at(self.present.directory, self.present.now).order_max(false)
+    }
+
+    /// A rejection changes nothing.
+    pub(crate) fn approve(
+        &mut self,
+        usage: CreditUse,
+        amount: Amount,
+    ) -> Result<Approved, Rejection> {
+        let (present, way) = (self.present, usage.way());
+        let Some((record, mut body)) = self.record(usage.card())? else {
+            // The limits of codes are counted in the record.
+            return (way == Way::Online).then(Approved::default).ok_or(Rejection::OrderNotFound);
+        };
+        let card = usage.card().map(|card| payers_card(&body, card)).transpose()?;
+        if card.is_some() && amount.minor() > self.card_order_max() {
+            return Err(Rejection::LimitExceeded {
+                left: self.card_order_max(),
+                limit: Limit::Single,
+            });
+        }
+        if present.is_protected(self.account) {
+            body.check_unlocked(present.now)?;
+        }
+        let consent = self.payee(usage).map(|payee| body.authorize((payee, amount), way, present));
+        let consent = consent.transpose()?.unwrap_or_default();
+        let mut limits = self.limits(&body, usage, consent.is_verified);
+        limits.extend(consent.limit);
+        let others = Others::of(body.owner, (record, present));
+        let counted =
+            body.count((BusinessDate::at(present.now), amount.minor()), &limits, &others)?;
+
+        self.changed = Some(body);
+        self.events.extend(consent.event.map(Effect::Report));
+        Ok(Approved { card, counted: counted.encode() })
+    }
+
+    /// The payee that an authorization must name, unless the use was authorized in advance.
+    fn payee(&self, usage: CreditUse) -> Option<Payee> {
+        match usage {
+            CreditUse::Purchase { payee, .. } => Some(Payee::of(payee)),
+            CreditUse::Draw(card) => Some(card.map_or(Payee::Account(self.account), Payee::Card)),
+            CreditUse::Repayment(_) => Some(Payee::Account(self.line.id.payee())),
+            CreditUse::Collection | CreditUse::Autopay(_) => None,
+        }
+    }
+
+    fn limits(&self, body: &Body, usage: CreditUse, is_verified: bool) -> Vec<Cap> {
+        let Present { now, directory, .. } = self.present;
+        let is_protected = self.present.is_protected(self.account);
+        let table = Payments::at(directory, now);
+        let own = Some(body.own_limit());
+        let mut of_class = body.class_limits(&table);
+        let limits = match usage {
+            CreditUse::Purchase { way, is_confirmed, .. } => {
+                [own, way.limit(&table, is_verified || (is_confirmed && !is_protected))]
+            }
+            CreditUse::Collection => [own, None],
+            CreditUse::Draw(Some(_)) => [own, Some(body.card_limit(directory, now))],
+            CreditUse::Draw(None) => {
+                of_class = body.top_up_limits(&table);
+                [None, None]
+            }
+            CreditUse::Repayment(None) | CreditUse::Autopay(None) => {
+                [own.filter(|_| is_protected), None]
+            }
+            // A borrower who has used up the wallet's limits can still repay.
+            CreditUse::Repayment(Some(_)) | CreditUse::Autopay(Some(_)) => return Vec::new(),
+        };
+        limits.into_iter().flatten().chain(of_class.into_iter().filter(|_| is_protected)).collect()
+    }
+
+    /// Keeps a use in the counters if its money has moved, and releases it otherwise.
+    pub(crate) fn end(&mut self, approved: &Approved, has_moved: bool) {
+        if let Some(counted) = Counted::read(&approved.counted)
+            && let Ok(Some((_, mut body))) = self.record(None)
+        {
+            body.counters.end(&counted, has_moved);
+            self.changed = Some(body);
+        }
+    }
+
+    pub(crate) fn confirm_autopay(&mut self, card: Option<CardId>) -> Result<(), Rejection> {
+        if let Some((_, mut body)) = self.record(card)? {
+            card.map(|card| payers_card(&body, card)).transpose()?;
+            body.confirm_schedule(self.present)?;
+            self.changed = Some(body);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn into_effects(mut self) -> Vec<Effect> {
+        let rewrite =
+            |body| Effect::Rewrite(record_id(self.line.tenant, self.account), encode(&body));
+        self.events.extend(self.changed.map(rewrite));
+        self.events
+    }
+}
+
+/// A wallet, and its owner's other wallets in the same currency.
+pub(crate) fn wallets_of_person(
+    tenant: TenantId,
+    account: AccountId,
+    present: Present<'_>,
+) -> Vec<AccountId> {
+    let record = present.open_order(record_id(tenant, account));
+    let others = record.map(|record| Others::of(owner_of(record), (record, present)));
+    others.iter().flat_map(Others::accounts).chain([account]).collect()
+}

@@ -1,0 +1,52 @@
+//! The bank's side of a credit line's draw to a card, or repayment from one.
+//!
+//! Such an order holds no money and bypasses the wallet. When the bank has paid, it posts between
+//! the bank and credit clearing. Either way it tells the line, once. A payment that the bank makes
+//! after it had failed is booked as for any other order, and does not change the line.
+
+use ledger::{AccountKind, Clearing, Effect, Movement, OrderId, Step, Time};
+
+use super::Funding;
+use super::course::{Bank, Course, Goal, Move, State};
+use super::order::{Body, Terms, not_paid};
+use crate::appended::Appended;
+use crate::credit::order::Message;
+
+impl Terms {
+    /// The credit line that made the order, if one did.
+    #[must_use]
+    pub fn lender(&self) -> Option<OrderId> {
+        self.counted.as_ref().map(|(maker, _)| *maker).filter(|maker| maker.is_lender())
+    }
+}
+
+/// The line has checked the wallet and its limits, so the bank is asked at once.
+pub(super) fn make(terms: Terms, now: Time) -> Step {
+    let course = Some(if terms.from.is_some() {
+        Course::top_up(terms.amount, Goal::Account, now, terms.window_ms(Bank::Payers))
+    } else {
+        Course::new(Funding::Wallet, (terms.amount, 0), now, terms.window_ms(Bank::Cards)).0
+    });
+    Body { terms, course, until: now, progress: Vec::new(), refunds: Appended::default() }.step(now)
+}
+
+/// The step for a bank's verdict, where it differs from that of other orders.
+pub(super) fn decided(body: &Body, moved: Move, now: Time) -> Option<Step> {
+    let (Body { terms, course, .. }, clearing) = (body, Some(AccountKind::CreditClearing));
+    terms.lender()?;
+    let (debit, credit) = match (moved, course.as_ref()?.state()) {
+        (Move::ToWallet, State::Done) => {
+            (Some(AccountKind::BankIn(terms.from.as_ref()?.bank)), clearing)
+        }
+        (Move::ToCard, _) => (clearing, Some(AccountKind::BankOut(terms.to.as_ref()?.bank))),
+        (Move::Back, _) => return Some(not_paid(body.clone(), now)),
+        (Move::ToWallet | Move::Late | Move::FromWallet | Move::FromCard, _) => return None,
+    };
+    let movement = Movement::clear([Clearing { debit, credit, amount: terms.amount }]);
+    Some(body.step(now).post(movement).with(tell_line(terms, true)).end())
+}
+
+pub(super) fn tell_line(terms: &Terms, has_moved: bool) -> Option<Effect> {
+    let (line, (_, note)) = (terms.lender()?, terms.counted.clone()?);
+    Some(Effect::Send(line, Message::Resolved { note, has_moved }.encode()))
+}

@@ -1,0 +1,178 @@
+//! Credit products. Each is the table `credit.NAME`, and a line keeps the version that it was opened under.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ledger::{Directory, Time};
+use serde::{Deserialize, Serialize};
+
+use crate::credit::line::{Due, EarlySettlement, LateCharge, Options};
+use crate::credit::{Division, PERIODS_MAX, Parts, Remainder, Rounding};
+use crate::rate::Rate;
+
+/// What stands before a product's name in the name of its table.
+pub const CREDIT_PREFIX: &str = "credit.";
+
+/// The shipped product for purchases and cash.
+pub const PAY_LATER: &str = "pay-later";
+
+/// The shipped product for cash only.
+pub const CASH_LOAN: &str = "cash-loan";
+
+/// A credit product's table. What it leaves out is as in the shipped products.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct CreditProduct {
+    due: DueRule,
+    grace_days: u8,
+    reminder_days: u8,
+    tolerance_minor: u64,
+    minimum_ppm: u32,
+    minimum_floor_minor: u64,
+    daily_interest_ppm: u32,
+    late_charge: LateRule,
+    /// The flat fee for each number of periods.
+    instalment_fees_ppm: BTreeMap<u16, u32>,
+    rounding: Rounding,
+    parts: Parts,
+    remainder: Remainder,
+    early_settlement: EarlyRule,
+    /// Zero is no cap.
+    cost_cap_ppm: u32,
+    /// Zero is no cap.
+    exposure_cap_minor: u64,
+    /// When absent, true for every product but [`CASH_LOAN`].
+    allows_purchases: Option<bool>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum DueRule {
+    AfterDays(u8),
+    OnDay(u8),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+enum LateRule {
+    DailyPpm(u32),
+    DailyOnMinimumPpm(u32),
+    Once { fee_ppm: u32, fee_min_minor: u64 },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+enum EarlyRule {
+    WaiveFutureFees { fee_ppm: u32 },
+    AllFeesDue,
+    InterestToDate,
+}
+
+impl Default for CreditProduct {
+    fn default() -> Self {
+        Self {
+            due: DueRule::AfterDays(8),
+            grace_days: 3,
+            reminder_days: 3,
+            tolerance_minor: 1_000,
+            minimum_ppm: 100_000,
+            minimum_floor_minor: 1_000,
+            daily_interest_ppm: 500,
+            late_charge: LateRule::DailyPpm(500),
+            instalment_fees_ppm: [(3, 23_000), (6, 45_000), (12, 75_000)].into(),
+            rounding: Rounding::HalfEven,
+            parts: Parts::Floor,
+            remainder: Remainder::Last,
+            early_settlement: EarlyRule::InterestToDate,
+            cost_cap_ppm: 240_000,
+            exposure_cap_minor: 20_000_000,
+            allows_purchases: None,
+        }
+    }
+}
+
+impl CreditProduct {
+    /// The options of a product at a log time. `None` unless it is shipped or has a table in force.
+    #[must_use]
+    pub fn at(directory: &Directory, name: &str, now: Time) -> Option<Options> {
+        let published = super::in_force(directory, &format!("{CREDIT_PREFIX}{name}"), now);
+        let shipped = || Self::is_shipped(name).then(Self::default);
+        published.or_else(shipped)?.options(name).ok()
+    }
+
+    /// The names of the shipped products, and of all that have a table.
+    #[must_use]
+    pub fn names(directory: &Directory) -> BTreeSet<&str> {
+        directory.tables_under(CREDIT_PREFIX).chain([PAY_LATER, CASH_LOAN]).collect()
+    }
+
+    pub(super) fn is_shipped(name: &str) -> bool {
+        [PAY_LATER, CASH_LOAN].contains(&name)
+    }
+
+    /// The values that a product's table may leave out.
+    pub(super) fn defaults(name: &str) -> Self {
+        Self { allows_purchases: Some(name != CASH_LOAN), ..Self::default() }
+    }
+
+    /// Checks that a line could be opened, on some billing day.
+    pub(super) fn check(&self, name: &str) -> Result<(), String> {
+        let options = self.options(name)?;
+        if (2..=31).any(|bill_day| options.check(bill_day).is_ok()) {
+            return Ok(());
+        }
+        options.check(1).map_err(|why| why.to_string())
+    }
+
+    fn options(&self, name: &str) -> Result<Options, String> {
+        let rate = |field: &str, ppm| {
+            Rate::from_ppm(ppm).ok_or_else(|| format!("{field}: {ppm} is above 1000000"))
+        };
+        let listed = |(&periods, &ppm): (&u16, &u32)| {
+            if !(1..=PERIODS_MAX).contains(&periods) {
+                return Err(format!(
+                    "instalment_fees_ppm: {periods} periods; use 1 to {PERIODS_MAX}"
+                ));
+            }
+            Ok((periods, rate("instalment_fees_ppm", ppm)?))
+        };
+        let Self { rounding, parts, remainder, .. } = *self;
+        Ok(Options {
+            due: match self.due {
+                DueRule::AfterDays(days) => Due::AfterDays(days),
+                DueRule::OnDay(day) => Due::OnDay(day),
+            },
+            grace_days: self.grace_days,
+            reminder_days: self.reminder_days,
+            tolerance: self.tolerance_minor,
+            minimum_rate: rate("minimum_ppm", self.minimum_ppm)?,
+            minimum_floor: self.minimum_floor_minor,
+            daily_interest: rate("daily_interest_ppm", self.daily_interest_ppm)?,
+            late_charge: match self.late_charge {
+                LateRule::DailyPpm(ppm) => LateCharge::Daily(rate("late_charge", ppm)?),
+                LateRule::DailyOnMinimumPpm(ppm) => {
+                    LateCharge::DailyOnMinimum(rate("late_charge", ppm)?)
+                }
+                LateRule::Once { fee_ppm, fee_min_minor } => {
+                    LateCharge::Once(rate("late_charge", fee_ppm)?, fee_min_minor)
+                }
+            },
+            instalment_fees: self
+                .instalment_fees_ppm
+                .iter()
+                .map(listed)
+                .collect::<Result<_, _>>()?,
+            division: Division { rounding, parts, remainder, ..Division::default() },
+            early_settlement: match self.early_settlement {
+                EarlyRule::WaiveFutureFees { fee_ppm } => {
+                    EarlySettlement::WaiveFutureFees(rate("early_settlement", fee_ppm)?)
+                }
+                EarlyRule::AllFeesDue => EarlySettlement::AllFeesDue,
+                EarlyRule::InterestToDate => EarlySettlement::InterestToDate,
+            },
+            cost_cap: Some(rate("cost_cap_ppm", self.cost_cap_ppm)?)
+                .filter(|cap| *cap > Rate::ZERO),
+            exposure_cap: Some(self.exposure_cap_minor).filter(|cap| *cap > 0),
+            allows_purchases: self.allows_purchases.unwrap_or(name != CASH_LOAN),
+        })
+    }
+}
