@@ -5,6 +5,7 @@ mod audit_log;
 mod bad_inputs;
 mod buckets;
 mod charges;
+mod credit;
 mod customers;
 mod dormancy;
 mod encoding;
