@@ -62,6 +62,7 @@ mod refunds;
 mod repayments;
 mod request;
 mod retry;
+pub mod scores;
 mod security;
 pub mod service_orders;
 mod session;

@@ -34,6 +34,7 @@ use wire::proto::v1::lists_server::ListsServer;
 use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::onboarding_server::OnboardingServer;
 use wire::proto::v1::repayments_server::RepaymentsServer;
+use wire::proto::v1::scores_server::ScoresServer;
 use wire::proto::v1::security_server::SecurityServer;
 use wire::proto::v1::service_orders_server::ServiceOrdersServer;
 use wire::proto::v1::transfers_server::TransfersServer;
@@ -309,6 +310,7 @@ impl Gateway {
             .add_service(SecurityServer::from_arc(Arc::clone(&api)))
             .add_service(ClosuresServer::from_arc(Arc::clone(&api)))
             .add_service(ServiceOrdersServer::from_arc(Arc::clone(&api)))
+            .add_service(ScoresServer::from_arc(Arc::clone(&api)))
             .add_service(WalletsServer::from_arc(Arc::clone(&api)))
             .add_service(EventsServer::from_arc(Arc::clone(&api)))
             .add_service(AnnotationsServer::from_arc(Arc::clone(&api)))

@@ -9,6 +9,7 @@ mod children;
 mod lists;
 mod repayment_kinds;
 mod repayments;
+mod scores;
 mod statements;
 mod transfers;
 

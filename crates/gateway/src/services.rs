@@ -24,6 +24,7 @@ pub(crate) mod payroll;
 pub(crate) mod read_all;
 mod refunds;
 pub(crate) mod repayments;
+mod scores;
 mod security;
 mod service_orders;
 pub(crate) mod suspense;

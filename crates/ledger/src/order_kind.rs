@@ -45,7 +45,9 @@ impl SubKind {
         Self::ServiceOrder,
         Self::ServiceAuthorization,
         Self::Service,
-        Self::ServiceUser, Self::CreditLine];
+        Self::ServiceUser,
+        Self::CreditLine,
+    ];
 }
 
 impl OrderKind {

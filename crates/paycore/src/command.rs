@@ -14,8 +14,8 @@ use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, audit, balance, bill, card, charge, clock, closure, cluster, code, config,
     credit, directory, envelope, event, get_transfer, hold, import, keys, list, log, lookup,
-    multi_transfer, offer, password, pay, payroll, read_all, refund, repayment, reverse, service,
-    service_order, statement, tables, tenants, transfer, unclaimed, wallet, webhook,
+    multi_transfer, offer, password, pay, payroll, read_all, refund, repayment, reverse, score,
+    service, service_order, statement, tables, tenants, transfer, unclaimed, wallet, webhook,
 };
 
 /// A replicated double-entry ledger with exactly-once payments
@@ -84,6 +84,7 @@ pub(crate) enum Command {
     Verify(loadtest::verify::Args),
     Closure(closure::Args),
     Wallet(wallet::Args),
+    Score(score::Args),
     Webhook(webhook::Args),
 }
 
@@ -130,6 +131,7 @@ impl Command {
             Self::Transfer(args) => Some(args.reach.flags()),
             Self::Unclaimed(args) => Some(args.reach().flags()),
             Self::Closure(args) => Some(args.reach().flags()),
+            Self::Score(args) => Some(args.reach().flags()),
             Self::Wallet(args) => Some(args.reach().flags()),
             Self::Webhook(args) => Some(args.reach().flags()),
             Self::BankSim(args) => args.flags(),
@@ -224,6 +226,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Unclaimed(args) => unclaimed::run(args, around),
         Command::Verify(args) => loadtest::verify::run(args, around),
         Command::Closure(args) => closure::run(args, around),
+        Command::Score(args) => score::run(args, around),
         Command::Wallet(args) => wallet::run(args, around),
         Command::Webhook(args) => webhook::run(args, around),
     }

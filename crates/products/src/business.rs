@@ -9,7 +9,7 @@ use crate::event::Happened;
 use crate::service_order::ServiceOrders;
 use crate::service_order::authorization::Authorizations;
 use crate::{
-    bookmark, credit, customer, endpoint, envelope, level, merchant, offer, repayment, risk,
+    bookmark, credit, customer, endpoint, envelope, level, merchant, offer, repayment, risk, score,
     service,
 };
 
@@ -28,6 +28,7 @@ const REGISTRY: &[(OrderKind, &dyn Product)] = &[
     (OrderKind::Sub(SubKind::ServiceOrder), &ServiceOrders),
     (OrderKind::Sub(SubKind::ServiceAuthorization), &Authorizations),
     (OrderKind::Sub(SubKind::CreditLine), &credit::order::CreditLines),
+    (OrderKind::Sub(SubKind::Score), &score::Scores),
 ];
 
 /// The rules that a node passes to its ledgers.

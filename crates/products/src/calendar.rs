@@ -82,7 +82,7 @@ impl BusinessDate {
         self.civil().year()
     }
 
-    fn civil(self) -> Date {
+    pub(crate) fn civil(self) -> Date {
         // A decoded date can be any number.
         let days = Span::new().days(i64::from(self.0.min(DAY_MAX)));
         FIRST.checked_add(days).expect("a business date is one of the calendar's")

@@ -290,6 +290,8 @@ pub enum Happened {
     ServiceOrder(ServiceOrderEvent),
     /// A credit line changed. The name of its product follows, in the place of an order number.
     Credit(CreditEvent),
+    /// A change to a customer's Pay Score.
+    Score(crate::score::ScoreEvent),
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

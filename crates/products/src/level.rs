@@ -220,6 +220,7 @@ impl Leveled for Happened {
             | Self::PlanMissed { .. }
             | Self::Closure(_)
             | Self::ServiceOrder(_)
+            | Self::Score(_)
             | Self::SharedCardOwes { .. }
             | Self::Wallet(_) => LEVEL_2,
             #[cfg(next_level)]

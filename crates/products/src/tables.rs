@@ -27,6 +27,7 @@
 mod applied;
 mod authorizations;
 mod credit;
+mod score;
 
 use std::collections::BTreeSet;
 
@@ -43,6 +44,7 @@ use crate::repayment::{ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAW
 pub use applied::{applied, is_built_in};
 pub use authorizations::{AUTHORIZATIONS, Authorizations};
 pub use credit::{CASH_LOAN, CREDIT_PREFIX, CreditProduct, PAY_LATER};
+pub use score::{SCORE, ScoreTable, Uplift};
 
 /// The name of the table of [`Cards`].
 pub const CARDS: &str = "cards";
@@ -328,6 +330,7 @@ pub fn check(name: &str, content: &str) -> Result<(), String> {
             let table: Authorizations = read(content).map_err(|why| why.to_string())?;
             wrong(table.is_sound())
         }
+        SCORE => read::<ScoreTable>(content).map_err(|why| why.to_string())?.check(),
         BANK_DAYS => {
             let table: BankDays = read(content).map_err(|why| why.to_string())?;
             wrong(table.is_sound())

@@ -38,6 +38,7 @@ mod refunds;
 mod refusal;
 mod repayments;
 mod requests;
+pub mod scores;
 mod security;
 mod service_orders;
 mod settlement;

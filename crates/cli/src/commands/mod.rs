@@ -41,6 +41,7 @@ pub mod read_all;
 pub mod refund;
 pub mod repayment;
 pub mod reverse;
+pub mod score;
 pub mod service;
 pub mod service_order;
 pub mod statement;

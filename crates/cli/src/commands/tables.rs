@@ -24,6 +24,7 @@ use app::output::{Paint, Show};
 /// - cards: fees and limits for card repayments and withdrawals
 /// - payments: limits for payments by code and from a balance
 /// - charges: the merchant fee and the cap on profit sharing
+/// - score: Pay Score's weights, points and thresholds
 /// - bank_days: the banks' cut-off time and holidays
 ///
 /// `paycore tables show NAME` prints a table with all its values.

@@ -23,9 +23,9 @@ use crate::grpc::{Api, refused};
 /// How often the groups are asked whether they have caught up with an advance.
 const POLL_EVERY: Duration = Duration::from_millis(10);
 
-/// How many hops between shards an advance waits for while other traffic keeps the channels busy: a payment, its answer, a
-/// payment that the answer causes, and its answer.
-const HOPS_MAX: usize = 4;
+/// How many hops between shards an advance waits for while other traffic keeps the channels busy. A service order takes six to
+/// learn the funding order and ask the wallet and the credit line, and two more to report its default.
+const HOPS_MAX: usize = 8;
 
 impl Api {
     /// The time that the gateway decides by: the cluster's test clock if it has one, and otherwise this machine's clock.

@@ -25,7 +25,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "service-order",
         ],
     ),
-    ("Customers", &["wallet", "customer", "card", "password", "closure"]),
+    ("Customers", &["wallet", "customer", "card", "password", "score", "closure"]),
     ("Credit", &["credit"]),
     ("Events", &["event", "webhook"]),
     ("Merchant onboarding", &["service", "sandbox"]),

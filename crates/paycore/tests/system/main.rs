@@ -39,6 +39,7 @@ mod repayments;
 mod replays;
 mod report;
 mod risk;
+mod scores;
 mod settled_charges;
 mod stale_read;
 mod storage;

@@ -24,12 +24,12 @@ struct Shop<'a> {
     charges: Vec<String>,
 }
 
-fn get(http: &str, path: &str) -> Value {
+pub(crate) fn get(http: &str, path: &str) -> Value {
     serde_json::from_str(&support::get(http, &format!("/v1/{path}")).unwrap().1).unwrap()
 }
 
 /// Sends a request under a new key until its answer is final.
-fn post(http: &str, path: &str, body: &Value) -> (u16, Value) {
+pub(crate) fn post(http: &str, path: &str, body: &Value) -> (u16, Value) {
     let (path, key) = (format!("/v1/{path}"), format!("key-{}", client::new_key()));
     let send = || support::post(http, &path, &key, &body.to_string()).filter(|it| it.0 < 500);
     let (status, answer) = until(&path, send);

@@ -3,6 +3,7 @@
 use bincode::{Decode, Encode};
 use ledger::{AccountId, OrderId, SubKind, TenantId, Time};
 
+use super::encoding::encoded;
 use crate::customer::wallet;
 
 /// The id of an account's score record, which is on the account's shard.
@@ -91,6 +92,12 @@ pub enum CreditMessage {
 }
 
 impl Decision {
+    /// Its public id: `dec_` and 16 hex digits.
+    #[must_use]
+    pub fn name(&self) -> String {
+        format!("dec_{:016x}", self.id)
+    }
+
     /// The decision that an undelivered [`Gate`] stands for.
     #[must_use]
     pub const fn not_opened(now: Time) -> Self {

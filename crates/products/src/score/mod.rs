@@ -1,27 +1,37 @@
-//! Pay Score.
+//! Pay Score (微信支付分): a number from 0 to 1,000 that decides whether a customer may use first and pay later.
+//!
+//! A customer's score is an order without money on the customer's shard. It is dormant except for
+//! its update at 03:00, a request, or a message from a service order or a credit line.
+//!
+//! The record keeps *evidence*: six months of daily counts, the incidents and the tenant's inputs.
+//! The score is computed from that and the published table, and is never adjusted in place. So
+//! evidence expires by being dropped, and an upheld appeal only has to strike out one incident.
+//!
+//! Invariants:
+//! - Only the record and its history contain the number. No event or message does.
+//! - While an appeal is open, no freeze or restriction refuses a benefit, and none is announced.
+//! - History only grows: a reversal is a new row.
 
-/// Gives types an `encode` and a `read` function, with a version byte in front.
-macro_rules! encoded {
-    ($($name:ty),+) => {$(
-        impl $name {
-            /// Its bytes.
-            #[must_use]
-            pub fn encode(&self) -> Vec<u8> {
-                let mut bytes = Vec::with_capacity(128);
-                ledger::codec::put_cold(&(crate::versioned::Version2, self), &mut bytes);
-                bytes
-            }
-
-            /// Reads what [`Self::encode`] wrote. `None` for other bytes.
-            #[must_use]
-            pub fn read(bytes: &[u8]) -> Option<Self> {
-                let (crate::versioned::Version2, value) = ledger::codec::get_cold(bytes).ok()?;
-                Some(value)
-            }
-        }
-    )+};
-}
-
+mod action;
+mod activity;
+mod body;
+mod encoding;
+mod event;
+mod formula;
+mod incident;
 mod message;
+mod opening;
+mod order;
+mod sanctions;
+mod update;
 
+pub use action::{Action, ID_BYTES_MAX, Inputs, STATEMENT_BYTES_MAX};
+pub use activity::{DailyCounts, score_day, window_start};
+pub use body::Body;
+pub use event::{Change, Reason, ScoreEvent, history};
+pub use formula::{Evidence, SCORE_MAX, SubScores, Zone};
+pub use incident::{Appeal, AppealState, Cause, INCIDENTS_MAX, Incident, REVIEWS_MAX};
 pub use message::{Benefit, CreditMessage, Decision, Gate, Message, ReasonClass, record_id};
+pub use opening::{BirthDate, Terms};
+pub(crate) use order::Scores;
+pub use sanctions::Sanctions;

@@ -5,7 +5,7 @@ use serde_json::{Map, Value, to_value};
 
 use super::{
     AUTHORIZATIONS, Authorizations, BANK_DAYS, BankDays, CARDS, CHARGES, CREDIT_PREFIX, Cards,
-    Charges, Cost, CreditProduct, PAYMENTS, Payments,
+    Charges, Cost, CreditProduct, PAYMENTS, Payments, SCORE, ScoreTable,
 };
 use crate::calendar::BusinessDate;
 use crate::rate::Rate;
@@ -43,6 +43,7 @@ fn built_in(name: &str, at: Time, (fee, share_cap): (Rate, Rate)) -> Option<Valu
         CARDS => to_value(Cards { repayment: Some(repayment(at)), ..Cards::default() }),
         PAYMENTS => to_value(Payments::default()),
         CHARGES => to_value(Charges { fee_ppm: fee.ppm(), share_cap_ppm: share_cap.ppm() }),
+        SCORE => to_value(ScoreTable::default()),
         BANK_DAYS => to_value(BankDays::default()),
         AUTHORIZATIONS => to_value(Authorizations::default()),
         _ => to_value(CreditProduct::defaults(name.strip_prefix(CREDIT_PREFIX)?)),
@@ -90,7 +91,7 @@ mod tests {
 
     #[test]
     fn what_is_built_in_can_be_published() {
-        for name in [CARDS, PAYMENTS, CHARGES, BANK_DAYS, AUTHORIZATIONS] {
+        for name in [SCORE, CARDS, PAYMENTS, CHARGES, BANK_DAYS, AUTHORIZATIONS] {
             let content = applied((name, None), Time(0), FREE).unwrap();
             assert_eq!(check(name, &content), Ok(()), "{content}");
         }

@@ -9,7 +9,7 @@
 
 mod invariants;
 mod naive;
-mod scripts;
+pub(crate) mod scripts;
 mod year;
 
 use std::collections::BTreeMap;

@@ -19,6 +19,7 @@ mod payments;
 mod repayments;
 mod restrictions;
 mod schedules;
+mod scores;
 mod senders;
 mod unclaimed;
 mod wallets;

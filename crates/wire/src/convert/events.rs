@@ -104,6 +104,7 @@ fn with_details(
         Happened::Closure(event) => super::closures::event(shown, event, currency),
         Happened::ServiceOrder(event) => super::service_orders::event(shown, event, currency),
         Happened::ChargeClosed | Happened::Credit(_) => shown,
+        Happened::Score(event) => super::scores::event(shown, event, (account, currency)),
         Happened::Wallet(event) => wallets::event(shown, event, (account, currency)),
         #[cfg(next_level)]
         Happened::OfferWaiting { amount } => v1::Event { amount: money(amount.minor()), ..shown },
@@ -202,6 +203,7 @@ pub(super) fn judged(about: Judged, account: AccountId) -> String {
 fn word(happened: &Happened) -> String {
     let word = match happened {
         Happened::ChargePaid { .. } => "charge.paid",
+        Happened::Score(event) => super::scores::event_word(event),
         Happened::ChargeClosed => "charge.closed",
         Happened::ChargeRefunded { .. } => "charge.refunded",
         Happened::ChargeShared { .. } => "charge.shared",

@@ -56,6 +56,7 @@ const NEVER_DEBIT: &str = "AcceptOffer AdvanceClock BindCard CancelRepaymentPlan
     CloseAccount CloseCharge ConfirmCard CorrectRepayment CreateApiKey CreateAuthorization CreateBookmark
     CancelClosure DismissObjection ForceClose ObjectToClosure SetDormancy
     CreateCharge CreatePaymentCode CreateStandingAuthorization DeleteAlias FreezeAccount LabelCard OpenAccount
+    OpenScore BatchOpenScores SetScoreInputs RecordComplaint BlacklistCustomer SubmitAppeal ReviewAppeal DecideAppeal
     ProtectWallet PublishTable PutAlias PutTenant RaiseLevel ReleaseUnclaimed ReplayEvents ResolveRepayment
     CreateService ReviewService SignService RecordSandboxRun ConfigureService PromoteService WaiveServiceGates
     SuspendService ResumeService OffboardService

@@ -103,11 +103,11 @@ impl Script {
     }
 }
 
-fn next<T: std::str::FromStr>(args: &mut Args) -> T {
+pub(crate) fn next<T: std::str::FromStr>(args: &mut Args) -> T {
     args.next_pos().unwrap().parse().ok().unwrap()
 }
 
-fn key<T: std::str::FromStr>(args: &mut Args, name: &str) -> Option<T> {
+pub(crate) fn key<T: std::str::FromStr>(args: &mut Args, name: &str) -> Option<T> {
     args.take_key(name).map(|text| text.parse().ok().unwrap())
 }
 

@@ -1,0 +1,175 @@
+//! The `Scores` service.
+//!
+//! Apply cannot read six months of a statement, so an opening has a second step: the gateway counts
+//! the earlier payments, and logs the result. Any repeated opening completes a missing second step.
+
+use futures::future::try_join_all;
+use ledger::Rejection;
+use products::BusinessDate;
+use runtime::Instant;
+use tonic::{Request, Response, Status};
+use wire::convert::scores::{self, NewScore};
+use wire::convert::{Refusal, ToIntent, invalid};
+use wire::limits::BATCH_ACCOUNTS_MAX;
+use wire::proto::v1;
+use wire::proto::v1::outcome::Result as Outcome;
+use wire::proto::v1::scores_server::Scores;
+use wire::{Failure, status};
+
+use crate::auth::Grant;
+use crate::grpc::{Api, method, refused};
+use crate::services::passwords::no_record_as;
+use crate::services::payments::is_rejected;
+use crate::session::read_all;
+
+/// Statements that one batch scans at a time.
+const SCANS_AT_ONCE: usize = 32;
+
+/// Postings of each account that a batch looks at, to skip those that have never paid.
+const PREVIEW_POSTINGS: i32 = 4;
+
+type Posted = Result<Response<v1::Posted>, Status>;
+
+#[tonic::async_trait]
+impl Scores for Api {
+    async fn open_score(&self, call: Request<v1::OpenScoreRequest>) -> Posted {
+        let (grant, caller) = self.moving(&call)?;
+        let (asked, deadline) = (call.get_ref(), caller.deadline);
+        let today = BusinessDate::at(self.now(deadline).await?);
+        let opened = self.carry_out(grant.read(&NewScore { asked, today }), caller).await;
+        if opened.is_ok() || is_rejected(&opened) == Some(Rejection::ScoreExists.code()) {
+            self.count_earlier(&grant, &asked.account, deadline).await.map_err(unfinished)?;
+        }
+        opened.map(Response::new)
+    }
+
+    async fn batch_open_scores(
+        &self,
+        call: Request<v1::BatchOpenScoresRequest>,
+    ) -> Result<Response<v1::BatchOpenScoresResponse>, Status> {
+        let grant = self.mover(&call)?;
+        let caller = self.caller(call.metadata(), method::<v1::BatchOpenScoresRequest>);
+        let (requests, deadline) = (&call.get_ref().requests, caller.deadline);
+        if !(1..=BATCH_ACCOUNTS_MAX).contains(&requests.len()) {
+            let why =
+                invalid::number(requests.len(), format!("1 to {BATCH_ACCOUNTS_MAX} requests"));
+            return Err(refused(Refusal::field("requests", why)));
+        }
+        let today = BusinessDate::at(self.now(deadline).await?);
+        let new: Vec<_> = requests.iter().map(|asked| NewScore { asked, today }).collect();
+        let intents: Vec<_> = read_all(&grant, new).collect();
+        let outcomes = self.carry_out_all(intents.into_iter(), caller).await?;
+        let open = requests.iter().zip(&outcomes).filter(|(_, outcome)| is_open(outcome));
+        let open: Vec<_> = open.map(|(asked, _)| asked.account.clone()).collect();
+        if !open.is_empty() {
+            self.count_all_earlier(&grant, open, deadline).await.map_err(unfinished)?;
+        }
+        Ok(Response::new(v1::BatchOpenScoresResponse { outcomes }))
+    }
+
+    async fn get_score(
+        &self,
+        call: Request<v1::GetScoreRequest>,
+    ) -> Result<Response<v1::Score>, Status> {
+        let (grant, caller) = self.reader(&call)?;
+        let account = &call.get_ref().account;
+        let (_, body) = self.reads.score(grant.behalf(), account, caller.deadline).await?;
+        let now = self.now(caller.deadline).await?;
+        let directory = self.reads.known(grant.behalf())?;
+        Ok(Response::new(scores::report(&body, &directory, now)))
+    }
+
+    async fn list_score_changes(
+        &self,
+        call: Request<v1::ListScoreChangesRequest>,
+    ) -> Result<Response<v1::ListScoreChangesResponse>, Status> {
+        let (grant, caller) = self.reader(&call)?;
+        let page = self.reads.score_changes(grant.behalf(), call.get_ref(), caller.deadline);
+        page.await.map(Response::new)
+    }
+
+    async fn set_score_inputs(&self, call: Request<v1::SetScoreInputsRequest>) -> Posted {
+        self.change_score(call).await
+    }
+
+    async fn record_complaint(&self, call: Request<v1::RecordComplaintRequest>) -> Posted {
+        self.change_score(call).await
+    }
+
+    async fn blacklist_customer(&self, call: Request<v1::BlacklistCustomerRequest>) -> Posted {
+        self.change_score(call).await
+    }
+
+    async fn submit_appeal(&self, call: Request<v1::SubmitAppealRequest>) -> Posted {
+        self.change_score(call).await
+    }
+
+    async fn review_appeal(&self, call: Request<v1::ReviewAppealRequest>) -> Posted {
+        self.change_score(call).await
+    }
+
+    async fn decide_appeal(&self, call: Request<v1::DecideAppealRequest>) -> Posted {
+        self.change_score(call).await
+    }
+}
+
+impl Api {
+    async fn change_score<T: ToIntent>(&self, call: Request<T>) -> Posted {
+        let (grant, caller) = self.moving(&call)?;
+        let intent = grant.read(call.get_ref()).map(|intent| grant.attribute(intent));
+        no_record_as(Rejection::ScoreNotOpened, self.carry_out(intent, caller).await)
+            .map(Response::new)
+    }
+
+    async fn count_earlier(
+        &self,
+        grant: &Grant,
+        account: &str,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let (record, body) = self.reads.score(grant.behalf(), account, deadline).await?;
+        let payments = self.reads.earlier_payments(grant.tenant, &body, deadline).await?;
+        if payments.total() == 0 {
+            return Ok(());
+        }
+        let counted = self.send(scores::count_earlier(&record, payments), deadline.into()).await;
+        // A rejection means that another gateway was first, or that the account was closed since.
+        if is_rejected(&counted).is_some() { Ok(()) } else { counted.map(drop) }
+    }
+
+    async fn count_all_earlier(
+        &self,
+        grant: &Grant,
+        parents: Vec<String>,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let mut asked =
+            v1::BatchListPostingsRequest { parents, page_size: PREVIEW_POSTINGS, stale_ok: false };
+        let previews = self.reads.statements(grant, &asked, deadline).await?;
+        let mut previews = previews.statements.into_iter();
+        asked.parents.retain(|_| {
+            previews.next().and_then(|preview| preview.page).is_none_or(|page| {
+                !page.next_page_token.is_empty()
+                    || page.postings.iter().any(|posting| posting.side() == v1::Side::Debit)
+            })
+        });
+        for accounts in asked.parents.chunks(SCANS_AT_ONCE) {
+            try_join_all(accounts.iter().map(|one| self.count_earlier(grant, one, deadline)))
+                .await?;
+        }
+        Ok(())
+    }
+}
+
+fn is_open(outcome: &v1::Outcome) -> bool {
+    match &outcome.result {
+        Some(Outcome::Posted(_)) => true,
+        Some(Outcome::Rejected(why)) => why.code == Rejection::ScoreExists.code(),
+        Some(Outcome::Failed(_)) | None => false,
+    }
+}
+
+/// The first step is in the log, so the caller must retry, whatever stopped the second.
+fn unfinished(_: Status) -> Status {
+    status::failure(Failure::OutcomeUnknown, None)
+}

@@ -1,0 +1,159 @@
+//! The score record, and what can be read from it.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Plant, Time, TransferId};
+
+use super::action::Inputs;
+use super::activity::{DailyCounts, score_day, update_time, window_start};
+use super::encoding::encoded;
+use super::formula::{Evidence, SubScores, Zone};
+use super::incident::{Cause, Incident};
+use super::message::{Benefit, Gate, ReasonClass};
+use super::opening::Terms;
+use super::sanctions::Sanctions;
+use crate::tables::ScoreTable;
+
+/// What the ledger keeps of a customer's score.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Body {
+    /// The customer's wallet.
+    pub account: AccountId,
+    /// When the score was opened.
+    pub opened_at: Time,
+    /// The request that opened it, until the payments before that have been counted.
+    pub uncounted_before: Option<TransferId>,
+    /// The id of a guardian's consent, or empty.
+    pub guardian_consent: String,
+    /// The tenant's latest inputs.
+    pub inputs: Inputs,
+    /// When the score was last computed.
+    pub updated_at: Time,
+    /// The score.
+    pub score: u16,
+    /// Its zone.
+    pub zone: Zone,
+    /// Its parts.
+    pub sub_scores: SubScores,
+    /// What they were computed from.
+    pub evidence: Evidence,
+    /// The incidents, by rising number.
+    pub incidents: Vec<Incident>,
+    /// The sanctions that the defaults have led to. An open appeal pauses them.
+    pub sanctions: Sanctions,
+    /// The sanctions that events have reported.
+    pub(super) announced: Sanctions,
+    pub(super) last_incident: u32,
+    /// The last reading of the account's payment meter.
+    pub(super) meter: u16,
+    pub(super) payments: DailyCounts,
+    pub(super) on_time: DailyCounts,
+}
+
+encoded!(Body);
+
+fn count(items: impl Iterator) -> u32 {
+    u32::try_from(items.count()).unwrap_or(u32::MAX)
+}
+
+impl Body {
+    /// A record whose score has yet to be computed.
+    pub(super) fn new(terms: Terms, request: TransferId, now: Time) -> Self {
+        Self {
+            account: terms.account,
+            opened_at: now,
+            uncounted_before: Some(request),
+            guardian_consent: terms.guardian_consent,
+            inputs: terms.inputs,
+            updated_at: now,
+            score: 0,
+            zone: Zone::Green,
+            sub_scores: SubScores::default(),
+            evidence: Evidence::default(),
+            incidents: Vec::new(),
+            sanctions: Sanctions::default(),
+            announced: Sanctions::default(),
+            last_incident: 0,
+            meter: 0,
+            payments: DailyCounts::default(),
+            on_time: DailyCounts::default(),
+        }
+    }
+
+    /// The time of the next daily update.
+    #[must_use]
+    pub fn next_update(&self) -> Time {
+        update_time(score_day(self.updated_at).plus_days(1))
+    }
+
+    /// Whether an open appeal pauses the restriction, the freeze and the red zone.
+    #[must_use]
+    pub fn is_under_appeal(&self) -> bool {
+        self.incidents.iter().any(Incident::is_contested) && !Plant::FreezeDespiteAppeal.is_on()
+    }
+
+    /// Whether the customer is on the blacklist.
+    #[must_use]
+    pub fn is_blacklisted(&self) -> bool {
+        self.incidents.iter().any(Incident::blacklists)
+    }
+
+    /// Whether all benefits are refused. Only its own appeal pauses a blacklisting.
+    #[must_use]
+    pub fn is_suspended(&self, now: Time) -> bool {
+        self.incidents.iter().any(|incident| incident.blacklists() && !incident.is_contested())
+            || (self.sanctions.at(now).frozen_until.is_some() && !self.is_under_appeal())
+    }
+
+    /// Why a benefit is refused, if it is.
+    pub(super) fn refusal(&self, gate: Gate, table: &ScoreTable, now: Time) -> Option<ReasonClass> {
+        let is_paused = self.is_under_appeal();
+        let is_red = self.zone == Zone::Red && gate.benefit == Benefit::PayLater;
+        let is_restricted = self.sanctions.at(now).restricted_until.is_some()
+            && gate.amount > table.restricted_order_max_minor;
+        let score = if is_paused { self.uncontested_score(table) } else { self.score };
+        if self.is_suspended(now) || (is_red && !is_paused) {
+            Some(ReasonClass::Suspended)
+        } else if is_restricted && !is_paused {
+            Some(ReasonClass::AmountRestricted)
+        } else {
+            (score < gate.threshold).then_some(ReasonClass::BelowThreshold)
+        }
+    }
+
+    /// The score if every open appeal were upheld.
+    fn uncontested_score(&self, table: &ScoreTable) -> u16 {
+        let evidence = self.with_incidents(self.evidence, |incident| !incident.is_contested());
+        SubScores { compliance: evidence.compliance(table), ..self.sub_scores }.score(table)
+    }
+
+    pub(super) fn gather_evidence(&self, table: &ScoreTable) -> Evidence {
+        let months = self.payments.months();
+        let months_with = |least: u16| count(months.iter().filter(|sum| **sum >= least.into()));
+        let activity = Evidence {
+            payments: self.payments.total(),
+            active_months: months_with(table.active_month_payments),
+            busy_months: months_with(table.busy_month_payments),
+            on_time: self.on_time.total(),
+            ..Evidence::default()
+        };
+        self.with_incidents(activity, |_| true)
+    }
+
+    fn with_incidents(&self, activity: Evidence, counts: fn(&Incident) -> bool) -> Evidence {
+        let counted = || {
+            let standing = self.incidents.iter().filter(|it| it.stands() && counts(it));
+            standing.filter(|it| it.at >= window_start(self.updated_at))
+        };
+        Evidence {
+            defaults: count(counted().filter_map(Incident::defaulted)),
+            complaints: count(counted().filter(|it| matches!(it.cause, Cause::Complaint(_)))),
+            ..activity
+        }
+    }
+
+    pub(super) fn deadline(&self) -> Time {
+        let appeals = self.incidents.iter().filter_map(|it| it.appeal.as_ref()?.deadline());
+        let sanctions = self.sanctions.deadlines().chain(self.announced.deadlines());
+        appeals.chain(sanctions).fold(self.next_update(), Time::min)
+    }
+}

@@ -1,0 +1,101 @@
+//! What a score leaves behind: events, which webhooks carry and which have no number, and the
+//! customer's history, which has.
+
+use bincode::{Decode, Encode};
+use ledger::{Family, OrderId, Parent, Time};
+
+use super::encoding::encoded;
+use super::formula::{Evidence, SubScores, Zone};
+use super::incident::AppealState;
+use super::message::Decision;
+use crate::calendar::BusinessDate;
+
+const HISTORY: Family = Family(130);
+
+/// An event of the customer's account. A `u32` is an incident's number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum ScoreEvent {
+    /// The score was opened.
+    Opened,
+    /// The number has changed.
+    Updated,
+    /// The tenant has supplied inputs.
+    InputsSet,
+    /// The score is in another zone.
+    ZoneChanged(Zone),
+    /// A default was recorded, with its amount in minor units.
+    Defaulted(u32, u64),
+    /// A complaint was recorded.
+    Complained(u32),
+    /// The customer is on the blacklist.
+    Blacklisted(u32),
+    /// An upheld appeal has struck out an incident.
+    Reversed(u32),
+    /// Large orders are refused before this day.
+    Restricted(BusinessDate),
+    /// The restriction is over.
+    Unrestricted,
+    /// Benefits are frozen before this day.
+    Frozen(BusinessDate),
+    /// The freeze is over.
+    Unfrozen,
+    /// An appeal has a new state.
+    Appeal {
+        /// The incident.
+        incident: u32,
+        /// The state.
+        state: AppealState,
+        /// When the answer is due.
+        answer_by: Time,
+    },
+    /// An appeal has had no answer for 48 hours.
+    AppealOverdue(u32),
+}
+
+/// A row of the history: a point of the curve.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Change {
+    /// Why the row was written.
+    pub reason: Reason,
+    /// The score before.
+    pub previous: u16,
+    /// The score after.
+    pub score: u16,
+    /// Its zone.
+    pub zone: Zone,
+    /// Its parts.
+    pub sub_scores: SubScores,
+    /// What they were computed from.
+    pub evidence: Evidence,
+    /// The id of the tenant's latest inputs.
+    pub snapshot: String,
+}
+
+/// The reason for a row of the history. A `u32` is an incident's number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Reason {
+    /// The first score.
+    Opened,
+    /// The payments from before the opening were counted.
+    EarlierPayments,
+    /// The update at 03:00 changed something.
+    Daily,
+    /// A default.
+    Default(u32),
+    /// A complaint.
+    Complaint(u32),
+    /// A blacklisting.
+    Blacklist(u32),
+    /// An upheld appeal.
+    AppealUpheld(u32),
+    /// A service order asked for a benefit. The score stays as it is.
+    Checked(OrderId, Decision),
+}
+
+encoded!(Change);
+
+/// The parent of a record's [`Change`]s.
+#[must_use]
+pub const fn history(record: OrderId) -> Parent {
+    Parent { family: HISTORY, owner: record.to_u128() }
+}

@@ -1,0 +1,115 @@
+//! From evidence to sub-scores, the score and its zone. All in integers.
+
+use bincode::{Decode, Encode};
+
+use super::action::Inputs;
+use crate::tables::ScoreTable;
+
+/// The greatest score and sub-score.
+pub const SCORE_MAX: u16 = 1_000;
+
+/// What the ledger saw in the last six months.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Evidence {
+    /// Payments.
+    pub payments: u32,
+    /// Calendar months with enough payments for the first bonus.
+    pub active_months: u32,
+    /// Those with enough for the second.
+    pub busy_months: u32,
+    /// Orders and bills that were paid on time.
+    pub on_time: u32,
+    /// Defaults.
+    pub defaults: u32,
+    /// Complaints.
+    pub complaints: u32,
+}
+
+/// The four parts of a score.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct SubScores {
+    /// Payment behaviour.
+    pub payment: u16,
+    /// Keeping agreements (守约).
+    pub compliance: u16,
+    /// Social stability.
+    pub social: u16,
+    /// Assets.
+    pub assets: u16,
+}
+
+/// A band of scores.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub enum Zone {
+    /// Paying later is suspended.
+    Red,
+    /// A warning. Credit limits are not lifted.
+    Yellow,
+    /// All benefits apply.
+    Green,
+}
+
+fn points(count: u32, each: u16) -> u16 {
+    u16::try_from(count).unwrap_or(u16::MAX).saturating_mul(each)
+}
+
+fn capped<const N: usize>(parts: [u16; N]) -> u16 {
+    parts.into_iter().fold(0, u16::saturating_add).min(SCORE_MAX)
+}
+
+impl Evidence {
+    /// Deductions come after the cap, so that many small orders cannot hide a default.
+    pub(super) fn compliance(self, table: &ScoreTable) -> u16 {
+        capped([table.compliance_base, points(self.on_time, table.on_time_points)])
+            .saturating_sub(points(self.defaults, table.default_points))
+            .saturating_sub(points(self.complaints, table.complaint_points))
+    }
+}
+
+impl SubScores {
+    pub(super) fn of(evidence: Evidence, inputs: &Inputs, table: &ScoreTable) -> Self {
+        let friends = points(inputs.good_friends.unwrap_or(0).into(), table.friend_points);
+        let has_fund = inputs.money_fund > Some(table.money_fund_above_minor);
+        Self {
+            payment: capped([
+                table.payment_base,
+                points(evidence.payments, table.payment_points).min(table.payment_points_max),
+                points(evidence.active_months, table.active_month_points),
+                points(evidence.busy_months, table.busy_month_points),
+            ]),
+            compliance: evidence.compliance(table),
+            social: capped([
+                inputs.social.unwrap_or(table.input_base),
+                friends.min(table.friend_points_max),
+            ]),
+            assets: capped([
+                inputs.assets.unwrap_or(table.input_base),
+                points(has_fund.into(), table.money_fund_points),
+            ]),
+        }
+    }
+
+    /// The weighted mean, rounded down.
+    pub(super) fn score(self, table: &ScoreTable) -> u16 {
+        let parts = [self.payment, self.compliance, self.social, self.assets].map(u32::from);
+        let weighted = parts.into_iter().zip(table.weights());
+        let sum: u32 = weighted.map(|(part, weight)| part.saturating_mul(weight.into())).sum();
+        u16::try_from(sum / 100).unwrap_or(SCORE_MAX)
+    }
+}
+
+impl Zone {
+    /// A score falls into a zone at its bound, and leaves it only well above.
+    pub(super) fn after(self, score: u16, table: &ScoreTable) -> Self {
+        let is_in = |zone, below: u16| {
+            score < below.saturating_add(if self <= zone { table.hysteresis } else { 0 })
+        };
+        if is_in(Self::Red, table.red_below) {
+            Self::Red
+        } else if is_in(Self::Yellow, table.yellow_below) {
+            Self::Yellow
+        } else {
+            Self::Green
+        }
+    }
+}

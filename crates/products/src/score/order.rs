@@ -1,0 +1,81 @@
+//! The score record as an order of the ledger.
+
+use ledger::directory::LEVEL_2;
+use ledger::{
+    AuditAction, Currency, Input, Order, Present, Privileged, Product, Rejection, Step, Trigger,
+};
+
+use super::action::Action;
+use super::body::Body;
+use super::message::Message;
+use super::opening::Terms;
+use super::update::Update;
+
+/// The rules of score records.
+pub(crate) struct Scores;
+
+impl Product for Scores {
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
+        const INVALID: Rejection = Rejection::InvalidCommand;
+        let resume = || {
+            Body::read(&order.body).map(|body| Update::resume(order, body, present)).ok_or(INVALID)
+        };
+        let update = match trigger {
+            Trigger::Made { terms, .. } => {
+                let terms = Terms::read(terms).ok_or(INVALID)?;
+                terms.check(order, present)?;
+                Update::open(order, terms, present)
+            }
+            Trigger::Asked(action) => {
+                let mut update = resume()?;
+                update.act(Action::read(action).filter(Action::is_valid).ok_or(INVALID)?)?;
+                update
+            }
+            Trigger::Received { from, message } => {
+                let mut update = resume()?;
+                update.receive(from, Message::read(message).ok_or(INVALID)?);
+                update
+            }
+            Trigger::Due => resume()?,
+            // The customer has no credit line, or the order that asked has ended.
+            Trigger::Undelivered { .. } => return Ok(Step::unchanged(order)),
+            Trigger::Paid { .. } => return Err(Rejection::OrderNotPayable),
+            Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => return Err(INVALID),
+        };
+        Ok(update.finish())
+    }
+
+    fn level(&self, _: Input<'_>) -> u32 {
+        LEVEL_2
+    }
+
+    fn may_sleep(&self, _: &Order) -> bool {
+        true
+    }
+
+    fn made_again(&self, _: &Order, _: (Currency, &[u8]), _: Present<'_>) -> Result<(), Rejection> {
+        Err(Rejection::ScoreExists)
+    }
+
+    fn privileged(&self, order: &Order, input: Input<'_>, _: bool) -> Option<Privileged> {
+        let Input::Action(action) = input else { return None };
+        let detail = match Action::read(action)? {
+            Action::Blacklist { decision } => format!("score blacklisted by decision {decision}"),
+            Action::Decide { incident, is_upheld, decision } => {
+                let verdict = if is_upheld { "upheld" } else { "rejected" };
+                format!("appeal against score incident {incident} {verdict} by decision {decision}")
+            }
+            Action::CountEarlier(_)
+            | Action::SetInputs(_)
+            | Action::Complain { .. }
+            | Action::Appeal { .. }
+            | Action::Review { .. } => return None,
+        };
+        Some(AuditAction::Freeze.on(Body::read(&order.body)?.account.to_string(), detail))
+    }
+}

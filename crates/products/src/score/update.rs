@@ -1,0 +1,291 @@
+//! One step of a score record: it catches up with the time, takes its input, and announces the result.
+
+use ledger::{Effect, Order, OrderId, Present, Rejection, Step, Time};
+
+use super::action::Action;
+use super::activity::{DailyCounts, score_day, window_start};
+use super::body::Body;
+use super::event::{Change, Reason, ScoreEvent, history};
+use super::formula::{SubScores, Zone};
+use super::incident::{Appeal, Cause, INCIDENTS_MAX, Incident, OPEN_APPEALS_MAX};
+use super::message::{CreditMessage, Decision, Gate, Message};
+use super::opening::Terms;
+use super::sanctions::Sanctions;
+use crate::credit::order::line_id;
+use crate::event::Happened;
+use crate::tables::{CASH_LOAN, PAY_LATER, ScoreTable};
+
+/// A step in the making.
+pub(super) struct Update<'a> {
+    order: &'a Order,
+    present: Present<'a>,
+    table: ScoreTable,
+    body: Body,
+    /// The score before this step.
+    previous: u16,
+    effects: Vec<Effect>,
+}
+
+impl<'a> Update<'a> {
+    fn new(order: &'a Order, body: Body, present: Present<'a>) -> Self {
+        let table = ScoreTable::at(present.directory, present.now);
+        Self { order, present, table, previous: body.score, body, effects: Vec::new() }
+    }
+
+    pub(super) fn open(order: &'a Order, terms: Terms, present: Present<'a>) -> Self {
+        let body = Body::new(terms, present.transfer(), present.now);
+        let mut update = Self::new(order, body, present);
+        update.effects.push(Effect::Meter(update.body.account));
+        update.report(ScoreEvent::Opened);
+        update.rescore(Reason::Opened);
+        update.previous = update.body.score;
+        for product in [PAY_LATER, CASH_LOAN] {
+            update.tell_credit(product, CreditMessage::Opened { since: window_start(present.now) });
+        }
+        update
+    }
+
+    /// Does what was due, so that a late timer changes no decision.
+    pub(super) fn resume(order: &'a Order, body: Body, present: Present<'a>) -> Self {
+        let mut update = Self::new(order, body, present);
+        update.read_meter();
+        if update.body.next_update() <= present.now {
+            update.forget_old();
+            update.rescore(Reason::Daily);
+        }
+        update.mark_overdue_appeals();
+        update
+    }
+
+    /// The meter is read at every update, so new payments belong to the day of the last one.
+    fn read_meter(&mut self) {
+        let body = &mut self.body;
+        let reading = self.present.account(body.account).and_then(|account| account.payments);
+        let Some(reading) = reading else { return };
+        // A payment that was counted and then returned is set against the next one.
+        let payments = reading.wrapping_sub(body.meter);
+        if payments.wrapping_neg() > u8::MAX.into() {
+            body.payments.add(score_day(body.updated_at), payments.try_into().unwrap_or(u8::MAX));
+            body.meter = reading;
+        }
+    }
+
+    fn forget_old(&mut self) {
+        let start = window_start(self.present.now);
+        self.body.payments.forget_before(score_day(start));
+        self.body.on_time.forget_before(score_day(start));
+        self.body.incidents.retain(|incident| incident.at >= start || incident.is_pinned());
+    }
+
+    fn mark_overdue_appeals(&mut self) {
+        let (now, mut overdue) = (self.present.now, Vec::new());
+        for Incident { number, appeal, .. } in &mut self.body.incidents {
+            if let Some(appeal) = appeal
+                && appeal.deadline().is_some_and(|deadline| deadline <= now)
+            {
+                appeal.is_overdue = true;
+                overdue.push(*number);
+            }
+        }
+        for incident in overdue {
+            self.report(ScoreEvent::AppealOverdue(incident));
+        }
+    }
+
+    pub(super) fn receive(&mut self, from: OrderId, message: Message) {
+        let now = self.present.now;
+        match message {
+            Message::Gate(gate) => self.answer(from, gate),
+            Message::OnTime { at } | Message::Defaulted { at, .. } if at < window_start(now) => {}
+            // The sender's shard may be ahead in time.
+            Message::OnTime { at } => self.body.on_time.add(score_day(at.min(now)), 1),
+            Message::Defaulted { at, amount } => {
+                self.add_incident(Cause::Default { source: from, amount }, at.min(now));
+                self.body.sanctions = self.body.sanctions.longer(self.justified());
+            }
+        }
+    }
+
+    fn answer(&mut self, from: OrderId, gate: Gate) {
+        let (now, place) = (self.present.now, self.present.transfer());
+        let decision = Decision {
+            id: place.index << u16::BITS | u64::from(place.position),
+            refused: self.body.refusal(gate, &self.table, now),
+            valid_until: self.body.next_update(),
+        };
+        let decision = if self.is_closed() { Decision::not_opened(now) } else { decision };
+        self.write_history(Reason::Checked(from, decision), self.body.score);
+        self.effects.push(Effect::Send(from, decision.encode()));
+    }
+
+    pub(super) fn act(&mut self, action: Action) -> Result<(), Rejection> {
+        let now = self.present.now;
+        if self.is_closed() {
+            return Err(Rejection::AccountClosed);
+        }
+        match action {
+            Action::CountEarlier(payments) => self.count_earlier(&payments),
+            Action::SetInputs(inputs) => {
+                self.body.inputs = inputs.over(&self.body.inputs);
+                self.report(ScoreEvent::InputsSet);
+            }
+            Action::Complain { case } => self.add_incident(Cause::Complaint(case), now),
+            Action::Blacklist { .. } if self.body.is_blacklisted() => {
+                return Err(Rejection::AlreadyBlacklisted);
+            }
+            Action::Blacklist { decision } => self.add_incident(Cause::Blacklist(decision), now),
+            Action::Appeal { incident, statement } => {
+                self.change_appeal(incident, |it| it.submit(statement, now))?;
+                let open = self.body.incidents.iter().filter(|it| it.is_contested());
+                if open.count() > OPEN_APPEALS_MAX {
+                    return Err(Rejection::TooManyAppeals);
+                }
+            }
+            Action::Review { incident } => self.change_appeal(incident, Incident::review)?,
+            Action::Decide { incident, is_upheld, decision } => {
+                self.change_appeal(incident, |it| it.decide(is_upheld, decision))?;
+                if is_upheld {
+                    self.report(ScoreEvent::Reversed(incident));
+                    self.rescore(Reason::AppealUpheld(incident));
+                    self.body.sanctions = self.body.sanctions.shorter(self.justified());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn count_earlier(&mut self, payments: &DailyCounts) {
+        if self.body.uncounted_before.take().is_some() {
+            let days = score_day(window_start(self.present.now))..=score_day(self.body.opened_at);
+            for (day, count) in payments.days().filter(|(day, _)| days.contains(day)) {
+                self.body.payments.add(day, count);
+            }
+            self.rescore(Reason::EarlierPayments);
+        }
+    }
+
+    fn add_incident(&mut self, cause: Cause, at: Time) {
+        let number = self.body.last_incident.saturating_add(1);
+        self.body.last_incident = number;
+        let (event, reason) = match cause {
+            Cause::Default { amount, .. } => {
+                (ScoreEvent::Defaulted(number, amount), Reason::Default(number))
+            }
+            Cause::Complaint(_) => (ScoreEvent::Complained(number), Reason::Complaint(number)),
+            Cause::Blacklist(_) => (ScoreEvent::Blacklisted(number), Reason::Blacklist(number)),
+        };
+        let incidents = &mut self.body.incidents;
+        if incidents.len() >= INCIDENTS_MAX {
+            let unpinned = incidents.iter().filter(|it| !it.is_pinned());
+            let lightest = unpinned.min_by_key(|it| (it.stands(), it.defaulted()));
+            let lightest = lightest.map(|it| it.number);
+            incidents.retain(|it| Some(it.number) != lightest);
+        }
+        incidents.push(Incident { number, at, cause, appeal: None });
+        self.report(event);
+        self.rescore(reason);
+    }
+
+    fn change_appeal(
+        &mut self,
+        incident: u32,
+        change: impl FnOnce(&mut Incident) -> Result<(), Rejection>,
+    ) -> Result<(), Rejection> {
+        let found = self.body.incidents.iter_mut().find(|it| it.number == incident);
+        let found = found.ok_or(Rejection::IncidentNotFound { incident: incident.into() })?;
+        change(found)?;
+        if let Some(Appeal { state, answer_by, .. }) = found.appeal {
+            self.report(ScoreEvent::Appeal { incident, state, answer_by });
+        }
+        Ok(())
+    }
+
+    fn rescore(&mut self, reason: Reason) {
+        let Self { body, table, .. } = self;
+        let before @ (previous, old_zone, _) = (body.score, body.zone, body.sub_scores);
+        body.updated_at = self.present.now;
+        body.evidence = body.gather_evidence(table);
+        body.sub_scores = SubScores::of(body.evidence, &body.inputs, table);
+        body.score = body.sub_scores.score(table);
+        // Hysteresis must not keep a customer in a zone that a mistake led to.
+        let from = if matches!(reason, Reason::AppealUpheld(_)) { Zone::Green } else { old_zone };
+        body.zone = from.after(body.score, table);
+
+        let after @ (score, zone, _) = (body.score, body.zone, body.sub_scores);
+        let previous = if reason == Reason::Opened { score } else { previous };
+        if reason != Reason::Daily || before != after {
+            self.write_history(reason, previous);
+        }
+        if score != previous {
+            self.report(ScoreEvent::Updated);
+        }
+        if zone != old_zone {
+            self.report(ScoreEvent::ZoneChanged(zone));
+        }
+    }
+
+    pub(super) fn finish(mut self) -> Step {
+        self.announce_sanctions();
+        self.lift_credit_limit();
+        let due = (!self.is_closed()).then(|| self.body.deadline());
+        Step { effects: self.effects, ..Step::new(self.body.encode(), due) }
+    }
+
+    /// During an appeal, only relief is announced. The rest waits for the decision.
+    fn announce_sanctions(&mut self) {
+        let (now, body) = (self.present.now, &mut self.body);
+        body.sanctions = body.sanctions.at(now);
+        let old = body.announced;
+        let new = if body.is_under_appeal() {
+            body.sanctions.shorter(old).at(now)
+        } else {
+            body.sanctions
+        };
+        body.announced = new;
+        if new.restricted_until != old.restricted_until {
+            self.report(
+                new.restricted_until.map_or(ScoreEvent::Unrestricted, ScoreEvent::Restricted),
+            );
+        }
+        if new.frozen_until != old.frozen_until {
+            self.report(new.frozen_until.map_or(ScoreEvent::Unfrozen, ScoreEvent::Frozen));
+        }
+    }
+
+    fn lift_credit_limit(&mut self) {
+        let Body { score, zone, sanctions, .. } = self.body;
+        let is_clean = sanctions == Sanctions::default() && !self.body.is_blacklisted();
+        let reached = self.table.uplifts.iter().filter(|uplift| uplift.score <= score);
+        if score > self.previous
+            && zone == Zone::Green
+            && is_clean
+            && let Some(ppm) = reached.map(|uplift| uplift.ppm).max()
+        {
+            self.tell_credit(PAY_LATER, CreditMessage::Uplift { ppm });
+        }
+    }
+
+    fn tell_credit(&mut self, product: &str, message: CreditMessage) {
+        let line = line_id(self.order.tenant, self.body.account, product);
+        self.effects.push(Effect::Send(line, message.encode()));
+    }
+
+    fn write_history(&mut self, reason: Reason, previous: u16) {
+        let Body { score, zone, sub_scores, evidence, .. } = self.body;
+        let snapshot = self.body.inputs.snapshot.clone();
+        let change = Change { reason, previous, score, zone, sub_scores, evidence, snapshot };
+        self.effects.push(Effect::Child(history(self.order.id), change.encode()));
+    }
+
+    fn report(&mut self, event: ScoreEvent) {
+        self.effects.extend(Happened::Score(event).to(self.body.account).map(Effect::Report));
+    }
+
+    fn justified(&self) -> Sanctions {
+        Sanctions::justified(&self.body.incidents, &self.table)
+    }
+
+    fn is_closed(&self) -> bool {
+        self.present.account(self.body.account).is_none_or(|account| account.closed)
+    }
+}

@@ -1,0 +1,9 @@
+//! Pay Score: requests, the customer's report and history, and events.
+
+mod events;
+mod requests;
+mod views;
+
+pub(super) use events::{event, event_word};
+pub use requests::{NewScore, count_earlier};
+pub use views::{change, incident_name, report};
