@@ -15,6 +15,7 @@ mod lines;
 mod lists;
 mod next_level;
 mod offers;
+mod onboarding;
 mod payments;
 mod repayments;
 mod restrictions;
