@@ -13,6 +13,7 @@ mod charges;
 mod cli;
 mod cli_cluster;
 mod clock;
+mod closures;
 mod cluster_failpoints;
 mod credit_quotes;
 mod deploy;

@@ -5,6 +5,7 @@ mod audit_log;
 mod bad_inputs;
 mod buckets;
 mod charges;
+mod closures;
 mod credit;
 mod customers;
 mod dormancy;
