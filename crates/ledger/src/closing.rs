@@ -4,9 +4,11 @@
 //! freezes, it lets the wallet pay its debts.
 
 use crate::account::{Account, AccountKind, Authority, Freezes};
+use crate::batch::Leg;
 use crate::blockers::Blockers;
 use crate::id::{AccountId, OrderId};
 use crate::ledger::Ledger;
+use crate::mailbox::MessageKind;
 use crate::movement::Payout;
 use crate::order::Order;
 use crate::order_kind::SubKind;
@@ -36,7 +38,7 @@ impl Freezes {
     pub(crate) fn against(self, order: &Order) -> Self {
         if order.id.product() == Some(SubKind::Closure.into()) {
             Self::default().with(Authority::Judicial, self.of(Authority::Judicial))
-        } else if matches!(order.kind(), AccountKind::CreditLine | AccountKind::ServiceOrder) {
+        } else if order.kind() == AccountKind::CreditLine {
             self.with_closing(false)
         } else {
             self
@@ -53,8 +55,45 @@ impl Ledger {
         let closed = change == Closing::Close && account.posted == 0;
         self.write_account(Account { freezes, closed, ..account.changed() }, None);
         if closed {
-            self.list_account(&id);
+            self.finish_close(&account);
         }
+    }
+
+    /// Lists an account as closed. Each of its credit lines gets an empty message from itself, and cancels its limit.
+    pub(crate) fn finish_close(&mut self, account: &Account) {
+        self.list_account(&account.id);
+        let product = self.products.product(SubKind::CreditLine.into());
+        let Some(find) = product.and_then(|product| product.of_account()) else { return };
+        for id in find(&self.directory, account.tenant, account.id) {
+            if let Some(line) = self.orders.get(&id).cloned() {
+                self.send_message(&line, id, MessageKind::Sent, &[]);
+            }
+        }
+    }
+
+    /// Runs an order's transfer. If it pays a service order, the closing freeze is lifted meanwhile,
+    /// so that plain transfers need no check for this case.
+    pub(crate) fn past_closing_freeze<T>(
+        &mut self,
+        leg: Leg,
+        transfer: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let payee = OrderId::of_payee(leg.credit).and_then(OrderId::product);
+        let is_lifted =
+            payee == Some(SubKind::ServiceOrder.into()) && self.set_closing(leg.debit, false);
+        let result = transfer(self);
+        if is_lifted {
+            self.set_closing(leg.debit, true);
+        }
+        result
+    }
+
+    /// Returns whether that changed the account.
+    fn set_closing(&mut self, id: AccountId, is_closing: bool) -> bool {
+        let Ok(account) = self.payee(&id) else { return false };
+        let freezes = account.freezes.with_closing(is_closing);
+        self.write_account(Account { freezes, ..account }, None);
+        freezes != account.freezes
     }
 
     /// Gives a withdrawal that a bank declined back to the closure that made it, if one did.

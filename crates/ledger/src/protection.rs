@@ -196,14 +196,6 @@ impl Ledger {
         }
     }
 
-    pub(crate) fn update_record(&mut self, tenant: TenantId, wallet: AccountId, body: &[u8]) {
-        if let Some((_, record)) =
-            self.owned(&wallet, tenant).ok().and_then(|it| self.record_of(&it))
-        {
-            self.orders.put(Order { body: body.into(), ..record });
-        }
-    }
-
     pub(crate) fn set_protected(&mut self, id: AccountId, protected: bool) {
         if let Ok(account) = self.payee(&id) {
             self.write_account(account.after_protect(protected), None);

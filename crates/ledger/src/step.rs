@@ -72,8 +72,6 @@ pub enum Effect {
     AnswerLater,
     /// Gives the outcome of a request ([`crate::Present::transfer`]) that waits for this order, if it still does.
     Answer(TransferId, Result<(), Rejection>),
-    /// Replaces the body of a wallet's record, for a product that applies the wallet's rules itself.
-    UpdateRecord(AccountId, Vec<u8>),
     /// Records an event.
     Report(Report),
     /// Writes a child record of at most [`CHILD_BYTES_MAX`]. Below feature level 2 it is dropped.
@@ -276,7 +274,6 @@ impl Effect {
             Self::Spend(spending) => has_own_position && spending.note.len() <= NOTE_BYTES_MAX,
             Self::Make(making) => has_own_position && making.kind.control().control().is_some(),
             Self::Tell(..) | Self::Closing(..) => has_own_position,
-            Self::UpdateRecord(_, body) => has_own_position && body.len() <= BODY_BYTES_MAX,
             Self::MakeUnpaid(kind, _) => has_own_position && kind.control().control().is_some(),
             Self::Rewrite(_, body) => body.len() <= BODY_BYTES_MAX,
             Self::Report(report) => report.what.len() <= REPORT_BYTES_MAX,

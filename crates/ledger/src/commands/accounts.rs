@@ -106,7 +106,7 @@ impl Ledger {
         }
 
         self.write_account(account.after_close(), None);
-        self.list_account(&id);
+        self.finish_close(&account);
         Ok(())
     }
 

@@ -39,9 +39,10 @@ impl Closure<'_> {
             return Ok(None);
         }
         let record = self.present.open_order(record_id(self.order.tenant, self.wallet.id));
-        let mut customer = customer::Body::of(record.ok_or(Rejection::PasswordNotSet)?);
+        let record = record.ok_or(Rejection::PasswordNotSet)?;
+        let mut customer = customer::Body::of(record);
         customer.confirm_loosening(self.present)?;
-        Ok(Some(Effect::UpdateRecord(self.wallet.id, encode(&customer))))
+        Ok(Some(Effect::Rewrite(record.id, encode(&customer))))
     }
 
     pub(super) fn sweep(self, to_card: Option<CardPayout>) -> Result<Step, Rejection> {
@@ -88,7 +89,7 @@ impl Closure<'_> {
         self.body.payout = Some(posted.made(kind, order.id.slot()));
         self.body.payouts_pending = self.body.payouts_pending.saturating_add(1);
         let step = self.body.closed().with(Effect::Make(Making { kind, terms, paid }));
-        Ok(step.with(Effect::UpdateRecord(wallet.id, encode(&customer))).report(event))
+        Ok(step.with(Effect::Rewrite(record.id, encode(&customer))).report(event))
     }
 
     /// A bank has paid or declined. The owner hears what is left to claim.

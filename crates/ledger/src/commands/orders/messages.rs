@@ -28,7 +28,7 @@ impl Ledger {
         !self.mailbox.0.is_empty() && self.directory.level() >= LEVEL_2
     }
 
-    pub(super) fn send_message(
+    pub(crate) fn send_message(
         &mut self,
         from: &Order,
         to: OrderId,

@@ -112,7 +112,8 @@ impl Ledger {
         self.touch_account(payer);
         let leg = Leg { debit: payer, credit: payee, amount };
         let by = (order.tenant, agreed_at, self.approval_of(order, payer));
-        let dispatch = self.transfer(position, by, order.currency, leg)?;
+        let dispatch =
+            self.past_closing_freeze(leg, |it| it.transfer(position, by, order.currency, leg))?;
         let spent_by = || Some(Box::new((order.id, note.clone())));
         Ok(dispatch.map(|dispatch| Dispatch { spent_by: spent_by(), ..dispatch }))
     }
@@ -156,8 +157,6 @@ impl Ledger {
                 self.orders.put(Order { body: body.as_slice().into(), ..other.clone() });
             } else if let Effect::Protect(account, is_on) = *effect {
                 self.set_protected(account, is_on);
-            } else if let Effect::UpdateRecord(wallet, body) = effect {
-                self.update_record(order.tenant, *wallet, body);
             } else if let Effect::Meter(account) = *effect {
                 self.start_meter(account);
             } else if matches!(effect, Effect::ExternalCall) {

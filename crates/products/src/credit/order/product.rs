@@ -66,6 +66,11 @@ impl Product for CreditLines {
                 draft.ask(action, present)?;
             }
             Trigger::Due => _ = draft.advance(),
+            // The ledger says that the wallet was closed.
+            Trigger::Received { from, message: [] } if from == order.id => {
+                draft.catch_up();
+                draft.ask(Action::Close, present)?;
+            }
             Trigger::Received { from, message } => receive(&mut draft, from, message, present)?,
             // This trigger cannot post, and a message can.
             Trigger::Spent { note, refused } => {
