@@ -25,6 +25,7 @@ use products::{BusinessDate, Happened, envelope};
 
 use super::operations::{self, pays};
 use super::scene::{BANK, Layout, OPENING, Scene, minor};
+use crate::mutants::Mutants;
 
 const CNY: Currency = Currency::CNY;
 const CARD: CardId = CardId(1);
@@ -43,6 +44,41 @@ fn golden_scripts() {
     {
         goldenscript::run(&mut Script::new(), file.unwrap().path()).unwrap();
     }
+}
+
+#[test]
+fn damaged_and_untimely_actions_lose_no_money() {
+    let account = Script::new().wallet.account;
+    let payout = |units| CardPayout { card: CARD, amount: minor(units), currency: CNY };
+    let sound = [
+        Action::Close { account, to_card: Some(payout(12_345)) },
+        Action::Claim { payout: payout(5_000), is_approved: true },
+        Action::SetDormancy(Some(30)),
+        Action::ForceClose,
+        Action::Object("No".to_owned()),
+        Action::Cancel,
+        Action::Dismiss,
+    ]
+    .map(|action| action.encode());
+    let (mut mutants, mut paid) = (Mutants::of(sound.to_vec()), 0);
+    for _ in 0..30 {
+        let mut script = Script::new();
+        let payer = script.scene.payer;
+        operations::customer(&mut script.scene, payer);
+        for _ in 0..40 {
+            let action = sound.get(mutants.below(2 * sound.len())).cloned();
+            _ = script.act(script.wallet.closure(), action.unwrap_or_else(|| mutants.next()));
+            script.scene.bank_says([Word::Paid, Word::Declined][mutants.below(2)]);
+            script.scene.pass(8 * 24 * 3_600_000);
+        }
+        let Script { scene, wallet, .. } = &script;
+        let to_claim = scene.home(account).order(&wallet.closure()).unwrap().balance;
+        let on_card = scene.total(AccountKind::BankOut(BANK));
+        assert_eq!(scene.balance(payer) + i128::from(to_claim) + on_card, 12_345);
+        assert_eq!(scene.groups[0].ledger.failed_steps(), 0);
+        paid += on_card;
+    }
+    assert!(paid > 0);
 }
 
 impl goldenscript::Runner for Script {
@@ -69,7 +105,7 @@ impl goldenscript::Runner for Script {
             "bank_pays" => self.scene.bank_says(Word::Paid),
             "bank_declines" => self.scene.bank_says(Word::Declined),
             name => {
-                lines.extend(self.closure(name, number).err().map(|why| format!("{name}: {why}")))
+                lines.extend(self.closure(name, number).err().map(|why| format!("{name}: {why}")));
             }
         }
         self.scene.pass(1);
