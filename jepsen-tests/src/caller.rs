@@ -2,6 +2,7 @@
 
 mod book;
 mod charges;
+mod credit;
 mod customers;
 mod limits;
 mod offers;
@@ -26,6 +27,7 @@ use crate::history::{
 };
 
 pub(crate) use book::Book;
+pub(crate) use credit::open_line;
 pub(crate) use customers::{bind_cards, set_password};
 pub(crate) use limits::set_limit;
 pub(crate) use payroll::pay_batch;
@@ -105,6 +107,9 @@ async fn change(
     if let Call::Spend { id, from, to, amount, is_scanned } = call {
         return limits::spend(client, book, (id, from, to, *amount), *is_scanned).await.map(Some);
     }
+    if let Call::Buy { id, borrower, shop, amount } = call {
+        return credit::buy(client, book, (id, borrower, shop, *amount)).await.map(Some);
+    }
     if let Some(told) = charges::change(client, book, call).await? {
         return Ok(Some(told));
     }
@@ -153,6 +158,7 @@ async fn read(
         Call::ReadRepayment { repayment } => repayments::read(client, book, repayment).await?,
         Call::ReadOffer { offer } => offers::read(client, book, offer).await?,
         Call::ReadCustomer { account } => limits::read(client, book, account).await?,
+        Call::ReadLine { borrower } => credit::read(client, book, borrower).await?,
         Call::ReadBank => anyhow::bail!("the cluster does not know what a bank lists"),
         Call::Statement { account } => statement(client, book, account).await?,
         Call::ReadAll => {
@@ -188,6 +194,7 @@ async fn read(
         | Call::Move { .. }
         | Call::Collect { .. }
         | Call::Guess { .. }
+        | Call::Buy { .. }
         | Call::Spend { .. } => anyhow::bail!("a change has a request"),
     })
 }
@@ -235,6 +242,7 @@ fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
         Call::Accept { .. } => Answer::Accept(posted),
         Call::ReturnOffer { .. } => Answer::ReturnOffer(posted),
         Call::Spend { .. } => Answer::Spend(posted),
+        Call::Buy { .. } => Answer::Buy(posted),
         Call::Move { .. } => Answer::Move(posted),
         Call::Collect { .. } => Answer::Collect(posted),
         Call::Guess { .. } => Answer::Guess(posted),
@@ -247,6 +255,7 @@ fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
         | Call::ReadCharge { .. }
         | Call::ReadRepayment { .. }
         | Call::ReadOffer { .. }
+        | Call::ReadLine { .. }
         | Call::ReadCustomer { .. }
         | Call::ReadBank
         | Call::Statement { .. }
@@ -302,6 +311,7 @@ fn subject(book: &Book, call: Option<&Call>) -> anyhow::Result<(Subject, Operati
         Call::Envelope { .. } | Call::Repay { .. } | Call::Offer { .. } => {
             anyhow::bail!("two requests make it")
         }
+        Call::Buy { .. } => anyhow::bail!("the line's principal says whether it was paid"),
         Call::Charge { .. } => anyhow::bail!("what makes a charge cannot be looked up"),
         Call::Spend { .. } | Call::Move { .. } | Call::Collect { .. } => {
             anyhow::bail!("its payer's statement says whether it was paid")
@@ -315,6 +325,7 @@ fn subject(book: &Book, call: Option<&Call>) -> anyhow::Result<(Subject, Operati
         | Call::ReadCharge { .. }
         | Call::ReadRepayment { .. }
         | Call::ReadOffer { .. }
+        | Call::ReadLine { .. }
         | Call::ReadCustomer { .. }
         | Call::ReadBank
         | Call::Statement { .. }

@@ -74,7 +74,7 @@ enum Command {
 struct Run {
     /// Workloads: w1 bank, w2 retry storm, w3 envelopes, w4 holds, w5 reads, w6 statements, w8 hot account, w9
     /// administration, w10 charges, w11 card repayments, w12 offers, w13 limits, w14 debit cards, w15 payment codes,
-    /// w16 passwords, w17 payrolls
+    /// w16 passwords, w17 payrolls, w18 credit
     #[arg(long, value_delimiter = ',', default_value = "w1,w5")]
     workload: Vec<Workload>,
     /// Faults to inject: families n1 to n18, or single faults such as kill-leader
@@ -235,6 +235,7 @@ fn matrix(
         vec![Workload::Repayments, Workload::Bank],
         vec![Workload::Admin, Workload::Bank],
         vec![Workload::Limits, Workload::Bank],
+        vec![Workload::Credit, Workload::Bank],
         vec![Workload::Cards, Workload::Codes, Workload::Bank],
         vec![Workload::Passwords, Workload::Payroll, Workload::Bank],
         WORKLOADS.iter().map(|(_, workload)| *workload).collect(),

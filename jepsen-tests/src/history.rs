@@ -30,8 +30,8 @@ pub(crate) use call::{Call, Route};
 pub(crate) use event::{Answer, Event, FaultWindow, JournalLine, Limits, Meta, Refusal};
 pub(crate) use seen::{
     AccountSeen, BankLine, ChargeSeen, ChargeStage, CustomerSeen, Done, EnvelopeSeen, HoldSeen,
-    HoldStage, LineKind, OfferSeen, OfferStage, Picture, RepaymentSeen, RepaymentStage, Share,
-    StatementLine,
+    HoldStage, LineKind, LineSeen, OfferSeen, OfferStage, Picture, RepaymentSeen, RepaymentStage,
+    Share, StatementLine,
 };
 
 /// The merchant whose charges are spread over buckets.
@@ -39,6 +39,9 @@ pub(crate) const LARGE_MERCHANT: &str = "m0";
 
 /// The code with which a limit says no.
 pub(crate) const LIMIT_EXCEEDED: &str = "limit_exceeded";
+
+/// The code of a purchase that does not fit a credit limit.
+pub(crate) const CREDIT_LIMIT_EXCEEDED: &str = "credit_limit_exceeded";
 
 /// The codes of a payment code that is used or too old, and of a password that was guessed too often.
 pub(crate) const CODE_EXPIRED: &str = "code_expired";
@@ -99,6 +102,7 @@ impl Op {
                 | Answer::Offer(done)
                 | Answer::Accept(done)
                 | Answer::ReturnOffer(done)
+                | Answer::Buy(done)
                 | Answer::Spend(done)
                 | Answer::Move(done)
                 | Answer::Collect(done)
@@ -113,6 +117,7 @@ impl Op {
                 | Answer::ReadCharge(_)
                 | Answer::ReadRepayment(_)
                 | Answer::ReadOffer(_)
+                | Answer::ReadLine(_)
                 | Answer::ReadCustomer(_)
                 | Answer::ReadBank(_)
                 | Answer::Statement(_)
@@ -184,6 +189,7 @@ impl Call {
             | Self::Move { .. }
             | Self::Collect { .. }
             | Self::Guess { .. }
+            | Self::Buy { .. }
             | Self::Spend { is_scanned: true, .. }
             | Self::Lookup { .. }
             | Self::Read { .. }
@@ -193,6 +199,7 @@ impl Call {
             | Self::ReadCharge { .. }
             | Self::ReadRepayment { .. }
             | Self::ReadOffer { .. }
+            | Self::ReadLine { .. }
             | Self::ReadCustomer { .. }
             | Self::ReadBank
             | Self::Statement { .. }
@@ -294,8 +301,9 @@ impl History {
             if let Call::Offer { from, to, .. } = &op.call {
                 customers.extend([from, to].map(|account| (account.as_str(), Product::Offer)));
             }
-            if let Call::Spend { from, to, .. } | Call::Collect { payer: from, merchant: to, .. } =
-                &op.call
+            if let Call::Spend { from, to, .. }
+            | Call::Buy { borrower: from, shop: to, .. }
+            | Call::Collect { payer: from, merchant: to, .. } = &op.call
             {
                 customers.extend([from, to].map(|account| (account.as_str(), Product::Payment)));
             }

@@ -26,7 +26,7 @@ use crate::nemesis::members::spare;
 use crate::nemesis::{Family, Fault, Needs, Nemesis};
 use crate::recorder::Recorder;
 use crate::workload::{
-    Generator, OPENING, WORKLOADS, Workload, card_holders, guarded, limits, wallets,
+    Generator, OPENING, WORKLOADS, Workload, card_holders, credit, guarded, limits, wallets,
 };
 
 /// How long everything may take to finish when all is quiet.
@@ -152,7 +152,9 @@ impl Wanted {
         let calls = self.rate.saturating_mul(self.duration.as_secs());
         let payers = limits::payers(&self.workloads, calls);
         let guarded = guarded(&self.workloads, self.duration.as_secs());
-        let theirs = guarded.iter().map(|name| (name.clone(), OPENING));
+        let credit_limits = credit::limits(&self.workloads, calls);
+        let theirs = guarded.iter().cloned().chain(credit::wallets(&credit_limits));
+        let theirs = theirs.map(|name| (name, OPENING));
         Meta {
             accounts: wallets().into_iter().chain(limits::wallets(&payers)).chain(theirs).collect(),
             overdraft: false,
@@ -167,6 +169,7 @@ impl Wanted {
             .concat(),
             duration_ms: u64::try_from(self.duration.as_millis()).unwrap_or(u64::MAX),
             limits: payers,
+            credit_limits,
             guarded,
         }
     }
@@ -185,6 +188,7 @@ const fn cannot_be_looked_up(call: &Call) -> bool {
             | Call::Charge { .. }
             | Call::Repay { .. }
             | Call::Offer { .. }
+            | Call::Buy { .. }
             | Call::Spend { .. }
             | Call::Move { .. }
             | Call::Collect { .. }
@@ -227,7 +231,7 @@ pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
     let first = clients.first().context("a cluster has a gateway")?;
     let meta = wanted.meta(&faults, refused);
     prepare(first, &book, (&meta, &wanted.workloads)).await?;
-    let generator = Generator::new(&wanted.workloads, wanted.seed).with_payers(&meta.limits);
+    let generator = Generator::new(&wanted.workloads, wanted.seed).with_payers(&meta);
     let recorder = Recorder::create(&wanted.out.join("history.jsonl"))?;
     recorder.put(Event::Meta(meta.clone()))?;
     let shared = Rc::new(Shared {
@@ -262,6 +266,8 @@ async fn prepare(
     let payers = meta.limits.iter();
     try_join_all(payers.map(|(name, his)| caller::set_limit(first, book, name, his.own_day)))
         .await?;
+    let lines = meta.credit_limits.iter();
+    try_join_all(lines.map(|(name, limit)| caller::open_line(first, book, name, *limit))).await?;
     let holders: Vec<String> =
         card_holders().filter(|_| workloads.contains(&Workload::Cards)).collect();
     try_join_all(holders.iter().map(|name| caller::bind_cards(first, book, name))).await?;
@@ -345,7 +351,7 @@ impl Shared {
             if let Some(id) = call.id() {
                 self.sent.borrow_mut().entry(id.to_owned()).or_insert_with(|| call.clone());
             }
-            if matches!(call, Call::Spend { .. } | Call::Collect { .. }) {
+            if matches!(call, Call::Spend { .. } | Call::Buy { .. } | Call::Collect { .. }) {
                 let now = self.recorder.now();
                 let wait = now.next_multiple_of(BEAT_NS).saturating_sub(now);
                 tokio::time::sleep(Duration::from_nanos(wait)).await;

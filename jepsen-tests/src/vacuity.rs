@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::history::{
-    CODE_EXPIRED, Call, End, History, LIMIT_EXCEEDED, Op, PASSWORD_LOCKED, PAYROLL,
+    CODE_EXPIRED, CREDIT_LIMIT_EXCEEDED, Call, End, History, LIMIT_EXCEEDED, Op, PASSWORD_LOCKED,
+    PAYROLL,
 };
 use crate::workload::{Workload, kinds};
 
@@ -28,6 +29,7 @@ type HasMet = fn(&Op) -> bool;
 /// What must have happened at least once in a workload, and what is said if it has not.
 const RACES: &[(Workload, HasMet, &str)] = &[
     (Workload::Limits, |op| op.rejection() == Some(LIMIT_EXCEEDED), "nobody reached a limit"),
+    (Workload::Credit, |op| op.rejection() == Some(CREDIT_LIMIT_EXCEEDED), "no line was used up"),
     (Workload::Codes, |op| op.rejection() == Some(CODE_EXPIRED), "no code was read twice"),
     (Workload::Passwords, |op| op.rejection() == Some(PASSWORD_LOCKED), "no password was locked"),
     (

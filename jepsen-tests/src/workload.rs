@@ -2,7 +2,7 @@
 //!
 //! Wallets have their parts: `a…` move money among themselves, `hot` is what everybody pays, `h…` set money aside, `f…` are frozen
 //! now and then, `e…` send each other envelopes, `p…` pay what `m…` charge, `l…` pay `s…` within their limits,
-//! `r…` repay cards, `c…` have cards of their own, `q…` show codes to `t…`, and `g…` have passwords.
+//! `b…` buy from `u…` on credit, `r…` repay cards, `c…` have cards of their own, `q…` show codes to `t…`, and `g…` have passwords.
 //! So what a checker needs to know of an account is in its name.
 //!
 //! Money goes round: what everybody pays is paid back, and who sets money aside is paid as well as he pays. Otherwise a long
@@ -10,6 +10,7 @@
 
 mod charges;
 mod codes;
+pub(crate) mod credit;
 pub(crate) mod limits;
 mod offers;
 pub(crate) mod payroll;
@@ -21,7 +22,7 @@ use std::str::FromStr;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::history::{Call, End, Limits};
+use crate::history::{Call, End, Meta};
 use charges::{Charges, Kind as OfCharge, MERCHANTS, PAYERS};
 use codes::{Codes, SHOWING, SHOWING_OPENING, TILLS};
 use limits::{Kind as OfLimit, Payers};
@@ -96,6 +97,8 @@ pub(crate) enum Workload {
     Passwords,
     /// W17: payrolls, each sent through both gateways at once.
     Payroll,
+    /// W18: purchases that race for the rest of a credit limit.
+    Credit,
 }
 
 /// All of them, with the names they have on the command line.
@@ -116,6 +119,7 @@ pub(crate) const WORKLOADS: &[(&str, Workload)] = &[
     ("w15", Workload::Codes),
     ("w16", Workload::Passwords),
     ("w17", Workload::Payroll),
+    ("w18", Workload::Credit),
 ];
 
 impl FromStr for Workload {
@@ -153,6 +157,8 @@ enum Kind {
     Repayment(OfRepayment),
     Offer(OfOffer),
     Limit(OfLimit),
+    Buy,
+    ReadLine,
     Collect,
 }
 
@@ -210,6 +216,7 @@ impl Workload {
                 &[(Kind::Repayment(OfRepayment::Move), 8), (Kind::Repayment(OfRepayment::Read), 6)]
             }
             Self::Codes => &[(Kind::Collect, 16)],
+            Self::Credit => &[(Kind::Buy, 16), (Kind::ReadLine, 4)],
             // Their races are staged beside the mix.
             Self::Passwords | Self::Payroll => &[(Kind::Transfer, 4)],
         }
@@ -235,6 +242,7 @@ pub(crate) struct Generator {
     repayments: Repayments,
     offers: Offers,
     payers: Payers,
+    borrowers: Payers,
     codes: Codes,
     drawn: u64,
 }
@@ -257,13 +265,15 @@ impl Generator {
             offers,
             payers,
             codes,
+            borrowers: Payers::default(),
             drawn: 0,
         }
     }
 
-    /// The same, where these customers pay within their limits.
-    pub(crate) fn with_payers(mut self, limits: &BTreeMap<String, Limits>) -> Self {
-        self.payers = Payers::of(limits);
+    /// The same, with the customers and borrowers of a run.
+    pub(crate) fn with_payers(mut self, meta: &Meta) -> Self {
+        self.payers = Payers::of(&meta.limits);
+        self.borrowers = Payers::of(&meta.credit_limits);
         self
     }
 
@@ -320,6 +330,8 @@ impl Generator {
                 let id = self.id("l");
                 self.payers.next(kind, id, &mut self.rng)
             }
+            Kind::Buy => credit::buy(self.id("b"), &self.borrowers, &mut self.rng),
+            Kind::ReadLine => Call::ReadLine { borrower: self.borrowers.racing(&mut self.rng) },
             Kind::Collect => {
                 let id = self.id("q");
                 self.codes.next(id, &mut self.rng)
@@ -355,6 +367,7 @@ impl Generator {
         self.repayments.learn(call, end);
         self.offers.learn(call, end);
         self.payers.learn(call, end);
+        self.borrowers.learn(call, end);
     }
 
     fn transfer(&mut self) -> Call {
@@ -542,6 +555,8 @@ pub(crate) fn kinds(workloads: &[Workload]) -> Vec<&'static str> {
             Kind::Repayment(OfRepayment::Repay) => "repay",
             Kind::Repayment(OfRepayment::Move) => "move",
             Kind::Collect => "collect",
+            Kind::Buy => "buy",
+            Kind::ReadLine => "read-line",
             Kind::Repayment(OfRepayment::Read) => "read-repayment",
             Kind::Offer(OfOffer::Offer) => "offer",
             Kind::Offer(OfOffer::Accept) => "accept",

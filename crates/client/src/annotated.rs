@@ -25,11 +25,12 @@ pub struct Annotated<T> {
     pub metadata: BTreeMap<String, String>,
     /// Only events have one.
     pub(crate) refund: Option<Box<RefundSummary>>,
+    pub(crate) credit: Option<Box<v1::CreditEventData>>,
 }
 
 impl<T> Annotated<T> {
     pub(crate) fn new(value: T, memo: String, metadata: Metadata) -> Self {
-        Self { value, memo, metadata: metadata.into_iter().collect(), refund: None }
+        Self { value, memo, metadata: metadata.into_iter().collect(), refund: None, credit: None }
     }
 }
 

@@ -54,7 +54,8 @@ impl Event {
     pub(crate) fn read_annotated(sent: v1::Event) -> Result<Annotated<Self>, Error> {
         let event = Self::read(&sent).ok_or(Error::Unreadable("event"))?;
         let refund = RefundSummary::read(&sent).map(Box::new);
-        Ok(Annotated { refund, ..Annotated::new(event, sent.memo, sent.metadata) })
+        let credit = sent.credit.map(Box::new);
+        Ok(Annotated { refund, credit, ..Annotated::new(event, sent.memo, sent.metadata) })
     }
 
     fn read(event: &v1::Event) -> Option<Self> {

@@ -39,6 +39,7 @@ mod client;
 mod clock;
 mod closures;
 mod credentials;
+pub mod credit;
 mod customers;
 mod dial;
 mod directory;

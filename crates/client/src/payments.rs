@@ -81,7 +81,22 @@ impl Client {
     /// # Errors
     /// An [`Error`] if the call is refused or fails.
     pub async fn payment_code(&self, payer: AccountId) -> Result<PaymentCode, Error> {
-        let request = v1::CreatePaymentCodeRequest { account: account_name(payer) };
+        self.credit_payment_code(payer, "").await
+    }
+
+    /// Creates a payment code that pays with the payer's credit line of a product.
+    ///
+    /// # Errors
+    /// As [`Self::payment_code`].
+    pub async fn credit_payment_code(
+        &self,
+        payer: AccountId,
+        product: &str,
+    ) -> Result<PaymentCode, Error> {
+        let request = v1::CreatePaymentCodeRequest {
+            account: account_name(payer),
+            credit_product: product.to_owned(),
+        };
         let made = self
             .read(request, |client, request| async move {
                 client.customers_door().create_payment_code(request).await

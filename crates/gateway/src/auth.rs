@@ -217,9 +217,12 @@ impl Grant {
     }
 
     /// An opening balance comes from the bank's own books, which are the operator's; and courts speak to him alone.
-    fn allow(&self, mut intent: Intent) -> Result<Intent, Refusal> {
+    pub(crate) fn allow(&self, mut intent: Intent) -> Result<Intent, Refusal> {
         let command = intent.request.command.bare();
-        let forbidden = if matches!(command, Command::Open { opening: Some(_), .. }) {
+        let is_lenders = wire::convert::credit::is_lenders(command);
+        let forbidden = if is_lenders {
+            Some(Forbidden::Operators)
+        } else if matches!(command, Command::Open { opening: Some(_), .. }) {
             Some(Forbidden::OpeningBalance)
         } else if let Command::Freeze { authority: Authority::Judicial, .. }
         | Command::Unfreeze { authority: Authority::Judicial, .. } = command
@@ -234,7 +237,7 @@ impl Grant {
                 if let Some(marked) = self.operator_freeze(command) {
                     *intent.request.command.bare_mut() = marked;
                 }
-                if attribution::is_privileged(intent.request.command.bare()) {
+                if is_lenders || attribution::is_privileged(intent.request.command.bare()) {
                     return Ok(self.attribute(intent));
                 }
                 Ok(intent)

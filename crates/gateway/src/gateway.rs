@@ -26,6 +26,7 @@ use wire::proto::v1::cards_server::CardsServer;
 use wire::proto::v1::charges_server::ChargesServer;
 use wire::proto::v1::clock_server::ClockServer;
 use wire::proto::v1::closures_server::ClosuresServer;
+use wire::proto::v1::credit_server::CreditServer;
 use wire::proto::v1::customers_server::CustomersServer;
 use wire::proto::v1::directory_server::DirectoryServer;
 use wire::proto::v1::envelopes_server::EnvelopesServer;
@@ -305,6 +306,7 @@ impl Gateway {
             .add_service(TransfersServer::from_arc(Arc::clone(&api)))
             .add_service(RepaymentsServer::from_arc(Arc::clone(&api)))
             .add_service(ChargesServer::from_arc(Arc::clone(&api)))
+            .add_service(CreditServer::from_arc(Arc::clone(&api)))
             .add_service(CustomersServer::from_arc(Arc::clone(&api)))
             .add_service(CardsServer::from_arc(Arc::clone(&api)))
             .add_service(SecurityServer::from_arc(Arc::clone(&api)))

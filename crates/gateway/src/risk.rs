@@ -18,6 +18,7 @@ use ledger::codec::get_hot;
 use ledger::{
     AccountId, AccountKind, Amount, Command, Currency, Deferral, Deferred, Leg, OrderId, Request,
 };
+use products::credit::order as credit;
 use products::{customer, merchant};
 use runtime::Instant;
 use serde::{Deserialize, Serialize};
@@ -130,12 +131,28 @@ impl Part {
         payers.into_iter().map(part).collect()
     }
 
+    /// A purchase or a draw. Repayments only give back.
+    fn of_credit(action: &[u8], payer: AccountId) -> Option<Self> {
+        let (action, currency) = credit::Action::read(action)?;
+        let (payees, amount) = if let credit::Action::Pay(purchase) = action {
+            (vec![purchase.payee], purchase.amount)
+        } else if let credit::Action::Draw { amount, .. } = action {
+            (Vec::new(), amount)
+        } else {
+            return None;
+        };
+        Some(Self { by: "credit", payer, payees, minor: Some(amount.minor()), currency })
+    }
+
     /// What is asked of an order, where that moves money or will.
     fn of_action(order: OrderId, action: &[u8], payer: Option<AccountId>) -> Option<Self> {
         if order.product() == Some(ledger::SubKind::Closure.into()) {
             let payout = get_hot::<products::closure::Action>(action).ok()?.payout()?;
             let (minor, currency) = (Some(payout.amount.minor()), Some(payout.currency));
             return Some(Self { by: "card", payer: payer?, payees: Vec::new(), minor, currency });
+        }
+        if credit::is_line(order) {
+            return Self::of_credit(action, payer?);
         }
         if order.kind() == Some(AccountKind::Charge) {
             let Ok(merchant::Action::Share(shares)) = get_hot(action) else { return None };

@@ -11,6 +11,7 @@ pub(crate) mod cards;
 pub(crate) mod charges;
 mod clock;
 mod closures;
+mod credit;
 pub(crate) mod customers;
 mod dispatch;
 pub(crate) mod envelopes;

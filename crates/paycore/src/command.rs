@@ -104,6 +104,7 @@ impl Command {
             Self::Clock(args) => Some(args.reach().flags()),
             Self::Code(args) => Some(args.reach().flags()),
             Self::Config(_) => Some(Vec::new()),
+            Self::Credit(args) => args.reach().map(|reach| reach.flags()),
             Self::Customer(args) => Some(args.reach().flags()),
             Self::Directory(args) => Some(args.reach().flags()),
             Self::Envelope(args) => Some(args.reach().flags()),
@@ -139,7 +140,6 @@ impl Command {
             | Self::Completions(_)
             | Self::Man(_)
             | Self::Reference(_)
-            | Self::Credit(_)
             | Self::Log(_)
             | Self::Demo(_)
             | Self::Gateway(_)

@@ -75,6 +75,9 @@ fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Jud
     if let Some(customer) = service_order::confirming_customer(order.id, action) {
         return Some((customer, Judged::Order(order.id)));
     }
+    if let Some(line) = crate::credit::order::Body::read(order) {
+        return Some((line.account, Judged::Transfer(posted.transfer)));
+    }
     if order.kind() != AccountKind::Customer {
         return None;
     }

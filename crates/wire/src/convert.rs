@@ -15,6 +15,7 @@ mod cards;
 mod charges;
 mod clock;
 mod closures;
+pub mod credit;
 mod customers;
 mod derive;
 mod directory;

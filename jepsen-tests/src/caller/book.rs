@@ -132,6 +132,7 @@ impl Book {
             | Call::Settle { .. }
             | Call::Repay { .. }
             | Call::Offer { .. }
+            | Call::Buy { .. }
             | Call::Spend { .. }
             | Call::Move { .. }
             | Call::Collect { .. }
@@ -144,6 +145,7 @@ impl Book {
             | Call::ReadCharge { .. }
             | Call::ReadRepayment { .. }
             | Call::ReadOffer { .. }
+            | Call::ReadLine { .. }
             | Call::ReadCustomer { .. }
             | Call::ReadBank
             | Call::Statement { .. }

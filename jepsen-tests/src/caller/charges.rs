@@ -51,6 +51,7 @@ impl Book {
             | Call::Move { .. }
             | Call::Collect { .. }
             | Call::Guess { .. }
+            | Call::Buy { .. }
             | Call::Spend { .. }
             | Call::Lookup { .. }
             | Call::Read { .. }
@@ -60,6 +61,7 @@ impl Book {
             | Call::ReadCharge { .. }
             | Call::ReadRepayment { .. }
             | Call::ReadOffer { .. }
+            | Call::ReadLine { .. }
             | Call::ReadCustomer { .. }
             | Call::ReadBank
             | Call::Statement { .. }

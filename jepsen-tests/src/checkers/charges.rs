@@ -144,6 +144,7 @@ fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'
         | Call::Move { .. }
         | Call::Collect { .. }
         | Call::Guess { .. }
+        | Call::Buy { .. }
         | Call::Spend { .. }
         | Call::Lookup { .. }
         | Call::Read { .. }
@@ -153,6 +154,7 @@ fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'
         | Call::ReadCharge { .. }
         | Call::ReadRepayment { .. }
         | Call::ReadOffer { .. }
+        | Call::ReadLine { .. }
         | Call::ReadCustomer { .. }
         | Call::ReadBank
         | Call::Statement { .. }

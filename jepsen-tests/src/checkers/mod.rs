@@ -8,6 +8,7 @@ mod cards;
 mod charges;
 mod codes;
 mod conservation;
+mod credit;
 mod envelopes;
 mod holds;
 mod limits;
@@ -89,6 +90,7 @@ const ALL: &[Checker] = &[
     repayments::check,
     offers::check,
     limits::check,
+    credit::check,
     cards::check,
     codes::check,
     passwords::check,

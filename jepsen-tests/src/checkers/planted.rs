@@ -3,6 +3,7 @@
 //! A checker is worth something when it finds what it is there for, and nothing where there is nothing. Every run begins
 //! with this.
 
+mod credit;
 mod customers;
 mod limits;
 mod story;
@@ -490,11 +491,11 @@ pub(crate) fn self_test() -> anyhow::Result<usize> {
 }
 
 fn sound() -> impl Iterator<Item = &'static (&'static str, Tell)> {
-    SOUND.iter().chain(limits::SOUND).chain(customers::SOUND)
+    SOUND.iter().chain(limits::SOUND).chain(customers::SOUND).chain(credit::SOUND)
 }
 
 fn mistakes() -> impl Iterator<Item = &'static (&'static str, &'static str, Tell)> {
-    MISTAKES.iter().chain(limits::MISTAKES).chain(customers::MISTAKES)
+    MISTAKES.iter().chain(limits::MISTAKES).chain(customers::MISTAKES).chain(credit::MISTAKES)
 }
 
 #[cfg(test)]

@@ -47,6 +47,7 @@ pub(super) fn check(history: &History) -> Verdict {
                 | Answer::Offer(_)
                 | Answer::Accept(_)
                 | Answer::ReturnOffer(_)
+                | Answer::Buy(_)
                 | Answer::Spend(_)
                 | Answer::Move(_)
                 | Answer::Collect(_)
@@ -57,6 +58,7 @@ pub(super) fn check(history: &History) -> Verdict {
                 | Answer::ReadCharge(_)
                 | Answer::ReadRepayment(_)
                 | Answer::ReadOffer(_)
+                | Answer::ReadLine(_)
                 | Answer::ReadCustomer(_)
                 | Answer::ReadBank(_)
                 | Answer::Statement(_),

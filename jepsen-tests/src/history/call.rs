@@ -201,6 +201,17 @@ pub(crate) enum Call {
         /// Whether by the shop's printed code, which makes a charge; else by its name.
         is_scanned: bool,
     },
+    /// Pay a shop's printed code with credit.
+    Buy {
+        /// The key's short name.
+        id: String,
+        /// The account with the credit line.
+        borrower: String,
+        /// The merchant.
+        shop: String,
+        /// Minor units.
+        amount: i64,
+    },
     /// Move money from or to a customer's debit card.
     Move {
         /// The key's short name; also the repayment's.
@@ -277,6 +288,11 @@ pub(crate) enum Call {
         /// His account.
         account: String,
     },
+    /// Read a credit line as of now.
+    ReadLine {
+        /// Its account.
+        borrower: String,
+    },
     /// Look at what the bank has paid, by its own list.
     ReadBank,
     /// Read a whole statement.
@@ -324,6 +340,8 @@ impl Call {
             Self::Accept { .. } => "accept",
             Self::ReturnOffer { .. } => "return-offer",
             Self::Spend { .. } => "spend",
+            Self::Buy { .. } => "buy",
+            Self::ReadLine { .. } => "read-line",
             Self::Move { .. } => "move",
             Self::Collect { .. } => "collect",
             Self::Guess { .. } => "guess",
@@ -367,6 +385,7 @@ impl Call {
             | Self::Move { .. }
             | Self::Collect { .. }
             | Self::Guess { .. }
+            | Self::Buy { .. }
             | Self::Spend { .. }
             | Self::Lookup { .. }
             | Self::Read { .. }
@@ -376,6 +395,7 @@ impl Call {
             | Self::ReadCharge { .. }
             | Self::ReadRepayment { .. }
             | Self::ReadOffer { .. }
+            | Self::ReadLine { .. }
             | Self::ReadCustomer { .. }
             | Self::ReadBank
             | Self::Statement { .. }
@@ -407,6 +427,7 @@ impl Call {
             | Self::ReturnOffer { id, .. }
             | Self::Move { id, .. }
             | Self::Collect { id, .. }
+            | Self::Buy { id, .. }
             | Self::Spend { id, .. } => Some(id),
             Self::Guess { .. }
             | Self::Lookup { .. }
@@ -417,6 +438,7 @@ impl Call {
             | Self::ReadCharge { .. }
             | Self::ReadRepayment { .. }
             | Self::ReadOffer { .. }
+            | Self::ReadLine { .. }
             | Self::ReadCustomer { .. }
             | Self::ReadBank
             | Self::Statement { .. }

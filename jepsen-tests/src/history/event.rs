@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::call::Call;
 use super::seen::{
-    AccountSeen, BankLine, ChargeSeen, CustomerSeen, Done, EnvelopeSeen, HoldSeen, OfferSeen,
-    Picture, RepaymentSeen, Share, StatementLine,
+    AccountSeen, BankLine, ChargeSeen, CustomerSeen, Done, EnvelopeSeen, HoldSeen, LineSeen,
+    OfferSeen, Picture, RepaymentSeen, Share, StatementLine,
 };
 
 /// What a process was told.
@@ -54,6 +54,8 @@ pub(crate) enum Answer {
     ReturnOffer(Done),
     /// It is paid, and counts against its payer's limits.
     Spend(Done),
+    /// It is paid with credit.
+    Buy(Done),
     /// A bank is asked.
     Move(Done),
     /// The code has paid.
@@ -78,6 +80,8 @@ pub(crate) enum Answer {
     ReadOffer(OfferSeen),
     /// A customer.
     ReadCustomer(CustomerSeen),
+    /// A credit line.
+    ReadLine(LineSeen),
     /// Everything that the bank has paid.
     ReadBank(Vec<BankLine>),
     /// A statement, oldest first.
@@ -117,6 +121,9 @@ pub(crate) struct Meta {
     /// Those who have a payment password.
     #[serde(default)]
     pub(crate) guarded: BTreeSet<String>,
+    /// Each borrower's credit limit.
+    #[serde(default)]
+    pub(crate) credit_limits: BTreeMap<String, i64>,
 }
 
 /// What a customer may pay, in minor units.

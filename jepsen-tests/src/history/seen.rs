@@ -261,3 +261,14 @@ pub(crate) struct BankLine {
     /// Minor units.
     pub(crate) amount: i64,
 }
+
+/// A credit line, in minor units.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LineSeen {
+    /// What has been lent.
+    pub(crate) principal: i64,
+    /// What is reserved for purchases in flight.
+    pub(crate) held: i64,
+    /// The rest of the limit.
+    pub(crate) available: i64,
+}

@@ -52,6 +52,8 @@ impl Shared {
             self.all_told(gateway, calls).await?;
             self.all_told(gateway, vec![Call::ReadAll]).await?;
         }
+        let borrowers = self.meta.credit_limits.keys().cloned();
+        self.all_told(0, borrowers.map(|borrower| Call::ReadLine { borrower }).collect()).await?;
         self.recorder.phase("end")
     }
 

@@ -45,14 +45,18 @@ pub(super) struct Payers(VecDeque<(String, u32)>);
 
 impl Payers {
     /// These, in the order of their names.
-    pub(super) fn of(limits: &BTreeMap<String, Limits>) -> Self {
+    pub(super) fn of<T>(limits: &BTreeMap<String, T>) -> Self {
         Self(limits.keys().map(|name| (name.clone(), 0)).collect())
+    }
+
+    /// One of the customers whose turn it is.
+    pub(super) fn racing(&self, rng: &mut StdRng) -> String {
+        self.0.get(rng.random_range(0..RACING)).map_or_else(|| payer(0), |(name, _)| name.clone())
     }
 
     /// The next call. `id` is the name of a new key.
     pub(super) fn next(&self, kind: Kind, id: String, rng: &mut StdRng) -> Call {
-        let racing = self.0.get(rng.random_range(0..RACING));
-        let from = racing.map_or_else(|| payer(0), |(name, _)| name.clone());
+        let from = self.racing(rng);
         match kind {
             Kind::Read => Call::ReadCustomer { account: from },
             Kind::Spend => {
@@ -65,9 +69,13 @@ impl Payers {
 
     /// A call has ended.
     pub(super) fn learn(&mut self, call: &Call, end: &End) {
-        let (Call::Spend { from, .. }, End::Fail(_, code)) = (call, end) else { return };
+        let (Call::Spend { from, .. } | Call::Buy { borrower: from, .. }, End::Fail(_, code)) =
+            (call, end)
+        else {
+            return;
+        };
         let place = self.0.iter().take(RACING).position(|(name, _)| name == from);
-        let Some(place) = place.filter(|_| code == LIMIT_EXCEEDED) else { return };
+        let Some(place) = place.filter(|_| code.ends_with(LIMIT_EXCEEDED)) else { return };
         let Some((name, refusals)) = self.0.remove(place) else { return };
         match refusals.saturating_add(1) {
             REFUSALS_MAX => self.0.push_back((name, 0)),
@@ -78,22 +86,24 @@ impl Payers {
 
 /// The customers `l…` of a run that makes so many calls, each with his limits; nobody, when it does not race for limits.
 pub(crate) fn payers(workloads: &[Workload], calls: u64) -> BTreeMap<String, Limits> {
-    if !workloads.contains(&Workload::Limits) {
-        return BTreeMap::new();
-    }
-    let (mut all, mut spends) = (0_u64, 0_u64);
-    for (kind, weight) in workloads.iter().flat_map(|workload| workload.mix()) {
-        all = all.saturating_add(u64::from(*weight));
-        if *kind == Any::Limit(Kind::Spend) {
-            spends = spends.saturating_add(u64::from(*weight));
-        }
-    }
-    let payments = calls.saturating_mul(spends).checked_div(all).unwrap_or(0);
-    let count = payments.div_ceil(PAYMENTS_EACH).clamp(2, PAYERS_MAX);
+    let count = customers_for(Any::Limit(Kind::Spend), workloads, calls);
     let limited = |(n, own_day): (u64, i64)| {
         (payer(n), Limits { own_day, static_code_day: STATIC_CODE_DAY_MAX, ever: EVER_MAX })
     };
     (0..count).zip(OWN_DAY_MAX.into_iter().cycle()).map(limited).collect()
+}
+
+/// How many customers one kind of payment uses up in so many calls. Zero if no workload has it.
+pub(super) fn customers_for(payment: Any, workloads: &[Workload], calls: u64) -> u64 {
+    let (mut all, mut spends) = (0_u64, 0_u64);
+    for (kind, weight) in workloads.iter().flat_map(|workload| workload.mix()) {
+        all = all.saturating_add(u64::from(*weight));
+        if *kind == payment {
+            spends = spends.saturating_add(u64::from(*weight));
+        }
+    }
+    let payments = calls.saturating_mul(spends).checked_div(all).unwrap_or(0);
+    if spends == 0 { 0 } else { payments.div_ceil(PAYMENTS_EACH).clamp(2, PAYERS_MAX) }
 }
 
 /// The wallets of these customers and of their shops, with what they begin with.

@@ -33,7 +33,13 @@ enum Command {
     ///
     /// The merchant scans it and runs `paycore charge collect`.
     #[command(after_help = "Example:\n  paycore code payer acc_lin")]
-    Payer(One),
+    Payer {
+        /// Pay with the customer's credit line of this product, such as pay-later
+        #[arg(long, value_name = "PRODUCT")]
+        credit: Option<String>,
+        #[command(flatten)]
+        args: One,
+    },
 }
 
 #[derive(Debug, clap::Args)]
@@ -58,7 +64,7 @@ impl Args {
     /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
-            Command::Merchant(args) | Command::Payer(args) => &args.reach,
+            Command::Merchant(args) | Command::Payer { args, .. } => &args.reach,
             Command::Charge(args) => &args.reach,
         }
     }
@@ -74,10 +80,11 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::Charge(OfCharge { charge, .. }) => {
             (format!("{CODE}{}", charge_name(*charge)), None)
         }
-        Command::Payer(One { account, .. }) => {
+        Command::Payer { credit, args: One { account, .. } } => {
             let payer = context.account(account)?;
             app::block_on(async {
-                let made = context.connect().await?.payment_code(payer).await?;
+                let product = credit.as_deref().unwrap_or_default();
+                let made = context.connect().await?.credit_payment_code(payer, product).await?;
                 Ok::<_, Failure>((made.code, Some(time(made.expires_at))))
             })?
         }

@@ -15,7 +15,7 @@ use app::options::KeyArg;
 use app::output::{Screen, money, time};
 
 /// How long the balances may take that are shown with what was done. Whoever waits for a yes should not wait for them.
-const READ_BACK_MAX: Duration = Duration::from_secs(2);
+pub(super) const READ_BACK_MAX: Duration = Duration::from_secs(2);
 
 /// Takes requests to the cluster, and knows what people call their accounts.
 pub(super) struct CliContext<'a> {
@@ -74,6 +74,16 @@ impl<'a> CliContext<'a> {
                 Some("ALIAS_NOT_FOUND") => unknown,
                 Some(_) | None => error.into(),
             })
+        })
+    }
+
+    /// Resolves a payee if it is an account. Charges and codes have no aliases.
+    pub(super) fn payee(&self, text: &str) -> Result<String, Failure> {
+        let is_charge = ["chg_", "charges/"].iter().any(|first| text.starts_with(first));
+        Ok(if is_charge || text.contains(':') {
+            text.to_owned()
+        } else {
+            self.account(text)?.to_string()
         })
     }
 

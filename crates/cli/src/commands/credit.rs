@@ -1,12 +1,21 @@
 //! `paycore credit`: consumer credit.
 
+mod change;
+mod export;
+mod flags;
 mod quote;
+mod read;
 mod schedule;
+mod send;
+mod view;
 
 use app::Invocation;
 use app::exit::Failure;
+use app::options::Connection;
 
-/// Calculate instalment plans
+use super::context::CliContext;
+
+/// Grant, use and repay credit lines, and quote instalments
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -15,14 +24,32 @@ pub struct Args {
 
 #[derive(Debug, clap::Subcommand)]
 enum Command {
-    Quote(quote::Args),
+    #[command(flatten)]
+    Change(Box<change::Command>),
+    #[command(flatten)]
+    Read(Box<read::Command>),
+    Quote(Box<quote::Args>),
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster, if the command needs one.
+    pub fn reach(&self) -> Option<&Connection> {
+        match &self.command {
+            Command::Change(command) => Some(&command.flags().0.line.reach),
+            Command::Read(command) => Some(command.reach()),
+            Command::Quote(_) => None,
+        }
+    }
 }
 
 /// Runs the command.
 ///
 /// # Errors
-/// When a term is invalid.
+/// When a flag is invalid, or the call fails.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let Command::Quote(args) = &args.command;
-    quote::run(args, around)
+    match &args.command {
+        Command::Change(command) => send::run(command, &CliContext::new(around)?),
+        Command::Read(command) => command.run(&CliContext::new(around)?),
+        Command::Quote(args) => quote::run(args, around),
+    }
 }

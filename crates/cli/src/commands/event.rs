@@ -217,6 +217,8 @@ pub(super) struct EventView {
     counter_account: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     balance: Option<Amount>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    credit: Option<serde_json::Value>,
     #[serde(flatten)]
     annotation: AnnotationView,
     #[serde(skip)]
@@ -249,6 +251,7 @@ impl EventView {
             net: sum(refund.map(|refund| refund.net)),
             counter_account: event.counter.clone(),
             balance: sum(event.balance),
+            credit: event.credit().map(transcode::to_json),
             annotation: AnnotationView::of(event),
             payer: event.payer.map(|payer| context.name(payer)),
         }
@@ -268,9 +271,11 @@ impl Show for EventView {
         let balance = self.balance.as_ref().map(|it| format!(", balance {it}")).unwrap_or_default();
         let refund = self.out_refund_no.as_ref().or(self.refund.as_ref());
         let refund = refund.map(|it| format!(", refund {it}")).unwrap_or_default();
+        let day = self.credit.as_ref().and_then(|credit| credit.get("days_past_due"));
+        let day = day.map(|day| format!(" · day {day}")).unwrap_or_default();
         let memo = self.annotation.brief().map(|it| format!(" · {it}")).unwrap_or_default();
         format!(
-            "{time} {} {subject}{amount}{balance}{owed}{payer}{refund}{memo} · {id}",
+            "{time} {} {subject}{day}{amount}{balance}{owed}{payer}{refund}{memo} · {id}",
             paint.bold(word)
         )
     }

@@ -50,11 +50,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let payer = context.account(&args.payer)?;
     let money = read_money(&args.amount, &args.currency)?;
-    // Charges and codes are named by ids alone.
-    let is_charge = ["chg_", "charges/"].iter().any(|first| args.payee.starts_with(first));
-    let is_account = !args.payee.contains(':') && !is_charge;
-    let payee =
-        if is_account { context.account(&args.payee)?.to_string() } else { args.payee.clone() };
+    let payee = context.payee(&args.payee)?;
     let new = NewPayment::new(payer, payee, money);
     let new = if args.confirmed { new.confirmed() } else { new };
     app::block_on(async {

@@ -237,6 +237,7 @@ impl Line {
         };
         let kind = match posting.kind() {
             v1::JournalKind::Unspecified => return None,
+            _ if posting.exact_kind == "credit" => "credit",
             v1::JournalKind::Opening => "opening",
             v1::JournalKind::Transfer => "transfer",
             v1::JournalKind::Post => "post",

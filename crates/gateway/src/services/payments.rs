@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use ledger::directory::is_name;
 use ledger::{AccountId, Rejection, TenantId, Time};
 use runtime::Instant;
 use tonic::Status;
 use wire::catalogue::Kind;
 use wire::convert::{
-    CODE, Intent, NewOrder, Refusal, account_name, collected_charge, given_up, named_account,
-    new_payment, timestamp,
+    CODE, Intent, NewOrder, NewPayment, Refusal, account_name, collected_charge, given_up, invalid,
+    named_account, new_payment, timestamp,
 };
 use wire::proto::v1;
 use wire::status::Said;
@@ -24,32 +25,45 @@ const CODE_GOOD_MS: u64 = 60_000;
 
 const PAYERS: &str = "payers/";
 
+/// Separates a code's digits from its credit product. Each source of funds remembers only the codes
+/// that it has paid, so the source is part of what is signed.
+const PRODUCT: &str = ".";
+
 /// Makes payment codes and reads them. Nothing is kept of one: whose it is, and until when, stands in it, under a seal that only whoever has the
 /// secret can make.
 #[derive(Clone, Debug)]
 pub(crate) struct PaymentCodes<'a>(pub(crate) &'a MacKey);
 
 impl PaymentCodes<'_> {
-    fn write(&self, tenant: TenantId, payer: AccountId, until: Time) -> String {
-        let seal = self.seal(tenant, payer, until);
-        format!("{CODE}{PAYERS}{:032x}{:012x}{seal:032x}", payer.to_u128(), until.0)
+    fn write(&self, tenant: TenantId, payer: AccountId, until: Time, product: &str) -> String {
+        let seal = self.seal(tenant, payer, until, product);
+        let dot = if product.is_empty() { "" } else { PRODUCT };
+        format!("{CODE}{PAYERS}{:032x}{:012x}{seal:032x}{dot}{product}", payer.to_u128(), until.0)
     }
 
     fn read(&self, tenant: TenantId, code: &str) -> Option<(AccountId, Time)> {
         let digits = code.strip_prefix(CODE).unwrap_or(code).strip_prefix(PAYERS)?;
+        let (digits, product) = digits.split_once(PRODUCT).unwrap_or((digits, ""));
         let is_one = digits.len() == 76 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
         let part = |from, to| u128::from_str_radix(digits.get(from..to)?, 16).ok();
         let (payer, until) = (part(0, 32)?, part(32, 44)?);
         let (payer, until) = (AccountId::from_u128(payer), Time(u64::try_from(until).ok()?));
         // Seals are compared by what they hash to: how long that takes says nothing of the right one.
         let hashed = |seal: u128| self.0.derive(b"seen payment code", &seal.to_be_bytes());
-        let is_ours = hashed(part(44, 76)?) == hashed(self.seal(tenant, payer, until));
+        let is_ours = hashed(part(44, 76)?) == hashed(self.seal(tenant, payer, until, product));
         (is_one && is_ours).then_some((payer, until))
     }
 
-    fn seal(&self, TenantId(tenant): TenantId, payer: AccountId, until: Time) -> u128 {
+    fn seal(
+        &self,
+        TenantId(tenant): TenantId,
+        payer: AccountId,
+        until: Time,
+        product: &str,
+    ) -> u128 {
         let payer = payer.to_u128().to_be_bytes();
-        let what = [&payer[..], &tenant.to_be_bytes(), &until.0.to_be_bytes()].concat();
+        let what = [&payer[..], &tenant.to_be_bytes(), &until.0.to_be_bytes(), product.as_bytes()]
+            .concat();
         let mac = self.0.derive(b"payment code", &what);
         let (first, _) = mac.split_first_chunk().expect("32 bytes have a first half");
         u128::from_be_bytes(*first)
@@ -71,7 +85,18 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         let new = new_payment(asked, grant.behalf(), self.tariff).map_err(refused)?;
-        self.know_payer(grant, (&asked.idempotency_key, new.payer), &caller).await?;
+        self.make_payment(grant, &asked.idempotency_key, new, caller).await
+    }
+
+    /// Makes a payment from a wallet, a card or a credit line.
+    pub(super) async fn make_payment(
+        &self,
+        grant: &Grant,
+        key: &str,
+        new: NewPayment,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        self.know_payer(grant, (key, new.payer), &caller).await?;
         let (paid, close) = self.charge_and_pay(("payee", new.order), caller).await?;
         let code = is_rejected(&paid);
         // Under a key that was used before, the charge is an earlier request's. One that stays open waits for its payment as any other.
@@ -91,7 +116,12 @@ impl Api {
         let behalf = grant.behalf();
         let payer = named_account("account", &asked.account, behalf).map_err(refused)?;
         let until = self.now(deadline).await?.plus_ms(CODE_GOOD_MS);
-        let code = self.payment_codes()?.write(behalf.tenant, payer, until);
+        let product = &asked.credit_product;
+        if !product.is_empty() && !is_name(product) {
+            let why = invalid::text(product, "is malformed", "a product such as pay-later");
+            return Err(refused(Refusal::field("credit_product", why)));
+        }
+        let code = self.payment_codes()?.write(behalf.tenant, payer, until, product);
         Ok(v1::PaymentCode { code, expire_time: Some(timestamp(until)) })
     }
 
@@ -111,7 +141,12 @@ impl Api {
             )
         };
         let shown = read.ok_or_else(|| refused(wrong()))?;
-        let new = collected_charge(asked, behalf, self.tariff, shown).map_err(refused)?;
+        let mut new = collected_charge(asked, behalf, self.tariff, shown).map_err(refused)?;
+        if let Some((_, product)) = asked.payment_code.split_once(PRODUCT)
+            && !product.is_empty()
+        {
+            new = new.with_credit(product, None);
+        }
         self.know_payer(grant, (&asked.idempotency_key, new.payer), &caller).await?;
         let (paid, close) = self.charge_and_pay(("merchant_account", new.order), caller).await?;
         let code = is_rejected(&paid);
@@ -196,7 +231,8 @@ mod tests {
         let secrets = [MacKey::random().unwrap(), MacKey::random().unwrap()];
         let codes = PaymentCodes(&secrets[0]);
         let shown = (AccountId::from_u128(0x0192_0000_0000_7000_8000_0000_0000_0000), Time(77));
-        let code = codes.write(TenantId(1), shown.0, shown.1);
+        let code = codes.write(TenantId(1), shown.0, shown.1, "");
+        assert_eq!(codes.read(TenantId(1), &format!("{code}.pay-later")), None);
         assert_eq!(codes.read(TenantId(1), &code), Some(shown));
         assert_eq!(codes.read(TenantId(2), &code), None);
         assert_eq!(PaymentCodes(&secrets[1]).read(TenantId(1), &code), None);

@@ -15,6 +15,7 @@ mod cli_cluster;
 mod clock;
 mod closures;
 mod cluster_failpoints;
+mod credit;
 mod credit_quotes;
 mod deploy;
 mod directory;

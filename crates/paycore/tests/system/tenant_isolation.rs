@@ -7,16 +7,16 @@ use serde_json::{Value, json};
 use crate::support::{Cluster, until};
 use crate::tenants::key;
 
-const OPERATOR: usize = 0;
+pub(crate) const OPERATOR: usize = 0;
 
 /// Two shards, and a key for each of the operator and tenants 1 and 2.
-struct Tenants {
+pub(crate) struct Tenants {
     cluster: Cluster,
     keys: Vec<String>,
 }
 
 impl Tenants {
-    fn start() -> Self {
+    pub(crate) fn start() -> Self {
         let mut keys = Vec::new();
         let cluster = Cluster::prepared("dev-1.toml", (1, 2), |cluster| {
             let home = cluster.home.path();
@@ -31,17 +31,17 @@ impl Tenants {
         Self { cluster, keys }
     }
 
-    fn done(&self, by: usize, words: &str) -> Value {
+    pub(crate) fn done(&self, by: usize, words: &str) -> Value {
         self.cluster.json(&format!("{words} --api-key {}", self.keys[by]))
     }
 
-    fn fails(&self, by: usize, words: &str, why: &str) {
+    pub(crate) fn fails(&self, by: usize, words: &str, why: &str) {
         let (code, out, err) =
             self.cluster.run(&format!("{words} -o json --api-key {}", self.keys[by]));
         assert!(code != 0 && (out.contains(why) || err.contains(why)), "{words}: {out}{err}");
     }
 
-    fn open(&self, tenant: usize, flags: &str) -> String {
+    pub(crate) fn open(&self, tenant: usize, flags: &str) -> String {
         let words =
             format!("account open --currency CNY --opening 100.00 --tenant {tenant} {flags}");
         self.done(OPERATOR, &words)["account"].as_str().unwrap().to_owned()

@@ -10,6 +10,7 @@ use consensus::Replica;
 use ledger::directory::LEVEL_2;
 use ledger::lists::{ListKind, Window};
 use ledger::{Ledger, codec};
+use products::credit::order::LINES;
 use products::lists::{CHARGES, ENVELOPES, REFUNDS, SERVICE_AUTHORIZATIONS, SERVICE_ORDERS};
 use wire::Failure;
 use wire::limits::PAGE_SIZE_MAX;
@@ -40,6 +41,7 @@ pub(super) async fn rows(replica: &Replica, question: &[u8]) -> Result<ListRows,
                 ListKind::HOLDS => reader.holds().await.map(ListRows::new),
                 SERVICE_ORDERS => reader.service_orders().await.map(ListRows::new),
                 SERVICE_AUTHORIZATIONS => reader.service_authorizations().await.map(ListRows::new),
+                LINES => reader.credit_lines().await.map(ListRows::new),
                 CHARGES => reader.charges().await.map(ListRows::new),
                 products::service::LIST => reader.services().await.map(ListRows::new),
                 ENVELOPES => reader.envelopes().await.map(ListRows::new),

@@ -7,6 +7,7 @@ use products::repayment::{Kind, State};
 use products::{Happened, Judged, Versioned};
 
 use super::answers::timestamp;
+use super::credit;
 use super::envelopes::money;
 use super::names::{account_name, card_name, counter_name, hold_name, transfer_name};
 use super::onboarding;
@@ -103,8 +104,9 @@ fn with_details(
         Happened::Service(event) => onboarding::event(shown, event, currency),
         Happened::Closure(event) => super::closures::event(shown, event, currency),
         Happened::ServiceOrder(event) => super::service_orders::event(shown, event, currency),
-        Happened::ChargeClosed | Happened::Credit(_) => shown,
         Happened::Score(event) => super::scores::event(shown, event, (account, currency)),
+        Happened::ChargeClosed => shown,
+        Happened::Credit(event) => credit::event(shown, event, (account, currency)),
         Happened::Wallet(event) => wallets::event(shown, event, (account, currency)),
         #[cfg(next_level)]
         Happened::OfferWaiting { amount } => v1::Event { amount: money(amount.minor()), ..shown },
@@ -209,7 +211,7 @@ fn word(happened: &Happened) -> String {
         Happened::ChargeShared { .. } => "charge.shared",
         Happened::ShareReturned { .. } => "charge.share_returned",
         Happened::ChargeSettled { .. } => "charge.settled",
-        Happened::Credit(_) => "credit_line.changed",
+        Happened::Credit(event) => return credit::event_word(event),
         Happened::Wallet(event) => wallets::event_word(event),
         Happened::CardOwes { .. } => "card.owes",
         Happened::SharedCardOwes { .. } => "card.owes_shared",

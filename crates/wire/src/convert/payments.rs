@@ -27,6 +27,7 @@ pub struct NewPayment {
     pub payer: AccountId,
     /// Pays. Where the payer has read a printed code, or shown his own, a charge is made first.
     pub order: NewOrder,
+    pub(super) payment: Payment,
 }
 
 /// Who is to be paid, by what a payer was shown.
@@ -79,7 +80,7 @@ pub fn new_payment<'a>(
     let payment = Payment { payee, amount, currency, way, is_confirmed, from, until };
     let pay = pays((key, tenant), payer, payment);
     let made = pay.made.or_else(|| make.as_ref().and_then(|make| make.made));
-    Ok(NewPayment { payer, order: NewOrder { make, pay: Intent { made, ..pay } } })
+    Ok(NewPayment { payer, payment, order: NewOrder { make, pay: Intent { made, ..pay } } })
 }
 
 fn read_payee(fields: &mut Fields<'_>, text: &str) -> Option<Payee> {
@@ -131,7 +132,7 @@ pub fn collected_charge<'a>(
     // A code is the key of its payment: so it pays once, whoever reads it.
     let code = derived(b"paycore/code", &[payer.to_u128(), until.0.into()]);
     let pay = Intent { made: make.made, ..pays((code, tenant), payer, payment) };
-    Ok(NewPayment { payer, order: NewOrder { make: Some(make), pay } })
+    Ok(NewPayment { payer, payment, order: NewOrder { make: Some(make), pay } })
 }
 
 /// Closes a charge that was made for a payment that is refused. `None` when nothing was made.

@@ -2,11 +2,13 @@
 
 use ledger::lists::{ListKind, ListState, Selection};
 use ledger::{AccountId, HoldState, ObjectType, metadata_index};
+use products::credit::order::{LINES, list_state};
 use products::{lists, service};
 use prost::Message;
 
 use super::filters::metadata_pair;
 use super::question::{EventList, List, MetadataFilter, ObjectList};
+use crate::convert::credit::LINE_STATES;
 use crate::convert::{
     Behalf, Metadata, Refusal, charge_id, invalid, named_account, read_annotation,
 };
@@ -90,6 +92,16 @@ impl ListRequest for v1::ListServiceAuthorizationsRequest {
         let states = [(0, lists::SERVICE_AUTHORIZATION_MADE)];
         let list =
             plain_objects(behalf, lists::SERVICE_AUTHORIZATIONS, (0, &states), &self.account)?;
+        Ok((List::Objects(list), self.query.as_ref()))
+    }
+}
+
+impl ListRequest for v1::ListCreditLinesRequest {
+    type Row = v1::CreditLine;
+
+    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let states = LINE_STATES.map(|(shown, status)| (shown, list_state(status)));
+        let list = plain_objects(behalf, LINES, (self.state, &states), &self.account)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }

@@ -1,6 +1,7 @@
 //! A history made by hand: two accounts, `a` and `b`, with 100 each, and books that follow what is told of them.
 
 mod charges;
+mod credit;
 mod customers;
 mod envelopes;
 mod limits;
@@ -38,6 +39,8 @@ pub(super) struct Story {
     from_cards: i64,
     /// What counts against the limits of `a`, if he has any.
     counted: Option<i64>,
+    /// The principal of the credit line of `a`, if there is one.
+    lent: Option<i64>,
     other: Option<AccountSeen>,
     late: u64,
 }
@@ -75,6 +78,7 @@ impl Story {
             bank: Vec::new(),
             from_cards: 0,
             counted: None,
+            lent: None,
             other: None,
             late: 0,
         }
@@ -86,6 +90,7 @@ impl Story {
         self.read_customer();
         self.time = self.time.saturating_add(self.late);
         self.phase("final");
+        self.read_line(0);
         for account in ["a", "b"] {
             self.statement(account);
         }
@@ -343,6 +348,7 @@ impl Story {
             | Answer::Offer(_)
             | Answer::Accept(_)
             | Answer::ReturnOffer(_)
+            | Answer::Buy(_)
             | Answer::Spend(_)
             | Answer::Move(_)
             | Answer::Collect(_)
@@ -355,6 +361,7 @@ impl Story {
             | Answer::ReadCharge(_)
             | Answer::ReadRepayment(_)
             | Answer::ReadOffer(_)
+            | Answer::ReadLine(_)
             | Answer::ReadCustomer(_)
             | Answer::ReadBank(_)
             | Answer::Statement(_)

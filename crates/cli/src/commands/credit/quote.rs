@@ -99,13 +99,13 @@ fn model(args: &Args) -> Result<Model, Failure> {
 }
 
 /// The sign is required: 0.5 could mean a half or half a percent.
-fn percent(text: &str) -> Result<Rate, &'static str> {
+pub(super) fn percent(text: &str) -> Result<Rate, &'static str> {
     let number = text.strip_suffix('%').and_then(|it| Decimal::from_str_exact(it.trim()).ok());
     let rate = number.and_then(|it| Rate::from_decimal(it.checked_div(Decimal::ONE_HUNDRED)?).ok());
     rate.ok_or("write a percentage from 0% to 100% with at most four decimals, such as 4.9%")
 }
 
-fn named<T: DeserializeOwned>(text: &str) -> Result<T, serde_json::Error> {
+pub(super) fn named<T: DeserializeOwned>(text: &str) -> Result<T, serde_json::Error> {
     serde_json::from_value(text.into())
 }
 

@@ -15,7 +15,7 @@ use crate::commands::context::{CliContext, read_money, told};
 /// Verify the payer and authorize payments, each once
 ///
 /// Then make each payment with its usual command. A PAYEE is an account, a charge id, the text of a QR code,
-/// `card:CARD` (repay or withdraw to it), `top-up:CARD`, `offer:ACCOUNT` or `envelope`.
+/// `card:CARD` (repay or withdraw to it), `top-up:CARD`, `credit:PRODUCT` (repay it), `offer:ACCOUNT` or `envelope`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore wallet authorize acc_mei acc_shop 8.88 --currency CNY")]
 pub(super) struct Args {
@@ -100,6 +100,9 @@ fn payment(
         || ["chg_", "card_", "rep_"].iter().any(|prefix| payee.starts_with(prefix));
     let payment = match payee.split_once(':') {
         Some(("card", name)) => AuthorizedPayment::to(card(name)?, amount),
+        Some(("credit", product)) => {
+            AuthorizedPayment::to(client::credit::LineId::new(payer, product), amount)
+        }
         Some(("top-up", name)) => AuthorizedPayment::top_up(card(name)?, amount),
         Some(("offer", name)) => {
             AuthorizedPayment::offer(context.account(name)?, amount, order_key)

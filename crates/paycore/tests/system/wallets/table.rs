@@ -49,6 +49,11 @@ const DEBITS: &[&str] = &[
 const INDIRECT: &str = "PostHold SetAutopay SetRepaymentPlan CreateTopUp SweepWallet ClaimBalance
     ConfirmServiceOrder CompleteServiceOrder CollectServiceOrder PayServiceOrder";
 
+/// The calls of credit lines. `credit::access` tests those that can spend.
+const CREDIT: &str = "PayWithCredit DrawCredit CancelCreditDraw RepayCredit SettleCreditPlan PrepayCreditPlan
+    SetCreditAutopay SubmitCreditBatch OpenCreditLine SetCreditLimit SetCreditFrozen CloseCreditLine ConvertCredit
+    BounceCreditRepayment RestructureCredit AccelerateCredit WriteOffCredit";
+
 /// The first words of methods that only read.
 const READS: &str = "Get List BatchList Find Lookup Read Watch Download Export Audit";
 
@@ -98,7 +103,7 @@ fn every_debit_meets_every_protection() {
 }
 
 fn unlisted() -> Vec<String> {
-    let lists = DEBITS.iter().chain([&INDIRECT, &NEVER_DEBIT]);
+    let lists = DEBITS.iter().chain([&INDIRECT, &CREDIT, &NEVER_DEBIT]);
     let listed: BTreeSet<_> = lists.flat_map(|list| list.split_whitespace()).collect();
     let is_read = |name: &str| READS.split(' ').any(|word| name.starts_with(word));
     let files = prost_types::FileDescriptorSet::decode(wire::proto::DESCRIPTORS).unwrap().file;

@@ -90,6 +90,16 @@ impl Reader<'_> {
             .filter_map(|_, order| read(&order).map(convert::service_authorization)))
     }
 
+    pub(super) async fn credit_lines(&self) -> Rows<v1::CreditLine> {
+        Ok(self.orders().await?.filter_map(|_, order| {
+            let account = products::credit::order::Body::read(&order)?.account;
+            let (now, wallet) = self.replica.with_ledger(|it| (it.now(), it.account(&account)));
+            let spendable = wallet.map_or(0, |wallet| wallet.available());
+            let row = convert::credit::LineView::new(&order, now, spendable)?.line();
+            self.has_state(row.state).then_some(row)
+        }))
+    }
+
     pub(super) async fn envelopes(&self) -> Rows<v1::Envelope> {
         let (now, position) = (self.replica.with_ledger(Ledger::now), self.position());
         let envelopes = self.orders().await?.filter_map(|_, order| {

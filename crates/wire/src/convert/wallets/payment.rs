@@ -6,6 +6,7 @@
 use ledger::{AccountId, Amount, Currency};
 use products::customer::wallet::Payee;
 
+use crate::convert::credit::LineId;
 use crate::convert::fields::Fields;
 use crate::convert::{
     Banks, Behalf, CODE, ChargeTariff, Intent, NewOrder, Refusal, account_name, clearing_id,
@@ -44,7 +45,12 @@ pub(super) fn read(
         let why = "is only for an offer, an envelope, a printed code or an unbound card; omit it";
         fields.wrong("order_key", why);
     }
-    let payee = existing(&mut fields, asked, payer);
+    let payee = match LineId::read(&asked.payee, behalf) {
+        Ok(line) if asked.kind() != Kind::TopUp => {
+            Some(Payee::of(line.order(behalf.tenant).payee()))
+        }
+        Ok(_) | Err(_) => existing(&mut fields, asked, payer),
+    };
     let (payee, money) = fields.done(payee.zip(money))?;
     Ok(Payment { payee, money, make: None })
 }

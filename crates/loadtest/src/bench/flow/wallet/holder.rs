@@ -164,7 +164,8 @@ impl Holder {
         if let Some(code) = self.wallets.codes.borrow().by_key.get(key) {
             return Ok(code.clone());
         }
-        let asked = v1::CreatePaymentCodeRequest { account: self.account(payer) };
+        let asked =
+            v1::CreatePaymentCodeRequest { account: self.account(payer), ..Default::default() };
         let v1::PaymentCode { code, .. } = self.ask(SHOW_CODE, &asked).await?;
         let mut shown = self.wallets.codes.borrow_mut();
         if !shown.all.insert(code.clone()) {

@@ -1,0 +1,144 @@
+//! Turns a command into its request, and quotes or sends it.
+
+use app::exit::Failure;
+use client::credit::{CreditAutopay, CreditRequest, LineId};
+use client::{CardId, Client, Currency, Error, Freshness};
+
+use super::change::{Command, Part};
+use super::flags::Card;
+use super::read::ask;
+use super::view;
+use crate::commands::card;
+use crate::commands::context::{CliContext, READ_BACK_MAX, read_money, told};
+use crate::commands::views::Done;
+
+pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Failure> {
+    let (flags, is_quote) = command.flags();
+    let line = &flags.line.id(context)?;
+    let wallet = async |client: Client| client.account(line.account, Freshness::Linearizable).await;
+    let code = match &flags.currency {
+        Some(code) => code,
+        None => ask(context, wallet)?.currency.code(),
+    };
+    let (request, currency) =
+        (request(command, line, code, context)?, Currency::from_code(code).ok());
+    app::block_on(async {
+        if is_quote {
+            let quote = context.connect().await?.credit_quote(&request).await;
+            return context.screen().show(&view::quote(
+                &quote.map_err(|why| told(in_currency(why, currency), currency))?,
+            ));
+        }
+        let send = async |client: &Client, key: &str| {
+            client.credit(&request.with_key(key)).await.map_err(|why| in_currency(why, currency))
+        };
+        let sent = context.send_new(currency, &flags.key, send).await?;
+        // The change is made, so a failed read is no error.
+        let client = sent.client.clone().with_timeout(READ_BACK_MAX);
+        let activity = client.credit_activity(line, sent.posted.transfer).await.ok();
+        let after = client.credit_line(line).await.ok();
+        context.screen().show(&view::changed(
+            &Done::new("credit", &sent),
+            activity.as_ref(),
+            after.as_ref(),
+        ))
+    })
+}
+
+fn request(
+    command: &Command,
+    line: &LineId,
+    currency: &str,
+    context: &CliContext<'_>,
+) -> Result<CreditRequest, Failure> {
+    let money = |text: &String| read_money(text, currency);
+    let optional = |text: &Option<String>| text.as_ref().map(money).transpose();
+    let bound = |card| bound_card(card, line, context);
+    Ok(match command {
+        Command::Open { limit, bill_day, decision, .. } => {
+            CreditRequest::open(line, money(limit)?, *bill_day, decision)
+        }
+        Command::Pay { payee, amount, confirmed, terms, .. } => {
+            let pay =
+                CreditRequest::pay(line, context.payee(payee)?, money(amount)?, terms.optional()?);
+            if *confirmed { pay.confirmed() } else { pay }
+        }
+        Command::Draw { amount, card, terms, .. } => {
+            CreditRequest::draw(line, money(amount)?, bound(card)?, terms.optional()?)
+        }
+        Command::Cancel { amount: Some(cash), .. } => {
+            CreditRequest::cancel_draw(line, money(cash)?)
+        }
+        Command::Cancel { plan, .. } => CreditRequest::cancel_loan(line, plan.unwrap_or(0)),
+        Command::Repay { amount, dearest_first, card, .. } => {
+            let repay = CreditRequest::repay(line, money(amount)?, bound(card)?);
+            if *dearest_first { repay.dearest_first() } else { repay }
+        }
+        Command::Autopay { part, card, .. } => {
+            let autopay = match part {
+                Part::Full => CreditAutopay::Full,
+                Part::Minimum => CreditAutopay::Minimum,
+                Part::Off => CreditAutopay::Off,
+            };
+            CreditRequest::autopay(line, autopay, bound(card)?)
+        }
+        Command::Convert { unbilled: Some(amount), charge, terms, .. } => {
+            CreditRequest::convert_purchase(line, money(amount)?, *charge, terms.required()?)
+        }
+        Command::Convert { terms, .. } => CreditRequest::convert_bill(line, terms.required()?),
+        Command::Settle { plan, at_most, card, .. } => {
+            CreditRequest::settle(line, *plan, bound(card)?, optional(at_most)?)
+        }
+        Command::Prepay { plan, amount, lower_payment, card, .. } => {
+            let prepay = CreditRequest::prepay(line, *plan, money(amount)?, bound(card)?);
+            if *lower_payment { prepay.lower_payment() } else { prepay }
+        }
+        Command::Close { .. } => CreditRequest::close(line),
+        Command::Limit { amount, decision, .. } => {
+            CreditRequest::set_limit(line, money(amount)?, decision)
+        }
+        Command::Freeze { .. } => CreditRequest::set_frozen(line, true),
+        Command::Unfreeze { .. } => CreditRequest::set_frozen(line, false),
+        Command::Bounce { activity, .. } => CreditRequest::bounce(line, activity),
+        Command::Restructure { waive, terms, .. } => {
+            CreditRequest::restructure(line, terms.required()?, optional(waive)?)
+        }
+        Command::Accelerate { .. } => CreditRequest::accelerate(line),
+        Command::WriteOff { .. } => CreditRequest::write_off(line),
+    })
+}
+
+fn bound_card(
+    card: &Card,
+    line: &LineId,
+    context: &CliContext<'_>,
+) -> Result<Option<CardId>, Failure> {
+    let Some(name) = &card.name else { return Ok(None) };
+    app::block_on(async {
+        card::find(&context.connect().await?, line.account, name).await.map(Some)
+    })
+}
+
+/// Rewrites the minor units in a rejection as money.
+fn in_currency(mut error: Error, currency: Option<Currency>) -> Error {
+    if let (Error::Rejected { code, message, metadata, .. }, Some(currency)) =
+        (&mut error, currency)
+    {
+        let money = |name: &str| {
+            let minor =
+                metadata.iter().find(|(key, _)| key == name).and_then(|it| it.1.parse().ok());
+            app::output::money(minor.unwrap_or(0), currency)
+        };
+        *message = match code.as_str() {
+            "CREDIT_LIMIT_EXCEEDED" => {
+                format!("only {} of the limit is available", money("available"))
+            }
+            "EXPOSURE_CAP_EXCEEDED" => {
+                format!("the cap on a person's credit leaves {}", money("max"))
+            }
+            "QUOTE_EXPIRED" => format!("it costs {}, not {}", money("price"), money("quoted")),
+            _ => return error,
+        };
+    }
+    error
+}

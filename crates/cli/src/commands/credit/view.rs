@@ -1,0 +1,243 @@
+//! What the credit commands print. Their JSON is that of the HTTP API.
+
+use app::output::{Paint, Show};
+use client::credit::{
+    CreditActivity, CreditBill, CreditDebts, CreditLine, CreditMark, CreditPlan, CreditQuote,
+    CreditReceipt, InstalmentPeriod, InstalmentSchedule, minor,
+};
+use comfy_table::{CellAlignment, Table, presets};
+use rust_decimal::Decimal;
+use serde_json::{Value, json};
+use transcode::to_json;
+use wire::proto::v1::Money;
+
+use crate::commands::api_view::{self, View, field, id};
+use crate::commands::views::Done;
+
+pub(super) const LINES: [&str; 5] = ["line", "state", "limit", "owed", "past due"];
+pub(super) const BILLS: [&str; 10] = [
+    "bill",
+    "issued",
+    "due",
+    "principal",
+    "interest",
+    "fees",
+    "total",
+    "minimum",
+    "unpaid",
+    "state",
+];
+pub(super) const ACTIVITIES: [&str; 6] = ["date", "id", "kind", "amount", "state", "details"];
+pub(super) const MARKS: [&str; 4] = ["date", "mark", "amount", "details"];
+
+pub(super) fn line(line: &CreditLine) -> View {
+    let json = to_json(line);
+    let plans: Vec<_> = line.open_plans.iter().map(u32::to_string).collect();
+    let mut rows = vec![
+        ("as of", line.date.clone()),
+        (
+            "posted",
+            amounts([
+                ("principal", &line.principal),
+                ("interest", &line.interest),
+                ("fees", &line.fees),
+                ("written off", &line.written_off),
+            ]),
+        ),
+        ("plans", plans.join(", ")),
+        ("next bill", line.next_bill_date.clone()),
+        ("autopay", joined([word(&json, "autopay"), id(&line.autopay_card).to_owned()])),
+    ];
+    if line.days_past_due > 0 {
+        rows.push(("past due", format!("{}, day {}", money(&line.past_due), line.days_past_due)));
+    }
+    rows.extend(line.open_bills.iter().map(|bill| {
+        let left = amounts([("unpaid", &bill.unpaid), ("minimum", &bill.unpaid_minimum)]);
+        ("bill", format!("{}: {left}, due {}", bill.number, bill.due_date))
+    }));
+    rows.extend(line.pending.iter().map(|activity| ("waiting", brief(activity))));
+    rows.retain(|(_, text)| !text.is_empty());
+    let rows: Vec<_> = rows.iter().map(|(label, text)| format!("  {label:<10} {text}")).collect();
+    View { json, text: format!("{}\n{}", summary(line), rows.join("\n")) }
+}
+
+/// A change, with its activity and its line if they could be read.
+pub(super) fn changed(
+    done: &Done,
+    activity: Option<&CreditActivity>,
+    line: Option<&CreditLine>,
+) -> View {
+    let (mut json, mut lines) = (json!(done), vec![done.text(Paint::new(false))]);
+    if let Some(object) = json.as_object_mut() {
+        object.extend(activity.map(|it| ("credit_activity".to_owned(), to_json(it))));
+        object.extend(line.map(|it| ("credit_line".to_owned(), to_json(it))));
+    }
+    lines.extend(activity.map(brief).into_iter().chain(line.map(summary)));
+    View { json, text: lines.join("\n") }
+}
+
+pub(super) fn quote(quote: &CreditQuote) -> View {
+    let mut lines = Vec::from_iter(quote.schedule.as_ref().map(schedule));
+    lines.extend(
+        quote.receipt.as_ref().map(|it| format!("to pay {}: {}", money(&quote.price), receipt(it))),
+    );
+    lines.push(amounts([("waived", &quote.waived), ("the merchant bears", &quote.merchant_fee)]));
+    if let Some(line) = &quote.line {
+        lines.push(format!("afterwards: {}", summary(line)));
+        lines.push(format!("nothing was changed; this quote holds to the end of {}", line.date));
+    }
+    lines.retain(|line| !line.is_empty());
+    View { json: to_json(quote), text: lines.join("\n") }
+}
+
+pub(super) fn plan(plan: &CreditPlan) -> View {
+    let (json, left) = (to_json(plan), &plan.unbilled_periods);
+    let mut lines =
+        vec![format!("plan {} of {} · {}", id(&plan.name), plan.start_date, word(&json, "state"))];
+    lines.extend(plan.schedule.as_ref().map(schedule));
+    if !left.is_empty() && plan.schedule.as_ref().is_some_and(|agreed| agreed.periods != *left) {
+        lines.push(format!("\nstill to be billed:\n{}", periods(left)));
+    }
+    View { json, text: lines.join("\n") }
+}
+
+pub(super) fn debts(all: &CreditDebts) -> View {
+    let rows = all.debts.iter().map(|debt| {
+        let kind = word(&to_json(debt), "kind");
+        let kind = if debt.number == 0 { kind } else { numbered(&kind, debt.number) };
+        let rate = format!("{:.2}%", Decimal::new(debt.annual_rate_ppm.into(), 4).round_dp(2));
+        [id(&debt.line).to_owned(), kind, rate, money(&debt.amount)]
+    });
+    let total = ["total".to_owned(), String::new(), String::new(), money(&all.total)];
+    View {
+        json: to_json(all),
+        text: table(["line", "debt", "annual rate", "amount"], rows.chain([total])),
+    }
+}
+
+pub(super) fn line_row(line: &CreditLine) -> (Value, [String; 5]) {
+    let json = to_json(line);
+    let cells = [
+        line.name.clone(),
+        word(&json, "state"),
+        money(&line.limit),
+        money(&line.owed),
+        money(&line.past_due),
+    ];
+    (json, cells)
+}
+
+pub(super) fn bill_row(bill: &CreditBill) -> (Value, [String; 10]) {
+    let json = to_json(bill);
+    let cells = [
+        bill.number.to_string(),
+        bill.bill_date.clone(),
+        bill.due_date.clone(),
+        money(&bill.principal),
+        money(&bill.interest),
+        money(&bill.fees),
+        money(&bill.total),
+        money(&bill.minimum),
+        money(&bill.unpaid),
+        word(&json, "state"),
+    ];
+    (json, cells)
+}
+
+pub(super) fn activity_row(activity: &CreditActivity) -> (Value, [String; 6]) {
+    let (CreditActivity { name, date, amount, payee, card, plan, .. }, json) =
+        (activity, to_json(activity));
+    let parts = activity.receipt.as_ref().map(receipt).unwrap_or_default();
+    let details = joined([id(payee).into(), id(card).into(), numbered("plan", *plan), parts]);
+    let cells = [
+        date.clone(),
+        id(name).into(),
+        word(&json, "kind"),
+        money(amount),
+        word(&json, "state"),
+        details,
+    ];
+    (json, cells)
+}
+
+pub(super) fn mark_row(mark: &CreditMark) -> (Value, [String; 4]) {
+    let json = to_json(mark);
+    let details = joined([
+        mark.decision_id.clone(),
+        numbered("bill", mark.bill),
+        numbered("day", mark.days_past_due),
+    ]);
+    let cells = [mark.date.clone(), word(&json, "kind"), money(&mark.amount), details];
+    (json, cells)
+}
+
+fn summary(line: &CreditLine) -> String {
+    let (_, [name, state, limit, owed, _]) = line_row(line);
+    format!(
+        "{} · {state} · {} of {limit} available · owes {owed}",
+        id(&name),
+        money(&line.available)
+    )
+}
+
+fn brief(activity: &CreditActivity) -> String {
+    let (_, [_, _, kind, amount, state, details]) = activity_row(activity);
+    joined([format!("{kind} of {amount} {state}"), details])
+}
+
+fn receipt(it: &CreditReceipt) -> String {
+    amounts([
+        ("fees", &it.fees),
+        ("interest", &it.interest),
+        ("principal", &it.principal),
+        ("recovered", &it.recovered),
+        ("to the wallet", &it.excess),
+    ])
+}
+
+fn schedule(it: &InstalmentSchedule) -> String {
+    let InstalmentSchedule { apr_simple_percent: simple, apr_compound_percent: compound, .. } = it;
+    format!(
+        "{}\ncosts {}, annual rate {simple}% ({compound}% compounded)",
+        periods(&it.periods),
+        money(&it.total_cost)
+    )
+}
+
+fn periods(all: &[InstalmentPeriod]) -> String {
+    let rows = all.iter().map(|it| {
+        let [principal, interest, fee, payment] =
+            [&it.principal, &it.interest, &it.fee, &it.payment].map(money);
+        [it.number.to_string(), it.due_date.clone(), principal, interest, fee, payment]
+    });
+    table(["period", "due", "principal", "interest", "fee", "payment"], rows)
+}
+
+fn table<const N: usize>(header: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING).set_header(header).add_rows(rows);
+    table.column_iter_mut().for_each(|column| column.set_cell_alignment(CellAlignment::Right));
+    table.trim_fmt()
+}
+
+/// The amounts that are not zero, each after its label.
+fn amounts<const N: usize>(parts: [(&str, &Option<Money>); N]) -> String {
+    let parts = parts.into_iter().filter(|(_, amount)| minor(amount.as_ref()) != 0);
+    joined(parts.map(|(label, amount)| format!("{label} {}", money(amount))))
+}
+
+fn joined(parts: impl IntoIterator<Item = String>) -> String {
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
+}
+
+fn numbered(label: &str, number: u32) -> String {
+    if number == 0 { String::new() } else { format!("{label} {number}") }
+}
+
+fn word(json: &Value, name: &str) -> String {
+    field(json, name).replace('_', " ")
+}
+
+fn money(money: &Option<Money>) -> String {
+    api_view::money(money.as_ref())
+}

@@ -1,0 +1,31 @@
+//! Consumer credit: lines, bills, instalments and arrears. Needs feature level 2.
+//!
+//! Build a [`CreditRequest`], show the customer its quote, and then send the same request.
+//!
+//! ```no_run
+//! # use client::*;
+//! # async fn buy(client: Client, lin: AccountId, charge: ChargeId, price: Money) -> Result<(), Error> {
+//! use client::credit::{CreditRequest, Instalments, LineId};
+//!
+//! let purchase = CreditRequest::pay(LineId::pay_later(lin), charge, price, Some(Instalments::listed(12)));
+//! let schedule = client.credit_quote(&purchase).await?.schedule;
+//! client.credit(&purchase).await?;
+//! # Ok(())
+//! # }
+//! ```
+
+mod calls;
+mod instalments;
+mod request;
+
+pub use calls::minor;
+pub use instalments::Instalments;
+pub use request::CreditRequest;
+pub use wire::convert::credit::LineId;
+pub use wire::proto::v1::{
+    CreditActivity, CreditActivityKind, CreditActivityState, CreditAutopay, CreditBill,
+    CreditBillState, CreditDebt, CreditDebtKind, CreditDebts, CreditEventData, CreditLine,
+    CreditLineState, CreditMark, CreditMarkKind, CreditPlan, CreditPlanState, CreditQuote,
+    CreditReceipt, CreditReport, DayCount, GetInstalmentQuoteRequest, InstalmentPeriod,
+    InstalmentSchedule,
+};

@@ -1,0 +1,255 @@
+//! The `Credit` service. [`crate::auth`] keeps the lender's decisions to operators.
+
+mod reads;
+
+use products::BusinessDate;
+use products::credit::order::History;
+use tonic::{Request, Response, Status};
+use wire::convert::credit::{self, LineId, LineView, Quoted};
+use wire::convert::{ToIntent, named_account};
+use wire::lists::Page;
+use wire::proto::v1;
+use wire::proto::v1::credit_server::Credit;
+use wire::status;
+
+use self::reads::Reader;
+use crate::grpc::{Api, check_batch, method, refused};
+use crate::session::read_all;
+
+type Reply<T> = Result<Response<T>, Status>;
+
+impl Api {
+    /// Carries out a request that starts an activity of the line or plan with this name.
+    async fn start_activity(&self, call: &Request<impl ToIntent>, name: &str) -> Reply<v1::Posted> {
+        let (grant, caller) = self.moving(call)?;
+        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        let line = LineId::within(name, grant.behalf()).map_err(refused)?;
+        Ok(with_activity(self.carry_out(Ok(intent), caller).await?, &line))
+    }
+}
+
+fn with_activity(posted: v1::Posted, line: &LineId) -> Response<v1::Posted> {
+    let resource = line.activity_name(posted.transfer.trim_start_matches("transfers/"));
+    Response::new(v1::Posted { resource, ..posted })
+}
+
+#[tonic::async_trait]
+impl Credit for Api {
+    async fn open_credit_line(
+        &self,
+        call: Request<v1::OpenCreditLineRequest>,
+    ) -> Reply<v1::Posted> {
+        let ((grant, caller), asked) = (self.moving(&call)?, call.get_ref());
+        let account = named_account("account", &asked.account, grant.behalf()).map_err(refused)?;
+        let resource = LineId::new(account, &asked.product).to_string();
+        Ok(Response::new(v1::Posted {
+            resource,
+            ..self.carry_out(grant.read(asked), caller).await?
+        }))
+    }
+
+    async fn set_credit_limit(
+        &self,
+        call: Request<v1::SetCreditLimitRequest>,
+    ) -> Reply<v1::Posted> {
+        self.one(call).await
+    }
+
+    async fn set_credit_frozen(
+        &self,
+        call: Request<v1::SetCreditFrozenRequest>,
+    ) -> Reply<v1::Posted> {
+        self.one(call).await
+    }
+
+    async fn set_credit_autopay(
+        &self,
+        call: Request<v1::SetCreditAutopayRequest>,
+    ) -> Reply<v1::Posted> {
+        self.one(call).await
+    }
+
+    async fn close_credit_line(
+        &self,
+        call: Request<v1::CloseCreditLineRequest>,
+    ) -> Reply<v1::Posted> {
+        self.one(call).await
+    }
+
+    async fn pay_with_credit(&self, call: Request<v1::PayWithCreditRequest>) -> Reply<v1::Posted> {
+        let ((grant, caller), asked) = (self.moving(&call)?, call.get_ref());
+        let line = LineId::read(&asked.name, grant.behalf()).map_err(refused)?;
+        let mut new = credit::new_purchase(asked, grant.behalf(), self.tariff).map_err(refused)?;
+        new.order.pay = grant.allow(new.order.pay).map_err(refused)?;
+        let posted = self.make_payment(&grant, &asked.idempotency_key, new, caller).await?;
+        Ok(with_activity(posted, &line))
+    }
+
+    async fn draw_credit(&self, call: Request<v1::DrawCreditRequest>) -> Reply<v1::Posted> {
+        self.start_activity(&call, &call.get_ref().name).await
+    }
+
+    async fn cancel_credit_draw(
+        &self,
+        call: Request<v1::CancelCreditDrawRequest>,
+    ) -> Reply<v1::Posted> {
+        self.start_activity(&call, &call.get_ref().name).await
+    }
+
+    async fn repay_credit(&self, call: Request<v1::RepayCreditRequest>) -> Reply<v1::Posted> {
+        self.start_activity(&call, &call.get_ref().name).await
+    }
+
+    async fn bounce_credit_repayment(
+        &self,
+        call: Request<v1::BounceCreditRepaymentRequest>,
+    ) -> Reply<v1::Posted> {
+        self.one(call).await
+    }
+
+    async fn convert_credit(&self, call: Request<v1::ConvertCreditRequest>) -> Reply<v1::Posted> {
+        self.start_activity(&call, &call.get_ref().name).await
+    }
+
+    async fn settle_credit_plan(
+        &self,
+        call: Request<v1::SettleCreditPlanRequest>,
+    ) -> Reply<v1::Posted> {
+        self.start_activity(&call, &call.get_ref().name).await
+    }
+
+    async fn prepay_credit_plan(
+        &self,
+        call: Request<v1::PrepayCreditPlanRequest>,
+    ) -> Reply<v1::Posted> {
+        self.start_activity(&call, &call.get_ref().name).await
+    }
+
+    async fn restructure_credit(
+        &self,
+        call: Request<v1::RestructureCreditRequest>,
+    ) -> Reply<v1::Posted> {
+        self.start_activity(&call, &call.get_ref().name).await
+    }
+
+    async fn accelerate_credit(
+        &self,
+        call: Request<v1::AccelerateCreditRequest>,
+    ) -> Reply<v1::Posted> {
+        self.one(call).await
+    }
+
+    async fn write_off_credit(
+        &self,
+        call: Request<v1::WriteOffCreditRequest>,
+    ) -> Reply<v1::Posted> {
+        self.one(call).await
+    }
+
+    async fn submit_credit_batch(
+        &self,
+        call: Request<v1::SubmitCreditBatchRequest>,
+    ) -> Reply<v1::SubmitCreditBatchResponse> {
+        let grant = self.mover(&call)?;
+        let caller = self.caller(call.metadata(), method::<v1::SubmitCreditBatchRequest>);
+        let operations = call.into_inner().operations;
+        check_batch(operations.len()).map_err(refused)?;
+        let outcomes = self.carry_out_all(read_all(&grant, operations), caller).await?;
+        Ok(Response::new(v1::SubmitCreditBatchResponse { outcomes }))
+    }
+
+    async fn get_credit_line(
+        &self,
+        call: Request<v1::GetCreditLineRequest>,
+    ) -> Reply<v1::CreditLine> {
+        Ok(Response::new(Reader::new(self, &call)?.named(&call.get_ref().name).await?.line()))
+    }
+
+    async fn get_credit_quote(
+        &self,
+        call: Request<v1::GetCreditQuoteRequest>,
+    ) -> Reply<v1::CreditQuote> {
+        let reader = Reader::new(self, &call)?;
+        let quoted = Quoted::read(call.get_ref(), reader.behalf()).map_err(refused)?;
+        let quote = quoted.on(reader.line(&quoted.line).await?);
+        quote.map(Response::new).map_err(|why| status::rejection(&why, false))
+    }
+
+    async fn get_credit_debts(
+        &self,
+        call: Request<v1::GetCreditDebtsRequest>,
+    ) -> Reply<v1::CreditDebts> {
+        Reader::new(self, &call)?.debts(&call.get_ref().account).await.map(Response::new)
+    }
+
+    async fn get_credit_plan(
+        &self,
+        call: Request<v1::GetCreditPlanRequest>,
+    ) -> Reply<v1::CreditPlan> {
+        Reader::new(self, &call)?.plan(&call.get_ref().name).await.map(Response::new)
+    }
+
+    async fn get_credit_activity(
+        &self,
+        call: Request<v1::GetCreditActivityRequest>,
+    ) -> Reply<v1::CreditActivity> {
+        Reader::new(self, &call)?.activity(&call.get_ref().name).await.map(Response::new)
+    }
+
+    async fn get_instalment_quote(
+        &self,
+        call: Request<v1::GetInstalmentQuoteRequest>,
+    ) -> Reply<v1::InstalmentSchedule> {
+        let (_, caller) = self.reader(&call)?;
+        let today = BusinessDate::at(self.now(caller.deadline).await?);
+        credit::instalment_quote(call.get_ref(), today).map(Response::new).map_err(refused)
+    }
+
+    async fn list_credit_lines(
+        &self,
+        call: Request<v1::ListCreditLinesRequest>,
+    ) -> Reply<v1::ListCreditLinesResponse> {
+        let Page { rows: lines, next_page_token, .. } =
+            Reader::new(self, &call)?.lines(call.get_ref()).await?;
+        Ok(Response::new(v1::ListCreditLinesResponse { lines, next_page_token }))
+    }
+
+    async fn list_credit_bills(
+        &self,
+        call: Request<v1::ListCreditBillsRequest>,
+    ) -> Reply<v1::ListCreditBillsResponse> {
+        let Page { rows: bills, next_page_token, .. } =
+            Reader::new(self, &call)?.bills(call.get_ref()).await?;
+        Ok(Response::new(v1::ListCreditBillsResponse { bills, next_page_token }))
+    }
+
+    async fn list_credit_activities(
+        &self,
+        call: Request<v1::ListCreditActivitiesRequest>,
+    ) -> Reply<v1::ListCreditActivitiesResponse> {
+        let (reader, asked) = (Reader::new(self, &call)?, call.get_ref());
+        let (line, query) = (reader.named(&asked.name).await?, asked.query.as_ref());
+        let Page { rows: activities, next_page_token, .. } =
+            reader.page(&line, History::Activities, query, LineView::recorded_activity).await?;
+        Ok(Response::new(v1::ListCreditActivitiesResponse { activities, next_page_token }))
+    }
+
+    async fn list_credit_marks(
+        &self,
+        call: Request<v1::ListCreditMarksRequest>,
+    ) -> Reply<v1::ListCreditMarksResponse> {
+        let (reader, asked) = (Reader::new(self, &call)?, call.get_ref());
+        let (line, query) = (reader.named(&asked.name).await?, asked.query.as_ref());
+        let Page { rows: marks, next_page_token, .. } =
+            reader.page(&line, History::Marks, query, LineView::mark).await?;
+        Ok(Response::new(v1::ListCreditMarksResponse { marks, next_page_token }))
+    }
+
+    async fn export_credit_reports(
+        &self,
+        call: Request<v1::ExportCreditReportsRequest>,
+    ) -> Reply<v1::ExportCreditReportsResponse> {
+        let reader = Reader::new(self, &call)?;
+        reader.reports(call.into_inner().query.unwrap_or_default()).await.map(Response::new)
+    }
+}

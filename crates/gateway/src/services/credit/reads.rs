@@ -1,0 +1,178 @@
+//! Reads lines and their history.
+//!
+//! A shard does not check the tenant of child records, so every read begins with the line itself.
+
+use futures::{StreamExt, TryStreamExt, stream};
+use ledger::lists::Window;
+use ledger::{Child, ChildScan, Direction, OrderId, Rejection};
+use products::credit::order::{History, line_ids};
+use prost::Message;
+use runtime::Instant;
+use tonic::{Code, Request, Status};
+use wire::convert::credit::{self, LineId, LineView};
+use wire::convert::{Behalf, named_account};
+use wire::lists::{Page, Pager};
+use wire::proto::v1;
+use wire::status;
+
+use crate::auth::Grant;
+use crate::call::Caller;
+use crate::grpc::{Api, refused};
+use crate::reads::read;
+
+/// A bill has two records, so this is a century of bills.
+const BILL_RECORDS_MAX: u16 = 2_400;
+/// With these two bounds, a page of reports stays below the 4 MiB of a gRPC message.
+const REPORTS_MAX: i32 = 100;
+const REPORT_MARKS_MAX: u16 = 200;
+/// Lines that one call reads at a time.
+const READS_AT_ONCE: usize = 16;
+
+/// One authenticated read.
+pub(super) struct Reader<'a> {
+    api: &'a Api,
+    grant: Grant,
+    caller: Caller,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new<T>(api: &'a Api, call: &Request<T>) -> Result<Self, Status> {
+        api.reader(call).map(|(grant, caller)| Self { api, grant, caller })
+    }
+
+    pub(super) fn behalf(&self) -> Behalf<'_> {
+        self.grant.behalf()
+    }
+
+    const fn how(&self) -> (bool, Instant) {
+        (false, self.caller.deadline)
+    }
+
+    pub(super) async fn named(&self, name: &str) -> Result<LineView, Status> {
+        self.line(&LineId::read(name, self.behalf()).map_err(refused)?).await
+    }
+
+    pub(super) async fn line(&self, id: &LineId) -> Result<LineView, Status> {
+        let tenant = self.behalf().tenant;
+        let (wallet, _) = self.api.reads.account_by_id((tenant, id.account), self.how()).await?;
+        self.order(id.order(tenant), wallet.available()).await
+    }
+
+    async fn order(&self, id: OrderId, spendable: u64) -> Result<LineView, Status> {
+        let (order, log_time, _) = self.api.reads.order(self.behalf(), id, self.how()).await?;
+        // Log time stands still while a shard is idle, but interest does not.
+        let now = self.api.now(self.caller.deadline).await?.max(log_time);
+        read(LineView::new(&order, now, spendable))
+    }
+
+    async fn scan(&self, line: &LineView, scans: &[ChildScan]) -> Result<Vec<Child>, Status> {
+        let shard = self.api.router.shards().shard(line.order.slot());
+        Ok(self.api.reads.children(shard, scans, self.caller.deadline).await?.concat())
+    }
+
+    async fn newest(
+        &self,
+        line: &LineView,
+        part: History,
+        limit: u16,
+    ) -> Result<Vec<Child>, Status> {
+        self.scan(line, &[ChildScan::new(part.parent(line.order), Direction::NewestFirst, limit)])
+            .await
+    }
+
+    /// A page of one part of a line's history.
+    pub(super) async fn page<T: Message>(
+        &self,
+        line: &LineView,
+        part: History,
+        query: Option<&v1::ListQuery>,
+        row: impl Fn(&LineView, &Child) -> Option<T>,
+    ) -> Result<Page<T>, Status> {
+        let (parent, row) = (part.parent(line.order), &row);
+        let fetch = |_, window: Window| async move {
+            let children = self.scan(line, &[window.scan(parent)]).await?;
+            Ok(window.children(children).filter_map(|_, child| row(line, &child)))
+        };
+        Pager::new(query, 0..1, &parent).map_err(refused)?.read(fetch).await
+    }
+
+    pub(super) async fn bills(
+        &self,
+        asked: &v1::ListCreditBillsRequest,
+    ) -> Result<Page<v1::CreditBill>, Status> {
+        let line = self.named(&asked.name).await?;
+        let ends = credit::bill_ends(&self.newest(&line, History::Bills, BILL_RECORDS_MAX).await?);
+        self.page(&line, History::Bills, asked.query.as_ref(), |line, it| line.bill(it, &ends))
+            .await
+    }
+
+    pub(super) async fn plan(&self, name: &str) -> Result<v1::CreditPlan, Status> {
+        let (id, number) = LineId::read_plan(name, self.behalf()).map_err(refused)?;
+        let line = self.line(&id).await?;
+        let parent = History::Plan(number).parent(line.order);
+        let ends = [ChildScan::new(parent, Direction::OldestFirst, 1), ChildScan::newest(parent)];
+        let records = self.scan(&line, &ends).await?;
+        let [first, newest] = records.as_slice() else {
+            return Err(status::rejection(&Rejection::PlanNotFound, false));
+        };
+        read(line.plan(first, newest))
+    }
+
+    pub(super) async fn activity(&self, name: &str) -> Result<v1::CreditActivity, Status> {
+        let (line, id) = LineId::read_activity(name, self.behalf()).map_err(refused)?;
+        let line = self.line(&line).await?;
+        match self.newest(&line, History::Activity(id), 1).await?.first() {
+            Some(child) => read(line.recorded_activity(child)),
+            None => line.pending_activity(id).ok_or_else(not_found),
+        }
+    }
+
+    pub(super) async fn debts(&self, account: &str) -> Result<v1::CreditDebts, Status> {
+        let behalf = self.behalf();
+        let account = named_account("account", account, behalf).map_err(refused)?;
+        let (wallet, _) =
+            self.api.reads.account_by_id((behalf.tenant, account), self.how()).await?;
+        // A product that this gateway has not heard of would hide a debt.
+        self.api.follower.look(self.caller.deadline).await?;
+        let ids: Vec<_> = line_ids(&self.api.follower.known(), behalf.tenant, account).collect();
+        let reads = stream::iter(ids).map(|id| self.order(id, wallet.available()));
+        let mut lines: Vec<_> = reads.buffered(READS_AT_ONCE).collect().await;
+        lines.retain(|line| !line.as_ref().is_err_and(|why| why.code() == Code::NotFound));
+        let lines: Vec<_> = lines.into_iter().collect::<Result<_, _>>()?;
+        Ok(credit::debts(&lines, wallet.currency))
+    }
+
+    pub(super) async fn lines(
+        &self,
+        asked: &v1::ListCreditLinesRequest,
+    ) -> Result<Page<v1::CreditLine>, Status> {
+        self.api.reads.list(self.behalf(), asked, self.caller.deadline).await
+    }
+
+    pub(super) async fn reports(
+        &self,
+        mut query: v1::ListQuery,
+    ) -> Result<v1::ExportCreditReportsResponse, Status> {
+        query.page_size = query.page_size.min(REPORTS_MAX);
+        let all = v1::ListCreditLinesRequest { query: Some(query), ..Default::default() };
+        let Page { rows, next_page_token, .. } = self.lines(&all).await?;
+        let reports = stream::iter(rows).map(|line| self.report(line.name));
+        let reports = reports.buffered(READS_AT_ONCE).try_collect().await?;
+        Ok(v1::ExportCreditReportsResponse { reports, next_page_token })
+    }
+
+    async fn report(&self, name: String) -> Result<v1::CreditReport, Status> {
+        let line = self.named(&name).await?;
+        let marks = self.newest(&line, History::Marks, REPORT_MARKS_MAX + 1).await?;
+        let shown = marks.iter().take(REPORT_MARKS_MAX.into()).map(|child| line.mark(child));
+        Ok(v1::CreditReport {
+            line: Some(line.line()),
+            marks: read(shown.collect())?,
+            has_older_marks: marks.len() > usize::from(REPORT_MARKS_MAX),
+        })
+    }
+}
+
+fn not_found() -> Status {
+    status::rejection(&Rejection::OrderNotFound, false)
+}

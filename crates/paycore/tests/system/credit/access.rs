@@ -1,0 +1,64 @@
+//! Who may use a line: the lender, its tenant, and the holder of a protected wallet.
+
+use super::scene::Scene;
+use crate::tenant_isolation::{OPERATOR, Tenants};
+
+#[test]
+fn only_the_operator_lends_and_a_tenant_sees_only_its_own_lines() {
+    let tenants = Tenants::start();
+    let (me, foreign) = (tenants.open(1, ""), tenants.open(2, ""));
+    let words = |text: &str| format!("credit {}", text.replace("ME", &me));
+    let open = words("open ME --limit 100 --decision app-1");
+    tenants.fails(1, &open, "PERMISSION_DENIED");
+    tenants.done(OPERATOR, &format!("{open} --tenant 1 --reason approved"));
+    for decision in [
+        "limit ME 900 --decision own",
+        "unfreeze ME",
+        "write-off ME",
+        "accelerate ME",
+        "bounce ME autopay-1",
+        "restructure ME --periods 3",
+        "draw ME 10 --periods 3 --model flat-fee --fee-rate 0%",
+        "pay ME ME 10 --periods 3 --model merchant-paid",
+    ] {
+        tenants.fails(1, &words(decision), "PERMISSION_DENIED");
+    }
+    tenants.done(1, &words("draw ME 30 --periods 3"));
+    tenants.fails(1, &words(&format!("pay ME {foreign} 1")), "");
+    for call in [
+        "show ME",
+        "owed ME",
+        "bills ME",
+        "plan ME 1",
+        "record ME",
+        "statement ME",
+        "draw ME 1 --currency CNY",
+    ] {
+        tenants.fails(2, &words(call), "NOT_FOUND");
+    }
+    assert!(tenants.done(2, "credit list")["data"][0].is_null());
+    assert_eq!(tenants.done(1, "credit export")["line"]["principal"]["amount"], 3_000);
+    let log = tenants.done(OPERATOR, "audit log --tenant 1").to_string();
+    assert!(log.contains("app-1") && log.contains("approved"), "{log}");
+}
+
+#[test]
+fn every_use_of_a_protected_wallets_line_needs_its_authorization() {
+    let scene = Scene::start();
+    scene.with_input("834159", "password set me");
+    scene.json("wallet protect me");
+    for (operation, payment) in [
+        ("pay me shop 30 --periods 3", "shop 30"),
+        ("draw me 20", "me 20"),
+        ("cancel me 5", "credit:pay-later 5"),
+        ("repay me 15", "credit:pay-later 15"),
+        ("prepay me 1 10", "credit:pay-later 10"),
+        ("settle me 1", "credit:pay-later 20"),
+    ] {
+        scene.fails(&format!("credit {operation}"), "AUTHORIZATION_NEEDED");
+        scene.json(&format!("wallet authorize me {payment} --currency CNY --method face"));
+        scene.json(&format!("credit {operation}"));
+    }
+    scene.fails("credit autopay me full", "_NEEDED");
+    assert_eq!(scene.line("owed"), 0);
+}

@@ -1,0 +1,56 @@
+//! Draws and repayments at a bank that is away, or declines.
+
+use super::scene::Scene;
+use crate::support::until;
+
+/// Moves the clock through the retries until nothing is pending, and returns the newest state.
+fn decided(scene: &Scene) -> serde_json::Value {
+    until("the bank answers", || {
+        scene.json("clock advance 20s");
+        scene.json("credit show me")["pending"][0].is_null().then_some(())
+    });
+    scene.json("credit statement me")["data"][0]["state"].clone()
+}
+
+#[test]
+fn card_money_changes_the_debt_only_once_the_bank_confirms_it() {
+    let scene = Scene::start();
+    let bank = scene.bank("");
+    scene.with_input("6200000000000005", "card bind me sim --label salary");
+    drop(bank);
+
+    let draw = "credit draw me 3000 --card salary --idempotency-key draw";
+    assert_eq!(scene.json(draw)["credit_activity"]["state"], "pending");
+    assert_eq!([scene.line("held"), scene.line("principal")], [300_000, 0]);
+    scene.fails("credit draw me 2000.01", "CREDIT_LIMIT_EXCEEDED");
+    let bank = scene.bank("--later 100");
+    assert_eq!(decided(&scene), "done");
+    assert_eq!(scene.json(draw)["replayed"], true);
+    assert_eq!([scene.line("held"), scene.line("principal")], [0, 300_000]);
+
+    let repayment = scene.json("credit repay me 1000 --card salary");
+    assert_eq!(decided(&scene), "done");
+    assert_eq!(scene.line("principal"), 200_000);
+    drop(bank);
+
+    let bank = scene.bank("--decline 100");
+    for operation in ["draw", "repay"] {
+        scene.json(&format!("credit {operation} me 100 --card salary"));
+        assert_eq!(decided(&scene), "failed");
+        assert_eq!(scene.line("available"), 300_000);
+    }
+    drop(bank);
+
+    let _bank = scene.bank("");
+    scene.json("clock advance --to 2027-01-25");
+    let bounce = format!("credit bounce me {}", repayment["transfer"].as_str().unwrap());
+    scene.json(&bounce);
+    scene.fails(&bounce, "ALREADY_BOUNCED");
+    assert_eq!(scene.line("owed"), 301_500, "ten days of interest on all of it");
+
+    scene.json("credit autopay me full --card salary");
+    scene.json("clock advance --to 2027-02-09");
+    assert_eq!(decided(&scene), "done");
+    assert_eq!(scene.json("credit bills me")["data"][0]["state"], "paid");
+    scene.json("audit");
+}

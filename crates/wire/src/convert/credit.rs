@@ -1,0 +1,21 @@
+//! Consumer credit: requests, quotes and views.
+//!
+//! A command depends only on its request, never on the date or the line, so a retry replays on any
+//! day. A quote applies the line's own rules to a copy of it, so it cannot differ from the result.
+
+mod events;
+mod history;
+mod instalments;
+mod names;
+mod quote;
+mod requests;
+mod views;
+
+pub(super) use events::{event, event_word};
+pub use history::bill_ends;
+pub use instalments::instalment_quote;
+pub use names::LineId;
+pub use quote::Quoted;
+pub use requests::{is_lenders, new_purchase};
+pub(crate) use views::LINE_STATES;
+pub use views::{LineView, debts};

@@ -1,0 +1,163 @@
+//! A line's child records, as callers see them.
+
+use std::collections::BTreeMap;
+
+use ledger::Child;
+use products::BusinessDate;
+use products::credit::line::{BillEnd, Mark, OpenBill, PlanEnd, Receipt, Record, Statement};
+use products::credit::order::{Activity, ActivityId, ActivityKind, ActivityState, Dated};
+
+use super::LineView;
+use super::instalments::{periods, schedule};
+use crate::convert::{card_name, counter_name};
+use crate::proto::v1::{
+    self, CreditActivityKind, CreditActivityState, CreditBillState, CreditMarkKind, CreditPlanState,
+};
+
+/// How and when each bill ended, by its number.
+type BillEnds = BTreeMap<u32, (BillEnd, BusinessDate)>;
+
+/// Collects the ends among the records of bills.
+pub fn bill_ends(records: &[Child]) -> BillEnds {
+    let end = |child: &Child| {
+        let Dated { date, record: Record::BillEnded(number, end), .. } = Dated::read(&child.value)?
+        else {
+            return None;
+        };
+        Some((number, (end, date)))
+    };
+    records.iter().filter_map(end).collect()
+}
+
+impl LineView {
+    /// The bill that a record issues, if it issues one.
+    pub fn bill(&self, child: &Child, ends: &BillEnds) -> Option<v1::CreditBill> {
+        let Dated { date, record: Record::Bill(issued), .. } = Dated::read(&child.value)? else {
+            return None;
+        };
+        let Statement { number, due, billed, past_due, minimum } = issued;
+        // The line and its records are read one after the other, so it may not know the bill.
+        let (unpaid, unpaid_minimum) = (billed.total(), minimum.saturating_sub(past_due));
+        let fresh = OpenBill { number, due, unpaid, unpaid_minimum, is_overdue: false };
+        let open = self.body.line.bills().find(|bill| bill.number == number).unwrap_or(fresh);
+        let mut bill = v1::CreditBill {
+            bill_date: date.to_string(),
+            principal: self.money(billed.principal),
+            interest: self.money(billed.interest),
+            fees: self.money(billed.fees),
+            past_due: self.money(past_due),
+            total: self.money(unpaid.saturating_add(past_due)),
+            minimum: self.money(minimum),
+            ..self.open_bill(open)
+        };
+        if let Some((end, date)) = ends.get(&number) {
+            bill.set_state(bill_state(*end));
+            bill.end_date = date.to_string();
+            (bill.unpaid, bill.unpaid_minimum) = (self.money(0), self.money(0));
+        }
+        Some(bill)
+    }
+
+    /// A plan, from its first and its newest record.
+    pub fn plan(&self, first: &Child, newest: &Child) -> Option<v1::CreditPlan> {
+        let Dated { date, record: Record::Schedule(number, agreed), .. } =
+            Dated::read(&first.value)?
+        else {
+            return None;
+        };
+        let state = if let Record::PlanEnded(_, end) = Dated::read(&newest.value)?.record {
+            plan_state(end)
+        } else {
+            CreditPlanState::Active
+        };
+        Some(v1::CreditPlan {
+            name: self.id.plan_name(number),
+            state: state.into(),
+            start_date: date.to_string(),
+            schedule: Some(schedule(&agreed, self.currency)),
+            unbilled_periods: periods(&self.body.line.schedule(number), self.currency),
+        })
+    }
+
+    /// An entry of the credit record.
+    pub fn mark(&self, child: &Child) -> Option<v1::CreditMark> {
+        let Dated { date, record: Record::Credit(mark), decision } = Dated::read(&child.value)?
+        else {
+            return None;
+        };
+        let (bill, days) =
+            if let Mark::Overdue(bill, days, _) = mark { (bill, days) } else { (0, 0) };
+        let (kind, amount) = match mark {
+            Mark::Granted(grant) => (CreditMarkKind::Granted, Some(grant.limit)),
+            Mark::Overdue(.., unpaid) => (CreditMarkKind::Overdue, Some(unpaid)),
+            Mark::Cured => (CreditMarkKind::Cured, None),
+            Mark::Bounced(amount) => (CreditMarkKind::Bounced, Some(amount)),
+            Mark::Restructured(amount) => (CreditMarkKind::Restructured, Some(amount)),
+            Mark::Accelerated(amount) => (CreditMarkKind::Accelerated, Some(amount)),
+            Mark::WrittenOff(amount) => (CreditMarkKind::WrittenOff, Some(amount)),
+            Mark::Recovered(amount) => (CreditMarkKind::Recovered, Some(amount)),
+            Mark::Closed => (CreditMarkKind::Closed, None),
+        };
+        Some(v1::CreditMark {
+            date: date.to_string(),
+            kind: kind.into(),
+            amount: amount.and_then(|amount| self.money(amount)),
+            bill,
+            days_past_due: days.into(),
+            decision_id: decision,
+        })
+    }
+
+    /// An activity that has been decided.
+    pub fn recorded_activity(&self, child: &Child) -> Option<v1::CreditActivity> {
+        Activity::read(&child.value).map(|activity| self.activity(&activity))
+    }
+
+    /// An activity, if it is pending.
+    pub fn pending_activity(&self, id: ActivityId) -> Option<v1::CreditActivity> {
+        self.body.pending().find(|it| it.id == id).map(|activity| self.activity(activity))
+    }
+
+    pub(super) fn activity(&self, activity: &Activity) -> v1::CreditActivity {
+        let Activity { id, kind, state, date, amount, payee, card, bank, plan, receipt, .. } =
+            *activity;
+        v1::CreditActivity {
+            name: self.id.activity_name(id),
+            kind: activity_kind(kind).into(),
+            state: activity_state(state).into(),
+            date: date.to_string(),
+            amount: self.money(amount),
+            payee: payee.map(counter_name).unwrap_or_default(),
+            card: card.map(|card| card_name(self.id.account, card)).unwrap_or_default(),
+            repayment: bank.map(|(_, order)| counter_name(order.payee())).unwrap_or_default(),
+            plan: plan.unwrap_or(0),
+            receipt: receipt.map(|receipt| self.receipt(&receipt)),
+        }
+    }
+
+    pub(super) fn receipt(&self, receipt: &Receipt) -> v1::CreditReceipt {
+        v1::CreditReceipt {
+            principal: self.money(receipt.paid.principal),
+            interest: self.money(receipt.paid.interest),
+            fees: self.money(receipt.paid.fees),
+            recovered: self.money(receipt.recovered),
+            excess: self.money(receipt.excess),
+        }
+    }
+}
+
+/// Defines the conversion between two enums whose variants have the same names.
+macro_rules! same_names {
+    ($name:ident: $from:ident => $to:ident { $($variant:ident)* }) => {
+        pub(super) const fn $name(value: $from) -> $to {
+            match value {
+                $($from::$variant => $to::$variant,)*
+            }
+        }
+    };
+}
+
+same_names!(bill_state: BillEnd => CreditBillState { Paid MinimumPaid Settled Converted Merged WrittenOff });
+same_names!(plan_state: PlanEnd => CreditPlanState { Completed SettledEarly Cancelled WrittenOff });
+same_names!(activity_kind: ActivityKind => CreditActivityKind { Purchase Draw Cancellation Refund Repayment Conversion });
+same_names!(activity_state: ActivityState => CreditActivityState { Pending Done Failed Bounced });

@@ -1,0 +1,107 @@
+//! The names of lines, and of their plans and activities.
+
+use std::fmt;
+
+use ledger::directory::is_name;
+use ledger::{AccountId, OrderId, TenantId};
+use products::credit::order::{ActivityId, line_id};
+use products::tables::{CASH_LOAN, PAY_LATER};
+
+use crate::convert::{Behalf, Refusal, account_name, invalid, named_account};
+
+const LINES: &str = "/credit-lines/";
+const PLANS: &str = "/plans/";
+const ACTIVITIES: &str = "/activities/";
+
+/// A credit line. It is displayed as its name, `accounts/acc_…/credit-lines/PRODUCT`.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct LineId {
+    /// The borrower's wallet.
+    pub account: AccountId,
+    /// The product.
+    pub product: String,
+}
+
+impl LineId {
+    /// A wallet's line of a product.
+    pub fn new(account: AccountId, product: impl Into<String>) -> Self {
+        Self { account, product: product.into() }
+    }
+
+    /// A wallet's line of the shipped pay-later product.
+    pub fn pay_later(account: AccountId) -> Self {
+        Self::new(account, PAY_LATER)
+    }
+
+    /// A wallet's line of the shipped cash-loan product.
+    pub fn cash_loan(account: AccountId) -> Self {
+        Self::new(account, CASH_LOAN)
+    }
+
+    /// The order that holds it.
+    pub fn order(&self, tenant: TenantId) -> OrderId {
+        line_id(tenant, self.account, &self.product)
+    }
+
+    /// The name of one of its plans.
+    pub fn plan_name(&self, number: u32) -> String {
+        format!("{self}{PLANS}{number}")
+    }
+
+    /// The name of one of its activities. The id is that of the transfer that began it, or `autopay-BILL`.
+    pub fn activity_name(&self, id: impl fmt::Display) -> String {
+        format!("{self}{ACTIVITIES}{id}")
+    }
+
+    /// Reads a line's name.
+    ///
+    /// # Errors
+    /// When it is malformed, or has an unknown alias.
+    pub fn read(name: &str, behalf: Behalf<'_>) -> Result<Self, Refusal> {
+        let parts = name.split_once(LINES).filter(|(_, product)| is_name(product));
+        let (account, product) = parts.ok_or_else(|| malformed(name, ""))?;
+        Ok(Self::new(named_account("name", account, behalf)?, product))
+    }
+
+    /// Reads a plan's name.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn read_plan(name: &str, behalf: Behalf<'_>) -> Result<(Self, u32), Refusal> {
+        let parts = name.rsplit_once(PLANS).and_then(|(line, it)| Some((line, it.parse().ok()?)));
+        let (line, number) = parts.ok_or_else(|| malformed(name, "/plans/NUMBER"))?;
+        Ok((Self::read(line, behalf)?, number))
+    }
+
+    /// Reads an activity's name.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn read_activity(name: &str, behalf: Behalf<'_>) -> Result<(Self, ActivityId), Refusal> {
+        let parts = name.rsplit_once(ACTIVITIES);
+        let parts = parts.and_then(|(line, id)| Some((line, ActivityId::read(id)?)));
+        let (line, id) = parts.ok_or_else(|| malformed(name, "/activities/tr_…"))?;
+        Ok((Self::read(line, behalf)?, id))
+    }
+
+    /// The line in the name of a line, a plan or an activity.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn within(name: &str, behalf: Behalf<'_>) -> Result<Self, Refusal> {
+        let plan = || Self::read_plan(name, behalf).map(|(line, _)| line);
+        let activity = || Self::read_activity(name, behalf).map(|(line, _)| line);
+        plan().or_else(|_| activity()).or_else(|_| Self::read(name, behalf))
+    }
+}
+
+impl fmt::Display for LineId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{LINES}{}", account_name(self.account), self.product)
+    }
+}
+
+fn malformed(name: &str, child: &str) -> Refusal {
+    let expected = format!("accounts/acc_…{LINES}PRODUCT{child}");
+    Refusal::field("name", invalid::text(name, "is malformed", expected))
+}

@@ -1,0 +1,119 @@
+//! Quotes and previews.
+
+use ledger::{Amount, Currency, Rejection};
+use products::credit::line::{
+    Account, Event, Financed, Funds, Operation, PlanRequest, Record, Spending,
+};
+use products::credit::order::Instalments;
+
+use super::instalments::{required, schedule};
+use super::requests::{allocation, prepayment};
+use super::{LineId, LineView};
+use crate::convert::fields::Fields;
+use crate::convert::{Behalf, Refusal, invalid, timestamp};
+use crate::proto::v1::{self, QuotedOperation as Kind};
+
+/// A valid request for a quote.
+#[derive(Clone, Debug)]
+pub struct Quoted {
+    /// The line.
+    pub line: LineId,
+    operation: Operation,
+    currency: Option<Currency>,
+}
+
+impl Quoted {
+    /// Reads a request.
+    ///
+    /// # Errors
+    /// When a field is wrong, or is not one of the operation's.
+    pub fn read(asked: &v1::GetCreditQuoteRequest, behalf: Behalf<'_>) -> Result<Self, Refusal> {
+        let (line, mut fields) = (LineId::read(&asked.name, behalf)?, Fields::of(behalf));
+        let code = Some(&asked.currency_code).filter(|code| !code.is_empty());
+        let currency = code.and_then(|code| fields.currency("currency_code", code));
+        let operation = operation(&mut fields, asked);
+        Ok(Self { line, currency, operation: fields.done(operation)? })
+    }
+
+    /// What the operation would do to a line.
+    ///
+    /// # Errors
+    /// The rejection that the line's rules would give.
+    pub fn on(&self, mut view: LineView) -> Result<v1::CreditQuote, Rejection> {
+        if self.currency.is_some_and(|currency| currency != view.currency) {
+            return Err(Rejection::CurrencyMismatch);
+        }
+        let today = view.body.line.today();
+        let outcome = view.body.line.apply(today, self.operation)?;
+        let waived = Some(outcome.debited(Account::PenaltyIncome)).filter(|it| *it > 0);
+        let mut quote = v1::CreditQuote {
+            price: view.money(outcome.debited(Account::Wallet)),
+            waived: waived.and_then(|it| view.money(it)),
+            expire_time: Some(timestamp(today.plus_days(1).start())),
+            ..Default::default()
+        };
+        for record in &outcome.records {
+            if let Record::Schedule(_, periods) = record {
+                quote.schedule = Some(schedule(periods, view.currency));
+            } else if let Record::Repaid(receipt) = record {
+                quote.receipt = Some(view.receipt(receipt));
+            }
+        }
+        for event in &outcome.events {
+            if let Event::MerchantFee(fee) = event {
+                quote.merchant_fee = view.money(*fee);
+            }
+        }
+        view.body.line = outcome.line;
+        Ok(v1::CreditQuote { line: Some(view.line()), ..quote })
+    }
+}
+
+fn operation(fields: &mut Fields<'_>, asked: &v1::GetCreditQuoteRequest) -> Option<Operation> {
+    let kind = asked.operation();
+    let has_terms = asked.instalments.is_some_and(|it| it != v1::InstalmentTerms::default());
+    let is_of_plan = matches!(kind, Kind::Settle | Kind::Prepay);
+    for (field, is_stray) in [
+        ("amount_minor", asked.amount_minor.is_some() && kind == Kind::Settle),
+        ("instalments.periods", has_terms && (is_of_plan || kind == Kind::Repay)),
+        ("plan", asked.plan != 0 && !is_of_plan),
+        ("dearest_first", asked.dearest_first && kind != Kind::Repay),
+        ("lower_payment", asked.lower_payment && kind != Kind::Prepay),
+    ] {
+        if is_stray {
+            fields.wrong(field, "is not for this operation; omit it");
+        }
+    }
+    if is_of_plan && asked.plan == 0 {
+        fields.wrong("plan", "missing; send the plan's number");
+    }
+    if asked.amount_minor.is_none()
+        && matches!(kind, Kind::Pay | Kind::Draw | Kind::Repay | Kind::Prepay)
+    {
+        fields.wrong("amount_minor", "missing; send the amount in minor units");
+    }
+    let amount =
+        asked.amount_minor.and_then(|it| fields.amount("amount_minor", it)).map(Amount::minor);
+    let mut plan = |financed| {
+        let Instalments { periods, pricing } = required(fields, asked.instalments)?;
+        Some(Operation::StartPlan(PlanRequest { financed, periods, pricing }))
+    };
+    let funds = Funds::Wallet;
+    let spending = if kind == Kind::Pay { Spending::Purchase } else { Spending::Draw(funds) };
+    match kind {
+        Kind::Pay | Kind::Draw if has_terms => plan(Financed::New(spending, amount?, None)),
+        Kind::Pay | Kind::Draw => Some(Operation::Spend(spending, amount?)),
+        Kind::Repay => Some(Operation::Repay(funds, amount?, allocation(asked.dearest_first))),
+        Kind::Convert => plan(amount.map_or(Financed::Bill, Financed::Unbilled)),
+        Kind::Settle => Some(Operation::Settle(asked.plan, funds)),
+        Kind::Prepay => {
+            Some(Operation::Prepay(asked.plan, funds, amount?, prepayment(asked.lower_payment)))
+        }
+        Kind::Restructure => plan(Financed::Arrears(amount.unwrap_or(0))),
+        Kind::Unspecified => {
+            let expected = "pay, draw, repay, convert, settle, prepay or restructure";
+            fields.wrong("operation", invalid::choice(asked.operation, expected));
+            None
+        }
+    }
+}

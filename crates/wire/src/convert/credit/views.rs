@@ -1,0 +1,130 @@
+//! A line and its debts, as callers see them.
+
+use std::cmp::Reverse;
+
+use ledger::{Currency, Order, OrderId, Time};
+use products::credit::line::{Autopay, Debt, OpenBill, Owed, Status};
+use products::credit::order::Body;
+
+use super::LineId;
+use crate::convert::{card_name, counter_name, timestamp};
+use crate::proto::v1::{self, CreditBillState, CreditDebtKind, CreditLineState};
+
+pub(crate) const LINE_STATES: [(CreditLineState, Status); 5] = [
+    (CreditLineState::Active, Status::Active),
+    (CreditLineState::Suspended, Status::Suspended),
+    (CreditLineState::Frozen, Status::Frozen),
+    (CreditLineState::ClosedWithDebt, Status::ClosedWithDebt),
+    (CreditLineState::Closed, Status::Closed),
+];
+
+/// A line that has been brought up to date for a reader.
+#[derive(Clone, Debug)]
+pub struct LineView {
+    /// The order that holds it, and owns its history.
+    pub order: OrderId,
+    pub(super) id: LineId,
+    pub(super) currency: Currency,
+    pub(super) body: Body,
+}
+
+impl LineView {
+    /// The line in an order at a time. `spendable` is what a late autopay would find in the wallet.
+    pub fn new(order: &Order, now: Time, spendable: u64) -> Option<Self> {
+        let body = Body::as_of(order, now, spendable)?;
+        let id = LineId::new(body.account, &body.product);
+        Some(Self { order: order.id, id, currency: order.currency, body })
+    }
+
+    /// The line itself.
+    pub fn line(&self) -> v1::CreditLine {
+        let Body { line, account, .. } = &self.body;
+        let (posted, status) = (line.receivables(), line.status());
+        let state = LINE_STATES.iter().find(|(_, known)| *known == status);
+        let overdue = line.bills().find(|bill| bill.is_overdue);
+        let autopay = match line.autopay() {
+            Autopay::Off => v1::CreditAutopay::Off,
+            Autopay::Minimum => v1::CreditAutopay::Minimum,
+            Autopay::Full => v1::CreditAutopay::Full,
+        };
+        v1::CreditLine {
+            name: self.id.to_string(),
+            state: state.map_or(0, |(state, _)| (*state).into()),
+            date: line.today().to_string(),
+            limit: self.money(line.limit()),
+            available: self.money(line.available()),
+            held: self.money(line.held()),
+            principal: self.money(posted.principal),
+            interest: self.money(posted.interest),
+            fees: self.money(posted.fees),
+            past_due: self.money(line.past_due()),
+            days_past_due: overdue.map_or(0, |bill| line.today().days_since(bill.due)),
+            written_off: self.money(line.written_off()),
+            owed: self.money(line.owed().iter().map(|it| it.amount).fold(0, u64::saturating_add)),
+            bill_day: line.bill_day().into(),
+            next_bill_date: line.next_bill().to_string(),
+            autopay: autopay.into(),
+            autopay_card: self
+                .body
+                .autopay_card
+                .map(|it| card_name(*account, it))
+                .unwrap_or_default(),
+            open_bills: line.bills().map(|bill| self.open_bill(bill)).collect(),
+            open_plans: line.plans().map(|(number, _)| number).collect(),
+            pending: self.body.pending().map(|activity| self.activity(activity)).collect(),
+            decision_id: self.body.decision.clone(),
+            ledger_account: counter_name(self.order.payee()),
+            create_time: Some(timestamp(self.body.opened_at)),
+        }
+    }
+
+    pub(super) fn open_bill(&self, bill: OpenBill) -> v1::CreditBill {
+        let state =
+            if bill.is_overdue { CreditBillState::Overdue } else { CreditBillState::Billed };
+        v1::CreditBill {
+            number: bill.number,
+            state: state.into(),
+            due_date: bill.due.to_string(),
+            unpaid: self.money(bill.unpaid),
+            unpaid_minimum: self.money(bill.unpaid_minimum),
+            ..Default::default()
+        }
+    }
+
+    pub(super) fn money(&self, minor: u64) -> Option<v1::Money> {
+        money(self.currency, minor)
+    }
+}
+
+/// The debts of a wallet's lines, dearest first.
+pub fn debts(lines: &[LineView], currency: Currency) -> v1::CreditDebts {
+    let (mut debts, mut total) = (Vec::new(), 0_u64);
+    for view in lines {
+        for Owed { debt, amount, annual_ppm } in view.body.line.owed() {
+            let (kind, number) = match debt {
+                Debt::Bill(number) => (CreditDebtKind::Bill, number),
+                Debt::Unbilled => (CreditDebtKind::Unbilled, 0),
+                Debt::Plan(number) => (CreditDebtKind::Plan, number),
+                Debt::WrittenOff => (CreditDebtKind::WrittenOff, 0),
+            };
+            total = total.saturating_add(amount);
+            debts.push(v1::CreditDebt {
+                line: view.id.to_string(),
+                kind: kind.into(),
+                number,
+                amount: view.money(amount),
+                annual_rate_ppm: annual_ppm,
+            });
+        }
+    }
+    debts.sort_by_key(|debt| Reverse(debt.annual_rate_ppm));
+    v1::CreditDebts { debts, total: money(currency, total) }
+}
+
+/// Absent if it does not fit the wire's 64 bits.
+pub(super) fn money(currency: Currency, minor: u64) -> Option<v1::Money> {
+    Some(v1::Money {
+        currency_code: currency.code().to_owned(),
+        units_minor: minor.try_into().ok()?,
+    })
+}
