@@ -64,7 +64,7 @@ pub enum Plant {
     SilenceIsNo,
     /// A charge does not count what was refunded before.
     EndlessRefunds,
-    /// A service order starts a collection attempt while one is open.
+    /// A service order that is paid can be collected again.
     CollectTwice,
     /// A service order's total is lowered during a collection attempt.
     ModifyInFlight,

@@ -85,6 +85,12 @@ pub(crate) fn funding_token_of(account: AccountId) -> String {
     format!("{FUNDING}{:032x}", account.to_u128())
 }
 
+/// The same of a card that pays service orders.
+pub(crate) fn service_token_of(account: AccountId) -> String {
+    format!("{SERVICES}{:032x}", account.to_u128())
+}
+
+const SERVICES: &str = "serves_";
 const FUNDING: &str = "funds_";
 const BY_ITSELF: &str = "auto_";
 const PAYING: &str = "pays_";
@@ -140,10 +146,19 @@ impl Bank {
 
     /// What it has taken from cards for those: for which order, whose card it was, and how much in minor units.
     pub(crate) fn funded_by_itself(&self) -> Vec<(OrderId, AccountId, u64)> {
+        self.taken_from(FUNDING)
+    }
+
+    /// The same for service orders.
+    pub(crate) fn taken_for_services(&self) -> Vec<(OrderId, AccountId, u64)> {
+        self.taken_from(SERVICES)
+    }
+
+    fn taken_from(&self, prefix: &str) -> Vec<(OrderId, AccountId, u64)> {
         let state = self.lock();
         let made = state.payments.iter().filter(|(_, payment)| payment.decision.is_some());
         let own = made.filter_map(|((order, _), Payment { card, minor, .. })| {
-            let account = u128::from_str_radix(card.strip_prefix(FUNDING)?, 16).ok()?;
+            let account = u128::from_str_radix(card.strip_prefix(prefix)?, 16).ok()?;
             Some((*order, AccountId::from_u128(account), *minor))
         });
         own.collect()

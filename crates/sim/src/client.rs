@@ -1,6 +1,7 @@
 //! Clients: each does one piece of work after the other, and asks again until it hears.
 
 mod annotations;
+mod appeals;
 mod cards;
 mod codes;
 mod directed;
@@ -12,6 +13,7 @@ mod passwords;
 mod payroll;
 mod products;
 mod refunds;
+mod service_orders;
 mod settings;
 mod wallets;
 
@@ -114,6 +116,8 @@ impl Client {
                 Work::Risk => self.wait_for_verdict().await,
                 Work::BillAutopay => self.autopay_by_bill().await,
                 Work::Annotation => self.annotated_transfer().await,
+                Work::ServiceOrder => self.service_orders().await,
+                Work::Appeal => self.appeal_against_freeze().await,
             }
             let pause = self.session.chance.time(0, 250);
             simulated::sleep(pause).await;

@@ -4,6 +4,7 @@ mod cards;
 mod envelopes;
 mod fees;
 mod files;
+pub(crate) mod service_orders;
 mod wallets;
 
 use std::collections::BTreeMap;
@@ -323,6 +324,7 @@ impl Effects {
         self.pay_funded_refunds(&done, &payers, &charges);
         self.end_offers(&done, &payers);
         self.book_files(&done, bank);
+        self.collect_service_orders(&done, bank);
         self.repay_by_themselves(&done, bank);
         for (order, (payer, amount)) in payers {
             if let Some((paid, _)) = self.charges.get_mut(&order) {

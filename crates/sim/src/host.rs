@@ -56,7 +56,8 @@ pub(crate) fn address(node: u64) -> String {
 impl Plan {
     fn config(&self, id: u64, peers: &BTreeSet<u64>) -> NodeConfig {
         let peers = peers.iter().map(|node| (*node, address(*node))).collect();
-        let mut config = NodeConfig::new(id, data_dir(), peers, self.shards, &products::Business);
+        let mut config =
+            NodeConfig::new(id, data_dir(), peers, self.shards, &crate::debts::WithDebts);
         config.joins = id > self.nodes;
         config.replicas = usize::try_from(self.replicas).unwrap_or(usize::MAX);
         config.log.segment_bytes = SEGMENT_BYTES;

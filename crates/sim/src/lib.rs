@@ -31,6 +31,7 @@ mod bank;
 mod chance;
 mod client;
 mod cluster;
+mod debts;
 mod draw;
 mod driver;
 mod effects;

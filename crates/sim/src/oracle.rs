@@ -33,7 +33,7 @@ impl Promise {
     }
 
     /// Whether its answer need not be written down: who comes too late for an envelope or an offer hears the same for ever, and so
-    /// does who releases what has left suspense, or is unclaimed no more.
+    /// does who releases what has left suspense, or is unclaimed no more. So does a request to a service order that has ended.
     fn may_be_unwritten(&self) -> bool {
         let late = [Rejection::EnvelopeEmpty, Rejection::EnvelopeExpired, Rejection::OfferEnded];
         let is_repayment = |order: &OrderId| order.kind() == Some(AccountKind::Repayment);
@@ -42,7 +42,11 @@ impl Promise {
         let is_unclaimed = |order: &OrderId| order.kind() == Some(AccountKind::Unclaimed);
         let is_gone = self.outcome == Some(Err(Rejection::OrderNotFound))
             && matches!(&self.request.command, Command::Act { order, .. } if is_unclaimed(order));
-        is_released || is_gone || late.into_iter().any(|late| self.outcome == Some(Err(late)))
+        let is_over = matches!(self.outcome, Some(Err(Rejection::ServiceOrderState { .. })));
+        is_over
+            || is_released
+            || is_gone
+            || late.into_iter().any(|late| self.outcome == Some(Err(late)))
     }
 
     /// Whether it was told that its key belongs to another request.

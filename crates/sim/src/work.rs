@@ -82,11 +82,15 @@ pub enum Work {
     BillAutopay,
     /// Transfers carry memos and metadata, which both statements must show.
     Annotation,
+    /// Service orders are cancelled while they are confirmed, and lowered or paid elsewhere while they are collected.
+    ServiceOrder,
+    /// An appeal races the default that freezes a score's benefits.
+    Appeal,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 37] = [
+    pub const ALL: [Self; 39] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -124,6 +128,8 @@ impl Work {
         Self::Risk,
         Self::BillAutopay,
         Self::Annotation,
+        Self::ServiceOrder,
+        Self::Appeal,
     ];
 
     /// Its name, as it is written and read.
@@ -167,6 +173,8 @@ impl Work {
             Self::Risk => "risk",
             Self::BillAutopay => "bill-autopay",
             Self::Annotation => "annotation",
+            Self::ServiceOrder => "service-order",
+            Self::Appeal => "appeal",
         }
     }
 

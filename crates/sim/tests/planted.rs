@@ -11,7 +11,7 @@ use ledger::Plant;
 
 /// Bugs, and a seed that catches each. When what seeds draw has changed it may be another's turn; then the first
 /// that catches it stands in the output.
-const CAUGHT: [(Plant, u64); 27] = [
+const CAUGHT: [(Plant, u64); 31] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -38,6 +38,10 @@ const CAUGHT: [(Plant, u64); 27] = [
     (Plant::SecondShare, 1),
     (Plant::SilenceIsNo, 1),
     (Plant::EndlessRefunds, 6),
+    (Plant::CollectTwice, 1),
+    (Plant::ModifyInFlight, 1),
+    (Plant::SyncInFlight, 1),
+    (Plant::FreezeDespiteAppeal, 1),
     (Plant::LateAcknowledgement, 1),
 ];
 
@@ -45,6 +49,12 @@ const CAUGHT: [(Plant, u64); 27] = [
 /// Among everything else that seeds draw, only one in a hundred notices.
 const READS: &str = "nodes=3 shards=2 replicas=3 clients=24 harm=15000 work=transfer:3,read:10 \
                      faults=pause,cut-off,split,one-way,lead";
+
+/// The same for the bugs in service orders and scores, whose work the first seeds do not draw.
+const PAY_LATER: &str = "nodes=3 shards=2 replicas=3 clients=24 harm=7000 work=service-order:3,appeal:1 \
+                         faults=kill,cut-off,break";
+const PAY_LATER_BUGS: [Plant; 4] =
+    [Plant::CollectTwice, Plant::ModifyInFlight, Plant::SyncInFlight, Plant::FreezeDespiteAppeal];
 
 /// The same for [`Plant::LateAcknowledgement`].
 const SLOW_LINKS: &str =
@@ -88,6 +98,9 @@ fn what_is_broken(sim: &Path, plant: Option<Plant>, seed: u64) -> Option<String>
     command.args(["--seed", &seed.to_string()]).env_remove("PAYCORE_PLANT");
     if let Some(plant) = plant {
         command.env("PAYCORE_PLANT", plant.name());
+    }
+    if plant.is_some_and(|plant| PAY_LATER_BUGS.contains(&plant)) {
+        command.args(["--draw", PAY_LATER]);
     }
     if plant == Some(Plant::PlainRead) {
         command.args(["--draw", READS]);

@@ -20,6 +20,7 @@ const OPERATORS_WORK: &str = "late:4,suspense:1,settlement:1,freeze:1,card-repay
 const CUSTOMERS_WORK: &str =
     "payroll:1,payment-code:2,password:1,reminder:1,settings:1,annotation:1";
 const OTHER_WAYS: &str = "expiry:2,card-envelope:1,unclaimed:3,owner:1,risk:1,bill-autopay:3";
+const PAY_LATER: &str = "service-order:3,appeal:1";
 const LATER_DONE: &[&str] = &[
     "top-up:done",
     "withdrawal:done",
@@ -60,6 +61,22 @@ const LATER_DONE: &[&str] = &[
     "risk:allowed",
     "bill-autopay:done",
     "bill-autopay:by-card",
+    "service-order:cancel-before-confirm",
+    "service-order:cancel-during-confirm",
+    "service-order:cancel-after-confirm",
+    "service-order:modify-before-collection",
+    "service-order:modify-during-collection",
+    "service-order:modify-after-collection",
+    "service-order:sync-before-collection",
+    "service-order:sync-during-collection",
+    "service-order:sync-after-collection",
+    "service-order:paid-by-wallet",
+    "service-order:paid-by-card",
+    "service-order:paid-by-deposit",
+    "appeal:upheld-before-freeze",
+    "appeal:upheld-after-freeze",
+    "appeal:rejected-before-freeze",
+    "appeal:rejected-after-freeze",
 ];
 
 /// Runs seeds on all processors: a run is one thread's.
@@ -103,6 +120,7 @@ fn later_work_is_done_and_holds() {
         (3, draw("", OPERATORS_WORK)),
         (4, draw("", CUSTOMERS_WORK)),
         (5, draw("", OTHER_WAYS)),
+        (6, draw("", PAY_LATER)),
     ];
     let mut summary = Summary::default();
     for report in run_all(&runs) {

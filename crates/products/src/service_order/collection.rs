@@ -4,7 +4,7 @@
 //! only after a certain refusal, so it has no timeout: a bank that is silent may still pay. While an
 //! attempt is open, the total cannot change and no other attempt starts.
 
-use ledger::{AccountId, AccountKind, Amount, Draw, Effect, Making, Rejection, TransferId};
+use ledger::{AccountId, AccountKind, Amount, Draw, Effect, Making, Plant, Rejection, TransferId};
 
 use super::body::{PaidBy, Stage};
 use super::event::Change;
@@ -45,7 +45,9 @@ impl Transition<'_> {
     }
 
     fn open_attempt(&mut self, rest: Vec<Source>, request: Option<TransferId>) -> Ruling {
-        self.check_unpaid()?;
+        if !(Plant::CollectTwice.is_on() && self.body.stage == Stage::Done) {
+            self.check_unpaid()?;
+        }
         self.body.stage = Stage::Collecting { asked: None, rest, request };
         let collection = self.collection()?;
         collection.attempts = collection.attempts.saturating_add(1);
@@ -104,7 +106,8 @@ impl Transition<'_> {
 
     /// Accepts the money that the order has asked for, and no other.
     pub(super) fn take_money(&mut self, payer: AccountId, amount: Amount) -> Ruling {
-        if payer != self.customer()? || amount.minor() != self.amount() {
+        let is_exact = amount.minor() == self.amount() || Plant::ModifyInFlight.is_on();
+        if payer != self.customer()? || !is_exact {
             return Err(Rejection::OrderNotPayable);
         }
         if let Stage::Confirming { awaits_deposit: true, .. } = self.body.stage {

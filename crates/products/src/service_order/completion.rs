@@ -1,6 +1,6 @@
 //! Setting an order's total, and lowering it.
 
-use ledger::{Amount, Rejection};
+use ledger::{Amount, Plant, Rejection};
 
 use super::body::{PaidBy, Stage};
 use super::event::Change;
@@ -34,7 +34,9 @@ impl Transition<'_> {
     }
 
     pub(super) fn modify(&mut self, lines: Lines, total: u64, reason: String) -> Ruling {
-        self.check_unpaid()?;
+        if !(Plant::ModifyInFlight.is_on() && self.body.is_collecting()) {
+            self.check_unpaid()?;
+        }
         lines.check_total(total)?;
         if total > self.amount() {
             return Err(Rejection::TotalIncreased { total: self.amount(), requested: total });
@@ -68,6 +70,10 @@ impl Transition<'_> {
     }
 
     pub(super) fn mark_paid_elsewhere(&mut self) -> Ruling {
+        if Plant::SyncInFlight.is_on() && self.body.is_collecting() {
+            self.body.paid_by = Some(PaidBy::Elsewhere);
+            return Ok(());
+        }
         self.check_unpaid()?;
         self.end_paid(PaidBy::Elsewhere)
     }

@@ -4,6 +4,7 @@
 mod a4_outcomes;
 mod a5_money;
 mod a7_time;
+mod appeals;
 mod books;
 mod callbacks;
 mod i11_coverage;
@@ -21,6 +22,7 @@ mod i7_repayments;
 mod i8_limits;
 mod i9_refunds;
 mod reads;
+mod service_orders;
 mod statements;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -73,6 +75,8 @@ impl View<'_> {
 pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
     let checks = [
         a4_outcomes::check,
+        service_orders::check,
+        appeals::check,
         a5_money::check,
         a7_time::check,
         i3_channels::check,
