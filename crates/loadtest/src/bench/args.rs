@@ -37,7 +37,7 @@ pub struct Args {
     /// Checkpoint store of the nodes that the bench starts
     #[arg(long, value_enum, default_value_t = Store::Sled)]
     pub(super) store: Store,
-    /// Duration of the load [default: 30s; 60s for midnight]
+    /// Duration of the load [default: 30s; 60s for midnight]. credit-cycle and pay-score go on until their event is over
     #[arg(long, value_parser = duration)]
     pub(super) duration: Option<Duration>,
     /// Send this many requests instead of running for a duration
@@ -59,7 +59,7 @@ pub struct Args {
     pub(super) inflight: u16,
     /// Requests per second, sent on schedule regardless of responses (open loop). Without a rate, each response
     /// triggers the next request (closed loop). For spring-festival this is the peak rate [default: 6000 for
-    /// spring-festival; 5000 for midnight]
+    /// spring-festival; 5000 for midnight, credit-cycle and pay-score]
     #[arg(long, value_name = "R", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     pub(super) rate: Option<u64>,
     /// Do not retry requests that certainly had no effect, such as those refused with OVERLOADED
@@ -84,7 +84,8 @@ pub struct Args {
     /// after a decline)
     #[arg(long, default_value = "5%", value_parser = percent)]
     pub(super) bank_errors: u8,
-    /// midnight: number of autopays and holds that come due together, 20 seconds into the run
+    /// midnight: number of autopays and holds that come due together, 20 seconds into the run. credit-cycle,
+    /// pay-score: number of credit lines or scores
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(2..=1_000_000))]
     pub(super) due: u32,
     /// API to send requests through [default: unary for transfer-single, checkout, offer, repayment and wallet;
@@ -164,6 +165,11 @@ pub enum Workload {
     Wallet,
     /// Transfers between random accounts, while --due autopays and hold expiries come due together
     Midnight,
+    /// Transfers between random accounts, while --due credit lines are billed halfway through the run
+    CreditCycle,
+    /// Transfers between random accounts, while --due Pay Scores get their 03:00 update halfway through the run. A leader
+    /// is killed during the update unless --chaos is given
+    PayScore,
 }
 
 impl Workload {
@@ -184,7 +190,9 @@ impl Workload {
             | Self::Offer
             | Self::Repayment
             | Self::Wallet
-            | Self::Midnight => true,
+            | Self::Midnight
+            | Self::CreditCycle
+            | Self::PayScore => true,
         }
     }
 }

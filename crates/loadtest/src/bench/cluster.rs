@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 
 use super::args::Store;
 use super::flow;
-use super::process::{Process, Usage};
+use super::process::{Env, Process, Usage};
 use super::status;
 
 /// How long a cluster may take to be ready: an election, and no data to read.
@@ -77,6 +77,8 @@ pub(super) struct Layout {
     pub(super) bank_errors: Option<u8>,
     /// Whether merchants are charged a fee, and customers can show payment codes.
     pub(super) is_retail: bool,
+    /// Where its test clock starts, if it has one.
+    pub(super) clock_start: Option<&'static str>,
 }
 
 /// The processes of a cluster. Dropped, it kills them.
@@ -107,6 +109,13 @@ struct Topology<'a> {
     banks: Option<[Bank<'a>; 1]>,
     #[serde(skip_serializing_if = "Option::is_none")]
     passwords: Option<Passwords>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    test_clock: Option<TestClock>,
+}
+
+#[derive(Serialize)]
+struct TestClock {
+    start: &'static str,
 }
 
 #[derive(Serialize)]
@@ -158,7 +167,7 @@ impl Cluster {
     pub(super) fn lay_out(
         program: &Path,
         dir: &Path,
-        Layout { nodes, shards, store, bank_errors, is_retail }: Layout,
+        Layout { nodes, shards, store, bank_errors, is_retail, clock_start }: Layout,
     ) -> anyhow::Result<Self> {
         std::fs::create_dir_all(dir.join("logs"))?;
         // Two for each node, three for the gateway, one for the bank.
@@ -216,6 +225,7 @@ impl Cluster {
             },
             banks,
             passwords: is_retail.then_some(Passwords { secret: CODE_SECRET }),
+            test_clock: clock_start.map(|start| TestClock { start }),
         };
         std::fs::write(cluster.topology(), toml::to_string(&topology)?)?;
         cluster.add_processes(program)?;
@@ -228,14 +238,15 @@ impl Cluster {
             self.nodes().map(Role::Node).chain([Role::Gateway]).chain(bank).collect();
         for role in roles {
             let log = self.dir.join("logs").join(format!("{role}.log"));
-            let process = Process::new(program.to_owned(), self.command_line(role)?, log);
+            let process =
+                Process::new(program.to_owned(), self.command_line(role, &self.topology())?, log);
             self.processes.get_mut().insert(role, process);
         }
         Ok(())
     }
 
-    fn command_line(&self, role: Role) -> anyhow::Result<Vec<String>> {
-        let topology = text(&self.topology())?;
+    fn command_line(&self, role: Role, topology: &Path) -> anyhow::Result<Vec<String>> {
+        let topology = text(topology)?;
         let mut words = match role {
             Role::Node(id) => {
                 let data = text(&self.data(id))?;
@@ -323,6 +334,25 @@ impl Cluster {
     pub(super) fn calm_bank(&self) -> anyhow::Result<()> {
         let args = self.bank_command_line(Some(0))?;
         self.process(Role::Bank, |bank| bank.start_anew(args))?.map(drop)
+    }
+
+    /// Kills a node, and starts it with a topology and environment variables.
+    pub(super) fn restart_node(&self, id: u64, topology: &Path, env: Env) -> anyhow::Result<()> {
+        let args = self.command_line(Role::Node(id), topology)?;
+        self.process(Role::Node(id), |node| {
+            node.env = env;
+            node.start_anew(args).map(drop)
+        })?
+    }
+
+    /// How many shards it has.
+    pub(super) const fn shards(&self) -> u16 {
+        self.shards
+    }
+
+    /// A process's admin port.
+    pub(super) fn admin(&self, role: Role) -> Option<&str> {
+        self.admins.get(&role).map(String::as_str)
     }
 
     /// The node that leads shard 0.
@@ -489,6 +519,7 @@ mod tests {
             store: Store::Memory,
             bank_errors: Some(5),
             is_retail: false,
+            clock_start: None,
         };
         let cluster = Cluster::lay_out(Path::new("paycore"), dir.path(), layout).unwrap();
         let read = app::config::Topology::load(&cluster.topology()).unwrap();

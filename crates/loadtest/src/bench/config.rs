@@ -85,7 +85,7 @@ pub(super) fn write(plan: &Plan) -> anyhow::Result<String> {
         shares: plan.rush.map(|rush| rush.shares),
         claims: plan.rush.map(|rush| rush.claims),
         views: plan.rush.map(|rush| rush.views),
-        due: plan.due,
+        due: plan.due.or(plan.mass.map(|mass| mass.due)),
         chaos: chaos.collect(),
     })?)
 }

@@ -142,6 +142,8 @@ pub(super) struct Load {
     /// What a person has done to it.
     pub(super) steering: Steering,
     pub(super) clock: Clock,
+    /// Whether requests go on past the planned duration.
+    pub(super) is_prolonged: bool,
     pace: Pace,
     pauses: Pauses,
     told: Vec<u64>,
@@ -179,6 +181,7 @@ impl Load {
             calls,
             clock,
             steering: Steering::none(),
+            is_prolonged: false,
             pace,
             pauses: Pauses::of(intents.shards),
             told: Vec::new(),
@@ -246,7 +249,7 @@ impl Load {
             // What is late at the end is not made any more: the run is that long and no longer.
             Until::Time(length) => {
                 let end = u64::try_from(length.as_nanos()).unwrap_or(u64::MAX);
-                now.max(start) >= end
+                now.max(start) >= end && !self.is_prolonged
             }
         };
         // What is judged by its history ends with that.
@@ -372,6 +375,14 @@ impl Load {
         }
         if self.open == 0 {
             self.tally.ended_at = now;
+        }
+    }
+
+    /// Begins a part of the run whose time could not be planned.
+    pub(super) fn begin_part(&mut self, name: &'static str) {
+        if let Some(rhythm) = &mut self.pace.rhythm {
+            rhythm.split(name, self.clock.now());
+            self.tally.add_part();
         }
     }
 

@@ -9,6 +9,7 @@
 //! - The loader is one thread on the `h2` crate ([`grpc`]): a ready-made client costs more than the gateway it measures.
 //! - Where envelopes are claimed, [`rush`] has what differs; where merchants are paid or cards repaid, [`flow`].
 //! - Requests that do not wait for each other have a [`rhythm`]; on New Year's Eve a person sees it [`live`], and may steer it ([`steering`]).
+//! - Beside the transfers, many things can come due at once: [`midnight`], and [`mass`] on a test clock.
 //! - What it starts, it stops ([`cluster`]): nodes and gateway are children that do not outlive it.
 
 mod accounts;
@@ -39,6 +40,7 @@ mod keys;
 mod lane;
 mod live;
 mod load;
+mod mass;
 mod midnight;
 mod page;
 mod parent;

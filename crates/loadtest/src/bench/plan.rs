@@ -7,6 +7,7 @@ use super::chaos::{Fault, ScheduledFault};
 use super::flow::{Flow, wallet};
 use super::gate::GatewayAddress;
 use super::history::CALLS_MAX;
+use super::mass::{MassKind, MassPlan};
 use super::rhythm::Rhythm;
 use super::rush::{self, Rush};
 use app::config::settings::Client;
@@ -58,6 +59,8 @@ pub(super) struct Plan {
     pub(super) flow: Option<Flow>,
     /// How many things fall due at once beside it, if any do.
     pub(super) due: Option<u32>,
+    /// The mass event beside it, if there is one.
+    pub(super) mass: Option<MassPlan>,
     /// How requests are carried.
     pub(super) door: Api,
     /// What keys look like.
@@ -131,24 +134,10 @@ impl Plan {
         };
         let batch = args.batch.unwrap_or(batch);
         let connections = args.connections.unwrap_or(connections);
-        let mut chaos = args.chaos.clone();
-        chaos.sort_by_key(|blow| blow.at);
-        let (length, mut rate) = length_and_rate(args)?;
+        let (length, rate) = length_and_rate(args)?;
         let until = args.count.map_or(Until::Time(length), Until::Count);
-        if args.workload == Workload::SpringFestival {
-            if args.count.is_some() {
-                return Err(exit::Failure::usage("spring-festival: use --duration, not --count"));
-            }
-            let midnight = *rate.get_or_insert(FESTIVAL_RATE);
-            if chaos.is_empty() && args.cluster.is_none() {
-                let at = Rhythm::festival(midnight, length).worst_moment();
-                chaos.push(ScheduledFault { fault: Fault::LeaderKill, at });
-            }
-        }
-        let late = |length| chaos.iter().any(|blow| blow.at >= length);
-        if matches!(until, Until::Time(length) if late(length)) {
-            return Err(exit::Failure::usage("--chaos: a fault is too late; raise --duration"));
-        }
+        let mass = mass(args, length)?;
+        let chaos = chaos(args, until, mass)?;
         check_bank(args)?;
         if !args.discovers_shards() {
             check_cross(args, args.shards)?;
@@ -170,6 +159,7 @@ impl Plan {
             rush,
             flow,
             due: (args.workload == Workload::Midnight).then_some(args.due),
+            mass,
             door,
             keys: args.keys,
             is_traced: is_traced(args, door)?,
@@ -193,6 +183,7 @@ impl Plan {
         Some(match self.until {
             Until::Time(length) if self.is_festival() => Rhythm::festival(rate, length),
             Until::Time(_) if self.due.is_some() => Rhythm::midnight(rate),
+            Until::Time(_) if self.mass.is_some() => Rhythm::beginning_with("before", rate),
             Until::Time(_) | Until::Count(_) => Rhythm::steady(rate),
         })
     }
@@ -215,16 +206,61 @@ impl Plan {
 
 /// How long requests are made, and how many a second, if they begin on time.
 fn length_and_rate(args: &Args) -> Result<(Duration, Option<u64>), exit::Failure> {
-    if args.workload != Workload::Midnight {
-        return Ok((args.duration.unwrap_or(DURATION_DEFAULT), args.rate));
+    let is_midnight = args.workload == Workload::Midnight;
+    let length =
+        args.duration.unwrap_or(if is_midnight { MIDNIGHT_DURATION } else { DURATION_DEFAULT });
+    if args.workload == Workload::SpringFestival {
+        if args.count.is_some() {
+            return Err(exit::Failure::usage("spring-festival: use --duration, not --count"));
+        }
+        return Ok((length, args.rate.or(Some(FESTIVAL_RATE))));
+    }
+    if !is_midnight && mass_kind(args).is_none() {
+        return Ok((length, args.rate));
     }
     if args.cluster.is_some() || args.count.is_some() {
-        return Err(exit::Failure::usage(
-            "midnight supports neither --count nor --cluster; use --duration and --spawn",
-        ));
+        let name = args.workload.name();
+        let why =
+            format!("{name} supports neither --count nor --cluster; use --duration and --spawn");
+        return Err(exit::Failure::usage(why));
     }
-    let rate = args.rate.unwrap_or(MIDNIGHT_RATE);
-    Ok((args.duration.unwrap_or(MIDNIGHT_DURATION), Some(rate)))
+    Ok((length, args.rate.or(Some(MIDNIGHT_RATE))))
+}
+
+fn mass_kind(args: &Args) -> Option<MassKind> {
+    let billing = (args.workload == Workload::CreditCycle).then_some(MassKind::Billing);
+    billing.or((args.workload == Workload::PayScore).then_some(MassKind::Scoring))
+}
+
+fn mass(args: &Args, length: Duration) -> Result<Option<MassPlan>, exit::Failure> {
+    let Some(kind) = mass_kind(args) else { return Ok(None) };
+    if args.store == Store::Memory {
+        let why =
+            format!("--store memory: {} restarts nodes; use sled or redb", args.workload.name());
+        return Err(exit::Failure::usage(why));
+    }
+    Ok(Some(MassPlan { kind, due: args.due, begins: length.checked_div(2).unwrap_or(length) }))
+}
+
+/// The faults in the order of time: those asked for, or else the workload's own.
+fn chaos(
+    args: &Args,
+    until: Until,
+    mass: Option<MassPlan>,
+) -> Result<Vec<ScheduledFault>, exit::Failure> {
+    let mut chaos = args.chaos.clone();
+    chaos.sort_by_key(|blow| blow.at);
+    let Until::Time(length) = until else { return Ok(chaos) };
+    if chaos.iter().any(|blow| blow.at >= length) {
+        return Err(exit::Failure::usage("--chaos: a fault is too late; raise --duration"));
+    }
+    if chaos.is_empty() && args.cluster.is_none() {
+        let festival = (args.workload == Workload::SpringFestival)
+            .then(|| Rhythm::festival(FESTIVAL_RATE, length).worst_moment());
+        let update = mass.filter(|it| it.kind == MassKind::Scoring).map(|it| it.worst_moment());
+        chaos.extend(festival.or(update).map(|at| ScheduledFault { fault: Fault::LeaderKill, at }));
+    }
+    Ok(chaos)
 }
 
 /// Single calls come from many customers.
@@ -253,6 +289,8 @@ fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
         | Workload::TransferSingle
         | Workload::EnvelopeRush
         | Workload::SpringFestival
+        | Workload::CreditCycle
+        | Workload::PayScore
         | Workload::Midnight => return Ok(None),
     };
     if args.cluster.is_some() || args.door.is_some_and(|door| door != Api::Unary) {
@@ -343,6 +381,8 @@ fn target(args: &Args, settings: &Client) -> Result<Target, exit::Failure> {
             | Workload::EnvelopeRush
             | Workload::SpringFestival
             | Workload::Checkout
+            | Workload::CreditCycle
+            | Workload::PayScore
             | Workload::Offer => None,
         };
         let nodes = args.spawn.unwrap_or(3);

@@ -71,11 +71,16 @@ fn rss_max(status: &str) -> u64 {
     kib.unwrap_or(0).saturating_mul(1_024)
 }
 
+/// Environment variables and their values.
+pub(super) type Env = &'static [(&'static str, &'static str)];
+
 /// A program with its arguments, and the process that runs it, if any.
 #[derive(Debug)]
 pub(super) struct Process {
     program: PathBuf,
     args: Vec<String>,
+    /// Environment variables for its next start.
+    pub(super) env: Env,
     log: PathBuf,
     child: Option<Child>,
     past: Usage,
@@ -87,7 +92,7 @@ impl Process {
     /// A program that does not run yet. What it writes goes to the end of `log`.
     pub(super) const fn new(program: PathBuf, args: Vec<String>, log: PathBuf) -> Self {
         let past = Usage { cpu_ms: 0, rss_max: 0 };
-        Self { program, args, log, child: None, past, crashes: Vec::new() }
+        Self { program, args, env: &[], log, child: None, past, crashes: Vec::new() }
     }
 
     /// Kills it, and starts it with other arguments. Gives its id.
@@ -103,6 +108,7 @@ impl Process {
         let child = Command::new(&self.program)
             .args(&self.args)
             .env(PARENT, std::process::id().to_string())
+            .envs(self.env.iter().copied())
             .stdin(Stdio::null())
             .stdout(log.try_clone()?)
             .stderr(log)

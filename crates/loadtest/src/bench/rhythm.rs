@@ -38,7 +38,22 @@ pub(super) struct Rhythm(Vec<Part>);
 impl Rhythm {
     /// So many a second, at least 1.
     pub(super) fn steady(rate: u64) -> Self {
-        Self(vec![Part { name: "", begins: 0, rate: rate.max(1), first: 0 }])
+        Self::beginning_with("", rate)
+    }
+
+    /// A steady rate, to be divided with [`Self::split`].
+    pub(super) fn beginning_with(name: &'static str, rate: u64) -> Self {
+        Self(vec![Part { name, begins: 0, rate: rate.max(1), first: 0 }])
+    }
+
+    /// Begins a new part at the same rate, with the first request that is due from a time on.
+    pub(super) fn split(&mut self, name: &'static str, ns: u64) {
+        let Some(&last) = self.0.last() else { return };
+        let since = u128::from(ns.saturating_sub(last.begins));
+        let first = last
+            .first
+            .saturating_add(whole(since.saturating_mul(last.rate.into()).div_ceil(NS_PER_S)));
+        self.0.push(Part { name, begins: self.start(first), first, ..last });
     }
 
     /// New Year's Eve of this length, with so many a second at midnight.

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Context;
-use futures::future::join_all;
+use futures::future::{OptionFuture, join_all};
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::IntervalLogWriterBuilder;
 use tokio::sync::Notify;
@@ -36,6 +36,7 @@ use super::keys::Keys;
 use super::lane::Lane;
 use super::live::Live;
 use super::load::{Clock, Load, Pace, SharedLoad};
+use super::mass::{CLOCK_START, MassEvent};
 use super::midnight::Midnight;
 use super::page;
 use super::plan::{Plan, Target};
@@ -80,17 +81,12 @@ impl Stage<'_> {
         self.files.write_json("env.json", &environment)?;
         self.files.write("config.toml", config::write(self.plan)?.as_bytes())?;
         let (cluster, gate) = self.target().await?;
-        let midnight = match (self.plan.due, &cluster) {
-            (Some(due), Some(cluster)) => {
-                self.screen.say(format_args!("{due} things are set to midnight …"));
-                Some(Midnight::set(cluster.gateway(), due).await?)
-            }
-            (Some(_) | None, _) => None,
-        };
+        let (midnight, mass) = Box::pin(self.prepare_deadlines(cluster.as_ref())).await?;
         let scene = self.scene(&gate).await?;
-        let performance = self.perform(cluster.as_ref(), &gate, midnight.as_ref()).await?;
+        let performance =
+            self.perform(cluster.as_ref(), &gate, midnight.as_ref(), mass.as_ref()).await?;
         let Performance { load, seen, struck, cost, wallets } = performance;
-        let mut summary = Summary::of(self.plan, load.count(), &load.tally, &cost, &seen);
+        let mut summary = Summary::of(self.plan, &load, &cost, &seen);
         summary.steered = load.steering.steered().to_vec();
         if load.intents.rush.is_some() {
             let (envelopes, views) = load.envelopes.counts();
@@ -123,6 +119,10 @@ impl Stage<'_> {
         if let Some(midnight) = &midnight {
             midnight.reported(&scene.reader, &mut verdict).await;
         }
+        if let Some(mass) = &mass {
+            summary = summary
+                .of_mass_event(Box::pin(mass.judge(&mut verdict, &struck, self.screen)).await?);
+        }
         if let Some(audits) = seen.audits.clone() {
             verdict.add(audits, |verdict| &mut verdict.broken_books);
         }
@@ -146,6 +146,19 @@ impl Stage<'_> {
         Ok(summary)
     }
 
+    /// Sets up whatever comes due during the run.
+    async fn prepare_deadlines<'c>(
+        &self,
+        cluster: Option<&'c Cluster>,
+    ) -> anyhow::Result<(Option<Midnight>, Option<MassEvent<'c>>)> {
+        if let Some((due, cluster)) = self.plan.due.zip(cluster) {
+            self.screen.say(format_args!("{due} things are set to midnight …"));
+            return Ok((Some(Midnight::set(cluster.gateway(), due).await?), None));
+        }
+        let Some((plan, cluster)) = self.plan.mass.zip(cluster) else { return Ok((None, None)) };
+        Ok((None, Some(MassEvent::prepare(plan, cluster, self.screen).await?)))
+    }
+
     /// A cluster to run against.
     async fn target(&self) -> anyhow::Result<(Option<Cluster>, GatewayAddress)> {
         let shards = self.plan.shards;
@@ -157,6 +170,7 @@ impl Stage<'_> {
                 store: *store,
                 bank_errors: *bank_errors,
                 is_retail: self.plan.is_wallet(),
+                clock_start: self.plan.mass.map(|_| CLOCK_START),
             },
         };
         self.screen.say(format_args!("starting {} nodes and a gateway …", layout.nodes));
@@ -173,7 +187,7 @@ impl Stage<'_> {
         let mut gap = Some(0);
         let before = match &self.plan.target {
             // Those for whom something falls due have opened accounts.
-            Target::Spawn { .. } if self.plan.due.is_some() => {
+            Target::Spawn { .. } if self.plan.due.is_some() || self.plan.mass.is_some() => {
                 Some(Before::read(&reader, shards).await?)
             }
             Target::Spawn { .. } => Some(Before::nothing(shards)?),
@@ -213,6 +227,7 @@ impl Stage<'_> {
         cluster: Option<&Cluster>,
         gate: &GatewayAddress,
         midnight: Option<&Midnight>,
+        mass: Option<&MassEvent<'_>>,
     ) -> anyhow::Result<Performance> {
         let intents = self.intents()?;
         let wallets = self.open_accounts(gate, cluster, intents).await?;
@@ -256,15 +271,17 @@ impl Stage<'_> {
         let live = is_live.then(|| Live::new(keyboard.is_some(), cluster.is_some()));
         let presses = keyboard::listen(keyboard, &load, &asked);
         let seconds = watch::seconds(Rc::clone(&load), &seen, self.screen, live);
+        let event = OptionFuture::from(mass.map(|mass| Box::pin(mass.run(&load))));
         // A run is over when its requests are; what was killed is started again all the same.
-        let requests = async { tokio::join!(working, strike) };
-        let ((), struck) = tokio::select! {
+        let requests = async { tokio::join!(working, strike, event) };
+        let ((), struck, event) = tokio::select! {
             done = requests => done,
             () = nodes => unreachable!("it looks until it is dropped"),
             () = audits => unreachable!("it asks until it is dropped"),
             () = seconds => unreachable!("it counts until it is dropped"),
             () = presses => unreachable!("it listens until it is dropped"),
         };
+        event.transpose()?;
         let struck = struck.context("the faults")?;
         let by_hand = steering::faults(load.borrow().steering.steered());
         let missed = self.plan.chaos.len().saturating_add(by_hand).saturating_sub(struck.len());

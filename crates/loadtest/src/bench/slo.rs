@@ -25,6 +25,8 @@ enum Measure {
     Max,
     CalmP99,
     MidnightP99Percent,
+    DuringP99Percent,
+    IdleBytes,
     PauseMax,
     PostedPerS,
     AttemptsPerS,
@@ -40,7 +42,7 @@ enum Comparison {
     Above,
 }
 
-const MEASURES: &str = "p50, p90, p99, p999, max, calm_p99, midnight_p99_percent, pause_max, posted_per_s, attempts_per_s, unknown, retries";
+const MEASURES: &str = "p50, p90, p99, p999, max, calm_p99, midnight_p99_percent, during_p99_percent, idle_bytes, pause_max, posted_per_s, attempts_per_s, unknown, retries";
 
 impl Objective {
     /// Whether a run reached it; if not, what it reached instead. One that was steered reaches none: a pause makes any latency.
@@ -116,6 +118,8 @@ impl Measure {
             "max" => Self::Max,
             "calm_p99" => Self::CalmP99,
             "midnight_p99_percent" => Self::MidnightP99Percent,
+            "during_p99_percent" => Self::DuringP99Percent,
+            "idle_bytes" => Self::IdleBytes,
             "pause_max" => Self::PauseMax,
             "posted_per_s" => Self::PostedPerS,
             "attempts_per_s" => Self::AttemptsPerS,
@@ -135,6 +139,8 @@ impl Measure {
             | Self::CalmP99
             | Self::PauseMax => true,
             Self::MidnightP99Percent
+            | Self::DuringP99Percent
+            | Self::IdleBytes
             | Self::PostedPerS
             | Self::AttemptsPerS
             | Self::Unknown
@@ -151,7 +157,9 @@ impl Measure {
             Self::Max => summary.latency_us.max,
             Self::CalmP99 => summary.latency_us_calm.unwrap_or(summary.latency_us).p99,
             // A run that has no midnight meets no bound on it.
-            Self::MidnightP99Percent => summary.midnight_p99_percent().unwrap_or(u64::MAX),
+            Self::MidnightP99Percent => summary.p99_percent("midnight").unwrap_or(u64::MAX),
+            Self::DuringP99Percent => summary.p99_percent("during").unwrap_or(u64::MAX),
+            Self::IdleBytes => summary.mass_event.and_then(|it| it.idle_bytes).unwrap_or(u64::MAX),
             Self::PauseMax => summary.pause_max_us,
             Self::PostedPerS => summary.posted_per_s,
             Self::AttemptsPerS => summary.attempts_per_s,

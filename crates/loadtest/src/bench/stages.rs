@@ -12,7 +12,7 @@ use serde::Serialize;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, Role};
 use super::watch::Seen;
 
 /// How long a process may take to answer: longer than it waits itself for a serving thread that is busy.
@@ -86,6 +86,17 @@ pub(super) async fn read(cluster: Option<&Cluster>, seen: &RefCell<Seen>) -> boo
         true
     });
     join_all(asking).await.into_iter().all(|has_answered| has_answered)
+}
+
+/// The sum of a process's series of a metric that have a label. `None` if it does not report any.
+pub(super) async fn gauge(
+    cluster: &Cluster,
+    role: Role,
+    (name, label): (&str, &str),
+) -> Option<u64> {
+    let page = tokio::time::timeout(ASK_MAX, scrape(cluster.admin(role)?)).await.ok()?.ok()?;
+    let series = page.lines().filter(|line| line.starts_with(name) && line.contains(label));
+    series.filter_map(|line| line.rsplit(' ').next()?.parse().ok()).reduce(u64::saturating_add)
 }
 
 /// The page with its head, of which no line reads as a series. An admin port hangs up after one request.

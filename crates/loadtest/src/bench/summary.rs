@@ -11,13 +11,15 @@ use super::args::flag;
 use super::baseline::{Baseline, Comparison};
 use super::books::Conserved;
 use super::chaos::InjectedFault;
+use super::load::Load;
+use super::mass::MassReport;
 use super::plan::{Plan, Target, Until};
 use super::process::Usage;
 use super::rhythm::Part;
 use super::rush::Expiry;
 use super::stages::StageLatency;
 use super::steering::{self, Steered};
-use super::tally::{Slow, Tally, per_second};
+use super::tally::{Slow, per_second};
 use super::watch::{Leader, Seen, ms};
 use crate::verify::Verdict;
 use app::output::{Paint, Show, money};
@@ -68,9 +70,11 @@ pub(super) struct Summary {
     /// something was.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) latency_us_calm: Option<Latency>,
-    /// The parts of New Year's Eve, or those around midnight.
+    /// The parts of New Year's Eve, or those around midnight or a mass event. The latter leave out requests that a fault delayed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     phases: Vec<Phase>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) mass_event: Option<MassReport>,
     /// Where the time went, by the metrics of a cluster of the run's own.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     stages: Vec<StageLatency>,
@@ -165,7 +169,8 @@ pub(super) const LOADER: &str = "bench";
 
 impl Summary {
     /// A run in numbers; its verdict is given later.
-    pub(super) fn of(plan: &Plan, requests: u64, tally: &Tally, cost: &Cost, seen: &Seen) -> Self {
+    pub(super) fn of(plan: &Plan, load: &Load, cost: &Cost, seen: &Seen) -> Self {
+        let (requests, tally) = (load.count(), &load.tally);
         let spawned = match &plan.target {
             Target::Spawn { nodes, .. } => Some(*nodes),
             Target::Cluster { .. } => None,
@@ -218,7 +223,7 @@ impl Summary {
                 .then(|| Latency::of(&tally.latency_beside)),
             pause_max_us: tally.pause_max_us,
             slowest: tally.slowest.clone(),
-            phases: phases(plan, tally),
+            phases: phases(plan, load),
             stages: seen.histograms.stages(),
             rss_bytes_max,
             disk_bytes: cost.disk_bytes.clone(),
@@ -253,13 +258,20 @@ impl Summary {
         self
     }
 
-    /// p99 at midnight, in hundredths of what it was before, rounded up; `None` of a run that lacks either.
-    pub(super) fn midnight_p99_percent(&self) -> Option<u64> {
+    /// The summary with what its mass event cost.
+    pub(super) fn of_mass_event(mut self, mut report: MassReport) -> Self {
+        report.p99_percent = self.p99_percent("during");
+        self.mass_event = Some(report);
+        self
+    }
+
+    /// p99 of a phase, in hundredths of what it was before, rounded up; `None` of a run that lacks either.
+    pub(super) fn p99_percent(&self, phase: &str) -> Option<u64> {
         let p99 = |name| {
             let phase = self.phases.iter().find(|phase| phase.name == name && phase.ended > 0)?;
             Some(phase.latency_us.p99.max(1))
         };
-        Some(p99("midnight")?.saturating_mul(100).div_ceil(p99("before")?))
+        Some(p99(phase)?.saturating_mul(100).div_ceil(p99("before")?))
     }
 
     /// The summary beside an earlier run's, if there is one.
@@ -271,9 +283,13 @@ impl Summary {
     }
 }
 
-fn phases(plan: &Plan, tally: &Tally) -> Vec<Phase> {
-    let rhythm = plan.rhythm().filter(|rhythm| rhythm.parts().len() > 1);
-    let parts = rhythm.iter().flat_map(|rhythm| rhythm.parts()).zip(&tally.parts);
+fn phases(plan: &Plan, load: &Load) -> Vec<Phase> {
+    let (_, parts @ [_, _, ..]) = load.evening() else { return Vec::new() };
+    let parts = parts.iter().zip(if plan.mass.is_some() {
+        &load.tally.calm_parts
+    } else {
+        &load.tally.parts
+    });
     let phase = |(part, latency): (&Part, &Histogram<u64>)| Phase {
         name: part.name,
         at_ms: part.begins / 1_000_000,
@@ -317,6 +333,7 @@ impl Show for Summary {
         for Phase { name, rate, ended, latency_us, .. } in &self.phases {
             lines.push(format!("{name:<10} {ended:>12}  {rate:>9}/s  {}", latency_us.text()));
         }
+        lines.extend(self.mass_event.iter().flat_map(MassReport::lines));
         if let (Some(envelopes), Some(views)) = (self.envelopes, self.views) {
             lines.push(format!("envelopes  {envelopes:>12}  looked at {views} times"));
         }

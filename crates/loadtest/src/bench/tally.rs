@@ -41,6 +41,8 @@ pub(super) struct Tally {
     pub(super) latency_calm: Histogram<u64>,
     /// The same of each part of the run, if requests begin on time.
     pub(super) parts: Vec<Histogram<u64>>,
+    /// The same, of the requests that count in `latency_calm`.
+    pub(super) calm_parts: Vec<Histogram<u64>>,
     /// Those that took longest, the slowest first.
     pub(super) slowest: Vec<Slow>,
     /// What envelopes gave, in minor units.
@@ -118,7 +120,8 @@ impl Tally {
             latency: histogram(3),
             latency_beside: histogram(3),
             latency_calm: histogram(3),
-            parts: std::iter::repeat_with(|| histogram(3)).take(parts).collect(),
+            parts: vec![histogram(3); parts],
+            calm_parts: vec![histogram(3); parts],
             slowest: Vec::with_capacity(SLOWEST.saturating_add(1)),
             shared: 0,
             rejected: BTreeMap::new(),
@@ -127,6 +130,12 @@ impl Tally {
             now: Second::default(),
             now_latency: histogram(2),
         }
+    }
+
+    /// Adds a part to the run.
+    pub(super) fn add_part(&mut self) {
+        self.parts.push(Histogram::new_from(&self.latency));
+        self.calm_parts.push(Histogram::new_from(&self.latency));
     }
 
     /// Counts a rejection.
@@ -151,6 +160,10 @@ impl Tally {
             self.latency_calm.saturating_record(micros);
         }
         if let Some(part) = part.and_then(|part| self.parts.get_mut(part)) {
+            part.saturating_record(micros);
+        }
+        if let Some(part) = part.filter(|_| is_calm).and_then(|part| self.calm_parts.get_mut(part))
+        {
             part.saturating_record(micros);
         }
         self.now_latency.saturating_record(micros);

@@ -18,6 +18,7 @@ use app::output::{Color, Format, Screen, Streams};
 fn plan(address: &str) -> Plan {
     Plan {
         due: None,
+        mass: None,
         workload: Workload::TransferUniform,
         target: Target::Cluster { gate: GatewayAddress::plain(address), is_alone: true },
         shards: 1,

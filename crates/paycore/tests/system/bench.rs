@@ -290,3 +290,35 @@ fn is_alive(id: u32) -> bool {
 fn status(id: u32) -> Option<String> {
     std::fs::read_to_string(format!("/proc/{id}/status")).ok()
 }
+
+/// Runs a small mass event on two shards, and returns its summary.
+fn mass_event(workload: &str) -> Value {
+    let home = tempfile::tempdir().expect("a directory");
+    let flags = "--due 1000 --shards 2 --duration 2s --rate 200 --accounts 20 --out run -o json";
+    let mut bench = paycore(home.path(), &["bench", workload]);
+    let output = bench.args(flags.split(' ')).current_dir(&home).output().expect("the binary runs");
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}\n{}", errors(&output));
+    serde_json::from_str(&printed).expect("a summary")
+}
+
+#[test]
+fn a_mass_billing_day_bills_every_line_once() {
+    let summary = mass_event("credit-cycle");
+    assert_eq!(facts(&summary, "each sampled line has one bill"), 1_000);
+    assert_eq!(facts(&summary, "the receivables are"), 1_000);
+    assert_eq!(facts(&summary, "no node has seen an order fail"), 3);
+    let phases = summary["phases"].as_array().unwrap();
+    let names: Vec<_> = phases.iter().map(|phase| &phase["name"]).collect();
+    assert_eq!(names, ["before", "during", "after"]);
+    let ended = phases.iter().map(|phase| phase["ended"].as_u64().unwrap());
+    assert_eq!(summary["requests"], ended.sum::<u64>());
+}
+
+#[test]
+fn a_mass_score_update_survives_a_leader_kill() {
+    let summary = mass_event("pay-score");
+    assert_eq!(facts(&summary, "each sampled score was updated once"), 1_000);
+    assert_eq!(summary["faults"][0]["fault"], "leader-kill");
+    assert_eq!(summary["mass_event"]["due"], 1_000);
+}
