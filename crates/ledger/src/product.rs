@@ -308,6 +308,8 @@ pub struct Successor {
     pub id: OrderId,
     /// The account that the money came from.
     pub payer: AccountId,
+    /// How that account paid.
+    pub purpose: Purpose,
 }
 
 /// An open order's entries in the ledger's indexes. They are derived from the order, and never stored.

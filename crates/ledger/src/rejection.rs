@@ -252,7 +252,7 @@ growing_enum! {
         #[error("the money still waits for its receiver")]
         UnclaimedStillOwed,
         /// Repeat the first request unchanged, or use another order number.
-        #[error("the merchant has a different charge under this order number")]
+        #[error("the merchant has a different charge or service order under this order number")]
         TradeNoConflict,
         /// Use another order number.
         #[error("the charge with this order number is closed")]

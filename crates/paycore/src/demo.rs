@@ -4,6 +4,7 @@
 //! shared. Three accounts are opened, a bank stands ready whose cards can be repaid, and the screen shows what to type next.
 
 mod bench;
+mod services;
 mod tariff;
 mod wallet;
 
@@ -127,6 +128,9 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         tariff::publish(gateway_address(&topology)).await?;
         open_accounts(&topology).await?;
         let has_wallet = Box::pin(wallet::open(gateway_address(&topology))).await?;
+        if has_wallet {
+            Box::pin(services::open(gateway_address(&topology))).await?;
+        }
         show(args, around, &topology, &statuses, has_wallet)?;
         if let Some(workload) = args.bench {
             return bench::run(args, workload, Some(gateway_address(&topology))).await;
@@ -456,6 +460,7 @@ fn show(
     }
     if has_wallet {
         wallet::show(screen, &program, &endpoint_flag)?;
+        services::show(screen, &program, &endpoint_flag)?;
     }
     if topology.has_test_clock() {
         screen.line("\nThis demo has a test clock:\n")?;

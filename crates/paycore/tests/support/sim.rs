@@ -52,6 +52,16 @@ pub(crate) fn cluster_with_a_bank(
     size: (u64, u16),
     environment: &[(&str, &str)],
 ) -> Cluster {
+    cluster_with_a_bank_and((address, window_s), size, environment, "")
+}
+
+/// The same with more sections in its topology.
+pub(crate) fn cluster_with_a_bank_and(
+    (address, window_s): (&str, u32),
+    size: (u64, u16),
+    environment: &[(&str, &str)],
+    more: &str,
+) -> Cluster {
     Cluster::prepared_in("dev-3.toml", size, environment, |cluster| {
         std::fs::write(cluster.home.path().join("bank.secret"), "known to the two of them\n")
             .unwrap();
@@ -62,7 +72,7 @@ pub(crate) fn cluster_with_a_bank(
             cluster.http
         );
         let text = std::fs::read_to_string(cluster.topology()).unwrap();
-        std::fs::write(cluster.topology(), text + &bank).unwrap();
+        std::fs::write(cluster.topology(), text + &bank + more).unwrap();
         Vec::new()
     })
 }

@@ -44,6 +44,7 @@ mod report;
 mod risk;
 mod sandbox;
 mod scores;
+mod service_orders;
 mod settled_charges;
 mod stale_read;
 mod storage;

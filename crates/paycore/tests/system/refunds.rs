@@ -36,7 +36,7 @@ pub(crate) fn post(http: &str, path: &str, body: &Value) -> (u16, Value) {
     (status, serde_json::from_str(&answer).unwrap())
 }
 
-fn resource((_, answer): (u16, Value)) -> String {
+pub(crate) fn resource((_, answer): (u16, Value)) -> String {
     answer["resource"].as_str().unwrap_or_else(|| panic!("{answer}")).to_owned()
 }
 

@@ -10,7 +10,7 @@ use super::message::decode;
 use super::plan::{Collection, HOUR_MS};
 use super::terms::{Source, Terms};
 use crate::rate::Rate;
-use crate::score::ReasonClass;
+use crate::score::Decision;
 use crate::versioned::Version2;
 
 /// How long an order waits for its confirmation: 30 days.
@@ -33,8 +33,8 @@ pub struct Body {
     pub(super) cap: u64,
     /// Whether the customer paid the deposit.
     pub is_deposit_paid: bool,
-    /// Why Pay Score refused the latest customer, if it did.
-    pub score_refusal: Option<ReasonClass>,
+    /// Pay Score's decision on the latest confirmation.
+    pub decision: Option<Decision>,
     /// Its total and schedule, once it is completed.
     pub collection: Option<Collection>,
     /// How many payments it has asked for.
@@ -66,9 +66,9 @@ pub(super) enum Stage {
         rest: Vec<Source>,
         request: Option<TransferId>,
     },
-    /// The order holds its total, and has yet to hand it to the charge.
+    /// The order holds its total, and has yet to hand it to the charge. `lender` is the line that paid.
     Collected {
-        payer: AccountId,
+        lender: Option<OrderId>,
         request: Option<TransferId>,
     },
     Done,
@@ -99,7 +99,7 @@ impl Body {
             created_at: now,
             confirmed: None,
             is_deposit_paid: false,
-            score_refusal: None,
+            decision: None,
             collection: None,
             payments: 0,
             paid_by: None,

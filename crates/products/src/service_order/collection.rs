@@ -4,17 +4,21 @@
 //! only after a certain refusal, so it has no timeout: a bank that is silent may still pay. While an
 //! attempt is open, the total cannot change and no other attempt starts.
 
-use ledger::{AccountId, AccountKind, Amount, Draw, Effect, Making, Plant, Rejection, TransferId};
+use ledger::{
+    AccountId, AccountKind, Amount, Draw, Effect, Making, Plant, Purpose, Rejection, TransferId,
+};
 
 use super::body::{PaidBy, Stage};
 use super::event::Change;
+use super::ids::charge_of;
 use super::message::ToCustomer;
 use super::plan::Collection;
 use super::terms::{Source, Terms};
 use super::transition::{Ruling, Transition};
+use crate::credit::order as credit;
 use crate::rate::Rate;
 use crate::service::Outcome;
-use crate::{merchant, score};
+use crate::{merchant, score, tables};
 
 impl Transition<'_> {
     /// Checks that the order is completed, and between attempts.
@@ -63,9 +67,18 @@ impl Transition<'_> {
         match *asked {
             Some(Source::Wallet) => self.ask_for_money(None),
             Some(Source::Card(card)) => self.ask_for_money(Some(card)),
-            Some(Source::Credit) => self.ask_next_source(why),
+            Some(Source::Credit) => self.ask_for_credit(),
             None => self.fail_attempt(why),
         }
+    }
+
+    fn ask_for_credit(&mut self) -> Ruling {
+        let line = credit::line_id(self.order.tenant, self.customer()?, tables::PAY_LATER);
+        let (payee, charge) = (self.order.id.payee(), charge_of(self.order.id).payee());
+        let collect =
+            credit::Message::Collect { payee, charge, amount: Amount::from_minor(self.amount())? };
+        self.effects.push(Effect::Send(line, collect.encode()));
+        Ok(())
     }
 
     pub(super) fn fail_attempt(&mut self, why: Rejection) -> Ruling {
@@ -105,19 +118,29 @@ impl Transition<'_> {
     }
 
     /// Accepts the money that the order has asked for, and no other.
-    pub(super) fn take_money(&mut self, payer: AccountId, amount: Amount) -> Ruling {
+    pub(super) fn take_money(
+        &mut self,
+        payer: AccountId,
+        amount: Amount,
+        purpose: Purpose,
+    ) -> Ruling {
         let is_exact = amount.minor() == self.amount() || Plant::ModifyInFlight.is_on();
         if payer != self.customer()? || !is_exact {
             return Err(Rejection::OrderNotPayable);
         }
-        if let Stage::Confirming { awaits_deposit: true, .. } = self.body.stage {
+        let lender =
+            if let Purpose::Financed { lender, .. } = purpose { Some(lender) } else { None };
+        if let (Stage::Confirming { awaits_deposit: true, .. }, None) = (&self.body.stage, lender) {
             return self.start_service(true);
         }
         let Stage::Collecting { asked: Some(source), request, .. } = self.body.stage else {
             return Err(Rejection::OrderNotPayable);
         };
+        if lender.is_some() != (source == Source::Credit) {
+            return Err(Rejection::OrderNotPayable);
+        }
         self.body.paid_by = Some(PaidBy::Source(source));
-        self.body.stage = Stage::Collected { payer, request };
+        self.body.stage = Stage::Collected { lender, request };
         Ok(())
     }
 

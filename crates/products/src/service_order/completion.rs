@@ -26,7 +26,7 @@ impl Transition<'_> {
             self.end(Stage::Done, Change::Waived);
         } else if self.body.is_deposit_paid {
             self.body.paid_by = Some(PaidBy::Deposit);
-            self.body.stage = Stage::Collected { payer: self.customer()?, request: None };
+            self.body.stage = Stage::Collected { lender: None, request: None };
         } else if !self.body.terms.is_pay_later {
             return self.collect();
         }

@@ -13,7 +13,7 @@ use super::ids::order_id;
 use super::message::{ToAuthorization, ToCustomer};
 use super::terms::Terms;
 use super::transition::{Ruling, Transition};
-use crate::score::{self, Benefit, Gate, ReasonClass};
+use crate::score::{self, Benefit, Decision, Gate};
 use crate::service::{self, Admit, Policy};
 
 impl Transition<'_> {
@@ -83,12 +83,12 @@ impl Transition<'_> {
     }
 
     /// Only a customer who confirms in person pays a deposit.
-    pub(super) fn scored(&mut self, refusal: Option<ReasonClass>) -> Ruling {
+    pub(super) fn scored(&mut self, decision: Decision) -> Ruling {
         let Stage::Confirming { awaits_deposit, .. } = &mut self.body.stage else {
             return Err(Rejection::InvalidCommand);
         };
-        self.body.score_refusal = refusal;
-        if refusal.is_none() {
+        self.body.decision = Some(decision);
+        if decision.refused.is_none() {
             return self.start_service(false);
         }
         if self.body.terms.has_deposit() && self.body.terms.customer.is_none() {

@@ -3,7 +3,7 @@
 use ledger::directory::LEVEL_2;
 use ledger::lists::Listing;
 use ledger::{
-    AccountId, Currency, Input, Links, Next, Order, OrderId, OrderKind, Present, Product,
+    AccountId, Currency, Input, Links, Next, Order, OrderId, OrderKind, Present, Product, Purpose,
     Rejection, Step, SubKind, Successor, Trigger,
 };
 
@@ -14,8 +14,9 @@ use super::message::{Reply, ToAuthorization};
 use super::plan::HOUR_MS;
 use super::terms::{Action, Terms};
 use super::transition::{Ruling, Transition};
+use crate::credit::order::Collected;
 use crate::lists;
-use crate::score::{self, Decision, ReasonClass};
+use crate::score::{self, Decision};
 use crate::service::{self, Admission};
 
 /// The rules of service orders.
@@ -37,7 +38,7 @@ impl Product for ServiceOrders {
         match trigger {
             Trigger::Made { .. } => next.create(),
             Trigger::Asked(action) => next.act(Action::read(action)?),
-            Trigger::Paid { payer, amount, .. } => next.take_money(payer, amount),
+            Trigger::Paid { payer, amount, purpose } => next.take_money(payer, amount, purpose),
             Trigger::Received { from, message } => next.receive(from, message),
             Trigger::Undelivered { to, message, why } => next.undelivered(to, message, why),
             Trigger::Due => next.meet_deadline(),
@@ -107,8 +108,11 @@ impl Product for ServiceOrders {
     }
 
     fn successor(&self, order: &Order) -> Option<Successor> {
-        let Stage::Collected { payer, .. } = Body::read(order)?.stage else { return None };
-        Some(Successor { id: charge_of(order.id), payer })
+        let body = Body::read(order)?;
+        let Stage::Collected { lender, .. } = body.stage else { return None };
+        let purpose =
+            lender.map_or(Purpose::Payment, |lender| Purpose::Financed { lender, fee: 0 });
+        Some(Successor { id: charge_of(order.id), payer: body.customer()?, purpose })
     }
 }
 
@@ -149,7 +153,7 @@ impl Transition<'_> {
         let malformed = Rejection::InvalidCommand;
         match from.product() {
             Some(OrderKind::Sub(SubKind::Score)) => {
-                self.scored(Decision::read(message).ok_or(malformed)?.refused)
+                self.scored(Decision::read(message).ok_or(malformed)?)
             }
             Some(OrderKind::Sub(SubKind::Service)) => {
                 match Admission::read(message).ok_or(malformed)? {
@@ -159,6 +163,10 @@ impl Transition<'_> {
                     }
                     Admission::Refused(why) => self.declined(why),
                 }
+            }
+            Some(OrderKind::Sub(SubKind::CreditLine)) => {
+                let Collected { is_paid, .. } = Collected::read(message).ok_or(malformed)?;
+                if is_paid { Ok(()) } else { self.declined(Rejection::PaymentDeclined) }
             }
             _ => self.take_reply(Reply::read(message)?),
         }
@@ -190,7 +198,9 @@ impl Transition<'_> {
         let if_missing = |missing| if why == Rejection::OrderNotFound { missing } else { why };
         match to.product() {
             Some(OrderKind::Sub(SubKind::Score)) => match score::Message::read(message) {
-                Some(score::Message::Gate(_)) => self.scored(Some(ReasonClass::NotOpened)),
+                Some(score::Message::Gate(_)) => {
+                    self.scored(Decision::not_opened(self.present.now))
+                }
                 _ => Ok(()),
             },
             Some(OrderKind::Sub(SubKind::Service)) => match ledger::codec::get_hot(message).ok() {
@@ -204,6 +214,9 @@ impl Transition<'_> {
                     ToAuthorization::Join { .. } => self.declined(why),
                     ToAuthorization::Leave | ToAuthorization::Grant { .. } => Ok(()),
                 }
+            }
+            Some(OrderKind::Sub(SubKind::CreditLine)) => {
+                self.declined(if_missing(Rejection::PaymentDeclined))
             }
             _ => self.declined(if_missing(Rejection::AccountNotFound)),
         }

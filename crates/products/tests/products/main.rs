@@ -23,6 +23,7 @@ mod restrictions;
 mod schedules;
 mod scores;
 mod senders;
+mod service_orders;
 mod unclaimed;
 mod wallets;
 mod worked_examples;

@@ -149,7 +149,7 @@ impl Scene {
     }
 
     /// Returns whether a shard's mailbox had messages.
-    fn deliver_to_orders(&mut self) -> bool {
+    pub(super) fn deliver_to_orders(&mut self) -> bool {
         let group = self.groups.iter().position(|world| world.ledger.has_messages());
         group.map(|group| self.apply(group, Vec::new())).is_some()
     }
@@ -170,7 +170,7 @@ impl Scene {
     /// The bank answers the calls that it has had so far.
     pub(super) fn bank_says(&mut self, word: Word) {
         for order in std::mem::take(&mut self.bank_calls) {
-            let found = self.home(order.payee()).ledger.order(&order).unwrap();
+            let found = &self.home(order.payee()).order(&order).unwrap();
             let (tenant, side) = (found.tenant, repayment::errand(found).unwrap().side);
             let action = repayment::Action::Hear(side, word).encode();
             self.ask(tenant, Command::Act { order, action }).unwrap();

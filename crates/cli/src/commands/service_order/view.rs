@@ -24,7 +24,7 @@ pub(super) fn order(order: &ServiceOrder, context: &CliContext<'_>) -> View {
         ("merchant", account(&order.merchant_account, context)),
         ("customer", account(&order.customer_account, context)),
         risk_fund(order),
-        ("refused", order.score_refusal.clone()),
+        ("score", decision(order)),
         ("payment", progress.map(|(it, json)| payment(it, json)).unwrap_or_default()),
         ("charge", id(&order.charge).to_owned()),
         ("reason", order.reason.clone()),
@@ -42,6 +42,15 @@ pub(super) fn order(order: &ServiceOrder, context: &CliContext<'_>) -> View {
         lines.extend(receipt(order).trim_fmt().lines().map(|line| format!(" {line}")));
     }
     View { json, text: lines.join("\n") }
+}
+
+fn decision(order: &ServiceOrder) -> String {
+    match (order.score_decision.as_str(), order.score_refusal.as_str()) {
+        ("", "") => String::new(),
+        (id, "") => format!("granted · {id}"),
+        ("", class) => format!("refused, {class}"),
+        (id, class) => format!("refused, {class} · {id}"),
+    }
 }
 
 fn risk_fund(order: &ServiceOrder) -> (&'static str, String) {

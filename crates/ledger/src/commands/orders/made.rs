@@ -51,10 +51,10 @@ impl Ledger {
                 let control = self.system_account(maker.kind(), maker.currency);
                 paid = Some((control.moved(Side::Debit, amount)?, amount));
             }
-            let payer = successor.map_or(payer, |it| it.payer);
+            let (payer, purpose) =
+                successor.map_or((payer, Purpose::Payment), |it| (it.payer, it.purpose));
             step.update(&mut order, self.now);
-            step =
-                self.decide(&order, Trigger::Paid { payer, amount, purpose: Purpose::Payment })?;
+            step = self.decide(&order, Trigger::Paid { payer, amount, purpose })?;
             order.balance = amount.minor();
         }
         // Ids are predictable, so this one may be taken. Replacing that order would lose its money.

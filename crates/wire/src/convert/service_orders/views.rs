@@ -32,7 +32,16 @@ pub fn service_order(order: &Order, now: Time, position: v1::Position) -> Option
         risk_fund: Some(money(body.terms.risk_fund.minor())),
         risk_fund_kind: kind.into(),
         deposit_paid: body.is_deposit_paid,
-        score_refusal: body.score_refusal.map(|class| class.name().to_owned()).unwrap_or_default(),
+        score_decision: body
+            .decision
+            .filter(|it| it.id != 0)
+            .map(|it| it.name())
+            .unwrap_or_default(),
+        score_refusal: body
+            .decision
+            .and_then(|it| it.refused)
+            .map(|class| class.name().to_owned())
+            .unwrap_or_default(),
         pay_later: body.terms.is_pay_later,
         total: body.collection.map(|it| money(it.total)),
         collection: body.collection.map(|it| collection(it, &body)),

@@ -1,0 +1,181 @@
+//! Service orders on three shards, with a real service, score, credit line and charge.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::panic,
+    clippy::arithmetic_side_effects,
+    clippy::indexing_slicing,
+    reason = "a test that panics has failed"
+)]
+
+mod bad_inputs;
+mod races;
+mod scripts;
+
+use ledger::directory::LEVEL_2;
+use ledger::{
+    AccountId, Command, Currency, Order, OrderId, Rejection, ServiceOrderState, TenantId, Time,
+};
+use products::customer::wallet::record_id;
+use products::customer::{self, Card, CardId, Identity};
+use products::service::{self, Mode, Policy, Stage};
+use products::service_order::{Action, Body, Item, Lines, RiskFundKind, Terms, order_id};
+use products::{Rate, credit, score, tables};
+
+use crate::scene::{BANK, Layout, Scene, minor};
+
+const TENANT: TenantId = TenantId(1);
+const CARD: CardId = CardId(1);
+
+/// A live service with the threshold 550 and a cap of 2,000.00, and a customer with 1,000.00.
+struct Shop {
+    scene: Scene,
+    customer: AccountId,
+    merchant: AccountId,
+    service: OrderId,
+    /// The order that was created last.
+    order: OrderId,
+}
+
+fn make(order: OrderId, terms: Vec<u8>) -> Command {
+    Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] }
+}
+
+fn lines(total: u64) -> Lines {
+    Lines { items: vec![Item::new("Rental", total)], discounts: Vec::new() }
+}
+
+impl Shop {
+    fn new(layout: Layout) -> Self {
+        let mut scene = Scene::without_payee(LEVEL_2, layout, TENANT.0);
+        scene.open(scene.payee, 0);
+        let (customer, merchant) = (scene.payer.account, scene.payee.account);
+        let service = service::record_id(TENANT, merchant, "rental");
+        let mut shop = Self { scene, customer, merchant, service, order: service };
+        let policy = Policy { mode: Mode::DepositFree, threshold: 550, risk_cap: minor(200_000) };
+        let (code, title, licence) = ("rental".into(), String::new(), String::new());
+        shop.ask(make(service, service::Terms { merchant, code, title, licence, policy }.encode()))
+            .unwrap();
+        let action = service::Action::Waive { to: Stage::Live }.encode();
+        shop.ask(Command::Act { order: service, action }).unwrap();
+        shop.ask(make(record_id(TENANT, customer), customer::Terms { account: customer }.encode()))
+            .unwrap();
+        shop
+    }
+
+    /// Runs a request and all that follows from it.
+    fn ask(&mut self, command: Command) -> Result<(), Rejection> {
+        let key = self.scene.submit(TENANT, command);
+        self.settle();
+        self.scene.outcome(key).unwrap().map(drop)
+    }
+
+    /// A few steps wait for the next millisecond.
+    fn settle(&mut self) {
+        self.scene.pass(0);
+        while let Some(due) = self.next_timer().filter(|due| *due <= self.now().plus_ms(1)) {
+            self.scene.pass(due.0.saturating_sub(self.now().0));
+        }
+        assert!(self.scene.groups.iter().all(|world| world.ledger.failed_steps() == 0));
+    }
+
+    fn now(&self) -> Time {
+        self.scene.groups[0].at
+    }
+
+    fn next_timer(&self) -> Option<Time> {
+        self.scene.groups.iter().filter_map(|world| world.ledger.next_timer()).min()
+    }
+
+    fn tell_customer(&mut self, action: &customer::Action) -> Result<(), Rejection> {
+        self.ask(Command::Act { order: record_id(TENANT, self.customer), action: action.encode() })
+    }
+
+    fn bind_card(&mut self) {
+        let card = Card {
+            id: CARD,
+            bank: BANK,
+            token: "token".into(),
+            window_ms: 60_000,
+            brand: "unionpay".into(),
+            last_four: 1,
+            fingerprint: None,
+            is_others: false,
+            label: String::new(),
+        };
+        self.tell_customer(&customer::Action::Bind(card)).unwrap();
+    }
+
+    /// Opens a score with this social and asset input, and leaves no card bound. 700 passes the threshold.
+    fn open_score(&mut self, input: u16) {
+        let identity = Identity { class: 3, is_name_checked: true, is_face_checked: true };
+        self.tell_customer(&customer::Action::Identify(identity)).unwrap();
+        self.bind_card();
+        let terms = score::Terms {
+            account: self.customer,
+            born: score::BirthDate::parse("1990-01-01").unwrap(),
+            guardian_consent: String::new(),
+            inputs: score::Inputs {
+                social: Some(input),
+                assets: Some(input),
+                ..Default::default()
+            },
+        };
+        self.ask(make(score::record_id(TENANT, self.customer), terms.encode())).unwrap();
+        self.tell_customer(&customer::Action::Unbind(CARD)).unwrap();
+    }
+
+    fn line(&self) -> OrderId {
+        credit::order::line_id(TENANT, self.customer, tables::PAY_LATER)
+    }
+
+    fn open_line(&mut self, limit: u64) {
+        let (account, product, decision) = (self.customer, tables::PAY_LATER.into(), "d-1".into());
+        let terms = credit::order::Terms { account, product, bill_day: 1, decision, limit };
+        self.ask(make(self.line(), terms.encode())).unwrap();
+    }
+
+    fn terms(&self, number: &str, risk_fund: u64) -> Terms {
+        Terms {
+            service: self.service,
+            merchant: self.merchant,
+            out_order_no: number.into(),
+            risk_fund: minor(risk_fund),
+            kind: RiskFundKind::Deposit,
+            description: String::new(),
+            lines: Lines::default(),
+            customer: None,
+            is_pay_later: false,
+            fee: Rate::from_ppm(6_000).unwrap(),
+        }
+    }
+
+    fn create(&mut self, terms: &Terms) -> Result<(), Rejection> {
+        self.order = order_id(TENANT, self.merchant, &terms.out_order_no);
+        self.ask(make(self.order, terms.encode()))
+    }
+
+    fn command(&self, action: &Action) -> Command {
+        Command::Act { order: self.order, action: action.encode() }
+    }
+
+    fn act(&mut self, action: &Action) -> Result<(), Rejection> {
+        self.ask(self.command(action))
+    }
+
+    fn read(&self, id: OrderId) -> Option<Order> {
+        self.scene.home(id.payee()).order(&id)
+    }
+
+    fn body(&self) -> Body {
+        Body::read(&self.read(self.order).unwrap()).unwrap()
+    }
+
+    fn state(&self) -> ServiceOrderState {
+        self.body().state(self.now())
+    }
+
+    fn wallet(&self) -> i128 {
+        self.scene.balance(self.scene.payer)
+    }
+}
