@@ -122,9 +122,13 @@ impl Api {
         check: v1::CheckPasswordRequest,
         caller: Caller,
     ) -> Answer<v1::Posted> {
+        let key = intent.request.scoped_key();
         if check.password.is_empty() {
             self.make_customer(grant, (&check.idempotency_key, &check.account), &caller).await?;
-        } else if !self.reads.is_known(&intent.request.scoped_key(), caller.deadline).await? {
+        } else if !self.reads.is_known(&key, caller.deadline).await? {
+            // Two orders may use the same key, and each needs a check of its own.
+            let idempotency_key = format!("{:x}/{:x}", key.subject, key.key.to_u128());
+            let check = v1::CheckPasswordRequest { idempotency_key, ..check };
             self.check_password(grant, &check, caller.deadline.into()).await?;
         }
         self.carry_out(Ok(intent), caller).await.map(Response::new)
