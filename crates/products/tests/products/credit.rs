@@ -11,6 +11,7 @@ mod cards;
 mod inputs;
 mod lender;
 mod purchases;
+mod score;
 mod timers;
 mod wallets;
 

@@ -106,6 +106,15 @@ fn verify(
     ]
 }
 
+/// Opens the score of a scene's payer.
+pub(crate) fn open_verified(scene: &mut Scene) {
+    let payer = scene.payer.account;
+    let open = make(record_id(TENANT, payer), adult(payer).encode());
+    for command in verify(payer, [true; 3]).into_iter().chain([open]) {
+        scene.ask(TENANT, command).unwrap();
+    }
+}
+
 /// One shard with a customer, a shop and the stand-ins.
 struct Shard(World);
 
@@ -162,10 +171,7 @@ impl Shard {
 fn the_meter_agrees_with_the_statement_and_survives_a_restart() {
     let mut scene = Scene::new(LEVEL_2, Layout::CrossShard, 1);
     let (payer, payee) = (scene.payer.account, scene.payee.account);
-    let open = make(record_id(TENANT, payer), adult(payer).encode());
-    for command in verify(payer, [true; 3]).into_iter().chain([open]) {
-        scene.ask(TENANT, command).unwrap();
-    }
+    open_verified(&mut scene);
     let pay = |debit, credit| Command::Transfer { debit, credit, amount: minor(1), currency: CNY };
     let legs = vec![Leg { debit: payer, credit: payee, amount: minor(1) }; 2];
     scene.ask(TENANT, pay(payer, payee)).unwrap();

@@ -88,6 +88,7 @@ impl Script {
             }
             "waiver" => self.gate(Benefit::DepositWaiver, args),
             "pay_later" => self.gate(Benefit::PayLater, args),
+            "bytes" => self.print_bytes(),
             "table" => self.publish(next(args)),
             _ => shard.act(&action(name, args)).map(drop)?,
         }
@@ -122,9 +123,19 @@ impl Script {
         message
     }
 
+    fn history(&self) -> Vec<ledger::Child> {
+        self.shard.0.children(&ChildScan::new(history(record()), Direction::OldestFirst, u16::MAX))
+    }
+
+    fn print_bytes(&mut self) {
+        let rows = self.history().into_iter().map(|row| row.value);
+        for bytes in rows.chain([self.shard.0.order(&record()).unwrap().body]) {
+            self.output.push(bytes.iter().map(|byte| format!("{byte:02x}")).collect());
+        }
+    }
+
     fn print_news(&mut self) {
-        let scan = ChildScan::new(history(record()), Direction::OldestFirst, u16::MAX);
-        for row in self.shard.0.children(&scan).split_off(self.rows_shown) {
+        for row in self.history().split_off(self.rows_shown) {
             self.rows_shown += 1;
             let Change { reason, previous, score, zone, sub_scores: parts, snapshot, .. } =
                 Change::read(&row.value).unwrap();
