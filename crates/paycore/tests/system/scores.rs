@@ -124,7 +124,7 @@ fn a_merchant_learns_the_reason_class_and_never_the_number() {
     let [customer, shop] = [(); 2].map(|()| wallet(&cluster));
     let report = cluster.json(&format!("score open {customer} --born {BORN} --social 613"));
     assert!(mentions(&report, 556), "{report}");
-    let policy = "--mode deposit-free --threshold 550 --risk-cap 99.00";
+    let policy = "--mode deposit-free --threshold 550 --risk-cap 99.00 --currency CNY";
     cluster.json(&format!("service apply {shop} rental {policy}"));
     cluster.json(&format!("service waive {shop}/rental --to live"));
     let rent = |number: &str| {
