@@ -69,7 +69,9 @@ impl Reply {
     }
 
     pub(crate) fn accepted(self) -> Result<Value> {
-        ensure!(self.status.is_success(), "expected success, got {}", self.body);
+        let [code, detail, path] =
+            ["/code", "/detail", "/instance"].map(|field| self.body.text(field));
+        ensure!(self.status.is_success(), "{code}: {detail} ({path})");
         Ok(self.body)
     }
 

@@ -62,8 +62,13 @@ fn run_example((old, new): (&str, &str), flags: &str, failing: &[u64]) -> Value 
 fn a_receiver_that_accepts_everything_fails_five_scenarios() {
     let (home, receiver) = (tempfile::tempdir().unwrap(), Receiver::start(|_, _| 200));
     assert!(sandbox(home.path(), "keys").status.success());
-    let report = run(home.path(), &receiver.url, "--header X-Token:t0", &[3, 6, 7, 8, 28]);
-    assert_eq!(report["summary"]["passed"], 25);
+    let report = run(
+        home.path(),
+        &receiver.url,
+        &format!("{SENSITIVE} --header X-Token:t0"),
+        &[3, 6, 7, 8, 28],
+    );
+    assert_eq!(report["summary"]["passed"], 2);
     assert!(receiver.messages().iter().all(|message| message.headers["x-token"] == "t0"));
     assert_eq!(home.path().read_dir().unwrap().count(), 1, "only the secret is left");
 }

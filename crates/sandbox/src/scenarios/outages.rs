@@ -85,14 +85,19 @@ pub(super) async fn shard_unreachable(session: &mut Session) -> Result<()> {
     checkout.expect_paid_once(session).await
 }
 
+/// New charges are paid until the first attempt at one is refused.
 pub(super) async fn rate_limited(session: &mut Session) -> Result<()> {
-    let checkout = Checkout::unpaid(session, FUNDS).await?;
     let throttled = session.api.with_key(session.cluster.throttled_key().await?);
-    let refusal = until("the rate limit", async || {
+    until("the gateway to accept the key", async || Ok(throttled.get("clock").await.ok())).await?;
+    let (checkout, refusal) = until("the rate limit", async || {
+        let checkout = Checkout::unpaid(session, FUNDS).await?;
+        // This uses up the allowance, however slow the machine is.
+        throttled.get(&checkout.charge).await?;
         let response = throttled.attempt(&checkout.payment).send().await?;
-        Ok((response.status() == StatusCode::TOO_MANY_REQUESTS).then_some(response))
+        Ok((response.status() == StatusCode::TOO_MANY_REQUESTS).then_some((checkout, response)))
     })
     .await?;
+    expect_balance(&session.api, &checkout.customer, FUNDS).await?;
     let pause = refusal.headers().get("retry-after").context("429 without Retry-After")?;
     tokio::time::sleep(Duration::from_secs(pause.to_str()?.parse()?)).await;
     throttled.perform(&checkout.payment).await?;
