@@ -28,6 +28,7 @@ lint:
 	cargo clippy --workspace --all-targets --features sim/run -- -D warnings
 	cargo clippy --workspace -- -D warnings
 	.ci/lint-python
+	.ci/lint-javascript
 	bench/run --check
 
 # The ignored tests, or those that TESTS names: failpoints, real disks, real data and third-party tools.

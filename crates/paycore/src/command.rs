@@ -86,6 +86,7 @@ pub(crate) enum Command {
     Wallet(wallet::Args),
     Score(score::Args),
     Webhook(webhook::Args),
+    Wechatpay(wechatpay::Args),
 }
 
 impl Command {
@@ -135,6 +136,7 @@ impl Command {
             Self::Score(args) => Some(args.reach().flags()),
             Self::Wallet(args) => Some(args.reach().flags()),
             Self::Webhook(args) => Some(args.reach().flags()),
+            Self::Wechatpay(args) => Some(args.connection.flags()),
             Self::BankSim(args) => args.flags(),
             Self::Cluster(_)
             | Self::Completions(_)
@@ -229,6 +231,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Score(args) => score::run(args, around),
         Command::Wallet(args) => wallet::run(args, around),
         Command::Webhook(args) => webhook::run(args, around),
+        Command::Wechatpay(args) => wechatpay::run(args, around),
     }
 }
 

@@ -7,6 +7,7 @@ mod bench;
 mod services;
 mod tariff;
 mod wallet;
+mod wechat;
 
 use std::net::TcpListener;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
@@ -90,6 +91,9 @@ pub(crate) struct Args {
     /// time, and defaults to now. An existing data directory keeps its clock
     #[arg(long, value_name = "START", num_args = 0..=1, require_equals = true, default_missing_value = "now", value_parser = test_clock_start, conflicts_with = "bench")]
     test_clock: Option<Time>,
+    /// Also serve the WeChat Pay API v3 wire format on PORT+400, and print the keys and ids to use
+    #[arg(long, conflicts_with = "bench")]
+    wechatpay: bool,
     /// Flags for the bench, such as `-- --duration 10s`
     #[arg(last = true, value_name = "BENCH_FLAGS", requires = "bench")]
     bench_flags: Vec<String>,
@@ -116,6 +120,7 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let data = args.data.clone().unwrap_or_else(|| temporary.path().to_owned());
     std::fs::create_dir_all(&data).map_err(|why| Failure::io(data.display(), &why))?;
     let (ports, sockets) = open_ports(args)?;
+    let wechat_socket = args.wechatpay.then(|| bind(args, wechat::PORT_ABOVE)).transpose()?;
     let topology = topology(&data, &ports, args.test_clock)?;
 
     let (stop, stopping) = watch::channel(false);
@@ -132,13 +137,23 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             Box::pin(services::open(gateway_address(&topology))).await?;
         }
         show(args, around, &topology, &statuses, has_wallet)?;
+        let mut listener = None;
+        if let Some(socket) = wechat_socket {
+            let start = wechat::Listener::start(&data, gateway_address(&topology), socket);
+            listener.insert(Box::pin(start).await?).show(&around.screen)?;
+        }
+        around.screen.line("\nCtrl-C ends it.")?;
         if let Some(workload) = args.bench {
             return bench::run(args, workload, Some(gateway_address(&topology))).await;
         }
-        tokio::select! {
+        let ended = tokio::select! {
             asked = app::signals::asked_to_stop() => asked,
             () = any_ended(&threads) => Ok(()),
+        };
+        if let Some(listener) = listener {
+            listener.server.stop().await;
         }
+        ended
     });
     stop.send_replace(true);
     let ended = threads.into_iter().map(|thread| match thread.join() {
@@ -155,16 +170,21 @@ fn open_ports(args: &Args) -> Result<(Vec<u16>, Sockets), Failure> {
     let (mut ports, mut open) = (Vec::new(), Vec::new());
     let both = |number: u16| [number, number.saturating_add(ADMIN_ABOVE)];
     for above in (0..=NODES).flat_map(both).chain([HTTP_ABOVE, BANK_ABOVE]) {
-        let wanted = if args.random_ports { 0 } else { args.base_port.saturating_add(above) };
-        let listener = TcpListener::bind(("127.0.0.1", wanted)).map_err(|why| {
-            Failure::io(format!("port {wanted}"), &why)
-                .with_hint("choose others with --base-port PORT, or --random-ports")
-        })?;
+        let listener = bind(args, above)?;
         let address = listener.local_addr().map_err(|why| Failure::io("a port", &why))?;
         ports.push(address.port());
         open.push((address.to_string(), listener));
     }
     Ok((ports, Sockets::opened(open)))
+}
+
+/// Opens the port that lies so far above the base port, or any free one.
+fn bind(args: &Args, above: u16) -> Result<TcpListener, Failure> {
+    let wanted = if args.random_ports { 0 } else { args.base_port.saturating_add(above) };
+    TcpListener::bind(("127.0.0.1", wanted)).map_err(|why| {
+        Failure::io(format!("port {wanted}"), &why)
+            .with_hint("choose others with --base-port PORT, or --random-ports")
+    })
 }
 
 /// Writes the demo's topology where its data is, and reads it like any other.
@@ -472,7 +492,7 @@ fn show(
     for workload in ["spring-festival", "envelope-rush", "checkout", "repayment", "wallet"] {
         screen.line(&format!("  {program} bench {workload} --duration 30s"))?;
     }
-    screen.line("\nCtrl-C ends it.")
+    Ok(())
 }
 
 /// How this program was called, so that the lines shown can be copied.

@@ -31,7 +31,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Merchant onboarding", &["service", "sandbox"]),
     ("Administration", &["tenants", "keys", "tables", "unclaimed", "audit", "read-all"]),
     ("Cluster", &["node", "gateway", "cluster", "directory", "clock", "log"]),
-    ("Testing", &["bench", "verify", "bank-sim"]),
+    ("Testing", &["bench", "verify", "bank-sim", "wechatpay"]),
 ];
 
 /// The visible subcommands by heading. Those in no group come last, under a heading of their own.

@@ -31,6 +31,11 @@ Each source overrides the ones before it. `paycore config show --origin` prints 
 6. Variables of the form `PAYCORE__SECTION__KEY`, such as `PAYCORE__CLIENT__ENDPOINT`.
 7. Command-line flags.";
 
+const WECHATPAY: &str = "\
+## WeChat Pay listener
+
+[`paycore wechatpay`](../wechatpay.md) has a file of its own, which it checks when it starts. Paths in it are relative to the file.";
+
 type Schema = Map<String, Value>;
 
 pub(super) fn page() -> Page {
@@ -40,6 +45,8 @@ pub(super) fn page() -> Page {
     add_file::<Topology>(&mut page);
     page.add(SETTINGS);
     add_file::<Settings>(&mut page);
+    page.add(WECHATPAY);
+    add_file::<wechatpay::Config>(&mut page);
     page
 }
 

@@ -717,7 +717,8 @@ pub(crate) fn post_without_key(address: &str, path: &str, body: &str) -> Option<
     ask(address, &head, body)
 }
 
-fn ask(address: &str, head: &str, body: &str) -> Option<(u16, String)> {
+/// Sends a request line with headers, and a body.
+pub(crate) fn ask(address: &str, head: &str, body: &str) -> Option<(u16, String)> {
     let mut stream = TcpStream::connect(address).ok()?;
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     write!(stream, "{head}Host: {address}\r\nConnection: close\r\n\r\n{body}").ok()?;

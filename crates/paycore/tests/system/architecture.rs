@@ -35,7 +35,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         ],
     ),
     ("import", &["app", "client", "ledger", "wire"]),
-    ("wechatpay", &["app", "client", "wire"]),
+    ("wechatpay", &["app", "client", "products", "wire"]),
     ("sandbox", &["app", "client", "gateway", "loadtest", "wire"]),
     ("feed", &["app", "client", "wire"]),
     (
@@ -70,6 +70,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "runtime",
             "sandbox",
             "server",
+            "wechatpay",
             "wire",
         ],
     ),

@@ -56,6 +56,7 @@ mod transfers;
 mod wallets;
 mod watched;
 mod webhooks;
+mod wechatpay;
 
 #[expect(dead_code, reason = "tests read the table, not each name")]
 #[path = "../../../server/src/admin/series.rs"]

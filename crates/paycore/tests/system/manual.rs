@@ -13,4 +13,5 @@ mod links;
 mod page;
 mod sdk_example;
 mod webhook_example;
+mod wechatpay_example;
 mod wording;

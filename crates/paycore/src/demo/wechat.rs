@@ -1,0 +1,174 @@
+//! `paycore demo --wechatpay`: a listener with one merchant, a live service and two test payers.
+
+use std::fs::File;
+use std::io::Write as _;
+use std::net::TcpListener;
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::Path;
+
+use app::exit::Failure;
+use app::output::Screen;
+use client::scores::{NewScore, ScoreInputs};
+use client::{
+    AccountId, Client, Currency, CustomerRequest, Identity, Money, NewCard, NewService, Request,
+    ServiceChange, ServiceId, ServiceMode, ServiceStage,
+};
+use wechatpay::{Config, PemKeyPair, Server};
+use wire::proto::v1::{Alias, PutAliasRequest};
+
+/// How far the listener's port lies above the gateway's gRPC port.
+pub(super) const PORT_ABOVE: u16 = 400;
+
+const MCHID: &str = "1000000001";
+const APPID: &str = "wx0000000000000001";
+const SERIAL_NO: &str = "01";
+const PUBLIC_KEY_ID: &str = "PUB_KEY_ID_0001";
+
+/// The merchant has an account of its own, because the listener takes its webhook endpoint.
+const MERCHANT: &str = "acc_wx_shop";
+const PAYER: &str = "acc_wx_payer";
+const EMPTY_PAYER: &str = "acc_wx_empty";
+
+/// The payer's opening balance and the service's risk cap, in fen.
+const OPENING: u64 = 10_000_000;
+const RISK_CAP: u64 = 100_000;
+
+/// With these inputs a new score is above the service's threshold.
+const SCORE_INPUT: u32 = 700;
+const THRESHOLD: u32 = 550;
+
+pub(super) struct Listener {
+    pub(super) server: Server,
+    /// What a merchant's code needs, by the name of its environment variable.
+    settings: Vec<(&'static str, String)>,
+}
+
+impl Listener {
+    /// Sets up what `data` lacks, and starts to serve.
+    pub(super) async fn start(
+        data: &Path,
+        gateway: &str,
+        socket: TcpListener,
+    ) -> Result<Self, Failure> {
+        let address = socket.local_addr().map_err(|why| Failure::io("a port", &why))?;
+        let data = std::path::absolute(data).map_err(|why| Failure::io(data.display(), &why))?;
+        let file = |name: &str| data.join(name).display().to_string();
+        let client = Client::connect(format!("http://{gateway}")).await?;
+        let account = || Request::open_account(Currency::CNY);
+        let (service, payer, empty_payer) = tokio::try_join!(
+            Box::pin(open_merchant(&client)),
+            Box::pin(open_payer(&client, PAYER, account().with_opening(fen(OPENING).amount))),
+            Box::pin(open_payer(&client, EMPTY_PAYER, account())),
+        )?;
+        let settings = vec![
+            ("URL", format!("http://{address}")),
+            ("MCHID", MCHID.to_owned()),
+            ("APPID", APPID.to_owned()),
+            ("SERIAL_NO", SERIAL_NO.to_owned()),
+            ("PRIVATE_KEY", file("merchant.key")),
+            ("APIV3_KEY", make_keys(&data)?),
+            ("PUBLIC_KEY", file("listener.pub")),
+            ("PUBLIC_KEY_ID", PUBLIC_KEY_ID.to_owned()),
+            ("SERVICE_ID", service.to_string().replace("svc_", "")),
+            ("OPENID", payer.to_string()),
+            ("EMPTY_OPENID", empty_payer.to_string()),
+        ];
+        let config = format!(
+            r#"listen = "{address}"
+url = "http://{address}"
+topology = "cluster.toml"
+private_key = "listener.key"
+public_key_id = "{PUBLIC_KEY_ID}"
+
+[[merchants]]
+mchid = "{MCHID}"
+appid = "{APPID}"
+account = "{MERCHANT}"
+serial_no = "{SERIAL_NO}"
+public_key = "merchant.pub"
+apiv3_key = "merchant.apiv3"
+test_payers = ["{PAYER}", "{EMPTY_PAYER}", "acc_lin", "acc_wang"]
+"#
+        );
+        let path = data.join("wechatpay.toml");
+        write_private(&path, &config)?;
+        let server = Box::pin(wechatpay::start(&Config::load(&path)?, socket, client)).await?;
+        Ok(Self { server, settings })
+    }
+
+    pub(super) fn show(&self, screen: &Screen) -> Result<(), Failure> {
+        screen.line(&format!(
+            "\nWeChat Pay API v3 (the wire format, not WeChat's service), for the merchant {MERCHANT}:\n"
+        ))?;
+        self.settings.iter().try_for_each(|(name, value)| {
+            screen.line(&format!("  export WECHATPAY_{name}='{}'", value.replace('\'', r"'\''")))
+        })
+    }
+}
+
+/// Makes the keys unless they exist, and returns the APIv3 key, which is written last.
+fn make_keys(data: &Path) -> Result<String, Failure> {
+    let apiv3 = data.join("merchant.apiv3");
+    if !apiv3.exists() {
+        for owner in ["listener", "merchant"] {
+            let pair = PemKeyPair::generate()?;
+            write_private(&data.join(format!("{owner}.key")), &pair.private)?;
+            write_private(&data.join(format!("{owner}.pub")), &pair.public)?;
+        }
+        write_private(&apiv3, &wechatpay::random_token())?;
+    }
+    app::input::read_text(&apiv3).map_err(|why| Failure::io(apiv3.display(), &why))
+}
+
+fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
+    let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(path);
+    file.and_then(|mut file| file.write_all(text.as_bytes()))
+        .map_err(|why| Failure::io(path.display(), &why))
+}
+
+/// Every step has a fixed key, so a demo with kept data replays it.
+fn key(step: &str, alias: &str) -> String {
+    format!("paycore demo: {step} {alias}")
+}
+
+fn fen(units: u64) -> Money {
+    Money::minor(units, Currency::CNY).expect("a valid amount")
+}
+
+async fn open(client: &Client, alias: &str, request: Request) -> Result<AccountId, Failure> {
+    let account = client.send(&request.with_key(key("open", alias))).await?.account;
+    let account = account.ok_or_else(|| Failure::internal("the response has no account id"))?;
+    let named = Some(Alias { alias: alias.to_owned(), account: account.to_string() });
+    client.put_alias(PutAliasRequest { idempotency_key: key("name", alias), alias: named }).await?;
+    Ok(account)
+}
+
+async fn open_merchant(client: &Client) -> Result<ServiceId, Failure> {
+    let account = open(client, MERCHANT, Request::open_account(Currency::CNY)).await?;
+    let new =
+        NewService::new(account, "rental", ServiceMode::DepositFree, THRESHOLD, fen(RISK_CAP));
+    let service = client.create_service(&new.with_key(key("apply", MERCHANT))).await?;
+    client
+        .change_service(service, &ServiceChange::Waive(ServiceStage::Live), &key("waive", MERCHANT))
+        .await?;
+    Ok(service)
+}
+
+/// Opening a score needs a card. It is unbound afterwards, so that a collection fails when the balance is short.
+async fn open_payer(client: &Client, alias: &str, request: Request) -> Result<AccountId, Failure> {
+    let account = open(client, alias, request).await?;
+    if client.score(account).await.is_ok() {
+        return Ok(account);
+    }
+    let identity = Identity { class: 3, is_name_checked: true, is_face_checked: true };
+    let identify = CustomerRequest::identity(account, identity).with_key(key("identify", alias));
+    client.change_customer(&identify).await?;
+    let card = NewCard::new(account, "sim", "6200000000000005").with_key(key("bind", alias));
+    let card = client.bind_card(&card).await?.card;
+    let card = card.ok_or_else(|| Failure::internal("the response has no card id"))?;
+    let inputs =
+        ScoreInputs { social: Some(SCORE_INPUT), assets: Some(SCORE_INPUT), ..Default::default() };
+    client.open_score(&NewScore::new(account, "1990-01-01").with_inputs(inputs)).await?;
+    client.change_customer(&CustomerRequest::unbind(card)).await?;
+    Ok(account)
+}

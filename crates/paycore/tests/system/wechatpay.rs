@@ -1,0 +1,13 @@
+//! The WeChat Pay API v3 listener, as a process of its own in front of a real cluster.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    clippy::arithmetic_side_effects,
+    reason = "a test that cannot go on has failed"
+)]
+
+mod notifications;
+mod requests;
+mod sdks;
+mod site;

@@ -1,0 +1,53 @@
+//! Notifications are retried by the ledger, and obey the address guard of webhooks.
+
+use serde_json::json;
+
+use super::site::{NATIVE, SHOP, Site, order};
+use crate::support::mock_server::{MockServer, head};
+use crate::support::until;
+
+#[test]
+fn a_notification_is_retried_until_accepted_and_never_sent_to_a_blocked_address() {
+    let mut site = Site::start();
+    let answers = ["410 Gone", "202 Accepted", "307 Moved\r\nLocation: /elsewhere"];
+    let receiver =
+        MockServer::start(None, move |_, before| head(answers.get(before).unwrap_or(&"200 OK")));
+    let url = format!("http://{}/notify", receiver.address);
+    let pay = |site: &Site, number: &str| {
+        site.ok(&format!("/sandbox/transactions/{number}/pay"), &json!({ "openid": "acc_payer" }))
+    };
+    for number in ["retried", "stored"] {
+        site.ok(NATIVE, &order(number, &url));
+    }
+    pay(&site, "retried");
+    let retries = |site: &Site| site.read("/v1/accounts/acc_shop/endpoint")["retries"].clone();
+    until("the first attempt fails", || retries(&site).get(0).cloned());
+    site.start_listener();
+    site.cluster.json("webhook rotate acc_shop");
+    until("the notification is accepted", || {
+        site.cluster.json("clock advance 20s");
+        (receiver.requests().len() > answers.len() && retries(&site) == json!([])).then_some(())
+    });
+
+    // The listener alone gets the rules of production, so the nodes still reach it.
+    site.cluster.edit_topology("listener-topology.toml", &[("private = true", "")]);
+    site.start_listener();
+    let with_tls = url.replace("http:", "https:");
+    for url in [&url, &with_tls] {
+        let (status, error) = site.call(SHOP, NATIVE, &order("refused", url));
+        assert_eq!((status, &error["detail"]["field"]), (400, &json!("/notify_url")));
+    }
+    site.ok(NATIVE, &order("named", &with_tls.replace("127.0.0.1", "localhost")));
+    for (number, why) in [("stored", "the address is private"), ("named", "no public address")] {
+        pay(&site, number);
+        until(why, || site.cluster.log_of("wechatpay").contains(why).then_some(()));
+    }
+    let targets: Vec<_> = receiver.requests().into_iter().map(|request| request.target).collect();
+    assert_eq!(targets, ["/notify"; 4]);
+
+    site.listener = None;
+    site.cluster.json(&format!("webhook set acc_rival {url}"));
+    let endpoint = &site.cluster.endpoint;
+    let (_, error) = site.cluster.refused(&format!("wechatpay wechatpay.toml -e {endpoint}"));
+    assert!(error.contains("has another webhook endpoint"), "{error}");
+}

@@ -1,0 +1,71 @@
+//! How the wire format writes ids, times and amounts.
+
+use std::fmt::Display;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use client::{Currency, RefundId, Time};
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use jiff::tz::{self, TimeZone};
+use ring::digest::{SHA256, digest};
+use serde_json::Value;
+
+/// Most ids and numbers of the format have at most this many characters. Merchants size their columns by it.
+pub(crate) const ID_CHARS_MAX: usize = 32;
+
+/// The format's three ways to write a time, all in UTC+8.
+pub(crate) const RFC_3339: &str = "%Y-%m-%dT%H:%M:%S%:z";
+pub(crate) const COMPACT: &str = "%Y%m%d%H%M%S";
+pub(crate) const IN_BILLS: &str = "%Y-%m-%d %H:%M:%S";
+
+const CHINA: TimeZone = TimeZone::fixed(tz::offset(8));
+
+pub(crate) fn china_time(time: Time, pattern: &str) -> String {
+    let time = i64::try_from(time.0).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+    time.unwrap_or(Timestamp::MAX).to_zoned(CHINA).strftime(pattern).to_string()
+}
+
+/// Reads an RFC 3339 time.
+pub(crate) fn parse_time(text: &str) -> Option<Time> {
+    log_time(text.parse::<Timestamp>().ok()?)
+}
+
+pub(crate) fn parse_compact_time(text: &str) -> Option<Time> {
+    log_time(CHINA.to_timestamp(DateTime::strptime(COMPACT, text).ok()?).ok()?)
+}
+
+/// Converts a timestamp of protobuf or of the calendar library.
+pub(crate) fn log_time(time: impl TryInto<SystemTime>) -> Option<Time> {
+    time.try_into().ok()?.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok().map(Time)
+}
+
+/// What follows the prefix of a paycore id or name, such as the 32 digits of `charges/chg_…`.
+pub(crate) fn digits(id: impl Display) -> String {
+    id.to_string().rsplit('_').next().unwrap_or_default().to_owned()
+}
+
+/// A refund's own id is too long for the format. No call takes a `refund_id`, so a hash will do.
+pub(crate) fn refund_id(id: RefundId) -> String {
+    let hash = hex(digest(&SHA256, id.to_string().as_bytes()).as_ref());
+    format!("{hash:.ID_CHARS_MAX$}")
+}
+
+pub(crate) fn yuan(fen: i128) -> String {
+    Currency::CNY.display(fen).to_string()
+}
+
+pub(crate) fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// The format omits a field that is not set.
+pub(crate) fn without_nulls(value: Value) -> Value {
+    match value {
+        Value::Object(fields) => {
+            let set = fields.into_iter().filter(|(_, value)| !value.is_null());
+            set.map(|(name, value)| (name, without_nulls(value))).collect()
+        }
+        Value::Array(items) => items.into_iter().map(without_nulls).collect(),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value,
+    }
+}
