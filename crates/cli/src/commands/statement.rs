@@ -238,6 +238,7 @@ impl Line {
         let kind = match posting.kind() {
             v1::JournalKind::Unspecified => return None,
             _ if posting.exact_kind == "credit" => "credit",
+            _ if posting.exact_kind == "service_order" => "service_order",
             v1::JournalKind::Opening => "opening",
             v1::JournalKind::Transfer => "transfer",
             v1::JournalKind::Post => "post",

@@ -33,6 +33,7 @@ impl Layout {
         let time = posting.post_time.map(|time| time.to_string()).unwrap_or_default();
         let kind =
             posting.kind().as_str_name().trim_start_matches("JOURNAL_KIND_").to_ascii_lowercase();
+        let kind = if posting.exact_kind.is_empty() { &kind } else { &posting.exact_kind };
         let v1::Posting { transfer, counter_account, .. } = posting;
         let balance = amount(posting.balance.as_ref());
         self.line(

@@ -110,7 +110,7 @@ impl Shop {
 }
 
 #[test]
-fn orders_are_collected_once_across_a_silent_bank_and_a_restart() {
+fn orders_are_collected_once_across_a_silent_bank_and_a_leader_kill() {
     let address = free();
     let webhooks = "\n[callbacks]\nsecret = \"passwords.secret\"\nprivate = true\n";
     let mut cluster = cluster_with_a_bank_and((&address, 60), (3, 3), &[], webhooks);

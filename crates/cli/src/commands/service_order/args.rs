@@ -60,7 +60,7 @@ pub(super) enum Command {
     Pay {
         #[command(flatten)]
         target: Target,
-        /// `wallet`, `credit`, or a card by its id, label or last four digits
+        /// `wallet`, `credit`, or a card by its id or label
         #[arg(long, value_name = "SOURCE", default_value = "wallet")]
         from: String,
         #[command(flatten)]
@@ -188,6 +188,7 @@ pub(super) struct Password {
 }
 
 #[derive(Debug, clap::Args)]
+#[group(skip)]
 pub(super) struct List {
     /// List only those of this merchant or customer
     #[arg(long)]
@@ -216,7 +217,7 @@ pub(super) struct Parties {
 pub(super) struct Funding {
     /// Alias or id of the customer's account
     pub(super) customer: String,
-    /// Up to 8 sources to try first: `wallet`, `credit`, or a card by its id, label or last four digits
+    /// Up to 8 sources to try first: `wallet`, `credit`, or a card by its id or label
     pub(super) sources: Vec<String>,
     #[command(flatten)]
     pub(super) password: Password,
