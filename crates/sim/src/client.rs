@@ -4,6 +4,7 @@ mod annotations;
 mod appeals;
 mod cards;
 mod codes;
+mod credit;
 mod directed;
 mod envelopes;
 mod files;
@@ -80,6 +81,7 @@ impl Client {
         while simulated::elapsed() < until {
             match Work::pick(&self.draw.work, &mut self.session.chance) {
                 Work::Transfer => self.transfer().await,
+                Work::Credit => self.borrow().await,
                 Work::Hot => self.pay_one().await,
                 Work::Storm => self.storm().await,
                 Work::Hold => self.hold().await,

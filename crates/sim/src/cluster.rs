@@ -12,7 +12,7 @@ use crate::chance::Chance;
 use crate::draw::Draw;
 use crate::driver::Door;
 use crate::host::{Host, Plan};
-use crate::machine::{Calendar, Machine, Watchmaker};
+use crate::machine::{Machine, Watchmaker};
 use crate::outside::Outside;
 use crate::receiver::Receiver;
 use crate::reigns::Reigns;
@@ -29,7 +29,6 @@ pub(crate) struct Cluster {
     /// The gateways' streams to the nodes.
     pub(crate) wires: Wires,
     seed: u64,
-    calendar: Calendar,
     places: Arc<Mutex<BTreeMap<u64, Place>>>,
 }
 
@@ -52,10 +51,10 @@ impl Cluster {
         let calendar = draw.calendar();
         let outside = Outside { bank: Bank::new(seed, calendar), receiver: Receiver::new(seed) };
         let reigns = Reigns::default();
-        let plan = Plan { nodes, replicas, shards, network, trace, reigns, outside };
+        let plan = Plan { nodes, replicas, shards, network, trace, reigns, outside, calendar };
         let (watchmaker, places) = (Watchmaker::default(), Arc::default());
         let wires = Wires::new(Chance::of(seed, "wires"));
-        let cluster = Self { plan, sky, watchmaker, wires, seed, calendar, places };
+        let cluster = Self { plan, sky, watchmaker, wires, seed, places };
         for id in 1..=nodes {
             cluster.add(id);
         }
@@ -63,7 +62,8 @@ impl Cluster {
     }
 
     fn add(&self, id: u64) {
-        let machine = Machine::new(Chance::of(self.seed, &format!("machine {id}")), self.calendar);
+        let machine =
+            Machine::new(Chance::of(self.seed, &format!("machine {id}")), self.plan.calendar);
         self.watchmaker.knows(&machine.clocks);
         let place = Place { machine: Some(machine), host: None, is_gone: false };
         self.places().insert(id, place);

@@ -11,6 +11,7 @@ use std::time::Duration;
 use crate::chance::Chance;
 use crate::faults::{Fault, Part};
 use crate::machine::Calendar;
+use crate::nights;
 use crate::work::Work;
 
 /// One seed in so many has all kinds of harm and all kinds of work.
@@ -18,6 +19,12 @@ const ALL_EVERY: u64 = 8;
 
 /// The seeds up to this one draw no later work ([`Work::is_later`]): planted bugs are looked for among them.
 const FIRST_SEEDS: u64 = 100;
+
+/// One later seed in so many is a credit run. It is odd, so that these do not all replace runs with a quota.
+const CREDIT_EVERY: u64 = 11;
+
+/// The weight of credit in such a run: nearly every client begins with it.
+const CREDIT_WEIGHT: u64 = 40;
 
 /// The parameters of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,11 +93,14 @@ impl Draw {
             let is_on = has_all || kind == Work::Transfer || chance.happens(600);
             work.insert(kind, if is_on { chance.between(1, 6) } else { 0 });
         }
+        let has_credit = seed > FIRST_SEEDS && seed.is_multiple_of(CREDIT_EVERY);
+        separate_credit(&mut work, has_credit);
         let clients = chance.between(20, 40);
         // A group costs as much as it has replicas: large clusters are looked at for a shorter time.
         let cost =
             u64::from(shards).saturating_add(1).saturating_mul(replicas).saturating_add(nodes);
         let harm_ms = HARM_COST_MS.checked_div(cost).unwrap_or(0).clamp(HARM_MS_MIN, HARM_MS_MAX);
+        let harm_ms = if has_credit { nights::HARM_MS } else { harm_ms };
         let gateways = apart.between(1, GATEWAYS_MAX);
         let sessions = later.between(clients / 4, clients / 2);
         let repays_by_card = work.get(&Work::CardRepayment).is_some_and(|weight| *weight > 0);
@@ -109,12 +119,29 @@ impl Draw {
         }
     }
 
-    pub(crate) const fn calendar(&self) -> Calendar {
-        if self.has_quota { Calendar::WITH_QUOTA } else { Calendar::USUAL }
+    pub(crate) fn calendar(&self) -> Calendar {
+        if self.work.get(&Work::Credit).is_some_and(|weight| *weight > 0) {
+            Calendar::NIGHTS
+        } else if self.has_quota {
+            Calendar::WITH_QUOTA
+        } else {
+            Calendar::USUAL
+        }
     }
 
     pub(crate) fn harm(&self) -> Duration {
         Duration::from_millis(self.harm_ms)
+    }
+}
+
+/// Leaves a run either credit or the work that assumes a single day.
+fn separate_credit(work: &mut BTreeMap<Work, u64>, has_credit: bool) {
+    for (kind, weight) in work {
+        if *kind == Work::Credit {
+            *weight = if has_credit { CREDIT_WEIGHT } else { 0 };
+        } else if has_credit && !kind.survives_midnight() {
+            *weight = 0;
+        }
     }
 }
 

@@ -23,7 +23,7 @@ use crate::oracle::{self, Promise};
 use crate::work::Work;
 
 /// Where money goes that leaves the cluster.
-const NOWHERE: AccountId = AccountId::from_u128(0);
+pub(crate) const NOWHERE: AccountId = AccountId::from_u128(0);
 
 /// What has become of a hold.
 #[derive(Clone, Copy, Debug)]
@@ -479,7 +479,7 @@ impl Effects {
         }
     }
 
-    fn moves(&mut self, debit: AccountId, credit: AccountId, minor: u64) {
+    pub(crate) fn moves(&mut self, debit: AccountId, credit: AccountId, minor: u64) {
         let mut change = |account, by: i128| {
             let balance = self.balances.entry(account).or_default();
             *balance = balance.saturating_add(by);

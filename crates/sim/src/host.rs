@@ -13,7 +13,7 @@ use shard::{Outbound, ShardRuntime, ShardTransport};
 use tokio::sync::oneshot;
 
 use crate::driver::{Ask, Door, drive};
-use crate::machine::{Machine, data_dir};
+use crate::machine::{Calendar, Machine, data_dir};
 use crate::outside::Outside;
 use crate::reigns::Reigns;
 use crate::trace::Trace;
@@ -46,6 +46,7 @@ pub(crate) struct Plan {
     pub(crate) reigns: Reigns,
     /// Whose cards are repaid.
     pub(crate) outside: Outside,
+    pub(crate) calendar: Calendar,
 }
 
 /// Where a node listens.
@@ -58,6 +59,7 @@ impl Plan {
         let peers = peers.iter().map(|node| (*node, address(*node))).collect();
         let mut config =
             NodeConfig::new(id, data_dir(), peers, self.shards, &crate::debts::WithDebts);
+        config.test_clock = self.calendar.skips.then(|| ledger::Time(self.calendar.honest_ms()));
         config.joins = id > self.nodes;
         config.replicas = usize::try_from(self.replicas).unwrap_or(usize::MAX);
         config.log.segment_bytes = SEGMENT_BYTES;

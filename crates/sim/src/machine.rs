@@ -14,6 +14,7 @@ use storage::store::{Fault, FileStore, Lost, SimFiles};
 use tokio::sync::{Notify, watch};
 
 use crate::chance::Chance;
+use crate::nights;
 
 /// Where every machine keeps its node's data.
 pub(crate) fn data_dir() -> PathBuf {
@@ -28,17 +29,28 @@ const BEFORE_DUE_MS: u64 = 7_000;
 pub(crate) struct Calendar {
     /// What falls due by the minute falls due then: the second minute of a month in London, which begins while harm is done.
     pub(crate) due_ms: u64,
+    /// Whether a test clock skips from midnight to midnight.
+    pub(crate) skips: bool,
 }
 
 impl Calendar {
     /// January 2026.
-    pub(crate) const USUAL: Self = Self { due_ms: 1_767_225_660_000 };
+    pub(crate) const USUAL: Self = Self { due_ms: 1_767_225_660_000, skips: false };
+
+    /// The first quarter of 2026: see [`nights`].
+    pub(crate) const NIGHTS: Self = Self { skips: true, ..Self::USUAL };
 
     /// March 2018, when a part of each month's repayments was free. A table could say so too, but not before an hour has passed.
-    pub(crate) const WITH_QUOTA: Self = Self { due_ms: 1_519_862_460_000 };
+    pub(crate) const WITH_QUOTA: Self = Self { due_ms: 1_519_862_460_000, skips: false };
 
     /// What a clock shows that is always right.
     pub(crate) fn honest_ms(self) -> u64 {
+        let skipped = self.skips.then(|| nights::time_at(uptime_ms())).flatten();
+        skipped.map_or_else(|| self.wall_ms(), |time| time.0)
+    }
+
+    /// The same without the skips, which machines' own clocks do not make.
+    fn wall_ms(self) -> u64 {
         self.due_ms.saturating_sub(BEFORE_DUE_MS).saturating_add(uptime_ms())
     }
 }
@@ -85,7 +97,7 @@ impl Clocks {
         let uptime_ms = uptime_ms();
         let fast_ppm = self.0.fast_ppm.load(Ordering::Relaxed);
         let gained = i64::try_from(uptime_ms).unwrap_or(0).saturating_mul(fast_ppm) / 1_000_000;
-        let wall_ms = self.0.calendar.honest_ms().saturating_add(self.0.ahead_ms);
+        let wall_ms = self.0.calendar.wall_ms().saturating_add(self.0.ahead_ms);
         wall_ms.saturating_add_signed(gained)
     }
 }

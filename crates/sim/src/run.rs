@@ -24,9 +24,13 @@ use crate::oracle::Oracle;
 use crate::report::Report;
 use crate::session::Session;
 use crate::trace::Trace;
+use crate::{credit, nights};
 
 /// How long everything may take to be well, without harm: to begin with, and in the end.
 const LIVENESS: Duration = Duration::from_secs(60);
+
+/// The same for a credit line, which may wait for the bank once for each month that it is behind.
+const BANK_LIVENESS: Duration = Duration::from_secs(240);
 
 /// How often it is looked whether everything has come to rest.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -87,7 +91,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
 
     let statements = statements(&cluster, &accounts).await;
     let events = events(&cluster, &[&accounts[..], &oracle.spares()].concat()).await;
-    let effects = effects(&cluster, &oracle, &accounts);
+    let effects = effects(&cluster, &oracle, &accounts).await;
     let view = View {
         cluster: &cluster,
         oracle: &oracle,
@@ -120,9 +124,22 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
 }
 
 /// What follows from all that clients heard, and from what the bank did.
-fn effects(cluster: &Cluster, oracle: &Oracle, accounts: &[AccountId]) -> Option<Effects> {
+async fn effects(cluster: &Cluster, oracle: &Oracle, accounts: &[AccountId]) -> Option<Effects> {
     let known = (&oracle.shares(), &cluster.plan.outside.bank);
-    Effects::of(&oracle.promises(), known, accounts, cluster.plan.shards)
+    let mut effects = Effects::of(&oracle.promises(), known, accounts, cluster.plan.shards)?;
+    for line in credit_lines(cluster, oracle).await? {
+        line.check(oracle, &cluster.plan.outside.bank, &mut effects);
+    }
+    Some(effects)
+}
+
+/// Waits for the credit lines to come to rest, and reads them.
+async fn credit_lines(cluster: &Cluster, oracle: &Oracle) -> Option<Vec<credit::Statement>> {
+    let lines = simulated::timeout(BANK_LIVENESS, credit::statements(cluster, oracle)).await;
+    if lines.is_none() {
+        oracle.accuses("liveness: a credit line does not come to rest".to_owned());
+    }
+    lines
 }
 
 /// Starts all nodes, opens all accounts, and waits until the shards can use the tables.
@@ -131,6 +148,9 @@ async fn begin(cluster: &Cluster, oracle: &Oracle, first: &mut Client) {
         if let Err(error) = cluster.start(id).await {
             oracle.accuses(format!("node {id} does not open a new disk: {error}"));
         }
+    }
+    if cluster.plan.calendar.skips {
+        simulated::spawn(nights::advance_clocks(cluster.clone()));
     }
     if simulated::timeout(LIVENESS, first.open()).await.is_none() {
         oracle.accuses("liveness: no accounts in a new cluster".to_owned());
@@ -190,6 +210,7 @@ async fn come_to_rest(
     }
     // What is on its way to their receiver is still reported.
     simulated::sleep(LAST_EVENTS).await;
+    credit_lines(cluster, oracle).await;
     rest(cluster, oracle, operator).await;
     if simulated::timeout(LIVENESS, first.look_for_given_up()).await.is_none() {
         oracle.accuses("liveness: nobody says what became of a request".to_owned());

@@ -324,6 +324,8 @@ impl Session {
     fn take(&self, failure: Failure) {
         match failure {
             Failure::DiskFull => self.oracle.heard_full(),
+            // A shard skips days before it hears that the meta group has.
+            Failure::TablesStale if self.cluster.plan.calendar.skips => {}
             Failure::NoLeader
             | Failure::Draining
             | Failure::Overloaded

@@ -86,11 +86,13 @@ pub enum Work {
     ServiceOrder,
     /// An appeal races the default that freezes a score's benefits.
     Appeal,
+    /// Borrowers race with bills, autopay, arrears and closing. The run skips from midnight to midnight.
+    Credit,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 39] = [
+    pub const ALL: [Self; 40] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -130,6 +132,7 @@ impl Work {
         Self::Annotation,
         Self::ServiceOrder,
         Self::Appeal,
+        Self::Credit,
     ];
 
     /// Its name, as it is written and read.
@@ -175,6 +178,7 @@ impl Work {
             Self::Annotation => "annotation",
             Self::ServiceOrder => "service-order",
             Self::Appeal => "appeal",
+            Self::Credit => "credit",
         }
     }
 
@@ -186,6 +190,11 @@ impl Work {
     /// Whether the first seeds go without it. Tests name those for what they find, which any other mix of work would change.
     pub(crate) fn is_later(self) -> bool {
         self > Self::Endpoint
+    }
+
+    /// Whether its checks hold in a run of several months. The others assume a single day.
+    pub(crate) const fn survives_midnight(self) -> bool {
+        matches!(self, Self::Transfer | Self::Storm | Self::Read | Self::Multi | Self::Credit)
     }
 
     /// One kind, each as often as it weighs.

@@ -11,7 +11,7 @@ use ledger::Plant;
 
 /// Bugs, and a seed that catches each. When what seeds draw has changed it may be another's turn; then the first
 /// that catches it stands in the output.
-const CAUGHT: [(Plant, u64); 31] = [
+const CAUGHT: [(Plant, u64); 34] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -42,6 +42,9 @@ const CAUGHT: [(Plant, u64); 31] = [
     (Plant::ModifyInFlight, 1),
     (Plant::SyncInFlight, 1),
     (Plant::FreezeDespiteAppeal, 1),
+    (Plant::StaleCreditDate, 1),
+    (Plant::BillReturnedPurchase, 1),
+    (Plant::LendAfterClosing, 1),
     (Plant::LateAcknowledgement, 1),
 ];
 
@@ -59,6 +62,9 @@ const PAY_LATER_BUGS: [Plant; 4] =
 /// The same for [`Plant::LateAcknowledgement`].
 const SLOW_LINKS: &str =
     "nodes=3 shards=1 replicas=3 clients=40 harm=60000 work=transfer:3,read:10 faults=slow-link";
+
+/// The same for the bugs of credit lines, which the first seeds do not draw.
+const CREDIT: &str = "nodes=3 shards=2 replicas=3 clients=40 harm=25000 work=credit:1 faults=kill,cut-off,break,lead";
 
 /// A bug that so many seeds do not notice is missed.
 const SEEDS_MAX: u64 = 100;
@@ -101,6 +107,11 @@ fn what_is_broken(sim: &Path, plant: Option<Plant>, seed: u64) -> Option<String>
     }
     if plant.is_some_and(|plant| PAY_LATER_BUGS.contains(&plant)) {
         command.args(["--draw", PAY_LATER]);
+    }
+    if let Some(Plant::StaleCreditDate | Plant::BillReturnedPurchase | Plant::LendAfterClosing) =
+        plant
+    {
+        command.args(["--draw", CREDIT]);
     }
     if plant == Some(Plant::PlainRead) {
         command.args(["--draw", READS]);

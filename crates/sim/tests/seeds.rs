@@ -133,6 +133,23 @@ fn later_work_is_done_and_holds() {
 }
 
 #[test]
+fn credit_holds_and_every_race_goes_both_ways() {
+    let draw = "nodes=3 shards=2 replicas=3 clients=40 harm=25000 work=credit:1 faults=kill,cut-off,break,lead";
+    let mut summary = Summary::default();
+    for report in run_all(&[1, 2].map(|seed| (seed, draw.parse().unwrap()))) {
+        assert!(report.broken.is_empty() && report.counts(), "{report}");
+        summary.add(&report);
+    }
+    let races = ["repay-*-midnight", "repay-*-autopay", "refund-*-bill", "spend-*-close"];
+    let races = races.iter().flat_map(|race| ["before", "after"].map(|it| race.replace('*', it)));
+    let others =
+        ["spend-across-close", "over-limit", "suspended", "returned", "card-paid", "card-failed"];
+    for end in races.chain(others.map(str::to_owned)) {
+        assert!(summary.ends.contains_key(&format!("credit:{end}")), "no {end}: {summary}");
+    }
+}
+
+#[test]
 fn seeds_that_ever_failed_hold() {
     let lines = FAILED_ONCE.lines().filter(|line| !line.starts_with('#'));
     let runs: Vec<_> = lines

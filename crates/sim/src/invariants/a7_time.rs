@@ -10,7 +10,10 @@ const SLACK_MS: u64 = 1_500;
 
 /// Whether a log time that somebody was told is one that no clock shows yet, had none ever jumped.
 pub(crate) fn is_ahead(cluster: &Cluster, at: Time) -> bool {
-    at > Time(cluster.watchmaker.latest_ms()).plus_ms(SLACK_MS)
+    let calendar = cluster.plan.calendar;
+    let latest_ms =
+        if calendar.skips { calendar.honest_ms() } else { cluster.watchmaker.latest_ms() };
+    at > Time(latest_ms).plus_ms(SLACK_MS)
 }
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {

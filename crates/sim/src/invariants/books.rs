@@ -7,13 +7,14 @@ use super::View;
 use crate::bank::{self, Bank, Flow};
 use crate::effects::Effects;
 
-const KINDS: [AccountKind; 6] = [
+const KINDS: [AccountKind; 7] = [
     Flow::FromCard.account(),
     Flow::ToCard.account(),
     AccountKind::Reserve(bank::NUMBER),
     AccountKind::Fees,
     AccountKind::Suspense,
     AccountKind::Late,
+    AccountKind::CreditClearing,
 ];
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {
