@@ -34,16 +34,28 @@ pub struct FinancedPayment {
     pub note: Vec<u8>,
 }
 
-/// What a payment with credit carries to its payee.
+/// What a payment with credit carries to its payee. The fields are bytes, because padding would enlarge every command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Financing {
-    /// As bytes, because the alignment of an id would enlarge every payment in a channel.
     borrower: [u8; 16],
-    pub(crate) tenant: TenantId,
-    pub(crate) fee: u64,
+    tenant: [u8; 4],
+    fee: [u8; 8],
 }
 
 impl Financing {
+    const fn new(borrower: AccountId, TenantId(tenant): TenantId, fee: u64) -> Self {
+        let borrower = borrower.to_u128().to_be_bytes();
+        Self { borrower, tenant: tenant.to_be_bytes(), fee: fee.to_be_bytes() }
+    }
+
+    /// The fee that a tenant's order bears. A line cannot charge another tenant.
+    pub(crate) fn fee_for(self, TenantId(payee): TenantId) -> Result<u64, Rejection> {
+        let fee = u64::from_be_bytes(self.fee);
+        (fee == 0 || self.tenant == payee.to_be_bytes())
+            .then_some(fee)
+            .ok_or(Rejection::OrderNotPayable)
+    }
+
     pub(crate) const fn borrower(self) -> AccountId {
         AccountId::from_u128(u128::from_be_bytes(self.borrower))
     }
@@ -88,7 +100,7 @@ impl Draft<'_> {
         let FinancedPayment { borrower, payee, amount, fee, ref note } = *payment;
         let (ledger, tenant, currency) = (self.ledger, line.tenant, line.currency);
         let (own, origin) = (line.id.payee(), ledger.origin(tenant, None));
-        let financing = Some(Financing { borrower: borrower.to_u128().to_be_bytes(), tenant, fee });
+        let financing = Some(Financing::new(borrower, tenant, fee));
         let debit = self.book(Side::Debit, AccountKind::CreditClearing, amount, currency)?;
         let leg_to = |credit: Account, account| PostedLeg {
             debit,

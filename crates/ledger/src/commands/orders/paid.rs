@@ -85,10 +85,7 @@ impl Ledger {
         let balance = order.balance.checked_add(amount.minor());
         let balance = balance.ok_or(Rejection::OrderNotPayable)?;
         let purpose = if let Some((financing, lender)) = financing.zip(OrderId::of_payee(payer)) {
-            if financing.fee > 0 && financing.tenant != order.tenant {
-                return Err(Rejection::OrderNotPayable);
-            }
-            Purpose::Financed { lender, fee: financing.fee }
+            Purpose::Financed { lender, fee: financing.fee_for(order.tenant)? }
         } else if credit == id.payee() {
             Purpose::Payment
         } else if credit == id.refund_payee() {
