@@ -10,6 +10,7 @@
 mod cards;
 mod inputs;
 mod lender;
+mod messages;
 mod purchases;
 mod score;
 mod timers;
