@@ -1,7 +1,7 @@
 //! Write-once records in the ledger's bookmarks, for facts that have no place in an object's metadata.
 
 use serde::Serialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::json;
 
 use crate::error::{ApiError, Result};
@@ -26,9 +26,10 @@ impl Merchant {
         parsed.map_err(|_| ApiError::unreadable("bookmark"))
     }
 
-    /// Adds a revision of a record, unless it has one with this content or too many.
+    /// Adds a revision of a record, unless its last one has this content or it has too many.
     pub(crate) async fn revise(&self, name: &str, content: &impl Serialize) -> Result<()> {
-        for revision in 0..REVISIONS_MAX {
+        let last = self.revisions::<IgnoredAny>(name).await?.len().saturating_sub(1);
+        for revision in last..REVISIONS_MAX {
             if self.record(&format!("{name}/{revision}"), content).await? {
                 break;
             }
@@ -36,13 +37,14 @@ impl Merchant {
         Ok(())
     }
 
-    pub(crate) async fn last_revision<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>> {
-        let mut last = None;
+    /// The revisions of a record, oldest first.
+    pub(crate) async fn revisions<T: DeserializeOwned>(&self, name: &str) -> Result<Vec<T>> {
+        let mut revisions = Vec::new();
         for revision in 0..REVISIONS_MAX {
             let Some(content) = self.recorded(&format!("{name}/{revision}")).await? else { break };
-            last = Some(content);
+            revisions.push(content);
         }
-        Ok(last)
+        Ok(revisions)
     }
 
     fn bookmark(&self, name: &str) -> String {

@@ -82,7 +82,7 @@ pub(super) async fn open(gateway: &str) -> Result<(), Failure> {
 }
 
 /// The alias is written last, so an interrupted start repeats the steps under the same keys.
-async fn open_account(
+pub(super) async fn open_account(
     client: &Client,
     alias: &'static str,
     opening: u64,
@@ -104,6 +104,15 @@ async fn open_account(
     Ok((alias, id))
 }
 
+/// Gives another merchant the power bank service.
+pub(super) async fn offer_rental(
+    client: &Client,
+    merchant: AccountId,
+) -> Result<(), client::Error> {
+    let [rental, ..] = &OFFERINGS;
+    offer(client, merchant, rental).await
+}
+
 async fn offer(
     client: &Client,
     merchant: AccountId,
@@ -117,7 +126,7 @@ async fn offer(
     client.change_service(service, &launch, &key("launch")).await.map(drop)
 }
 
-async fn open_score(client: &Client, customer: AccountId) -> Result<(), client::Error> {
+pub(super) async fn open_score(client: &Client, customer: AccountId) -> Result<(), client::Error> {
     let identity = Identity { class: 3, is_name_checked: true, is_face_checked: true };
     client
         .change_customer(&CustomerRequest::identity(customer, identity).with_key(key("identify")))

@@ -8,13 +8,10 @@ use std::path::Path;
 
 use app::exit::Failure;
 use app::output::Screen;
-use client::scores::{NewScore, ScoreInputs};
-use client::{
-    AccountId, Client, Currency, CustomerRequest, Identity, Money, NewCard, NewService, Request,
-    ServiceChange, ServiceId, ServiceMode, ServiceStage,
-};
+use client::{AccountId, Client, CustomerRequest, Freshness};
 use wechatpay::{Config, PemKeyPair, Server};
-use wire::proto::v1::{Alias, PutAliasRequest};
+
+use super::services::{offer_rental, open_account, open_score};
 
 /// How far the listener's port lies above the gateway's gRPC port.
 pub(super) const PORT_ABOVE: u16 = 400;
@@ -29,13 +26,8 @@ const MERCHANT: &str = "acc_wx_shop";
 const PAYER: &str = "acc_wx_payer";
 const EMPTY_PAYER: &str = "acc_wx_empty";
 
-/// The payer's opening balance and the service's risk cap, in fen.
+/// The payer's opening balance, in fen.
 const OPENING: u64 = 10_000_000;
-const RISK_CAP: u64 = 100_000;
-
-/// With these inputs a new score is above the service's threshold.
-const SCORE_INPUT: u32 = 700;
-const THRESHOLD: u32 = 550;
 
 pub(super) struct Listener {
     pub(super) server: Server,
@@ -54,12 +46,12 @@ impl Listener {
         let data = std::path::absolute(data).map_err(|why| Failure::io(data.display(), &why))?;
         let file = |name: &str| data.join(name).display().to_string();
         let client = Client::connect(format!("http://{gateway}")).await?;
-        let account = || Request::open_account(Currency::CNY);
-        let (service, payer, empty_payer) = tokio::try_join!(
-            Box::pin(open_merchant(&client)),
-            Box::pin(open_payer(&client, PAYER, account().with_opening(fen(OPENING).amount))),
-            Box::pin(open_payer(&client, EMPTY_PAYER, account())),
+        let ((_, merchant), (_, payer), (_, empty_payer)) = tokio::try_join!(
+            open_account(&client, MERCHANT, 0, async |id| offer_rental(&client, id).await),
+            open_account(&client, PAYER, OPENING, async |id| prepare_payer(&client, id).await),
+            open_account(&client, EMPTY_PAYER, 0, async |id| prepare_payer(&client, id).await),
         )?;
+        let service = client.find_service(merchant, "rental").await?;
         let settings = vec![
             ("URL", format!("http://{address}")),
             ("MCHID", MCHID.to_owned()),
@@ -126,49 +118,11 @@ fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
         .map_err(|why| Failure::io(path.display(), &why))
 }
 
-/// Every step has a fixed key, so a demo with kept data replays it.
-fn key(step: &str, alias: &str) -> String {
-    format!("paycore demo: {step} {alias}")
-}
-
-fn fen(units: u64) -> Money {
-    Money::minor(units, Currency::CNY).expect("a valid amount")
-}
-
-async fn open(client: &Client, alias: &str, request: Request) -> Result<AccountId, Failure> {
-    let account = client.send(&request.with_key(key("open", alias))).await?.account;
-    let account = account.ok_or_else(|| Failure::internal("the response has no account id"))?;
-    let named = Some(Alias { alias: alias.to_owned(), account: account.to_string() });
-    client.put_alias(PutAliasRequest { idempotency_key: key("name", alias), alias: named }).await?;
-    Ok(account)
-}
-
-async fn open_merchant(client: &Client) -> Result<ServiceId, Failure> {
-    let account = open(client, MERCHANT, Request::open_account(Currency::CNY)).await?;
-    let new =
-        NewService::new(account, "rental", ServiceMode::DepositFree, THRESHOLD, fen(RISK_CAP));
-    let service = client.create_service(&new.with_key(key("apply", MERCHANT))).await?;
-    client
-        .change_service(service, &ServiceChange::Waive(ServiceStage::Live), &key("waive", MERCHANT))
-        .await?;
-    Ok(service)
-}
-
 /// Opening a score needs a card. It is unbound afterwards, so that a collection fails when the balance is short.
-async fn open_payer(client: &Client, alias: &str, request: Request) -> Result<AccountId, Failure> {
-    let account = open(client, alias, request).await?;
-    if client.score(account).await.is_ok() {
-        return Ok(account);
+async fn prepare_payer(client: &Client, account: AccountId) -> Result<(), client::Error> {
+    open_score(client, account).await?;
+    for card in client.customer(account, Freshness::Linearizable).await?.cards {
+        client.change_customer(&CustomerRequest::unbind((account, card.id))).await?;
     }
-    let identity = Identity { class: 3, is_name_checked: true, is_face_checked: true };
-    let identify = CustomerRequest::identity(account, identity).with_key(key("identify", alias));
-    client.change_customer(&identify).await?;
-    let card = NewCard::new(account, "sim", "6200000000000005").with_key(key("bind", alias));
-    let card = client.bind_card(&card).await?.card;
-    let card = card.ok_or_else(|| Failure::internal("the response has no card id"))?;
-    let inputs =
-        ScoreInputs { social: Some(SCORE_INPUT), assets: Some(SCORE_INPUT), ..Default::default() };
-    client.open_score(&NewScore::new(account, "1990-01-01").with_inputs(inputs)).await?;
-    client.change_customer(&CustomerRequest::unbind(card)).await?;
-    Ok(account)
+    Ok(())
 }

@@ -111,7 +111,7 @@ impl ServiceOrder {
         let mut usage = creation.usage.clone();
         if order.total.is_some() {
             let added: Usage =
-                merchant.last_revision(&self.usage_record()).await?.unwrap_or_default();
+                merchant.revisions(&self.usage_record()).await?.pop().unwrap_or_default();
             usage.time_range.extend(added.time_range);
             usage.location.extend(added.location);
         }
