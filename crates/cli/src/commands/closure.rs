@@ -5,7 +5,7 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show};
 use clap::Subcommand;
-use client::{CardId, Client, Closure, ClosureRequest, ClosureState, Currency};
+use client::{AccountId, CardId, Client, Closure, ClosureRequest, ClosureState, Currency};
 use products::closure::IDLE_DAYS_DEFAULT;
 use serde::{Serialize, Serializer};
 
@@ -23,12 +23,12 @@ pub struct Args {
 enum Command {
     /// Close a wallet, and sweep its balance to a card or else to unclaimed money
     #[command(
-        after_help = "Example:\n  paycore closure sweep acc_mei --card card_5f0c19a7d2e43b68 --amount 123.45 --currency CNY"
+        after_help = "Example:\n  paycore closure sweep acc_mei --card salary --amount 123.45 --currency CNY"
     )]
     Sweep(Payout),
     /// Pay a closed wallet's unclaimed money to a card
     #[command(
-        after_help = "Example:\n  paycore closure claim acc_mei --card card_5f0c19a7d2e43b68 --amount 123.45 --currency CNY"
+        after_help = "Example:\n  paycore closure claim acc_mei --card salary --amount 123.45 --currency CNY"
     )]
     #[command(group = clap::ArgGroup::new("payee").arg("card").required(true))]
     Claim(Payout),
@@ -86,9 +86,9 @@ struct Change {
 
 #[derive(Debug, clap::Args)]
 struct Payout {
-    /// One of the owner's bound cards
+    /// Label or id of one of the owner's cards
     #[arg(long, value_name = "CARD", requires_all = ["amount", "currency"])]
-    card: Option<CardId>,
+    card: Option<String>,
     /// Amount for the card; a sweep takes the whole balance
     #[arg(long, value_name = "AMOUNT", requires = "card")]
     amount: Option<String>,
@@ -100,9 +100,18 @@ struct Payout {
 }
 
 impl Payout {
-    fn read(&self) -> Result<Option<(CardId, client::Money)>, Failure> {
-        let money = self.amount.as_deref().zip(self.currency.as_deref());
-        Ok(self.card.zip(money.map(|(amount, code)| read_money(amount, code)).transpose()?))
+    fn read(
+        &self,
+        wallet: AccountId,
+        context: &CliContext<'_>,
+    ) -> Result<Option<(CardId, client::Money)>, Failure> {
+        let (Some(card), Some(amount), Some(code)) = (&self.card, &self.amount, &self.currency)
+        else {
+            return Ok(None);
+        };
+        let money = read_money(amount, code)?;
+        let find = async { super::card::find(&context.connect().await?, wallet, card).await };
+        Ok(Some((app::block_on(find)?, money)))
     }
 }
 
@@ -132,7 +141,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let wallet = context.account(&args.target().account)?;
     let mut currency = None;
     let (done, change, request) = match &args.command {
-        Command::Sweep(payout) | Command::Claim(payout) => match payout.read()? {
+        Command::Sweep(payout) | Command::Claim(payout) => match payout.read(wallet, &context)? {
             None => ("closed", &payout.change, ClosureRequest::SweepToUnclaimed),
             Some((card, money)) => {
                 currency = Some(money.currency);

@@ -36,7 +36,9 @@ fn golden_scripts() {
     let scripts = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripts/service_orders");
     for path in std::fs::read_dir(scripts).unwrap().map(|file| file.unwrap().path()) {
         // An account with buckets never closes.
-        let applies = |layout: &Layout| *layout != Layout::Buckets || !path.ends_with("closing");
+        let applies = |layout: &Layout| {
+            *layout != Layout::Buckets || !path.to_string_lossy().ends_with("closing")
+        };
         for layout in LAYOUTS.into_iter().filter(applies) {
             let mut shop = Shop::new(layout);
             shop.scene.open(SAVINGS, 0);
@@ -97,6 +99,14 @@ impl Script {
                 if name == "jump" {
                     shop.settle();
                 }
+            }
+            ("force_close", []) => {
+                use products::closure::{Action, Terms, Wallet};
+                let (account, currency) = (shop.customer, Currency::CNY);
+                let (order, terms) =
+                    (Wallet { tenant: TENANT, account }.closure(), Terms { account }.encode());
+                shop.ask(Command::Make { order, currency, terms, chance: [0; 32] })?;
+                shop.ask(Command::Act { order, action: Action::ForceClose.encode() })?;
             }
             ("books", []) => self.print_books(),
             ("evidence", []) => {
