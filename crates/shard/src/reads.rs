@@ -112,8 +112,9 @@ fn clock(replica: &Replica, question: ClockQuestion) -> Result<ReplyAnswer, Fail
         ClockAnswer {
             now_ms,
             is_test_clock,
+            // An order with several late timers runs one, and is due again a millisecond later.
             has_caught_up: ledger.now() >= target
-                && ledger.next_timer().is_none_or(|due| due > target),
+                && ledger.next_timer().is_none_or(|due| due > ledger.now().plus_ms(1)),
             sent: groups().map(|peer| ledger.last_sent(peer)).collect(),
             applied: groups().map(|peer| ledger.inbox(peer)).collect(),
         }

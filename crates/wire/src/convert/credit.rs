@@ -12,7 +12,6 @@ mod requests;
 mod views;
 
 pub(super) use events::{event, event_word};
-pub use history::bill_ends;
 pub use instalments::instalment_quote;
 pub use names::LineId;
 pub use quote::Quoted;

@@ -21,7 +21,8 @@ impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [from, to] = [&self.from, &self.to]
             .map(|value| if value.is_null() { "not set".to_owned() } else { value.to_string() });
-        let note = if self.is_omitted { " (left out of the file)" } else { "" };
+        let note =
+            if self.is_omitted && !self.from.is_null() { " (left out of the file)" } else { "" };
         write!(f, "{}: {from} -> {to}{note}", self.name)
     }
 }

@@ -101,9 +101,11 @@ impl<'a> Reader<'a> {
         asked: &v1::ListCreditBillsRequest,
     ) -> Result<Page<v1::CreditBill>, Status> {
         let line = self.named(&asked.name).await?;
-        let ends = credit::bill_ends(&self.newest(&line, History::Bills, BILL_RECORDS_MAX).await?);
-        self.page(&line, History::Bills, asked.query.as_ref(), |line, it| line.bill(it, &ends))
-            .await
+        let mut page =
+            self.page(&line, History::Bills, asked.query.as_ref(), LineView::bill).await?;
+        let records = self.newest(&line, History::Bills, BILL_RECORDS_MAX).await?;
+        line.end_bills(&mut page.rows, &records);
+        Ok(page)
     }
 
     pub(super) async fn plan(&self, name: &str) -> Result<v1::CreditPlan, Status> {

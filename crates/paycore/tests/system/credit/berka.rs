@@ -15,6 +15,7 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
 use super::scene::Scene;
+use crate::support::PATIENCE;
 use crate::support::bank::Bank;
 
 const PRODUCT: &str = r#"{"due": {"after_days": 0}, "grace_days": 0, "tolerance_minor": 0,
@@ -81,7 +82,7 @@ impl Loan {
 
 async fn advance(client: &Client, date: Date) {
     let ms = date.to_zoned(TimeZone::UTC).unwrap().timestamp().as_millisecond();
-    client.advance_clock_to(Time(ms.unsigned_abs())).await.unwrap();
+    client.clone().with_timeout(PATIENCE).advance_clock_to(Time(ms.unsigned_abs())).await.unwrap();
 }
 
 /// CI takes every 17th loan. `PAYCORE_BERKA_STEP=1` takes them all.

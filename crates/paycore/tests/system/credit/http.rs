@@ -109,3 +109,12 @@ fn a_bad_request_changes_nothing_and_a_payment_code_pays_once() {
     scene.fails(&collect.replace(".pay-later", ""), "INVALID_FIELD");
     assert_eq!(scene.line("available"), 497_500);
 }
+
+#[test]
+fn an_advance_of_years_returns_only_after_every_bill() {
+    let scene = Scene::start();
+    scene.json("credit draw me 3600 --periods 60 --model flat-fee --fee-rate 0%");
+    scene.json("credit autopay me full");
+    scene.json("clock advance --to 2032-01-09 --timeout 60s");
+    assert_eq!(scene.get("/plans/1")["state"], "completed");
+}

@@ -40,7 +40,7 @@ impl Scene {
 
     /// On 15 January 2027, `me` has 500.00 and a limit of 5,000.00, and there is a `shop`.
     pub(super) fn start() -> Self {
-        let scene = Self::empty(3, "2027-01-15");
+        let scene = Self::empty(1, "2027-01-15");
         scene
             .json(&format!("account open --currency CNY --opening 500 --id {BORROWER} --alias me"));
         scene.json(&format!("account open --currency CNY --id {SHOP} --alias shop"));

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use ledger::Child;
-use products::BusinessDate;
 use products::credit::line::{BillEnd, Mark, OpenBill, PlanEnd, Receipt, Record, Statement};
 use products::credit::order::{Activity, ActivityId, ActivityKind, ActivityState, Dated};
 
@@ -14,24 +13,9 @@ use crate::proto::v1::{
     self, CreditActivityKind, CreditActivityState, CreditBillState, CreditMarkKind, CreditPlanState,
 };
 
-/// How and when each bill ended, by its number.
-type BillEnds = BTreeMap<u32, (BillEnd, BusinessDate)>;
-
-/// Collects the ends among the records of bills.
-pub fn bill_ends(records: &[Child]) -> BillEnds {
-    let end = |child: &Child| {
-        let Dated { date, record: Record::BillEnded(number, end), .. } = Dated::read(&child.value)?
-        else {
-            return None;
-        };
-        Some((number, (end, date)))
-    };
-    records.iter().filter_map(end).collect()
-}
-
 impl LineView {
     /// The bill that a record issues, if it issues one.
-    pub fn bill(&self, child: &Child, ends: &BillEnds) -> Option<v1::CreditBill> {
+    pub fn bill(&self, child: &Child) -> Option<v1::CreditBill> {
         let Dated { date, record: Record::Bill(issued), .. } = Dated::read(&child.value)? else {
             return None;
         };
@@ -40,7 +24,7 @@ impl LineView {
         let (unpaid, unpaid_minimum) = (billed.total(), minimum.saturating_sub(past_due));
         let fresh = OpenBill { number, due, unpaid, unpaid_minimum, is_overdue: false };
         let open = self.body.line.bills().find(|bill| bill.number == number).unwrap_or(fresh);
-        let mut bill = v1::CreditBill {
+        Some(v1::CreditBill {
             bill_date: date.to_string(),
             principal: self.money(billed.principal),
             interest: self.money(billed.interest),
@@ -49,13 +33,21 @@ impl LineView {
             total: self.money(unpaid.saturating_add(past_due)),
             minimum: self.money(minimum),
             ..self.open_bill(open)
-        };
-        if let Some((end, date)) = ends.get(&number) {
-            bill.set_state(bill_state(*end));
-            bill.end_date = date.to_string();
-            (bill.unpaid, bill.unpaid_minimum) = (self.money(0), self.money(0));
+        })
+    }
+
+    /// Marks the bills that have ended. The records must have been read after the bills.
+    pub fn end_bills(&self, bills: &mut [v1::CreditBill], records: &[Child]) {
+        let mut bills: BTreeMap<_, _> = bills.iter_mut().map(|bill| (bill.number, bill)).collect();
+        for Dated { date, record, .. } in records.iter().filter_map(|it| Dated::read(&it.value)) {
+            if let Record::BillEnded(number, end) = record
+                && let Some(bill) = bills.get_mut(&number)
+            {
+                bill.set_state(bill_state(end));
+                bill.end_date = date.to_string();
+                (bill.unpaid, bill.unpaid_minimum) = (self.money(0), self.money(0));
+            }
         }
-        Some(bill)
     }
 
     /// A plan, from its first and its newest record.
