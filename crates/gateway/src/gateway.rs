@@ -300,28 +300,7 @@ impl Gateway {
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
         let payments = payments(Arc::clone(&api));
-        let others = Routes::new(EnvelopesServer::from_arc(Arc::clone(&api)))
-            .add_service(OnboardingServer::from_arc(Arc::clone(&api)))
-            .add_service(OffersServer::from_arc(Arc::clone(&api)))
-            .add_service(TransfersServer::from_arc(Arc::clone(&api)))
-            .add_service(RepaymentsServer::from_arc(Arc::clone(&api)))
-            .add_service(ChargesServer::from_arc(Arc::clone(&api)))
-            .add_service(CreditServer::from_arc(Arc::clone(&api)))
-            .add_service(CustomersServer::from_arc(Arc::clone(&api)))
-            .add_service(CardsServer::from_arc(Arc::clone(&api)))
-            .add_service(SecurityServer::from_arc(Arc::clone(&api)))
-            .add_service(ClosuresServer::from_arc(Arc::clone(&api)))
-            .add_service(ServiceOrdersServer::from_arc(Arc::clone(&api)))
-            .add_service(ScoresServer::from_arc(Arc::clone(&api)))
-            .add_service(WalletsServer::from_arc(Arc::clone(&api)))
-            .add_service(EventsServer::from_arc(Arc::clone(&api)))
-            .add_service(AnnotationsServer::from_arc(Arc::clone(&api)))
-            .add_service(AuditLogServer::from_arc(Arc::clone(&api)))
-            .add_service(BillsServer::from_arc(Arc::clone(&api)))
-            .add_service(ListsServer::from_arc(Arc::clone(&api)))
-            .add_service(ClockServer::from_arc(Arc::clone(&api)))
-            .add_service(BookmarksServer::from_arc(Arc::clone(&api)))
-            .add_service(directory(Arc::clone(&api)))
+        let others = routes(&api)
             .add_service(admin(&parts))
             .add_service(health)
             .add_service(reflection().build_v1()?)
@@ -416,6 +395,32 @@ impl Gateway {
             merchants: Merchants::default(),
         })
     }
+}
+
+/// The services of [`Api`], except payments.
+fn routes(api: &Arc<Api>) -> Routes {
+    Routes::new(EnvelopesServer::from_arc(Arc::clone(api)))
+        .add_service(OnboardingServer::from_arc(Arc::clone(api)))
+        .add_service(OffersServer::from_arc(Arc::clone(api)))
+        .add_service(TransfersServer::from_arc(Arc::clone(api)))
+        .add_service(RepaymentsServer::from_arc(Arc::clone(api)))
+        .add_service(ChargesServer::from_arc(Arc::clone(api)))
+        .add_service(CreditServer::from_arc(Arc::clone(api)))
+        .add_service(CustomersServer::from_arc(Arc::clone(api)))
+        .add_service(CardsServer::from_arc(Arc::clone(api)))
+        .add_service(SecurityServer::from_arc(Arc::clone(api)))
+        .add_service(ClosuresServer::from_arc(Arc::clone(api)))
+        .add_service(ServiceOrdersServer::from_arc(Arc::clone(api)))
+        .add_service(ScoresServer::from_arc(Arc::clone(api)))
+        .add_service(WalletsServer::from_arc(Arc::clone(api)))
+        .add_service(EventsServer::from_arc(Arc::clone(api)))
+        .add_service(AnnotationsServer::from_arc(Arc::clone(api)))
+        .add_service(AuditLogServer::from_arc(Arc::clone(api)))
+        .add_service(BillsServer::from_arc(Arc::clone(api)))
+        .add_service(ListsServer::from_arc(Arc::clone(api)))
+        .add_service(ClockServer::from_arc(Arc::clone(api)))
+        .add_service(BookmarksServer::from_arc(Arc::clone(api)))
+        .add_service(directory(Arc::clone(api)))
 }
 
 fn payments(api: Arc<Api>) -> PaymentsServer<Api> {

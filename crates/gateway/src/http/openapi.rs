@@ -39,8 +39,8 @@ use super::{aliases, batch, bills, problem};
 )]
 struct Api;
 
-/// The description as text, made once.
-static DOCUMENT: LazyLock<String> = LazyLock::new(|| format!("{:#}", describe()));
+/// The description as text, made once. Indentation would take it above 1 MB.
+static DOCUMENT: LazyLock<String> = LazyLock::new(|| describe().to_string());
 
 fn describe() -> Value {
     let mut api = json!(Api::openapi());
