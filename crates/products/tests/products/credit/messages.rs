@@ -73,7 +73,7 @@ impl Borrower {
         self.scene.groups[0].order(&order).unwrap().body.to_vec()
     }
 
-    fn score(&self) -> OrderId {
+    fn score_id(&self) -> OrderId {
         score::record_id(self.scene.payer.tenant, self.scene.payer.account)
     }
 }
@@ -83,7 +83,7 @@ fn a_score_lifts_the_limit_once_and_within_the_exposure_cap() {
     let mut it = Borrower::with_relays(Layout::SameShard);
     it.apply_for(it.scene.payer, CASH_LOAN, 20_000_000 - 570_000).unwrap();
     for (ppm, limit) in [(100_000, 550_000), (100_000, 550_000), (300_000, 570_000), (0, 570_000)] {
-        it.send_from(it.score(), CreditMessage::Uplift { ppm }.encode());
+        it.send_from(it.score_id(), CreditMessage::Uplift { ppm }.encode());
         assert_eq!((it.settled().limit(), it.body().approved), (limit, LIMIT));
     }
 }
@@ -96,8 +96,8 @@ fn a_score_hears_of_earlier_bills_when_it_opens_and_of_later_ones_at_once() {
     it.ask(&repay(20_000, None)).unwrap();
     it.buy(30_000);
     it.reach("02-20");
-    it.send_from(it.score(), CreditMessage::Opened { since: midnight("01-01") }.encode());
-    let heard = |it: &Borrower| score::Message::read(&it.heard_by(it.score())).unwrap();
+    it.send_from(it.score_id(), CreditMessage::Opened { since: midnight("01-01") }.encode());
+    let heard = |it: &Borrower| score::Message::read(&it.heard_by(it.score_id())).unwrap();
     assert_eq!(heard(&it), score::Message::OnTime { at: midnight("02-05") });
     it.reach("03-20");
     assert_eq!(heard(&it), score::Message::Defaulted { at: midnight("03-13"), amount: 30_000 });
