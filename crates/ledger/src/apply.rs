@@ -63,6 +63,7 @@ impl Ledger {
         self.index = index;
         self.numbering = Numbering::default();
         self.children_written = 0;
+        let wake_budget = self.wake_budget(batch);
         // A stamp is a proposal: a new leader may stamp below an entry it has not applied yet (A7).
         self.now = self.now.max(batch.at());
         #[cfg(feature = "planted")]
@@ -75,7 +76,7 @@ impl Ledger {
         self.cuts.pass(self.now);
         self.pass_image();
         self.begin_blocks();
-        let filed = self.wake_orders(batch, fetched);
+        let filed = self.wake_orders(batch, wake_budget, fetched);
         let round = self.mailbox.begin_round();
 
         let mut answers = Vec::with_capacity(batch.requests().len());

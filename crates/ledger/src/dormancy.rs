@@ -96,9 +96,14 @@ impl Ledger {
 
     /// Wakes a bounded number of due orders, and those that a batch names. Returns the deadlines of the
     /// latter, which stay filed.
-    pub(crate) fn wake_orders(&mut self, batch: &Batch, fetched: &Fetched) -> BTreeSet<Deadline> {
+    pub(crate) fn wake_orders(
+        &mut self,
+        batch: &Batch,
+        budget: usize,
+        fetched: &Fetched,
+    ) -> BTreeSet<Deadline> {
         let named = self.named_sleepers(batch);
-        self.wake_due(batch, fetched);
+        self.wake_due(budget, fetched);
         named.into_iter().filter_map(|parent| self.wake_at(parent, fetched)).collect()
     }
 

@@ -49,9 +49,6 @@ pub trait Product {
     /// fetched before apply, and read with [`Present::newest`].
     fn reads(&self, _order: OrderId, _input: Input<'_>, _each: &mut dyn FnMut(Parent)) {}
 
-    /// As [`Self::reads`], for [`Trigger::Received`]. A message that reads waits for the next entry.
-    fn message_reads(&self, _order: OrderId, _message: &[u8], _each: &mut dyn FnMut(Parent)) {}
-
     /// Whether a message to an order that does not exist creates it, with the sender's tenant and
     /// currency. The order gets [`Trigger::Received`] with an empty body; a rejection creates nothing.
     fn is_made_by_message(&self) -> bool {

@@ -27,6 +27,19 @@ const PERIODS_MS: [u64; 3] = [60 * 60 * 1_000, 60 * 1_000, 1_000];
 /// Deadlines in a page: 4 KiB, or at most 36 MB for a year in which every hour has some.
 const PAGE_DEADLINES: usize = 128;
 
+/// Deadlines for each millisecond of log time while there are requests. Each costs a disk read and as
+/// much as dozens of transfers, so a share for each request would overload a shard that is half busy.
+const WAKES_PER_MS: usize = 3;
+
+/// A large entry takes one more for so many requests, which hardly lengthens it.
+const REQUESTS_PER_WAKE: usize = 16;
+
+/// After so long without an entry, a shard counts as idle. It is half of a leader's tick.
+const IDLE_MS: usize = 10;
+
+/// The least that an empty entry takes, so that it is worth its sync.
+const EMPTY_ENTRY_WAKES_MIN: usize = 8;
+
 /// When an order is due.
 pub(crate) type Deadline = (Time, OrderId);
 
@@ -115,10 +128,22 @@ impl Ledger {
         self.deadlines.push(start, deadline);
     }
 
-    /// A batch takes as many deadlines as it can run, oldest period first, and none while orders in memory are behind.
-    fn due_portions(&self, batch: &Batch) -> Vec<Portion<'_>> {
-        let now = self.now.max(batch.at());
-        let (mut portions, mut budget) = (Vec::new(), due_beside(batch.requests().len()));
+    /// How many deadlines a batch may take. Must be asked before log time moves to the batch's.
+    pub(crate) fn wake_budget(&self, batch: &Batch) -> usize {
+        let requests = batch.requests().len();
+        let elapsed_ms =
+            usize::try_from(batch.at().0.saturating_sub(self.now.0)).unwrap_or(IDLE_MS);
+        let paced = elapsed_ms.min(IDLE_MS).saturating_mul(WAKES_PER_MS);
+        match requests {
+            0 if elapsed_ms >= IDLE_MS => TIMERS_PER_BATCH_MAX,
+            0 => paced.max(EMPTY_ENTRY_WAKES_MIN),
+            _ => paced.saturating_add(requests / REQUESTS_PER_WAKE).clamp(1, due_beside(requests)),
+        }
+    }
+
+    /// An entry takes its budget of deadlines, oldest period first, and none while orders in memory are behind.
+    fn due_portions(&self, now: Time, mut budget: usize) -> Vec<Portion<'_>> {
+        let mut portions = Vec::new();
         for (&start, stack) in self.deadlines.periods.range(..=now) {
             if portions.is_empty() && self.orders.has_more_due(TIMERS_PER_BATCH_MAX, now) {
                 break;
@@ -138,7 +163,9 @@ impl Ledger {
     /// What [`Self::wake_due`] reads.
     pub(super) fn due_sleepers(&self, batch: &Batch) -> Vec<Parent> {
         let (mut parents, now) = (Vec::new(), self.now.max(batch.at()));
-        for Portion { start, taken, next_page, .. } in self.due_portions(batch) {
+        for Portion { start, taken, next_page, .. } in
+            self.due_portions(now, self.wake_budget(batch))
+        {
             let due = taken.iter().filter(|(due, _)| *due <= now);
             parents.extend(due.flat_map(|(_, id)| [id.dormant(), id.dormant_watcher()]));
             parents.extend(next_page.map(|number| page(start, number)));
@@ -147,8 +174,8 @@ impl Ledger {
     }
 
     /// Must run before the entry changes any order, so that it takes the portions that were fetched.
-    pub(super) fn wake_due(&mut self, batch: &Batch, fetched: &Fetched) {
-        let portions = self.due_portions(batch).into_iter();
+    pub(super) fn wake_due(&mut self, budget: usize, fetched: &Fetched) {
+        let portions = self.due_portions(self.now, budget).into_iter();
         let portions: Vec<_> = portions.map(|it| (it.start, it.left, it.next_page)).collect();
         for (start, left, next_page) in portions {
             for (due, id) in self.deadlines.pop(start, left) {

@@ -1,7 +1,6 @@
 //! Sends messages between orders, and runs the steps that they trigger.
 
 use crate::channels::Message;
-use crate::children::Parent;
 use crate::cold::ColdName;
 use crate::directory::LEVEL_2;
 use crate::fetched::Fetched;
@@ -10,7 +9,7 @@ use crate::ledger::Ledger;
 use crate::mailbox::{MessageKind, OrderMessage, Round};
 use crate::order::Order;
 use crate::order_kind::OrderKind;
-use crate::product::{Present, Products, Trigger};
+use crate::product::{Present, Trigger};
 use crate::rejection::Rejection;
 use crate::step::Effect;
 
@@ -67,9 +66,6 @@ impl Ledger {
             if self.may_make_target(message) && self.order(&message.to).is_none() {
                 ask(ColdName::Order(message.to));
             }
-            for parent in reads(self.products, message) {
-                self.missing_newest(parent, ask);
-            }
         }
     }
 
@@ -89,7 +85,6 @@ impl Ledger {
                     .products
                     .of(message.to)
                     .is_some_and(|it| it.closes(&message.bytes).is_some())
-                || !reads(self.products, message).is_empty()
         };
         let Some(message) = self.mailbox.take(round, needs_fetch) else { return false };
         if let Err(why) = self.receive(position, &message, fetched) {
@@ -113,9 +108,7 @@ impl Ledger {
     ) -> Result<(), Rejection> {
         self.touch_record(message.to);
         let order = self.target(message, fetched).ok_or(Rejection::OrderNotFound)?;
-        let read = |parent| Some((parent, self.newest_child(parent, fetched)?));
-        let children: Vec<_> = reads(self.products, message).into_iter().filter_map(read).collect();
-        let present = Present { position, children: &children, ..self.present() };
+        let present = Present { position, ..self.present() };
         let step = self.decide_in(present, &order, message.trigger())?;
         if let Some(Effect::Post(movement)) = step.exclusive()
             && movement.is_strict
@@ -139,12 +132,4 @@ impl Ledger {
         message.kind == MessageKind::Sent
             && self.products.of(message.to).is_some_and(|product| product.is_made_by_message())
     }
-}
-
-fn reads(products: &dyn Products, message: &OrderMessage) -> Vec<Parent> {
-    let mut parents = Vec::new();
-    if let Some(product) = products.of(message.to).filter(|_| message.kind == MessageKind::Sent) {
-        product.message_reads(message.to, &message.bytes, &mut |parent| parents.push(parent));
-    }
-    parents
 }
