@@ -50,7 +50,7 @@ impl Accrual {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Cost {
     principal_days: u64,
-    charged: u64,
+    pub(super) charged: u64,
 }
 
 impl Cost {

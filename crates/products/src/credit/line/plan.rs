@@ -5,7 +5,8 @@
 //!
 //! A plan stores its terms and derives its schedule, so 360 periods take no more room than 3. When
 //! a refund or prepayment lowers the unbilled principal, the schedule simply runs out sooner.
-//! Interest follows the real balance, and a period's fee shrinks with its principal.
+//! Interest follows the real balance, and a period's fee shrinks with its principal. The same flat fee on a
+//! smaller balance is a higher rate, so the fees of a shortened plan are cut to the cost cap.
 
 use bincode::{Decode, Encode};
 use ledger::Amount;
@@ -21,7 +22,7 @@ use super::{
 };
 use crate::credit::day_count::Span;
 use crate::credit::{AnnualRate, DayCount, Model, PERIODS_MAX, Period, Terms, TermsError};
-use crate::{BusinessDate, Rate};
+use crate::{BusinessDate, PPM, Rate};
 
 /// Maximum open plans of a line.
 pub const PLANS_MAX: usize = 12;
@@ -78,6 +79,8 @@ pub(super) struct Plan {
     /// Its simple annual rate when it started.
     pub(super) annual_ppm: u32,
     pub(super) cost: Cost,
+    /// The sum of the balances with which its billed periods began.
+    pub(super) principal_months: u64,
     /// What to record when nothing is left.
     pub(super) end: PlanEnd,
 }
@@ -90,14 +93,18 @@ impl Line {
     /// The unbilled periods of a plan. There are none if it is not open.
     #[must_use]
     pub fn schedule(&self, number: u32) -> Vec<Period> {
-        let Some(Plan { terms, future, billed, .. }) = self.plans.get(&number) else {
+        let Some(plan @ Plan { terms, future, billed, .. }) = self.plans.get(&number) else {
             return Vec::new();
         };
         let spans = self.spans(terms).unwrap_or_default();
         let mut balance = self.debts.of(*future);
         let mut periods = Vec::new();
-        for (agreed, span) in terms.schedule_over(&spans).iter().zip(&spans).skip((*billed).into())
-        {
+        let agreed = terms.schedule_over(&spans);
+        let is_shortened =
+            balance < sum(agreed.iter().skip((*billed).into()).map(|it| it.principal));
+        let cap = self.options.cost_cap.filter(|_| is_shortened);
+        let (mut principal_months, mut charged) = (plan.principal_months, plan.cost.charged);
+        for (agreed, span) in agreed.iter().zip(&spans).skip((*billed).into()) {
             if balance == 0 {
                 break;
             }
@@ -111,6 +118,10 @@ impl Line {
             let part =
                 if is_level { agreed.payment().saturating_sub(interest) } else { agreed.principal };
             let fee = if balance < part { share(agreed.fee, balance, part) } else { agreed.fee };
+            principal_months = principal_months.saturating_add(balance);
+            let allowed = |cap: Rate| share(principal_months, cap.ppm(), PPM.saturating_mul(12));
+            let fee = cap.map_or(fee, |cap| fee.min(allowed(cap).saturating_sub(charged)));
+            charged = charged.saturating_add(fee);
             periods.push(Period {
                 due: self.due_date(span.due),
                 principal: part.min(balance),
@@ -191,7 +202,17 @@ impl Outcome {
         let (cost, end) = (Cost::default(), PlanEnd::Completed);
         line.plans.insert(
             number,
-            Plan { terms, future, billed: 0, since: start, drawn_on, annual_ppm, cost, end },
+            Plan {
+                terms,
+                future,
+                billed: 0,
+                since: start,
+                drawn_on,
+                annual_ppm,
+                cost,
+                principal_months: 0,
+                end,
+            },
         );
         line.last_plan = number;
         line.debts.add(future, principal.minor());
@@ -245,7 +266,8 @@ impl Outcome {
             let line = &mut self.line;
             let Some(period) = line.schedule(number).first().copied() else { continue };
             let billed = plan.billed.saturating_add(1);
-            line.plans.insert(number, Plan { billed, since: line.today, ..plan });
+            let principal_months = plan.principal_months.saturating_add(line.debts.of(plan.future));
+            line.plans.insert(number, Plan { billed, principal_months, since: line.today, ..plan });
             let item = Item { bill: line.cycle, ..plan.future };
             line.debts.reduce(plan.future, period.principal);
             line.debts.add(item, period.principal);

@@ -26,6 +26,7 @@ pub(super) struct Plan {
     /// The days of the open period, and those of its whole month.
     pub(super) open: (u64, u64),
     pub(super) principal_days: u64,
+    principal_months: u64,
     pub(super) charged: u64,
 }
 
@@ -50,7 +51,15 @@ impl Plan {
         let count = u64::from(periods);
         let part = |whole, number| whole / count + if number == count { whole % count } else { 0 };
         let coming = (1..=count).map(|number| (part(balance, number), part(fee, number))).collect();
-        let mut plan = Self { price, balance, coming, open, principal_days: 0, charged: 0 };
+        let mut plan = Self {
+            price,
+            balance,
+            coming,
+            open,
+            principal_days: 0,
+            principal_months: 0,
+            charged: 0,
+        };
         if price == Price::Annuity {
             // The debt at the first bill, over the value then of one unit on every bill. Both are exact.
             let (days, month) = open;
@@ -65,6 +74,8 @@ impl Plan {
 
     /// Bills a period, and returns its principal, interest and fee.
     pub(super) fn bill(&mut self, next_month: u64) -> Option<[u64; 3]> {
+        let is_shortened = matches!(self.price, Price::FlatPpm(_))
+            && self.balance < self.coming.iter().map(|period| period.0).sum();
         let (asked, fee) = (self.balance > 0).then(|| self.coming.remove(0))?;
         let (days, month) = std::mem::replace(&mut self.open, (next_month, next_month));
         let interest = match self.price {
@@ -76,6 +87,9 @@ impl Plan {
         let part = if self.price == Price::Annuity { asked - interest } else { asked };
         let principal = part.min(self.balance);
         let fee = if principal < part { fee * principal / part } else { fee };
+        self.principal_months += self.balance;
+        let two_percent_a_month = (self.principal_months / 50).saturating_sub(self.charged);
+        let fee = if is_shortened { fee.min(two_percent_a_month) } else { fee };
         self.balance -= principal;
         self.charged += interest + fee;
         Some([principal, interest, fee])
