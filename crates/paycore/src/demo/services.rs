@@ -16,6 +16,7 @@ const OPENING: u64 = 100_000;
 /// The social and asset inputs that give the customer a score of 590.
 const INPUT: u32 = 700;
 const THRESHOLD: u32 = 550;
+const YEAR_MS: u64 = 365 * 24 * 60 * 60 * 1_000;
 
 struct Offering {
     merchant: &'static str,
@@ -131,11 +132,13 @@ pub(super) async fn open_score(client: &Client, customer: AccountId) -> Result<(
     client
         .change_customer(&CustomerRequest::identity(customer, identity).with_key(key("identify")))
         .await?;
-    client
+    let bound = client
         .bind_card(&NewCard::new(customer, "sim", "6200000000000005").with_key(key("bind")))
         .await?;
     let inputs = ScoreInputs { social: Some(INPUT), assets: Some(INPUT), ..ScoreInputs::default() };
-    let score = NewScore::new(customer, "1995-01-01").with_inputs(inputs);
+    // The customer is about 30, whatever year a test clock shows.
+    let born = format!("{}-01-01", (bound.at.0 / YEAR_MS).saturating_add(1970 - 30));
+    let score = NewScore::new(customer, &born).with_inputs(inputs);
     client.open_score(&score.with_key(key("score"))).await.map(drop)
 }
 
