@@ -121,6 +121,8 @@ fn later_work_is_done_and_holds() {
         (4, draw("", CUSTOMERS_WORK)),
         (5, draw("", OTHER_WAYS)),
         (6, draw("", PAY_LATER)),
+        (7, draw("", PAY_LATER)),
+        (1, draw("", PAY_LATER)),
     ];
     let mut summary = Summary::default();
     for report in run_all(&runs) {

@@ -31,7 +31,7 @@ const FLOAT: u64 = 6 * RISK_FUND;
 const THRESHOLD: u16 = 400;
 
 /// The latest start of a racing request: about as long as a few messages between shards take.
-const HEAD_START_MS: u64 = 60;
+const HEAD_START_MS: u64 = 25;
 
 /// The pause between two looks at something that takes its time.
 pub(super) const POLL: Duration = Duration::from_millis(300);
@@ -107,6 +107,8 @@ impl Client {
         for action in [Action::Confirm(visit.customer), complete] {
             self.must(act(order, &action)).await;
         }
+        simulated::sleep(POLL).await;
+        // Enough to be collected twice.
         self.fill_wallet(visit).await;
         self.fill_wallet(visit).await;
         let collect = act(order, &Action::Collect);
