@@ -23,6 +23,7 @@ const DAY_MS: u64 = 24 * 3_600_000;
 const CNY: Currency = Currency::CNY;
 pub(super) const CARD: Option<CardId> = Some(CardId(2));
 
+#[allow(clippy::large_enum_variant, reason = "a test has one at a time")]
 pub(super) enum Step {
     Ask(TenantId, Command),
     Wait(u64),
