@@ -99,7 +99,7 @@ impl Shard {
             "gray" => lines.push(format!("{:?}", self.body().gray)),
             "counts" => lines.push(format!("{:?}", self.body().orders)),
             "retries" => {
-                lines.push(format!("{} s", products::endpoint::AGAIN_S.iter().sum::<u64>()))
+                lines.push(format!("{} s", products::endpoint::AGAIN_S.iter().sum::<u64>()));
             }
             "promote_with" => {
                 let mut body = self.body();
@@ -120,7 +120,7 @@ impl Shard {
                 for customer in first..first + key(args, "customers").unwrap_or(1) {
                     match self.send(message(name, customer, amount).unwrap().encode()) {
                         Some(Admission::Granted(policy)) => {
-                            lines.push(format!("granted from {}", policy.threshold))
+                            lines.push(format!("granted from {}", policy.threshold));
                         }
                         Some(Admission::Refused(why)) => lines.push(format!("refused: {why}")),
                         None => {}
