@@ -109,14 +109,13 @@ fn leader_state(criterion: &mut Criterion) {
         arrived: Instant::now(),
         in_parts: true,
     };
-    let mut leader_state = LeaderState::open(1, Shards::new(1).expect("one shard"), 0);
+    let mut leader_state: LeaderState = LeaderState::open(1, Shards::new(1).expect("one shard"), 0);
     group.bench_function("a frame there and back", |bencher| {
         bencher.iter(|| {
-            for effect in leader_state.take(&frame, NOW, &books) {
-                let Effect::Propose(entry) = effect else { unreachable!("nothing waits") };
-                let told = leader_state.landed(entry, Ok(&decided), NOW);
-                assert!(matches!(told.as_slice(), [Effect::Answer { .. }]), "one answer");
-            }
+            assert!(leader_state.take(&frame, NOW, &books).is_empty(), "nothing is refused");
+            let entry = leader_state.seal(NOW).expect("the frame waits");
+            let told = leader_state.landed(entry, Ok(&decided));
+            assert!(matches!(told.as_slice(), [Effect::Answer { .. }]), "one answer");
         });
     });
     group.finish();

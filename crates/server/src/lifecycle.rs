@@ -97,6 +97,8 @@ impl Lifecycle {
                     let shard = status.shard;
                     let of = |name, value| Reading::new(name, float(value)).with("shard", &shard);
                     readings.push(of(series::MAILBOX, depth.messages()));
+                    readings.push(of(series::ACCOUNT_ACTORS, depth.actors()));
+                    readings.push(of(series::ACCOUNT_MAILBOXES, depth.account_mailboxes()));
                     readings.push(of(series::WAITING, depth.requests()));
                 }
             }

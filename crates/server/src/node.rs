@@ -287,6 +287,7 @@ pub async fn serve(
     let around = NodeContext {
         addresses: node.addresses(),
         mail: node.mail(),
+        rounds: shard::Rounds::default(),
         shards: keeper.subscribe(),
         external_calls,
     };

@@ -7,20 +7,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix::{
-    Actor, ActorContext, ActorFutureExt, Addr, AsyncContext, Context, Handler, Message,
-    ResponseFuture, WrapFuture,
+    Actor, ActorContext, Addr, AsyncContext, Context, Handler, Message, ResponseFuture,
+    StreamHandler,
 };
 use bytes::Bytes;
 use consensus::{Leadership, Mail, Replica};
-use hashbrown::HashMap;
+use futures::StreamExt;
+use futures::channel::mpsc::{UnboundedSender, unbounded};
 use ledger::Shards;
 use tokio::sync::mpsc;
 use wire::proto::cluster::{DayHash, Frame, FrameAnswer};
 
-use crate::account::{AccountActor, Admit, Enqueue, Room};
+use crate::account::ActixAccount;
 use crate::leader_state::SessionId;
 use crate::meter::Meter;
-use crate::shard_runtime::{ExternalCalls, Outbound, RuntimeEffect, ShardRuntime};
+use crate::rounds::Rounds;
+use crate::shard_runtime::{Done, ExternalCalls, Outbound, ShardRuntime, Work};
 use crate::transport::ShardTransport;
 
 /// How often deadlines and timers are looked at. A late look delays a notice, never a decision.
@@ -39,6 +41,8 @@ pub struct NodeContext {
     pub addresses: Addresses,
     /// Where cross-shard batches to other shards go.
     pub mail: Mail,
+    /// When the shards seal their batches.
+    pub rounds: Rounds,
     /// The node's shards.
     pub shards: crate::service::Shards,
     /// Who asks outside the cluster for the ledger's orders; nobody when absent.
@@ -47,9 +51,10 @@ pub struct NodeContext {
 
 /// One shard on this node.
 pub struct Shard {
-    shard_runtime: ShardRuntime,
+    shard_runtime: ShardRuntime<ActixAccount>,
     replica: Arc<Replica>,
-    accounts: HashMap<u128, Addr<AccountActor>>,
+    /// The shard runtime bounds the works that are under way.
+    works: UnboundedSender<Work>,
 }
 
 impl Shard {
@@ -67,41 +72,29 @@ impl Shard {
         let outbound = Outbound {
             addresses: around.addresses.clone(),
             transport: ShardTransport::of_node(around.mail.clone(), around.shards.clone()),
+            rounds: around.rounds.clone(),
             external_calls: around.external_calls.clone(),
         };
         let shard_runtime = ShardRuntime::new(Arc::clone(&replica), place, outbound, meter);
-        Actor::start(Self { shard_runtime, replica, accounts: HashMap::new() })
+        let (works, begun) = unbounded();
+        Self::create(|context| {
+            // As futures of the context, all works would be polled whenever one of them is woken.
+            context.add_stream(begun.buffer_unordered(usize::MAX));
+            Self { shard_runtime, replica, works }
+        })
     }
 
-    fn perform(&mut self, runtime_effects: Vec<RuntimeEffect>, context: &mut Context<Self>) {
-        for runtime_effect in runtime_effects {
-            match runtime_effect {
-                RuntimeEffect::Work(work) => {
-                    let ends = work.into_actor(self).map(|done, shard, context| {
-                        let runtime_effects = shard.shard_runtime.done(done);
-                        shard.perform(runtime_effects, context);
-                    });
-                    context.spawn(ends);
-                }
-                RuntimeEffect::Wait { account, orders, leader_term } => {
-                    let shard = context.address();
-                    let actor = self
-                        .accounts
-                        .entry(account)
-                        .or_insert_with(|| AccountActor::new(account, shard, leader_term).start());
-                    actor.do_send(Enqueue(orders));
-                }
-                RuntimeEffect::Room { account, orders, last } => {
-                    if let Some(actor) = self.accounts.get(&account) {
-                        actor.do_send(Room { orders, last });
-                    }
-                    if last {
-                        self.accounts.remove(&account);
-                    }
-                }
-                RuntimeEffect::Forget => self.accounts.clear(),
-            }
+    fn begin(&self, works: Vec<Work>) {
+        for work in works {
+            let _stopped = self.works.unbounded_send(work);
         }
+    }
+}
+
+impl StreamHandler<Done> for Shard {
+    fn handle(&mut self, done: Done, _: &mut Self::Context) {
+        let works = self.shard_runtime.done(done);
+        self.begin(works);
     }
 }
 
@@ -125,9 +118,9 @@ impl Actor for Shard {
                 }
             }
         });
-        context.run_interval(TICK, |shard, context| {
-            let runtime_effects = shard.shard_runtime.tick();
-            shard.perform(runtime_effects, context);
+        context.run_interval(TICK, |shard, _| {
+            let works = shard.shard_runtime.tick();
+            shard.begin(works);
         });
     }
 }
@@ -140,9 +133,9 @@ struct Led(Leadership);
 impl Handler<Led> for Shard {
     type Result = ();
 
-    fn handle(&mut self, Led(leadership): Led, context: &mut Self::Context) {
-        let runtime_effects = self.shard_runtime.led_by(leadership);
-        self.perform(runtime_effects, context);
+    fn handle(&mut self, Led(leadership): Led, _: &mut Self::Context) {
+        let works = self.shard_runtime.led_by(leadership);
+        self.begin(works);
     }
 }
 
@@ -155,8 +148,8 @@ impl Handler<Ended> for Shard {
     type Result = ();
 
     fn handle(&mut self, _: Ended, context: &mut Self::Context) {
-        let runtime_effects = self.shard_runtime.end();
-        self.perform(runtime_effects, context);
+        let works = self.shard_runtime.end();
+        self.begin(works);
         context.stop();
     }
 }
@@ -201,9 +194,9 @@ pub(crate) struct Execute {
 impl Handler<Execute> for Shard {
     type Result = ();
 
-    fn handle(&mut self, Execute { session, frame }: Execute, context: &mut Self::Context) {
-        let runtime_effects = self.shard_runtime.execute(session, frame);
-        self.perform(runtime_effects, context);
+    fn handle(&mut self, Execute { session, frame }: Execute, _: &mut Self::Context) {
+        let works = self.shard_runtime.execute(session, frame);
+        self.begin(works);
     }
 }
 
@@ -218,20 +211,11 @@ impl Handler<Deliver> for Shard {
     fn handle(
         &mut self,
         Deliver(cross_shard_batch): Deliver,
-        context: &mut Self::Context,
+        _: &mut Self::Context,
     ) -> Self::Result {
-        let (runtime_effects, answer) = self.shard_runtime.deliver(&cross_shard_batch);
-        self.perform(runtime_effects, context);
+        let (works, answer) = self.shard_runtime.deliver(&cross_shard_batch);
+        self.begin(works);
         answer
-    }
-}
-
-impl Handler<Admit> for Shard {
-    type Result = ();
-
-    fn handle(&mut self, Admit { leader_term, orders }: Admit, context: &mut Self::Context) {
-        let runtime_effects = self.shard_runtime.admit(leader_term, orders);
-        self.perform(runtime_effects, context);
     }
 }
 

@@ -12,7 +12,7 @@
 use std::time::Instant;
 
 use bytes::Bytes;
-use group_commit::{Driver, GroupCommit, Refused, Ticket, Weight};
+use group_commit::{GroupCommit, Refused, Ticket, Weight};
 use ledger::batch::{get_record, records};
 use ledger::directory::TABLES_AGE_MS_MAX;
 use ledger::{
@@ -21,13 +21,12 @@ use ledger::{
 };
 use wire::{Failure, Reply};
 
+use crate::account::{AccountActor, AccountState, Accounts, Activity, Admission, QueuedRequest};
 use crate::cross_shard_batch::CrossShardBatch;
-use crate::flights::{Boarding, Flights};
 use crate::frames::{Answered, FrameNo, Frames, Waiter};
 use crate::outgoing::{self, Away, Books, Outgoing};
 use crate::pending::Pending;
-use crate::places::{Admission, Places, QueuedRequest};
-use crate::proposer::{CLIENTS_WAITING_MAX, Entry, LIMITS};
+use crate::proposer::{CLIENTS_WAITING_MAX, ENTRIES_IN_FLIGHT_MAX, Entry, LIMITS};
 use crate::relay::{Relay, Trip};
 use crate::run::{CrossShardBatchNo, Gathering, Load, Requests, Run};
 use crate::tally::Tally;
@@ -69,24 +68,6 @@ pub struct FrameIn {
 pub enum Effect {
     /// Send a frame's replies, or some of them.
     Answer(Answered),
-    /// Propose an entry, and tell the leader state what became of it.
-    Propose(Entry),
-    /// Let orders of a contended account wait.
-    Wait {
-        /// Which account.
-        account: u128,
-        /// What waits.
-        orders: Vec<QueuedRequest>,
-    },
-    /// Let some of them go on.
-    Room {
-        /// Which account.
-        account: u128,
-        /// How many.
-        orders: u32,
-        /// Whether nothing waits behind them.
-        last: bool,
-    },
     /// Write to a peer what it has not applied after one of its messages, and tell the leader state what became of the cross-shard batch.
     Carry {
         /// Which shard.
@@ -104,7 +85,7 @@ pub enum Effect {
 }
 
 /// The shard's logic during one leader term.
-pub struct LeaderState {
+pub struct LeaderState<A = AccountState> {
     leader_term: u64,
     place: (Shards, u16),
     /// The latest time by which a key was judged. Look-ups pass over what ended ten minutes before a key's time, so what was
@@ -114,16 +95,17 @@ pub struct LeaderState {
     refuses_future_keys: bool,
     group: GroupCommit<Run>,
     frames: Frames,
-    flights: Flights,
+    accounts: Accounts<A>,
+    /// What the actors have released during this step.
+    released: Vec<QueuedRequest>,
     pending: Pending,
-    places: Places,
     outgoing: Outgoing,
     relay: Relay,
     effects: Vec<Effect>,
     tally: Tally,
 }
 
-impl LeaderState {
+impl<A: AccountActor> LeaderState<A> {
     /// Opens a leader state.
     #[must_use]
     pub fn open(leader_term: u64, shards: Shards, shard: u16) -> Self {
@@ -134,9 +116,9 @@ impl LeaderState {
             refuses_future_keys: true,
             group: GroupCommit::new(LIMITS),
             frames: Frames::default(),
-            flights: Flights::default(),
+            accounts: Accounts::default(),
+            released: Vec::new(),
             pending: Pending::default(),
-            places: Places::default(),
             outgoing: Outgoing::default(),
             relay: Relay::default(),
             effects: Vec::new(),
@@ -195,21 +177,41 @@ impl LeaderState {
         }
         self.judged_at = self.judged_at.max(now);
         let number = self.frames.begin(frame, count);
-        let orders = self.sort((number, count), frame, now, books);
-        self.propose(orders, now);
+        let admitted = self.sort((number, count), frame, now, books);
+        self.queue(admitted);
         self.take_effects()
     }
 
-    /// Orders of a contended account that may go now. Those whose frame has stopped waiting do not.
-    pub fn admit(&mut self, orders: Vec<QueuedRequest>, now: Time) -> Vec<Effect> {
-        let (live, gone): (Vec<_>, Vec<_>) =
-            orders.into_iter().partition(|order| self.frames.is_waiting(order.waiter.frame));
-        for order in gone {
-            self.outgoing.end(&order.away);
-            self.land(&order.key, order.waiter, Reply::Failure(Failure::DeadlinePassed));
+    /// How many records wait, if there are any and another entry may be in flight.
+    #[must_use]
+    pub fn sealable(&self) -> Option<usize> {
+        let waiting = self.waiting();
+        (waiting > 0 && self.group.in_flight() < ENTRIES_IN_FLIGHT_MAX).then_some(waiting)
+    }
+
+    /// Seals the next entry, if it is [sealable](Self::sealable). The caller proposes it, and reports to [`Self::landed`].
+    pub fn seal(&mut self, now: Time) -> Option<Entry> {
+        let batch = self.group.drive()?.seal()?;
+        Some(Entry::new(self.leader_term, now.max(self.judged_at), batch))
+    }
+
+    /// What the account actors are doing.
+    pub(crate) fn take_activity(&mut self) -> Activity {
+        self.accounts.take_activity()
+    }
+
+    /// Queues the requests that account actors have released, unless their frame has stopped waiting.
+    fn queue_released(&mut self) {
+        while !self.released.is_empty() {
+            let (live, late): (Vec<_>, Vec<_>) = std::mem::take(&mut self.released)
+                .into_iter()
+                .partition(|request| self.frames.is_waiting(request.waiter.frame));
+            for request in late {
+                self.outgoing.end(&request.away);
+                self.land(&request.key, request.waiter, Reply::Failure(Failure::DeadlinePassed));
+            }
+            self.queue(live);
         }
-        self.propose(live, now);
-        self.take_effects()
     }
 
     /// Takes in a cross-shard batch from another shard.
@@ -217,20 +219,14 @@ impl LeaderState {
         &mut self,
         number: CrossShardBatchNo,
         cross_shard_batch: CrossShardBatch,
-        now: Time,
     ) -> Vec<Effect> {
         let CrossShardBatch { count, records, .. } = cross_shard_batch;
-        self.join(Run { load: Load::CrossShardBatch(number), count, records }, now);
+        self.join(Run { load: Load::CrossShardBatch(number), count, records });
         self.take_effects()
     }
 
     /// An entry was applied, or its proposal failed.
-    pub fn landed(
-        &mut self,
-        entry: Entry,
-        result: Result<&Decided, Failure>,
-        now: Time,
-    ) -> Vec<Effect> {
+    pub fn landed(&mut self, entry: Entry, result: Result<&Decided, Failure>) -> Vec<Effect> {
         assert_eq!(
             entry.leader_term, self.leader_term,
             "an entry of another leader term is nobody's"
@@ -249,8 +245,7 @@ impl LeaderState {
         if let Ok(decided) = result {
             self.follow(decided);
         }
-        let driver = entry.sealed.flight.land();
-        self.drive(driver, now);
+        drop(entry.sealed.flight.land());
         self.take_effects()
     }
 
@@ -263,6 +258,7 @@ impl LeaderState {
 
     /// What the step that ends here wants done.
     fn take_effects(&mut self) -> Vec<Effect> {
+        self.queue_released();
         let parts = self.frames.parts();
         self.effects.extend(parts.into_iter().map(Effect::Answer));
         std::mem::take(&mut self.effects)
@@ -316,7 +312,7 @@ impl LeaderState {
     }
 
     /// Time has passed: whoever waits too long is answered.
-    pub fn tick(&mut self, now_ms: u64, now: Time) -> Vec<Effect> {
+    pub fn tick(&mut self, now_ms: u64) -> Vec<Effect> {
         let mut have_gone = false;
         while let Some((frame, tickets)) = self.frames.overdue(now_ms) {
             for ticket in tickets {
@@ -332,8 +328,6 @@ impl LeaderState {
         }
         let trips = self.relay.tick(now_ms);
         self.carry(trips);
-        let driver = self.group.drive();
-        self.drive(driver, now);
         self.take_effects()
     }
 
@@ -346,6 +340,7 @@ impl LeaderState {
         while let Some(frame) = self.frames.any() {
             self.give_up(frame);
         }
+        self.released.clear();
         self.take_effects()
     }
 
@@ -365,7 +360,6 @@ impl LeaderState {
         books: &impl Books,
     ) -> Vec<QueuedRequest> {
         let mut go = Vec::with_capacity(count);
-        let mut wait: Vec<(u128, Vec<QueuedRequest>)> = Vec::new();
         let (mut read, mut offset) = (0_u32, 0_usize);
         for record in records(&frame.records).take(count) {
             let Ok(record) = record else { break };
@@ -390,38 +384,24 @@ impl LeaderState {
                 continue;
             }
             let record = frame.records.slice(start..offset);
-            let order = QueuedRequest { waiter, key: request.scoped_key(), record, away };
-            match self.board(&order) {
-                None => {}
-                Some(Admission::Go) => {
-                    self.outgoing.begin(&order.away);
-                    go.push(order);
+            let key = request.scoped_key();
+            match self.accounts.submit(QueuedRequest { waiter, key, record, away }) {
+                Admission::Propose(request) => {
+                    self.outgoing.begin(&request.away);
+                    go.push(request);
                 }
-                Some(Admission::Full) => self.fail(&order.key, waiter, Failure::Overloaded),
-                Some(Admission::Wait) => {
-                    self.outgoing.begin(&order.away);
-                    match wait.iter_mut().find(|(id, _)| *id == order.key.subject) {
-                        Some((_, orders)) => orders.push(order),
-                        None => wait.push((order.key.subject, vec![order])),
-                    }
+                Admission::Wait(away) => {
+                    self.outgoing.begin(&away);
+                    self.frames.defer(waiter);
                 }
+                Admission::Join => {}
+                Admission::Refuse => self.reply(waiter, Some(key.operation), Failure::Overloaded),
             }
-        }
-        for (account, orders) in wait {
-            orders.iter().for_each(|order| self.frames.defer(order.waiter));
-            self.effects.push(Effect::Wait { account, orders });
         }
         // Fewer records than the frame says: its gateway and this node do not speak the same language.
         let answered = self.answer_unread(number, read, frame.count);
         self.send(answered);
         go
-    }
-
-    fn board(&mut self, order: &QueuedRequest) -> Option<Admission> {
-        match self.flights.board(order.key, &order.record, order.waiter) {
-            Boarding::Joined => None,
-            Boarding::Fly => Some(self.places.ask(order.key.subject)),
-        }
     }
 
     /// Whether a request may be proposed; then, what it pays to other shards.
@@ -455,32 +435,29 @@ impl LeaderState {
         if self.outgoing.has_room(&away, books) { Ok(away) } else { Err(Failure::PeerBehind) }
     }
 
-    /// Puts orders into the group commit, neighbours of one frame as one run.
-    fn propose(&mut self, orders: Vec<QueuedRequest>, now: Time) {
-        let mut orders = orders.into_iter();
-        while let Some(first) = orders.next() {
+    /// Puts requests into the group commit, neighbours of one frame as one run.
+    fn queue(&mut self, requests: Vec<QueuedRequest>) {
+        let mut requests = requests.into_iter();
+        while let Some(first) = requests.next() {
             let frame = first.waiter.frame;
-            let mut run = Gathering::new(first, orders.as_slice());
-            while orders.as_slice().first().is_some_and(|next| run.takes(next)) {
-                run.push(orders.next().expect("it was seen"));
+            let mut run = Gathering::new(first, requests.as_slice());
+            while requests.as_slice().first().is_some_and(|next| run.takes(next)) {
+                run.push(requests.next().expect("it was seen"));
             }
             let run = run.finish(self.frames.arrived(frame));
             let waiting = self.group.waiting().items;
             if waiting.saturating_add(run.count) > CLIENTS_WAITING_MAX {
                 self.fail_load(run.load, Failure::Overloaded);
-            } else if let Some(ticket) = self.join(run, now) {
+            } else if let Some(ticket) = self.join(run) {
                 self.frames.hold_ticket(frame, ticket);
             }
         }
     }
 
-    fn join(&mut self, run: Run, now: Time) -> Option<Ticket> {
+    fn join(&mut self, run: Run) -> Option<Ticket> {
         let weight = Weight { items: run.count, bytes: run.records.len() };
         match self.group.join(run, weight) {
-            Ok(joined) => {
-                self.drive(joined.driver, now);
-                return Some(joined.ticket);
-            }
+            Ok(joined) => return Some(joined.ticket),
             Err(Refused::Full(run)) => self.fail_load(run.load, Failure::Overloaded),
             Err(Refused::Closed(run) | Refused::TooLarge(run)) => {
                 self.fail_load(run.load, Failure::InvalidRecord);
@@ -489,52 +466,41 @@ impl LeaderState {
         None
     }
 
-    fn drive(&mut self, driver: Option<Driver<Run>>, now: Time) {
-        let Some(mut driver) = driver else { return };
-        let at = now.max(self.judged_at);
-        while let Some(batch) = driver.seal() {
-            self.effects.push(Effect::Propose(Entry::new(self.leader_term, at, batch)));
-        }
-    }
-
     /// A request that flew is answered, and so is everybody who joined it.
     fn land(&mut self, key: &ScopedKey, waiter: Waiter, reply: Reply) {
-        let joined = self.flights.land(key, waiter);
+        let joined = self.complete(key, waiter);
         self.pending.needs_not(key);
         self.answer(waiter, key.operation, &reply);
         for other in joined {
             self.answer(other, key.operation, &repeated(reply));
         }
-        self.make_room(key);
     }
 
     /// A request that flew waits for another shard, and so does everybody who joined it. It may be a repetition itself,
     /// of one that another leader proposed, or whose caller has stopped waiting.
     fn wait(&mut self, key: &ScopedKey, (waiter, replayed): (Waiter, bool)) {
-        let joined = self.flights.land(key, waiter);
+        let joined = self.complete(key, waiter);
         let joined = joined.into_iter().map(|other| (other, true));
         let waiters = std::iter::once((waiter, replayed)).chain(joined);
         let waiters = waiters.inspect(|(waiter, _)| self.frames.defer(*waiter));
         if let Some(outcome) = self.pending.wait(*key, waiters) {
             self.became_final(key, outcome);
         }
-        self.make_room(key);
     }
 
     /// What a request waited for has come: whoever waits is told, and whether it is a repetition for him.
     fn became_final(&mut self, key: &ScopedKey, outcome: Outcome) {
-        let waiters = self.pending.became_final(key, outcome, self.flights.has(key));
+        let waiters = self.pending.became_final(key, outcome, self.accounts.has(*key));
         for (waiter, replayed) in waiters {
             self.answer(waiter, key.operation, &Reply::Answer(Answer { outcome, replayed }));
         }
     }
 
-    fn make_room(&mut self, key: &ScopedKey) {
-        let room = self.places.landed(key.subject);
-        if room > 0 {
-            let last = !self.places.is_contended(key.subject);
-            self.effects.push(Effect::Room { account: key.subject, orders: room, last });
-        }
+    /// Tells a request's actor that it is no longer in flight, and returns the callers of its copies.
+    fn complete(&mut self, key: &ScopedKey, waiter: Waiter) -> Vec<Waiter> {
+        let completed = self.accounts.complete(*key, waiter);
+        self.released.extend(completed.released);
+        completed.copies
     }
 
     fn fail_load(&mut self, load: Load, failure: Failure) {
@@ -561,15 +527,6 @@ impl LeaderState {
     fn carry(&mut self, trips: impl IntoIterator<Item = Trip>) {
         let carry = |Trip { peer, after }| Effect::Carry { peer, after };
         self.effects.extend(trips.into_iter().map(carry));
-    }
-
-    /// A request that was given a flight, but never a place.
-    fn fail(&mut self, key: &ScopedKey, waiter: Waiter, failure: Failure) {
-        let joined = self.flights.land(key, waiter);
-        self.reply(waiter, Some(key.operation), failure);
-        for other in joined {
-            self.reply(other, Some(key.operation), failure);
-        }
     }
 
     fn reply(&mut self, waiter: Waiter, kind: Option<Operation>, failure: Failure) {

@@ -1,12 +1,11 @@
 //! A shard on its leader: account actors, proposer, waiters, relay, timer.
 //!
 //! This crate is what lies between a gateway and the log.
-//! Requests come in frames, one message a frame, and every record of a frame passes three places:
+//! Requests come in frames, one message a frame, and every record of a frame passes three stages:
 //!
-//! 1. The *flights*: a request that is in flight already is joined, not proposed twice.
-//! 2. Its account's *place in the queue* (`places.rs`): an account with too much in flight waits in an actor of its own,
-//!    with a mailbox of its own, so that it cannot starve its shard.
-//! 3. The *group commit*, which turns whatever waits into one log entry after another.
+//! 1. The *actor of its account* (`account.rs`), which orders the account's requests, joins duplicates and limits a flood.
+//! 2. The *group commit*, which gathers the requests of all accounts.
+//! 3. A *round* (`rounds.rs`), in which the node's shards seal their batches into log entries.
 //!
 //! Other shards send *cross-shard batches*: runs of one channel's messages, which join the group commit like a frame's
 //! records. The *relay* (`relay.rs`) sends this shard's own, one at a time to each peer.
@@ -19,7 +18,6 @@
 mod account;
 mod actor;
 mod cross_shard_batch;
-mod flights;
 mod flow;
 mod frames;
 mod leader_state;
@@ -30,12 +28,12 @@ mod mutants;
 mod operations;
 mod outgoing;
 mod pending;
-mod places;
 mod proposer;
 mod reads;
 mod recorder;
 mod registrar;
 mod relay;
+mod rounds;
 mod run;
 mod search;
 mod service;
@@ -44,6 +42,7 @@ mod tally;
 mod trace;
 mod transport;
 
+pub use account::{AccountActor, AccountState};
 pub use actor::{Addresses, Drain, NodeContext, Shard};
 pub use cross_shard_batch::CrossShardBatch;
 pub use flow::ANSWERS_MAX;
@@ -52,12 +51,12 @@ pub use leader_state::{Effect, FrameIn, LeaderState, SessionId};
 pub use meter::{Depth, Meter};
 pub use operations::{Process, SettingsRecord, cluster_server};
 pub use outgoing::Books;
-pub use places::QueuedRequest;
 pub use proposer::Entry;
 pub use reads::answer as answer_read;
 pub use registrar::Registrar;
+pub use rounds::Rounds;
 pub use run::{CrossShardBatchNo, Run};
 pub use service::{ShardHandle, Shards, shard_server};
-pub use shard_runtime::{Done, ExternalCalls, Outbound, RuntimeEffect, ShardRuntime};
+pub use shard_runtime::{Done, ExternalCalls, Outbound, ShardRuntime, Work};
 pub use tally::Tally;
 pub use transport::{ShardTransport, mailbox, nobody_leads};

@@ -23,6 +23,7 @@ use hashbrown::HashMap;
 use ledger::Operation;
 use metrics::{Counter, Histogram, Recorder, counter, histogram};
 
+use crate::account::Activity;
 use crate::tally::{Cell, Tally};
 
 const OPERATIONS: &str = "paycore_operations_total";
@@ -32,6 +33,7 @@ const CONFLICTS: &str = "paycore_idempotency_conflicts_total";
 const BATCH: &str = "paycore_batch_requests";
 const MANUAL: &str = "paycore_manual_inquiries_total";
 const IGNORED: &str = "paycore_late_bank_answers_total";
+const ACTIVATIONS: &str = "paycore_account_activations_total";
 const SEALS: &str = "paycore_seal_checks_total";
 
 /// Every series that a node's shards have, and what it says.
@@ -49,6 +51,7 @@ pub const SERIES: &[(&str, &str)] = &[
     (BATCH, "Requests in one entry of the log."),
     (MANUAL, "Inquiries after repayments that need a person: one an hour for each."),
     (IGNORED, "Answers of banks about payments whose fate was final by then: they change nothing."),
+    (ACTIVATIONS, "Account actors that were activated by a request."),
     (SEALS, "Days that a replica has hashed itself, by result: match or mismatch with the seal."),
 ];
 
@@ -131,6 +134,7 @@ pub struct Meter {
     batch: Histogram,
     manual: Counter,
     ignored: Counter,
+    activations: Counter,
     seal_matches: Counter,
     seal_mismatches: Counter,
     depth: Depth,
@@ -157,6 +161,7 @@ impl Meter {
             (counter!(HITS), counter!(CONFLICTS), histogram!(BATCH), counter!(MANUAL))
         });
         let ignored = metrics::with_local_recorder(&recorder, || counter!(IGNORED));
+        let activations = metrics::with_local_recorder(&recorder, || counter!(ACTIVATIONS));
         let [seal_matches, seal_mismatches] = metrics::with_local_recorder(&recorder, || {
             ["match", "mismatch"].map(|result| counter!(SEALS, "result" => result))
         });
@@ -169,6 +174,7 @@ impl Meter {
             batch,
             manual,
             ignored,
+            activations,
             seal_matches,
             seal_mismatches,
             depth: Depth::default(),
@@ -200,6 +206,13 @@ impl Meter {
         if tally.conflicts() > 0 {
             self.conflicts.increment(tally.conflicts());
         }
+    }
+
+    /// Records what the account actors are doing.
+    pub(crate) fn accounts(&self, activity: Activity) {
+        self.activations.increment(activity.activations);
+        store(&self.depth.actors, activity.live);
+        store(&self.depth.account_mailboxes, activity.waiting);
     }
 
     /// A batch of so many requests went into the log.
@@ -277,6 +290,12 @@ pub(crate) const fn name(kind: Operation) -> &'static str {
 pub struct Depth {
     messages: Arc<AtomicU64>,
     requests: Arc<AtomicU64>,
+    actors: Arc<AtomicU64>,
+    account_mailboxes: Arc<AtomicU64>,
+}
+
+fn store(gauge: &AtomicU64, count: usize) {
+    gauge.store(u64::try_from(count).unwrap_or(u64::MAX), Ordering::Relaxed);
 }
 
 impl Depth {
@@ -293,13 +312,25 @@ impl Depth {
 
     /// So many requests wait to be proposed.
     pub(crate) fn wait(&self, requests: usize) {
-        self.requests.store(u64::try_from(requests).unwrap_or(u64::MAX), Ordering::Relaxed);
+        store(&self.requests, requests);
     }
 
     /// Frames in the shard's mailbox.
     #[must_use]
     pub fn messages(&self) -> u64 {
         self.messages.load(Ordering::Relaxed)
+    }
+
+    /// Live account actors.
+    #[must_use]
+    pub fn actors(&self) -> u64 {
+        self.actors.load(Ordering::Relaxed)
+    }
+
+    /// Requests in their mailboxes.
+    #[must_use]
+    pub fn account_mailboxes(&self) -> u64 {
+        self.account_mailboxes.load(Ordering::Relaxed)
     }
 
     /// Requests that wait to be proposed.

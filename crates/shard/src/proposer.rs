@@ -14,7 +14,10 @@ use crate::run::Run;
 pub(crate) const ENTRY_BYTES_MAX: usize = 1 << 20;
 
 /// Entries on their way at once. While they are, the next one gathers; more would only make entries smaller.
-const ENTRIES_IN_FLIGHT_MAX: usize = 4;
+pub(crate) const ENTRIES_IN_FLIGHT_MAX: usize = 4;
+
+/// Requests in those entries.
+pub(crate) const REQUESTS_IN_FLIGHT_MAX: usize = ENTRIES_IN_FLIGHT_MAX * BATCH_REQUESTS_MAX;
 
 /// Clients' requests that wait at the most: thirty-two full batches, a fraction of a second's work.
 pub(crate) const CLIENTS_WAITING_MAX: usize = 32 * BATCH_REQUESTS_MAX;

@@ -6,9 +6,9 @@ use bytes::Bytes;
 use ledger::batch::BATCH_REQUESTS_MAX;
 use ledger::{Operation, ScopedKey};
 
+use crate::account::QueuedRequest;
 use crate::frames::Waiter;
 use crate::outgoing::Away;
-use crate::places::QueuedRequest;
 use crate::proposer::ENTRY_BYTES_MAX;
 
 /// A cross-shard batch's number on this leader state.

@@ -1,14 +1,14 @@
 //! A shard on its node, as a plain value: it opens a leader state for each leader term, and says what its shell is to do.
 //!
 //! The shard runtime is told of frames, cross-shard batches, landings, leadership and time. What takes time it hands out as *work*, a future
-//! whose end it wants to hear ([`ShardRuntime::done`]); what waits for a contended account it hands out to be kept. In production
-//! the shell is an actix actor (`actor.rs`), in simulations a loop.
+//! whose end it wants to hear ([`ShardRuntime::done`]). In production the shell is an actix actor (`actor.rs`), in simulations a loop.
 //!
 //! Invariants:
 //! - Nothing here holds truth (A3): a shard runtime may be dropped at any moment.
 //! - Time is the replica's: nothing here decides by another clock.
 
 mod backfill;
+mod batching;
 mod external_calls;
 mod sealing;
 
@@ -28,13 +28,14 @@ use wire::Failure;
 use wire::proto::cluster::{Frame, FrameAnswer, Leader};
 
 pub use self::external_calls::ExternalCalls;
+use crate::account::{AccountActor, AccountState, Activity};
 use crate::cross_shard_batch::{self, CrossShardAnswer, CrossShardBatch};
 use crate::frames::Answered;
 use crate::leader_state::{Effect, FrameIn, LeaderState, SessionId, refuse};
 use crate::meter::{Meter, Passage};
 use crate::outgoing::WholeBooks;
-use crate::places::QueuedRequest;
 use crate::proposer::Entry;
+use crate::rounds::{InFlight, Rounds};
 use crate::run::CrossShardBatchNo;
 use crate::tally::Tally;
 use crate::trace::Traces;
@@ -43,42 +44,8 @@ use crate::transport::ShardTransport;
 /// Cross-shard batches that may be read at once: one from each peer, and some from leaders that are none any more.
 const CROSS_SHARD_BATCHES_MAX: usize = 256;
 
-/// What the shard runtime wants done.
-pub enum RuntimeEffect {
-    /// Work on this, and tell the shard runtime how it ended ([`ShardRuntime::done`]). Works begin in the order of these effects.
-    Work(BoxFuture<'static, Done>),
-    /// Keep orders of a contended account.
-    Wait {
-        /// Which account.
-        account: u128,
-        /// What waits.
-        orders: Vec<QueuedRequest>,
-        /// In which leader term.
-        leader_term: u64,
-    },
-    /// Hand in some of the account's orders ([`ShardRuntime::admit`]), the oldest.
-    Room {
-        /// Which account.
-        account: u128,
-        /// How many.
-        orders: u32,
-        /// Whether nothing waits behind them.
-        last: bool,
-    },
-    /// Let go of all that waits.
-    Forget,
-}
-
-impl std::fmt::Debug for RuntimeEffect {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Self::Work(_) => "Work",
-            Self::Wait { .. } => "Wait",
-            Self::Room { .. } => "Room",
-            Self::Forget => "Forget",
-        })
-    }
-}
+/// Something that takes time. The shell starts works in order, and hands each result to [`ShardRuntime::done`].
+pub type Work = BoxFuture<'static, Done>;
 
 /// How a work ended.
 #[derive(Debug)]
@@ -86,12 +53,31 @@ pub struct Done(End);
 
 #[derive(Debug)]
 enum End {
-    Landed { entry: Box<Entry>, sealed: Instant, result: Result<Applied, ProposeError> },
-    Carried { peer: u16, applied: Option<u64>, leader_term: u64 },
-    Backfilled { leader_term: u64, applied: Option<Applied> },
-    TimePassed { leader_term: u64, result: Result<Applied, ProposeError> },
+    Landed {
+        entry: Box<Entry>,
+        sealed: Instant,
+        in_flight: InFlight,
+        result: Result<Applied, ProposeError>,
+    },
+    RoundBegan,
+    Carried {
+        peer: u16,
+        applied: Option<u64>,
+        leader_term: u64,
+    },
+    Backfilled {
+        leader_term: u64,
+        applied: Option<Applied>,
+    },
+    TimePassed {
+        leader_term: u64,
+        result: Result<Applied, ProposeError>,
+    },
     ExternalCall(external_calls::ExternalCall),
-    Hashed { sealer: Box<books::Sealer>, step: sealing::Stepped },
+    Hashed {
+        sealer: Box<books::Sealer>,
+        step: sealing::Stepped,
+    },
 }
 
 /// A node's ways out: how leaders are called, how cross-shard batches go, and who runs external calls.
@@ -101,18 +87,20 @@ pub struct Outbound {
     pub addresses: consensus::AddressBook,
     /// How cross-shard batches to other shards go.
     pub transport: ShardTransport,
+    /// When the node's shards seal their batches.
+    pub rounds: Rounds,
     /// Who asks outside the cluster for the ledger's orders; nobody when absent.
     pub external_calls: Option<Arc<dyn ExternalCalls>>,
 }
 
 /// One shard on this node.
-pub struct ShardRuntime {
+pub struct ShardRuntime<A = AccountState> {
     replica: Arc<Replica>,
     place: (Shards, u16),
     outbound: Outbound,
     leadership: Leadership,
     leader_terms: u64,
-    leader_state: Option<LeaderState>,
+    leader_state: Option<LeaderState<A>>,
     /// In an order: when the shard runtime ends, whoever waits on one of them hears it in that order.
     sessions: BTreeMap<SessionId, mpsc::Sender<FrameAnswer>>,
     /// Cross-shard batches that are being read: from which shard, and who wants to know.
@@ -120,6 +108,7 @@ pub struct ShardRuntime {
     batches_read: u64,
     external_calls: external_calls::Queues,
     sealing: sealing::Sealing,
+    awaits_round: bool,
     backfilling: bool,
     ticking: bool,
     draining: bool,
@@ -127,16 +116,16 @@ pub struct ShardRuntime {
     traces: Traces,
     /// The entry that is landing, while its answers are handed out.
     passage: Option<Passage>,
-    runtime_effects: Vec<RuntimeEffect>,
+    works: Vec<Work>,
 }
 
-impl std::fmt::Debug for ShardRuntime {
+impl<A> std::fmt::Debug for ShardRuntime<A> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Office").field("shard", &self.place.1).finish_non_exhaustive()
+        f.debug_struct("ShardRuntime").field("shard", &self.place.1).finish_non_exhaustive()
     }
 }
 
-impl ShardRuntime {
+impl<A: AccountActor> ShardRuntime<A> {
     /// A shard runtime for a replica, which has not been told who leads.
     #[must_use]
     pub fn new(
@@ -157,18 +146,19 @@ impl ShardRuntime {
             batches_read: 0,
             external_calls: external_calls::Queues::default(),
             sealing: sealing::Sealing::default(),
+            awaits_round: false,
             backfilling: false,
             ticking: false,
             draining: false,
             meter,
             traces: Traces::default(),
             passage: None,
-            runtime_effects: Vec::new(),
+            works: Vec::new(),
         }
     }
 
     /// A leader term begins or ends.
-    pub fn led_by(&mut self, leadership: Leadership) -> Vec<RuntimeEffect> {
+    pub fn led_by(&mut self, leadership: Leadership) -> Vec<Work> {
         let same_leader_term = leadership.leads && self.leadership.term == leadership.term;
         self.leadership = leadership;
         if self.leader_state.is_some() && !same_leader_term {
@@ -187,7 +177,7 @@ impl ShardRuntime {
             tracing::info!(shard = self.place.1, term = self.leadership.term, "leads the shard");
             self.perform(effects);
         }
-        self.take_runtime_effects()
+        self.finish_step()
     }
 
     /// The peers that have not read everything that was written to them.
@@ -199,9 +189,9 @@ impl ShardRuntime {
     }
 
     /// There is no replica any more.
-    pub fn end(&mut self) -> Vec<RuntimeEffect> {
+    pub fn end(&mut self) -> Vec<Work> {
         self.end_leader_term();
-        self.take_runtime_effects()
+        self.finish_step()
     }
 
     /// Takes nothing new any more.
@@ -220,7 +210,7 @@ impl ShardRuntime {
     }
 
     /// A frame has come.
-    pub fn execute(&mut self, session: SessionId, frame: Frame) -> Vec<RuntimeEffect> {
+    pub fn execute(&mut self, session: SessionId, frame: Frame) -> Vec<Work> {
         self.meter.depth().leave();
         if !frame.traceparents.is_empty() {
             self.traces.begin((session, frame.id), frame.count, frame.traceparents);
@@ -248,12 +238,11 @@ impl ShardRuntime {
         };
         self.count();
         self.perform(effects);
-        self.take_runtime_effects()
+        self.finish_step()
     }
 
     /// A cross-shard batch has come from another shard. The answer is as it travels.
-    pub fn deliver(&mut self, bytes: &Bytes) -> (Vec<RuntimeEffect>, BoxFuture<'static, Bytes>) {
-        let now = self.log_now();
+    pub fn deliver(&mut self, bytes: &Bytes) -> (Vec<Work>, BoxFuture<'static, Bytes>) {
         let leader = self.leadership.leader;
         let at_once = |answer: CrossShardAnswer| std::future::ready(answer.write()).boxed();
         let Some(leader_state) = self.leader_state.as_mut() else {
@@ -275,7 +264,7 @@ impl ShardRuntime {
         let number = CrossShardBatchNo(self.batches_read);
         let (writer, answer) = oneshot::channel();
         self.cross_shard_batches.insert(number, (cross_shard_batch.from, writer));
-        let effects = leader_state.deliver(number, cross_shard_batch, now);
+        let effects = leader_state.deliver(number, cross_shard_batch);
         self.perform(effects);
         let answer = answer.map(move |answer| {
             if answer.is_ok() {
@@ -283,32 +272,17 @@ impl ShardRuntime {
             }
             answer.unwrap_or(CrossShardAnswer::NotLeader(None)).write()
         });
-        (self.take_runtime_effects(), answer.boxed())
-    }
-
-    /// Orders that have waited, in the leader term in which they began to.
-    pub fn admit(&mut self, leader_term: u64, orders: Vec<QueuedRequest>) -> Vec<RuntimeEffect> {
-        let now = self.log_now();
-        if let Some(leader_state) = self
-            .leader_state
-            .as_mut()
-            .filter(|leader_state| leader_state.leader_term() == leader_term)
-        {
-            let effects = leader_state.admit(orders, now);
-            self.count();
-            self.perform(effects);
-        }
-        self.take_runtime_effects()
+        (self.finish_step(), answer.boxed())
     }
 
     /// Time has passed. To be told some fifty times a second: a late look delays a notice, never a decision.
-    pub fn tick(&mut self) -> Vec<RuntimeEffect> {
+    pub fn tick(&mut self) -> Vec<Work> {
         let (now_ms, now) = (self.now_ms(), self.log_now());
         self.continue_sealing();
         let Some(leader_state) = self.leader_state.as_mut() else {
-            return self.take_runtime_effects();
+            return self.finish_step();
         };
-        let effects = leader_state.tick(now_ms, now);
+        let effects = leader_state.tick(now_ms);
         let idle = leader_state.is_idle();
         self.count();
         self.perform(effects);
@@ -316,16 +290,18 @@ impl ShardRuntime {
         if idle && !self.ticking && !self.draining {
             self.let_time_pass(now);
         }
-        self.take_runtime_effects()
+        self.finish_step()
     }
 
     /// A work has ended.
-    pub fn done(&mut self, done: Done) -> Vec<RuntimeEffect> {
+    pub fn done(&mut self, done: Done) -> Vec<Work> {
         match done.0 {
-            End::Landed { entry, sealed, result } => {
+            End::Landed { entry, sealed, in_flight, result } => {
+                drop(in_flight);
                 self.landed(*entry, sealed, result);
                 self.deliver_messages();
             }
+            End::RoundBegan => self.round_began(),
             End::Carried { peer, applied, leader_term } => {
                 self.carried((peer, applied), leader_term);
             }
@@ -336,15 +312,17 @@ impl ShardRuntime {
             End::ExternalCall(external_call) => self.external_call_ended(external_call),
             End::Hashed { sealer, step } => self.hashed(sealer, step),
         }
-        self.take_runtime_effects()
+        self.finish_step()
     }
 
-    fn take_runtime_effects(&mut self) -> Vec<RuntimeEffect> {
-        std::mem::take(&mut self.runtime_effects)
+    /// Ends a step, and returns the works that it began.
+    fn finish_step(&mut self) -> Vec<Work> {
+        self.propose_waiting();
+        std::mem::take(&mut self.works)
     }
 
     fn work(&mut self, work: impl Future<Output = End> + Send + 'static) {
-        self.runtime_effects.push(RuntimeEffect::Work(work.map(Done).boxed()));
+        self.works.push(work.map(Done).boxed());
     }
 
     fn now_ms(&self) -> u64 {
@@ -356,7 +334,6 @@ impl ShardRuntime {
     }
 
     fn end_leader_term(&mut self) {
-        self.runtime_effects.push(RuntimeEffect::Forget);
         // Whoever wrote them hears that they have to be written again.
         self.cross_shard_batches.clear();
         self.external_calls.clear();
@@ -366,6 +343,7 @@ impl ShardRuntime {
             self.perform(effects);
         }
         self.meter.depth().wait(0);
+        self.meter.accounts(Activity::default());
     }
 
     /// Hands on what the leader state has counted.
@@ -373,23 +351,13 @@ impl ShardRuntime {
         let Some(leader_state) = self.leader_state.as_mut() else { return };
         self.meter.take(&leader_state.tally());
         self.meter.depth().wait(leader_state.waiting());
+        self.meter.accounts(leader_state.take_activity());
     }
 
     fn perform(&mut self, effects: Vec<Effect>) {
         for effect in effects {
             match effect {
                 Effect::Answer(answered) => self.answer(answered),
-                Effect::Propose(entry) => self.propose(entry),
-                Effect::Wait { account, orders } => {
-                    self.runtime_effects.push(RuntimeEffect::Wait {
-                        account,
-                        orders,
-                        leader_term: self.leader_terms,
-                    });
-                }
-                Effect::Room { account, orders, last } => {
-                    self.runtime_effects.push(RuntimeEffect::Room { account, orders, last });
-                }
                 Effect::Carry { peer, after } => self.carry((peer, after)),
                 Effect::Delivered { cross_shard_batch, result } => {
                     self.delivered(cross_shard_batch, result);
@@ -425,13 +393,13 @@ impl ShardRuntime {
         self.meter.proposed(entry.count);
         let replica = Arc::clone(&self.replica);
         let bytes = entry.bytes.clone();
-        let entry = Box::new(entry);
+        let (entry, in_flight) = (Box::new(entry), self.outbound.rounds.enter());
         self.work(async move {
             let result = replica.propose(bytes).await;
             if result.is_ok() {
                 Traffic::of_batch(&entry.bytes).reaches(Moment::Applied);
             }
-            End::Landed { entry, sealed, result }
+            End::Landed { entry, sealed, in_flight, result }
         });
     }
 
@@ -454,7 +422,6 @@ impl ShardRuntime {
     }
 
     fn hand_out(&mut self, entry: Entry, result: Result<&Decided, Failure>) {
-        let now = self.log_now();
         let Some(leader_state) = self
             .leader_state
             .as_mut()
@@ -463,7 +430,7 @@ impl ShardRuntime {
             // Another leader term's: whoever waited has been told that the outcome is unknown.
             return;
         };
-        let effects = leader_state.landed(entry, result, now);
+        let effects = leader_state.landed(entry, result);
         self.perform(effects);
         if let Ok(decided) = result {
             self.take_external_calls(&decided.errands);

@@ -1,12 +1,11 @@
-//! An office's shell without actors: a loop that tells the office what comes, and does what it says.
+//! Runs a shard's runtime, and its account actors' logic, in a plain loop instead of actix.
 
-use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
 use consensus::Leadership;
 use runtime::simulated;
-use shard::{Done, QueuedRequest, RuntimeEffect, SessionId, ShardRuntime};
+use shard::{Done, SessionId, ShardRuntime, Work};
 use tokio::sync::{mpsc, oneshot, watch};
 use wire::proto::cluster::{Frame, FrameAnswer};
 
@@ -45,7 +44,7 @@ pub(crate) fn drive(
 ) -> Door {
     let (door, asks) = mpsc::channel(ASKS_MAX);
     let (ends, ended) = mpsc::unbounded_channel();
-    let driver = Driver { shard_runtime, ends, queues: BTreeMap::new(), place, trace, reigns };
+    let driver = Driver { shard_runtime, ends, place, trace, reigns };
     simulated::spawn(driver.run(leadership, asks, ended));
     let ticking = door.clone();
     simulated::spawn(async move {
@@ -60,8 +59,6 @@ struct Driver {
     shard_runtime: ShardRuntime,
     /// Bounded by the works under way, which the office bounds.
     ends: mpsc::UnboundedSender<Done>,
-    /// What waits for contended accounts, and since which reign.
-    queues: BTreeMap<u128, (u64, VecDeque<QueuedRequest>)>,
     place: (u64, u16),
     trace: Trace,
     reigns: Reigns,
@@ -81,16 +78,16 @@ impl Driver {
                 biased;
                 changed = leadership.changed() => {
                     if changed.is_err() {
-                        let deeds = self.shard_runtime.end();
-                        self.perform(deeds);
+                        let works = self.shard_runtime.end();
+                        self.begin(works);
                         return;
                     }
                     let now = *leadership.borrow_and_update();
                     self.led_by(now);
                 }
                 Some(done) = ended.recv() => {
-                    let deeds = self.shard_runtime.done(done);
-                    self.perform(deeds);
+                    let works = self.shard_runtime.done(done);
+                    self.begin(works);
                 }
                 Some(ask) = asks.recv() => self.take(ask),
             }
@@ -103,12 +100,12 @@ impl Driver {
             self.trace.note(format_args!("node {node} leads shard {shard} in term {term}"));
             self.reigns.begin(shard, term, node);
         }
-        let deeds = self.shard_runtime.led_by(leadership);
-        self.perform(deeds);
+        let works = self.shard_runtime.led_by(leadership);
+        self.begin(works);
     }
 
     fn take(&mut self, ask: Ask) {
-        let deeds = match ask {
+        let works = match ask {
             Ask::Begin(session, out) => {
                 self.shard_runtime.begin_session(session, out);
                 return;
@@ -119,51 +116,24 @@ impl Driver {
             }
             Ask::Frame(session, frame) => self.shard_runtime.execute(session, frame),
             Ask::CrossShardBatch(letter, writer) => {
-                let (deeds, answer) = self.shard_runtime.deliver(&letter);
+                let (works, answer) = self.shard_runtime.deliver(&letter);
                 simulated::spawn(async move {
                     // A writer that is gone writes again.
                     let _gone = writer.send(answer.await);
                 });
-                deeds
+                works
             }
             Ask::Tick => self.shard_runtime.tick(),
         };
-        self.perform(deeds);
+        self.begin(works);
     }
 
-    fn perform(&mut self, deeds: Vec<RuntimeEffect>) {
-        for deed in deeds {
-            match deed {
-                RuntimeEffect::Work(work) => {
-                    let ends = self.ends.clone();
-                    simulated::spawn(async move {
-                        // The office is gone.
-                        let _gone = ends.send(work.await);
-                    });
-                }
-                RuntimeEffect::Wait { account, orders, leader_term } => {
-                    let (_, queue) = self
-                        .queues
-                        .entry(account)
-                        .or_insert_with(|| (leader_term, VecDeque::new()));
-                    queue.extend(orders);
-                }
-                RuntimeEffect::Room { account, orders, last } => {
-                    self.make_room(account, orders, last);
-                }
-                RuntimeEffect::Forget => self.queues.clear(),
-            }
+    fn begin(&self, works: Vec<Work>) {
+        for work in works {
+            let ends = self.ends.clone();
+            simulated::spawn(async move {
+                let _stopped = ends.send(work.await);
+            });
         }
-    }
-
-    fn make_room(&mut self, account: u128, orders: u32, last: bool) {
-        let Some((leader_term, queue)) = self.queues.get_mut(&account) else { return };
-        let count = usize::try_from(orders).unwrap_or(usize::MAX).min(queue.len());
-        let (leader_term, go) = (*leader_term, queue.drain(..count).collect());
-        if last {
-            self.queues.remove(&account);
-        }
-        let deeds = self.shard_runtime.admit(leader_term, go);
-        self.perform(deeds);
     }
 }

@@ -128,6 +128,7 @@ async fn live(plan: Plan, node: Arc<Node>, doors: Doors) {
 
 /// Opens the doors of each replica that comes, and closes those of each that goes.
 async fn keep_doors(plan: &Plan, node: &Arc<Node>, doors: &Doors) {
+    let rounds = shard::Rounds::default();
     let mut replicas = node.watch_replicas();
     loop {
         let kept = Arc::clone(&replicas.borrow_and_update());
@@ -135,7 +136,7 @@ async fn keep_doors(plan: &Plan, node: &Arc<Node>, doors: &Doors) {
             let mut doors = doors.lock().unwrap_or_else(PoisonError::into_inner);
             doors.retain(|shard, _| kept.contains_key(shard));
             for (shard, replica) in kept.iter() {
-                doors.entry(*shard).or_insert_with(|| door(plan, node, replica));
+                doors.entry(*shard).or_insert_with(|| door(plan, node, replica, &rounds));
             }
         }
         if replicas.changed().await.is_err() {
@@ -144,7 +145,7 @@ async fn keep_doors(plan: &Plan, node: &Arc<Node>, doors: &Doors) {
     }
 }
 
-fn door(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>) -> Door {
+fn door(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>, rounds: &shard::Rounds) -> Door {
     let keeper = Arc::clone(node);
     let believes = move |shard| {
         let leader = keeper.replica(shard).and_then(|replica| replica.leadership().borrow().leader);
@@ -154,6 +155,7 @@ fn door(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>) -> Door {
     let ways = Outbound {
         addresses: node.addresses(),
         transport,
+        rounds: rounds.clone(),
         external_calls: Some(Arc::new(plan.outside.clone())),
     };
     let place = (plan.shards, replica.shard());

@@ -15,7 +15,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("runtime", &[]),
     ("storage", &[]),
     ("consensus", &["ledger", "runtime", "storage"]),
-    ("shard", &["books", "consensus", "group-commit", "ledger", "products", "wire"]),
+    ("shard", &["books", "consensus", "group-commit", "ledger", "products", "runtime", "wire"]),
     ("client", &["ledger", "runtime", "wire"]),
     ("gateway", &["books", "ledger", "products", "runtime", "transcode", "wire"]),
     ("app", &["client", "gateway", "ledger", "products", "runtime", "wire"]),

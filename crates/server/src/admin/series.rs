@@ -46,6 +46,8 @@ series! {
     TOLD = "paycore_directory_told_timestamp_seconds", "The last time that the meta group has told the shard, as this replica knows it; 0 before the first.";
 
     MAILBOX = "paycore_mailbox_depth", "Frames in the mailbox of the shard's actor.";
+    ACCOUNT_ACTORS = "paycore_account_actors", "Live account actors on the shard's leader.";
+    ACCOUNT_MAILBOXES = "paycore_account_mailbox_depth", "Requests in the mailboxes of the shard's account actors.";
     WAITING = "paycore_queue_requests", "Requests that wait in the shard to be proposed.";
 
     GATEWAY_LEADER = "paycore_gateway_leader_known", "1 while the gateway has a stream to the shard's leader.";

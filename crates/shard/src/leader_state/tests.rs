@@ -14,16 +14,16 @@ use wire::reply;
 
 use super::{Books as Standing, *};
 
+mod accounts;
 mod parts;
 
 const NOW: Time = Time(1_767_225_600_000);
 
 /// A leader state, the ledger behind it, and what has come out so far.
 struct Counter {
-    leader_state: LeaderState,
+    leader_state: LeaderState<crate::account::ActixAccount>,
     ledger: Ledger,
     under_way: Vec<Entry>,
-    waiting: BTreeMap<u128, Vec<QueuedRequest>>,
     /// Of frames whose every record is answered.
     answers: BTreeMap<u64, Vec<Reply>>,
     /// Of all others, what is known so far.
@@ -43,7 +43,6 @@ impl Counter {
             leader_state: LeaderState::open(1, books.shards, books.shard),
             ledger: Ledger::new(books),
             under_way: Vec::new(),
-            waiting: BTreeMap::new(),
             answers: BTreeMap::new(),
             heard: BTreeMap::new(),
             told: Vec::new(),
@@ -67,21 +66,10 @@ impl Counter {
     }
 
     fn perform(&mut self, effects: Vec<Effect>) {
+        self.under_way.extend(std::iter::from_fn(|| self.leader_state.seal(NOW)));
         for effect in effects {
             match effect {
                 Effect::Answer(answered) => self.hear(answered),
-                Effect::Propose(entry) => self.under_way.push(entry),
-                Effect::Wait { account, orders } => {
-                    self.waiting.entry(account).or_default().extend(orders);
-                }
-                Effect::Room { account, orders, last } => {
-                    let queue = self.waiting.get_mut(&account).unwrap();
-                    let rest = queue.split_off(usize::try_from(orders).unwrap());
-                    let go = std::mem::replace(queue, rest);
-                    assert_eq!(queue.is_empty(), last);
-                    let effects = self.leader_state.admit(go, NOW);
-                    self.perform(effects);
-                }
                 Effect::Carry { peer, after } => self.trips.push((peer, after)),
                 Effect::Delivered { cross_shard_batch, result } => {
                     self.delivered.push((cross_shard_batch, result));
@@ -122,7 +110,8 @@ impl Counter {
         let batch = Batch::decode(&entry.bytes).unwrap();
         let fetched = self.ledger.begin_fetch();
         let answers = self.ledger.apply(self.ledger.index() + 1, &batch, &fetched);
-        let effects = self.leader_state.landed(entry, Ok(&answers), now);
+        let effects = self.leader_state.landed(entry, Ok(&answers));
+        self.under_way.extend(self.leader_state.seal(now));
         self.perform(effects);
     }
 
@@ -253,7 +242,7 @@ fn a_hot_account_waits_in_a_queue_of_its_own_and_keeps_its_order() {
             (0..2_048).map(|n| hot(u128::from(frame) * 2_048 + n)).collect();
         counter.take(frame, &requests);
     }
-    assert_eq!(counter.waiting.values().map(Vec::len).sum::<usize>(), 8_192);
+    assert_eq!(counter.leader_state.take_activity().waiting, 8_192);
     // Its queue is full; another account's is not.
     counter.take(10, &[hot(full), request(900_000, transfer(2, 1, 1))]);
     assert_eq!(counter.under_way.len(), 2);
@@ -270,7 +259,7 @@ fn a_hot_account_waits_in_a_queue_of_its_own_and_keeps_its_order() {
         .collect();
     assert!(places.is_sorted(), "first in, first out");
     assert_eq!(places.len(), 10_240);
-    assert!(counter.waiting[&account(0).to_u128()].is_empty());
+    assert_eq!(counter.leader_state.take_activity().waiting, 0);
     counter.take(11, &[hot(full)]);
     counter.land_all();
     assert!(is_posted(&counter.answers[&11][0]), "the place is free again");
@@ -283,10 +272,10 @@ fn who_was_never_proposed_hears_so_and_who_was_hears_that_it_is_unknown() {
     for frame in 0..6 {
         counter.take(frame, &[request(u128::from(frame), transfer(0, 1, 1))]);
     }
-    let effects = counter.leader_state.tick(999, NOW);
+    let effects = counter.leader_state.tick(999);
     counter.perform(effects);
     assert!(counter.answers.is_empty());
-    let effects = counter.leader_state.tick(1_000, NOW);
+    let effects = counter.leader_state.tick(1_000);
     counter.perform(effects);
     for frame in 0..4 {
         assert_eq!(counter.answers[&frame], vec![Reply::Failure(Failure::OutcomeUnknown)]);
@@ -451,7 +440,7 @@ fn whoever_waits_for_another_shard_is_told_when_it_has_answered() {
         }
         for (entry, decided) in landings {
             assert!(!counter.answers.contains_key(&1), "nobody has answered yet");
-            let effects = counter.leader_state.landed(entry, Ok(&decided), NOW);
+            let effects = counter.leader_state.landed(entry, Ok(&decided));
             counter.perform(effects);
         }
         let said = |replayed| Reply::Answer(Answer { outcome, replayed });
@@ -467,11 +456,11 @@ fn a_copy_of_what_waits_waits_too_and_a_deadline_ends_it() {
     for (frame, said) in [(1, WAITS), (2, STILL_WAITS)] {
         counter.take(frame, std::slice::from_ref(&one));
         let entry = counter.under_way.remove(0);
-        let effects = counter.leader_state.landed(entry, Ok(&decided(1, said, &[])), NOW);
+        let effects = counter.leader_state.landed(entry, Ok(&decided(1, said, &[])));
         counter.perform(effects);
     }
     assert!(counter.answers.is_empty() && counter.leader_state.is_idle());
-    let effects = counter.leader_state.tick(1_000, NOW);
+    let effects = counter.leader_state.tick(1_000);
     counter.perform(effects);
     let unknown = vec![Reply::Failure(Failure::OutcomeUnknown)];
     assert_eq!((&counter.answers[&1], &counter.answers[&2]), (&unknown, &unknown));
@@ -480,7 +469,7 @@ fn a_copy_of_what_waits_waits_too_and_a_deadline_ends_it() {
     counter.take(4, &[request(8, transfer(0, 1, 1))]);
     let entry = counter.under_way.remove(0);
     let finals = [(one.scoped_key(), Err(ledger::Rejection::AccountClosed))];
-    let effects = counter.leader_state.landed(entry, Ok(&decided(1, WAITS, &finals)), NOW);
+    let effects = counter.leader_state.landed(entry, Ok(&decided(1, WAITS, &finals)));
     assert!(effects.is_empty());
 }
 
@@ -490,7 +479,7 @@ fn one_that_waits() -> (Counter, Request) {
     let one = request(7, transfer(0, 1, 100));
     counter.take(1, std::slice::from_ref(&one));
     let entry = counter.under_way.remove(0);
-    let effects = counter.leader_state.landed(entry, Ok(&decided(1, WAITS, &[])), NOW);
+    let effects = counter.leader_state.landed(entry, Ok(&decided(1, WAITS, &[])));
     counter.perform(effects);
     (counter, one)
 }
@@ -498,7 +487,7 @@ fn one_that_waits() -> (Counter, Request) {
 #[test]
 fn who_repeats_what_waits_is_told_so_even_when_the_first_who_asked_has_gone() {
     let (mut counter, one) = one_that_waits();
-    let effects = counter.leader_state.tick(1_000, NOW);
+    let effects = counter.leader_state.tick(1_000);
     counter.perform(effects);
     assert_eq!(counter.answers[&1], [Reply::Failure(Failure::OutcomeUnknown)]);
 
@@ -506,7 +495,7 @@ fn who_repeats_what_waits_is_told_so_even_when_the_first_who_asked_has_gone() {
     let entry = counter.under_way.remove(0);
     let outcome = Err(ledger::Rejection::AccountClosed);
     let finals = [(one.scoped_key(), outcome)];
-    let effects = counter.leader_state.landed(entry, Ok(&decided(1, STILL_WAITS, &finals)), NOW);
+    let effects = counter.leader_state.landed(entry, Ok(&decided(1, STILL_WAITS, &finals)));
     counter.perform(effects);
     let replayed = Reply::Answer(Answer { outcome, replayed: true });
     assert_eq!(counter.answers[&2], [replayed], "it had no effect of its own");
@@ -523,7 +512,7 @@ fn who_repeats_what_waits_hears_the_outcome_even_when_it_came_before_the_news_th
     let effects = counter.leader_state.time_passed(&decided(0, WAITS, &finals));
     counter.perform(effects);
     assert_eq!(counter.answers[&1], [Reply::Answer(Answer { outcome, replayed: false })]);
-    let effects = counter.leader_state.landed(repeated, Ok(&decided(1, STILL_WAITS, &[])), NOW);
+    let effects = counter.leader_state.landed(repeated, Ok(&decided(1, STILL_WAITS, &[])));
     counter.perform(effects);
     assert_eq!(counter.answers[&2], [Reply::Answer(Answer { outcome, replayed: true })]);
 }
@@ -574,7 +563,7 @@ impl Pair {
     /// Carries a cross-shard batch to the other shard, and its answer back.
     fn carry(&mut self, from: usize, cross_shard_batch: CrossShardBatch) {
         let to = &mut self.0[1 - from];
-        let effects = to.leader_state.deliver(CrossShardBatchNo(7), cross_shard_batch, NOW);
+        let effects = to.leader_state.deliver(CrossShardBatchNo(7), cross_shard_batch);
         to.perform(effects);
         to.land_all();
         assert_eq!(to.delivered.pop(), Some((CrossShardBatchNo(7), Ok(()))));
@@ -623,7 +612,7 @@ fn a_letter_that_is_lost_or_doubled_moves_its_money_once() {
     // It arrived all the same, twice.
     for _ in 0..2 {
         let to = &mut pair.0[1];
-        let effects = to.leader_state.deliver(CrossShardBatchNo(1), cross_shard_batch.clone(), NOW);
+        let effects = to.leader_state.deliver(CrossShardBatchNo(1), cross_shard_batch.clone());
         to.perform(effects);
         assert!(to.under_way[0].arrived.is_none(), "no client waits for a letter");
         assert_eq!(to.under_way[0].kinds(), [Operation::Deliver]);
@@ -635,7 +624,7 @@ fn a_letter_that_is_lost_or_doubled_moves_its_money_once() {
     assert_eq!(cells.collect::<Vec<_>>(), [open, (Some(Operation::Deliver), "posted", 2)]);
     assert_eq!(tally.hits(), 0, "no client has repeated anything");
     assert_eq!(pair.0[0].ledger.unread_len(), 1, "nobody has told the writer");
-    let effects = pair.0[0].leader_state.tick(1_000, NOW);
+    let effects = pair.0[0].leader_state.tick(1_000);
     pair.0[0].answers.clear();
     pair.0[0].perform(effects);
     assert_eq!(pair.0[0].trips, [(1, 0)], "written again after the pause");
@@ -671,6 +660,10 @@ fn a_new_leader_carries_what_an_earlier_one_left() {
 struct Full(u64);
 
 impl Standing for Full {
+    fn order_messages(&self) -> u64 {
+        0
+    }
+
     fn unsettled(&self, _: u16) -> u64 {
         self.0
     }
@@ -726,13 +719,17 @@ fn a_full_channel_takes_no_more_payments_and_settling_goes_on() {
     let mut records = Vec::new();
     put_record(&pays_across(7, 1), &mut records).unwrap();
     let effects = counter.leader_state.take(&frame(7, 1, records.into()), NOW, &Full(max - 1));
-    assert!(effects.iter().any(|effect| matches!(effect, Effect::Propose(_))), "room again");
+    assert!(effects.is_empty() && counter.leader_state.sealable() == Some(1), "room again");
 }
 
 /// A ledger of a cluster whose level nobody has raised to the first.
 struct Young;
 
 impl Standing for Young {
+    fn order_messages(&self) -> u64 {
+        0
+    }
+
     fn unsettled(&self, _: u16) -> u64 {
         0
     }

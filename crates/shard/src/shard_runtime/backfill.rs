@@ -7,8 +7,9 @@ use consensus::{Applied, Replica};
 use ledger::{Batch, Ledger};
 
 use super::{End, ShardRuntime};
+use crate::account::AccountActor;
 
-impl ShardRuntime {
+impl<A: AccountActor> ShardRuntime<A> {
     pub(super) fn continue_backfill(&mut self) {
         if self.backfilling || self.draining || !self.replica.with_ledger(Ledger::is_backfilling) {
             return;

@@ -24,6 +24,7 @@ use wire::convert::{Annotations, endpoint_of};
 use wire::proto::v1::Event;
 
 use super::{End, ShardRuntime};
+use crate::account::AccountActor;
 use crate::leader_state::{FrameIn, SessionId};
 
 /// External calls of a kind that are run at once.
@@ -128,7 +129,7 @@ pub(super) struct ExternalCall {
     heard: Vec<ExternalResult>,
 }
 
-impl ShardRuntime {
+impl<A: AccountActor> ShardRuntime<A> {
     /// Takes in the events that an entry brought: those who have an endpoint are sent them.
     pub(super) fn take_reports(&mut self, reported: &[(TenantId, AccountId)]) {
         if reported.is_empty() || self.outbound.external_calls.is_none() {

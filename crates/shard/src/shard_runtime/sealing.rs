@@ -10,6 +10,7 @@ use products::BusinessDate;
 use wire::proto::cluster::DayHash;
 
 use super::{End, ShardRuntime};
+use crate::account::AccountActor;
 use crate::cross_shard_batch;
 
 /// Ticks to skip once everything is hashed. Recent journals are still in memory after that.
@@ -50,7 +51,7 @@ impl Source for Local {
     }
 }
 
-impl ShardRuntime {
+impl<A: AccountActor> ShardRuntime<A> {
     /// The hashes that this replica has computed lately, oldest first.
     pub(crate) fn day_hashes(&self) -> Vec<DayHash> {
         self.sealing.days.iter().cloned().collect()
@@ -73,7 +74,7 @@ impl ShardRuntime {
         match step {
             Ok(Step::Propose(request)) if self.leader_state.is_some() && !self.draining => {
                 let (effects, answer) = self.deliver(&cross_shard_batch::audit(&request));
-                self.runtime_effects.extend(effects);
+                self.works.extend(effects);
                 return self.work(async move {
                     // The next step sees in the ledger whether it was applied.
                     answer.await;

@@ -11,7 +11,7 @@ fn told(counter: &Counter, id: u64) -> Vec<(Vec<u32>, bool)> {
 fn land_as(counter: &mut Counter, answers: Vec<Said>, finals: &[(ScopedKey, Outcome)]) {
     let entry = counter.under_way.remove(0);
     let decided = Decided { answers, finals: finals.to_vec(), ..Decided::default() };
-    let effects = counter.leader_state.landed(entry, Ok(&decided), NOW);
+    let effects = counter.leader_state.landed(entry, Ok(&decided));
     counter.perform(effects);
 }
 
@@ -30,7 +30,7 @@ fn who_pays_another_shard_holds_up_nobody_in_the_same_frame() {
     land_as(&mut counter, vec![POSTED], &[(requests[3].scoped_key(), outcome)]);
     assert_eq!(told(&counter, 1), [(vec![0, 2], true), (vec![3], true)]);
     // The last one's shard says nothing.
-    let effects = counter.leader_state.tick(1_000, NOW);
+    let effects = counter.leader_state.tick(1_000);
     counter.perform(effects);
     assert_eq!(told(&counter, 1)[2..], [(vec![1], false)]);
     assert_eq!(counter.answers[&1][1], Reply::Failure(Failure::OutcomeUnknown));

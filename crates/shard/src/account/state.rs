@@ -1,0 +1,167 @@
+//! The logic of an account's actor.
+//!
+//! Invariants:
+//! - Requests leave in the order in which they came.
+//! - A request waits only while another is in flight, whose completion will release it.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
+use ledger::ScopedKey;
+use ledger::batch::BATCH_REQUESTS_MAX;
+use xxhash_rust::xxh3::xxh3_128;
+
+use crate::frames::{FrameNo, Waiter};
+use crate::outgoing::Away;
+
+/// Requests of one account in flight: one full batch, so that an account alone on its shard still fills its batches.
+pub(super) const IN_FLIGHT_MAX: usize = BATCH_REQUESTS_MAX;
+
+/// Requests that may wait in an account's mailbox. More are refused as `OVERLOADED`.
+const MAILBOX_MAX: usize = 4 * BATCH_REQUESTS_MAX;
+
+/// After a flood, an actor keeps room for this many requests, so that pooled actors stay small.
+const ROOM_KEPT: usize = 7;
+
+/// The messages of an account's actor, and their replies.
+pub trait AccountActor: Default {
+    /// Takes a new request.
+    fn submit(&mut self, message: Submit) -> Admission;
+
+    /// Learns that a request is no longer in flight.
+    fn complete(&mut self, message: Complete) -> Completed;
+
+    /// Whether a request with this key waits or is in flight.
+    fn has(&mut self, key: ScopedKey) -> bool;
+}
+
+/// A request on its way to the log.
+#[derive(Clone, Debug)]
+pub struct QueuedRequest {
+    pub(crate) waiter: Waiter,
+    pub(crate) key: ScopedKey,
+    /// The record with its length in front, as it will lie in the log.
+    pub(crate) record: Bytes,
+    /// Its payments to other shards.
+    pub(crate) away: Away,
+}
+
+/// A new request.
+#[derive(Debug)]
+pub struct Submit {
+    pub(super) request: QueuedRequest,
+    /// The requests that the account may have in flight at present.
+    pub(super) share: usize,
+    /// The request binds the actor to its account. Whatever the actor remembers is about its previous one.
+    pub(super) activates: bool,
+}
+
+/// What becomes of a new request.
+#[derive(Debug)]
+pub enum Admission {
+    /// It is to be proposed now.
+    Propose(QueuedRequest),
+    /// It waits in the mailbox, with these payments to other shards.
+    Wait(Away),
+    /// It is a copy, and gets the original's answer. The ledger would replay it too; joining saves the log a retry storm.
+    Join,
+    /// There is no room for it.
+    Refuse,
+}
+
+/// A request was applied, or has failed.
+#[derive(Clone, Copy, Debug)]
+pub struct Complete {
+    pub(super) key: ScopedKey,
+    pub(super) waiter: Waiter,
+    /// As in [`Submit`].
+    pub(super) share: usize,
+}
+
+/// What follows from a completion.
+#[derive(Debug, Default)]
+pub struct Completed {
+    /// The callers that get the same answer.
+    pub(crate) copies: Vec<Waiter>,
+    /// The waiting requests that are to be proposed now.
+    pub(crate) released: Vec<QueuedRequest>,
+}
+
+/// The first open request under a key.
+#[derive(Debug)]
+struct Original {
+    waiter: Waiter,
+    /// The record's hash. The record itself would keep its whole frame in memory while the actor is pooled.
+    digest: u128,
+    copies: Vec<Waiter>,
+}
+
+/// The state of an account's actor.
+#[derive(Debug, Default)]
+pub struct AccountState {
+    originals: HashMap<ScopedKey, Original>,
+    mailbox: VecDeque<QueuedRequest>,
+    in_flight: usize,
+    /// The frame that was last admitted at once. The share does not split a frame, so that a batch which funds accounts
+    /// and then spends from them keeps its order.
+    admitted: Option<FrameNo>,
+}
+
+impl AccountActor for AccountState {
+    fn submit(&mut self, Submit { request, share, activates }: Submit) -> Admission {
+        if activates {
+            self.originals.clear();
+            self.in_flight = 0;
+        }
+        let (waiter, digest) = (request.waiter, xxh3_128(&request.record));
+        match self.originals.entry(request.key) {
+            Entry::Occupied(original) if original.get().digest == digest => {
+                original.into_mut().copies.push(waiter);
+                return Admission::Join;
+            }
+            _ if self.mailbox.len() >= MAILBOX_MAX => return Admission::Refuse,
+            // Another request under a used key goes on as well: the ledger answers it.
+            Entry::Occupied(_) => {}
+            Entry::Vacant(place) => {
+                _ = place.insert(Original { waiter, digest, copies: Vec::new() })
+            }
+        }
+        let limit = if self.admitted == Some(waiter.frame) { IN_FLIGHT_MAX } else { share };
+        if self.mailbox.is_empty() && self.in_flight < limit {
+            self.in_flight = self.in_flight.saturating_add(1);
+            self.admitted = Some(waiter.frame);
+            return Admission::Propose(request);
+        }
+        let away = request.away.clone();
+        self.mailbox.push_back(request);
+        Admission::Wait(away)
+    }
+
+    fn complete(&mut self, Complete { key, waiter, share }: Complete) -> Completed {
+        let mut completed = Completed::default();
+        if let Entry::Occupied(original) = self.originals.entry(key)
+            && original.get().waiter == waiter
+        {
+            completed.copies = original.remove().copies;
+        }
+        self.in_flight = self.in_flight.saturating_sub(1);
+        if self.mailbox.is_empty() {
+            if self.in_flight <= 1 {
+                self.originals.shrink_to(ROOM_KEPT);
+                self.mailbox.shrink_to_fit();
+            }
+        // Waiting for half of the share to be free releases runs, and not single requests.
+        } else if self.in_flight <= share / 2 {
+            let room = share.saturating_sub(self.in_flight).min(self.mailbox.len());
+            self.in_flight = self.in_flight.saturating_add(room);
+            completed.released = self.mailbox.drain(..room).collect();
+        }
+        completed
+    }
+
+    fn has(&mut self, key: ScopedKey) -> bool {
+        self.originals.contains_key(&key)
+    }
+}
