@@ -216,7 +216,7 @@ impl Workload {
                 &[(Kind::Repayment(OfRepayment::Move), 8), (Kind::Repayment(OfRepayment::Read), 6)]
             }
             Self::Codes => &[(Kind::Collect, 16)],
-            Self::Credit => &[(Kind::Buy, 16), (Kind::ReadLine, 4)],
+            Self::Credit => &[(Kind::Buy, 16), (Kind::ReadLine, 8)],
             // Their races are staged beside the mix.
             Self::Passwords | Self::Payroll => &[(Kind::Transfer, 4)],
         }
