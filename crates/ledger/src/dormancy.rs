@@ -8,7 +8,8 @@
 //! Invariants:
 //! - An order is dormant exactly if its newest [`Family::DORMANT`] child is not empty.
 //! - A dormant order has no money, so control accounts are still audited from memory.
-//! - An order that watches another one's refunds is awake while that one is.
+//! - An order that watches another one's refunds is awake while that one is. If it slept before that one
+//!   was made, it is woken by the first entry that names that one.
 //! - An order is awake while its transfer to another shard, or a request that it must answer, is pending.
 
 mod deadlines;
@@ -52,6 +53,13 @@ impl OrderId {
     /// refund fetches it in one round.
     const fn dormant_watcher(self) -> Parent {
         Parent { family: Family::WATCHERS, owner: self.to_u128() }
+    }
+
+    /// Whether this can be the charge of a service order, which is made after the payment that watches it.
+    /// A few other charges have such an id by chance, which costs them one read.
+    fn may_be_younger_than_watcher(self) -> bool {
+        let maker = Self::of_kind(SubKind::ServiceOrder.into(), self.to_u128(), self.slot());
+        self == Self::new(crate::AccountKind::Charge, maker.to_u128(), self.slot())
     }
 }
 
@@ -114,8 +122,11 @@ impl Ledger {
             return parents;
         }
         let mut name = |id: AccountId| {
-            if let Some(id) = OrderId::credited_by(id).filter(|id| self.orders.get(id).is_none()) {
+            let Some(id) = OrderId::credited_by(id) else { return };
+            if self.orders.get(&id).is_none() {
                 parents.extend([id.dormant(), id.dormant_watcher()]);
+            } else if id.may_be_younger_than_watcher() {
+                parents.push(id.dormant_watcher());
             }
         };
         self.orders_of_closing_accounts(batch).for_each(|id| name(id.payee()));
