@@ -129,7 +129,12 @@ impl<'a> Update<'a> {
                 self.body.inputs = inputs.over(&self.body.inputs);
                 self.report(ScoreEvent::InputsSet);
             }
-            Action::Complain { case } => self.add_incident(Cause::Complaint(case), now),
+            Action::Complain { case } => {
+                let cause = Cause::Complaint(case);
+                if self.body.incidents.iter().all(|incident| incident.cause != cause) {
+                    self.add_incident(cause, now);
+                }
+            }
             Action::Blacklist { .. } if self.body.is_blacklisted() => {
                 return Err(Rejection::AlreadyBlacklisted);
             }

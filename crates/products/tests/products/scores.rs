@@ -187,6 +187,16 @@ fn the_meter_agrees_with_the_statement_and_survives_a_restart() {
 }
 
 #[test]
+fn a_case_counts_once_under_any_key() {
+    let mut shard = Shard::verified();
+    shard.ask(make(record(), adult(person(0)).encode())).unwrap();
+    for case in ["C-1", "C-2", "C-1"] {
+        shard.act(&Action::Complain { case: case.into() }).unwrap();
+    }
+    assert_eq!(shard.body().evidence.complaints, 2);
+}
+
+#[test]
 fn a_full_record_keeps_the_blacklist_open_appeals_and_defaults() {
     let mut shard = Shard::verified();
     shard.ask(make(record(), adult(person(0)).encode())).unwrap();
@@ -195,7 +205,7 @@ fn a_full_record_keeps_the_blacklist_open_appeals_and_defaults() {
     shard.send(Message::Defaulted { at: shard.0.at, amount: 1 }).unwrap();
     let appeal = |incident| Action::Appeal { incident, statement: "s".repeat(STATEMENT_BYTES_MAX) };
     for incident in 3..100 {
-        shard.act(&Action::Complain { case: id() }).unwrap();
+        shard.act(&Action::Complain { case: format!("{incident:0ID_BYTES_MAX$}") }).unwrap();
         shard.act(&appeal(incident)).unwrap();
         if incident >= 10 {
             assert_eq!(shard.act(&appeal(1)), Err(Rejection::TooManyAppeals));
