@@ -1,6 +1,6 @@
 //! The merchant's calls on service orders.
 
-use client::{Posted, new_key};
+use client::{AccountId, Posted, new_key};
 use products::service_order::{DISCOUNTS_MAX, ITEMS_MAX};
 use serde_json::{Map, Value};
 use wire::convert::account_name;
@@ -45,7 +45,7 @@ pub(crate) async fn create(call: Call) -> Result<Reply> {
         ..Default::default()
     };
     if !creation.needs_confirmation {
-        request.customer_account = account_name(call.customer(input, "/openid").await?);
+        request.customer_account = account_name(authorized_customer(&call, &request).await?);
     }
     let record = Creation::record(number, &request.service, request.risk_fund.as_ref());
     if !merchant.record(&record, &creation).await? {
@@ -54,6 +54,26 @@ pub(crate) async fn create(call: Call) -> Result<Reply> {
     }
     merchant.client.create_service_order(&request).await?;
     Ok(Reply::Json(ServiceOrder::find(merchant, number).await?.view(merchant).await?))
+}
+
+/// The customer of an order without confirmation. A refusal comes before the order's record, so that the merchant can ask for a
+/// confirmation under the same number.
+async fn authorized_customer(
+    call: &Call,
+    request: &v1::CreateServiceOrderRequest,
+) -> Result<AccountId> {
+    let Call { merchant, input, .. } = call;
+    let customer = call.customer(input, "/openid").await?;
+    if merchant.client.service_authorization(customer, &request.service).await?.authorized {
+        return Ok(customer);
+    }
+    // The request may repeat one from before a withdrawal.
+    match ServiceOrder::find(merchant, &request.out_order_no).await {
+        Err(error) if error.code == Code::ORDER_NOT_EXIST => {
+            Err(input.wrong("/openid", "has not authorized the service").with_code(Code::NO_AUTH))
+        }
+        found => found.map(|_| customer),
+    }
 }
 
 pub(crate) async fn query(call: Call) -> Result<Reply> {

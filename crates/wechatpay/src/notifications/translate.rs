@@ -53,6 +53,11 @@ pub(super) async fn translate(
     event: &Event,
     time: Time,
 ) -> Result<Option<Notification>> {
+    // The account also gets the events of services that it uses as a customer.
+    let provider = event.text("/service_order/merchant_account");
+    if !provider.is_empty() && !merchant.is(provider) {
+        return Ok(None);
+    }
     match event.kind.as_str() {
         "paycore.charge.paid.v1" => {
             let id = wire::convert::charge_id("subject", &event.subject);

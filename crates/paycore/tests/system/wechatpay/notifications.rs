@@ -51,3 +51,34 @@ fn a_notification_is_retried_until_accepted_and_never_sent_to_a_blocked_address(
     let (_, error) = site.cluster.refused(&format!("wechatpay wechatpay.toml -e {endpoint}"));
     assert!(error.contains("has another webhook endpoint"), "{error}");
 }
+
+#[test]
+fn a_merchant_is_not_notified_of_an_order_in_which_it_is_the_customer() {
+    let site = Site::start();
+    let receiver = MockServer::start(None, |_, _| head("200 OK"));
+    let url = |path| format!("http://{}/{path}", receiver.address);
+    let own = json!({
+        "appid": "wx1",
+        "service_id": site.open_service(),
+        "out_order_no": "N-1",
+        "service_introduction": "Umbrella",
+        "time_range": { "start_time": "OnAccept" },
+        "risk_fund": { "name": "DEPOSIT", "amount": 100 },
+        "notify_url": url("unconfirmed"),
+    });
+    site.ok("/v3/payscore/serviceorder", &own);
+    for command in [
+        "transfer acc_payer acc_shop 1.00 --currency CNY",
+        "service apply acc_rival van --mode deposit-free --threshold 550 --risk-cap 1.00 --currency CNY",
+        "service waive acc_rival/van --to live",
+        "service-order create acc_rival/van N-1 1.00",
+        "service-order confirm acc_rival/N-1 acc_shop",
+        "service-order complete acc_rival/N-1 --item Van=1.00",
+    ] {
+        site.cluster.json(command);
+    }
+    site.ok(NATIVE, &order("later-1", &url("later")));
+    site.ok("/sandbox/transactions/later-1/pay", &json!({ "openid": "acc_payer" }));
+    let first = until("a notification", || receiver.requests().into_iter().next());
+    assert_eq!(first.target, "/later");
+}

@@ -157,11 +157,14 @@ fn service_orders(site: &Site, notify_url: &str) {
         "risk_fund": { "name": "DEPOSIT", "amount": 9_900 },
         "notify_url": notify_url,
         "attach": "1",
+        "need_user_confirm": true,
         "openid": "acc_empty",
         "post_payments": [{ "name": "Rent", "amount": 500 }],
         "total_amount": 500,
     });
     assert_error(site.call(RIVAL, path, &order), 403, "NO_AUTH");
+    // A refusal for want of an authorization leaves the number free.
+    assert_error(site.call(SHOP, path, &with(&order, "/need_user_confirm", false)), 403, "NO_AUTH");
     let created = site.ok(path, &order);
     assert_eq!(site.ok(path, &order), created);
     for other in [with(&order, "/attach", "2"), with(&order, "/risk_fund/amount", 1)] {
