@@ -105,13 +105,14 @@ pub(super) async fn open_account(
     Ok((alias, id))
 }
 
-/// Gives another merchant the power bank service.
-pub(super) async fn offer_rental(
+/// Gives another merchant a service of each mode: `rental` and `visit`.
+pub(super) async fn offer_both_modes(
     client: &Client,
     merchant: AccountId,
 ) -> Result<(), client::Error> {
-    let [rental, ..] = &OFFERINGS;
-    offer(client, merchant, rental).await
+    let [rental, _, visit] = &OFFERINGS;
+    offer(client, merchant, rental).await?;
+    offer(client, merchant, visit).await
 }
 
 async fn offer(

@@ -1,4 +1,4 @@
-//! `paycore demo --wechatpay`: a listener with one merchant, a live service and two test payers.
+//! `paycore demo --wechatpay`: a listener with one merchant, two live services and two test payers.
 
 use std::fs::File;
 use std::io::Write as _;
@@ -11,7 +11,7 @@ use app::output::Screen;
 use client::{AccountId, Client, CustomerRequest, Freshness};
 use wechatpay::{Config, PemKeyPair, Server};
 
-use super::services::{offer_rental, open_account, open_score};
+use super::services::{offer_both_modes, open_account, open_score};
 
 /// How far the listener's port lies above the gateway's gRPC port.
 pub(super) const PORT_ABOVE: u16 = 400;
@@ -47,11 +47,12 @@ impl Listener {
         let file = |name: &str| data.join(name).display().to_string();
         let client = Client::connect(format!("http://{gateway}")).await?;
         let ((_, merchant), (_, payer), (_, empty_payer)) = tokio::try_join!(
-            open_account(&client, MERCHANT, 0, async |id| offer_rental(&client, id).await),
+            open_account(&client, MERCHANT, 0, async |id| offer_both_modes(&client, id).await),
             open_account(&client, PAYER, OPENING, async |id| prepare_payer(&client, id).await),
             open_account(&client, EMPTY_PAYER, 0, async |id| prepare_payer(&client, id).await),
         )?;
         let service = client.find_service(merchant, "rental").await?;
+        let use_first = client.find_service(merchant, "visit").await?;
         let settings = vec![
             ("URL", format!("http://{address}")),
             ("MCHID", MCHID.to_owned()),
@@ -62,6 +63,7 @@ impl Listener {
             ("PUBLIC_KEY", file("listener.pub")),
             ("PUBLIC_KEY_ID", PUBLIC_KEY_ID.to_owned()),
             ("SERVICE_ID", service.to_string().replace("svc_", "")),
+            ("USE_FIRST_SERVICE_ID", use_first.to_string().replace("svc_", "")),
             ("OPENID", payer.to_string()),
             ("EMPTY_OPENID", empty_payer.to_string()),
         ];

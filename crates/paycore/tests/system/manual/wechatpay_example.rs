@@ -12,6 +12,7 @@ fn the_python_merchant_is_notified_of_a_payment() {
     let code = blocks.iter().find(|block| block.info == "python").unwrap().lines.join("\n");
     let script = format!(
         "eval \"$(grep 'export WECHATPAY_' demo.log)\"\n\
+         paycore service show svc_$WECHATPAY_USE_FIRST_SERVICE_ID | grep use_first || exit 1\n\
          timeout 90 '{python}' > printed <<'END'\n{code}\nEND\n\
          grep \"TRANSACTION.SUCCESS.*'total': 888\" printed"
     );
