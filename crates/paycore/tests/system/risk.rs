@@ -19,6 +19,9 @@ use crate::support::bank::Bank;
 
 /// What the engine says to an amount; to 5 it says nothing.
 fn verdict(payment: &Value) -> Option<&'static str> {
+    if payment["by"] == "service" {
+        return Some(if payment["proof"] == "face" { "allow" } else { "deny" });
+    }
     match (payment["units_minor"].as_u64().unwrap(), payment["proof"].as_str()) {
         (1, _) | (2, Some("face")) => Some("allow"),
         (2, _) => Some("challenge"),
@@ -124,5 +127,24 @@ fn payments_are_judged_before_they_are_made() {
     let (_, events, _) = cluster.run(&format!("event list {lin}"));
     for waited in ["risk.challenged requests/", "risk.held requests/"] {
         assert_eq!(events.matches(waited).count(), 1, "{events}");
+    }
+}
+
+#[test]
+fn consent_to_a_service_is_judged() {
+    let cluster = cluster("deny");
+    for command in [
+        "account open --currency CNY --alias acc_shop",
+        "account open --currency CNY --alias acc_lin --opening 1.00",
+        "service apply acc_shop van --mode deposit-free --threshold 550 --risk-cap 1.00 --currency CNY",
+        "service waive acc_shop/van --to live",
+        "service-order create acc_shop/van V-1 1.00",
+    ] {
+        cluster.json(command);
+    }
+    for consent in ["confirm acc_shop/V-1 acc_lin", "authorize acc_lin acc_shop/van"] {
+        let (_, _, error) = cluster.run(&format!("service-order {consent}"));
+        assert!(error.contains("RISK_DENIED"), "{error}");
+        cluster.json(&format!("service-order {consent} --proof face"));
     }
 }
