@@ -26,11 +26,23 @@ pub struct Annotated<T> {
     /// Only events have one.
     pub(crate) refund: Option<Box<RefundSummary>>,
     pub(crate) credit: Option<Box<v1::CreditEventData>>,
+    pub(crate) service_order: Option<Box<v1::ServiceOrderEvent>>,
+    pub(crate) pay_score: Option<Box<v1::ScoreEvent>>,
+    pub(crate) abnormal_order: Option<Box<v1::AbnormalOrder>>,
 }
 
 impl<T> Annotated<T> {
     pub(crate) fn new(value: T, memo: String, metadata: Metadata) -> Self {
-        Self { value, memo, metadata: metadata.into_iter().collect(), refund: None, credit: None }
+        Self {
+            value,
+            memo,
+            metadata: metadata.into_iter().collect(),
+            refund: None,
+            credit: None,
+            service_order: None,
+            pay_score: None,
+            abnormal_order: None,
+        }
     }
 }
 

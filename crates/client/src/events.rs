@@ -50,12 +50,35 @@ pub struct Event {
     pub balance: Option<(i64, Currency)>,
 }
 
+impl Annotated<Event> {
+    /// The details of a `service_order` or `service_authorization` event.
+    pub fn service_order(&self) -> Option<&v1::ServiceOrderEvent> {
+        self.service_order.as_deref()
+    }
+
+    /// The zone or the date of a `score` event.
+    pub fn pay_score(&self) -> Option<&v1::ScoreEvent> {
+        self.pay_score.as_deref()
+    }
+
+    /// The finding of `service.order_flagged`.
+    pub fn abnormal_order(&self) -> Option<&v1::AbnormalOrder> {
+        self.abnormal_order.as_deref()
+    }
+}
+
 impl Event {
     pub(crate) fn read_annotated(sent: v1::Event) -> Result<Annotated<Self>, Error> {
         let event = Self::read(&sent).ok_or(Error::Unreadable("event"))?;
         let refund = RefundSummary::read(&sent).map(Box::new);
-        let credit = sent.credit.map(Box::new);
-        Ok(Annotated { refund, credit, ..Annotated::new(event, sent.memo, sent.metadata) })
+        Ok(Annotated {
+            refund,
+            credit: sent.credit.map(Box::new),
+            service_order: sent.service_order.map(Box::new),
+            pay_score: sent.pay_score.map(Box::new),
+            abnormal_order: sent.abnormal_order.map(Box::new),
+            ..Annotated::new(event, sent.memo, sent.metadata)
+        })
     }
 
     fn read(event: &v1::Event) -> Option<Self> {

@@ -219,6 +219,12 @@ pub(super) struct EventView {
     balance: Option<Amount>,
     #[serde(skip_serializing_if = "Option::is_none")]
     credit: Option<serde_json::Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    service_order: Option<serde_json::Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pay_score: Option<serde_json::Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    abnormal_order: Option<serde_json::Value>,
     #[serde(flatten)]
     annotation: AnnotationView,
     #[serde(skip)]
@@ -252,6 +258,9 @@ impl EventView {
             counter_account: event.counter.clone(),
             balance: sum(event.balance),
             credit: event.credit().map(transcode::to_json),
+            service_order: event.service_order().map(transcode::to_json),
+            pay_score: event.pay_score().map(transcode::to_json),
+            abnormal_order: event.abnormal_order().map(transcode::to_json),
             annotation: AnnotationView::of(event),
             payer: event.payer.map(|payer| context.name(payer)),
         }
@@ -272,6 +281,7 @@ impl Show for EventView {
         let refund = self.out_refund_no.as_ref().or(self.refund.as_ref());
         let refund = refund.map(|it| format!(", refund {it}")).unwrap_or_default();
         let day = self.credit.as_ref().and_then(|credit| credit.get("days_past_due"));
+        let day = day.or_else(|| self.service_order.as_ref()?.get("overdue_day"));
         let day = day.map(|day| format!(" · day {day}")).unwrap_or_default();
         let memo = self.annotation.brief().map(|it| format!(" · {it}")).unwrap_or_default();
         format!(

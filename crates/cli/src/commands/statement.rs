@@ -251,7 +251,10 @@ impl Line {
             v1::JournalKind::Refund => "refund",
             v1::JournalKind::Unclaimed => "unclaimed",
         };
-        let counter_account = id(&posting.counter_account);
+        // A statement names a service order as an account.
+        let exact =
+            wire::convert::read_counter(&posting.counter_account).map(wire::convert::counter_name);
+        let counter_account = id(exact.as_ref().unwrap_or(&posting.counter_account));
         let named = counter_account.parse::<AccountId>().ok().map(|account| context.name(account));
         Some(Self {
             post_time: time(read_time(posting.post_time.as_ref()?)?),

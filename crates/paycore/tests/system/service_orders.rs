@@ -95,7 +95,9 @@ impl Shop {
         assert_eq!(seen, json!([450, customer, "R-1"]));
         self.await_field(customer, "/posted/amount", 9_550);
         let statement = get(http, &format!("{customer}/postings")).to_string();
-        assert!(statement.contains(&order) && statement.contains("service_order"), "{statement}");
+        // The first release's SDK reads no other name.
+        let counter = order.replace("service-orders/sord_", "accounts/acc_");
+        assert!(statement.contains(&counter) && statement.contains("service_order"), "{statement}");
     }
 
     fn authorize(&self, cluster: &Cluster) {
@@ -156,5 +158,9 @@ fn orders_are_collected_once_across_a_silent_bank_and_a_leader_kill() {
             .cloned()
     });
     assert_eq!(copy["data"]["service_order"]["charge"], done["charge"]);
+    let id = customer.trim_start_matches("accounts/");
+    let printed = cluster.json(&format!("event list {id} --limit 100"));
+    let printed = printed["data"].as_array().unwrap().iter().find(|it| is_paid(it)).unwrap();
+    assert_eq!(printed["service_order"], copy["data"]["service_order"]);
     cluster.json("audit");
 }

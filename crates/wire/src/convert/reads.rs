@@ -262,13 +262,17 @@ pub fn posting(posting: &Posting, shard: u16, currency: Currency) -> Result<v1::
     let key = posting.key;
     let side = if key.is_credit() { v1::Side::Credit } else { v1::Side::Debit };
     let kind = PostingKind::of(posting.kind, posting.counter);
+    // Released clients fail a whole statement at a collection that they do not know.
+    let is_service_order = ledger::OrderId::of_payee(posting.counter)
+        .is_some_and(products::service_order::is_service_order);
+    let name = if is_service_order { account_name } else { counter_name };
     Ok(v1::Posting {
         transfer: transfer_name(posting.transfer(shard)),
         leg: u32::from(key.line >> 1),
         side: side.into(),
         amount: Some(money(currency, posting.amount.into())?),
         balance: Some(money(currency, posting.balance)?),
-        counter_account: counter_name(posting.counter),
+        counter_account: name(posting.counter),
         post_time: Some(timestamp(posting.at)),
         kind: kind.listed.into(),
         exact_kind: kind.exact.to_owned(),

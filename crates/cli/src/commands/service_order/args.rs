@@ -24,6 +24,7 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
         /// Alias or id of the customer's account
+        #[arg(help_heading = None)]
         customer: String,
         #[command(flatten)]
         password: Password,
@@ -47,6 +48,7 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
         /// Value of the goods [default: the whole total]
+        #[arg(help_heading = None)]
         amount: Option<String>,
     },
     /// Mark an unpaid order as paid elsewhere
@@ -61,7 +63,7 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
         /// `wallet`, `credit`, or a card by its id or label
-        #[arg(long, value_name = "SOURCE", default_value = "wallet")]
+        #[arg(long, value_name = "SOURCE", default_value = "wallet", help_heading = None)]
         from: String,
         #[command(flatten)]
         password: Password,
@@ -183,7 +185,7 @@ pub(super) struct Priced {
 #[derive(Debug, clap::Args)]
 pub(super) struct Password {
     /// Read the customer's payment password from standard input
-    #[arg(long = "password")]
+    #[arg(long = "password", help_heading = None)]
     pub(super) is_given: bool,
 }
 
