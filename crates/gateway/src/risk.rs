@@ -131,17 +131,19 @@ impl Part {
         payers.into_iter().map(part).collect()
     }
 
-    /// A purchase or a draw. Repayments only give back.
+    /// A purchase, a draw, or a repayment from a card, whose excess tops up the wallet.
     fn of_credit(action: &[u8], payer: AccountId) -> Option<Self> {
         let (action, currency) = credit::Action::read(action)?;
-        let (payees, amount) = if let credit::Action::Pay(purchase) = action {
-            (vec![purchase.payee], purchase.amount)
+        let (by, payees, amount) = if let credit::Action::Pay(purchase) = action {
+            ("credit", vec![purchase.payee], purchase.amount)
         } else if let credit::Action::Draw { amount, .. } = action {
-            (Vec::new(), amount)
+            ("credit", Vec::new(), amount)
+        } else if let credit::Action::Repay { amount, card: Some(_), .. } = action {
+            ("card", Vec::new(), amount)
         } else {
             return None;
         };
-        Some(Self { by: "credit", payer, payees, minor: Some(amount.minor()), currency })
+        Some(Self { by, payer, payees, minor: Some(amount.minor()), currency })
     }
 
     /// What is asked of an order, where that moves money or will.

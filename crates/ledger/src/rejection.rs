@@ -539,14 +539,14 @@ growing_enum! {
         #[error("the plan's annual rate is above the product's cap")]
         CostCapExceeded,
         /// Check the product's table. Merchant-paid instalments need a new purchase of a charge.
-        #[error("the product does not offer this use or number of periods")]
+        #[error("the product does not offer this use, billing day or number of periods")]
         CreditNotOffered,
         /// Send a value within the range, with a new idempotency key.
-        #[error("an amount, day or number of periods is out of range; use {min} to {max}")]
+        #[error("amount: {requested} minor units is out of range; use 1 to {max}")]
         CreditOutOfRange {
-            /// The lowest value allowed.
-            min: u64,
-            /// The highest value allowed.
+            /// The amount of the operation, or of the limit.
+            requested: u64,
+            /// The highest amount allowed.
             max: u64,
         },
         /// Check the plan's number. The plan may have ended.

@@ -101,9 +101,9 @@ fn dormancy_and_risk_close_a_wallet_unless_an_objection_or_debt_is_in_the_way() 
     let cluster = Cluster::start_of("dev-1.toml", 3, clock);
     cluster.introduced();
     let [dormant, objector, debtor] = Wallet::on_each_shard(&cluster);
-    let too_short = dormant.post("/closure:setDormancy", "short", &json!({ "idle_days": 29 }));
+    let too_short = dormant.post("/closure:set-dormancy", "short", &json!({ "idle_days": 29 }));
     assert_eq!(too_short["code"], "INVALID_FIELD");
-    dormant.succeed("/closure:setDormancy", &json!({ "idle_days": 30 }));
+    dormant.succeed("/closure:set-dormancy", &json!({ "idle_days": 30 }));
     objector.succeed("/closure:force", &json!({}));
     let loan = json!({ "amount": 5_000, "currency": "CNY" });
     let terms =

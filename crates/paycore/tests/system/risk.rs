@@ -148,3 +148,22 @@ fn consent_to_a_service_is_judged() {
         cluster.json(&format!("service-order {consent} --proof face"));
     }
 }
+
+#[test]
+fn credit_is_judged_when_it_is_spent_or_repaid_from_a_card() {
+    let cluster = cluster("deny");
+    cluster.json("account open --currency CNY --opening 1.00 --alias me");
+    cluster.json("account open --currency CNY --alias shop");
+    cluster.json("credit open me --limit 100 --decision app-1");
+    for (operation, code) in [
+        ("pay me shop 0.03", "RISK_DENIED"),
+        ("draw me 0.02", "RISK_CHALLENGED"),
+        ("repay me 0.03 --card card_0000000000000001", "RISK_DENIED"),
+    ] {
+        let (_, _, error) = cluster.run(&format!("credit {operation}"));
+        assert!(error.contains(code), "{operation}: {error}");
+    }
+    for operation in ["pay me shop 0.01", "draw me 0.02 --proof face", "repay me 0.03"] {
+        cluster.json(&format!("credit {operation}"));
+    }
+}

@@ -140,6 +140,7 @@ impl Body {
         let due = match &self.notice {
             Some(notice) if now < notice.close_at => notice.review_by().or(Some(notice.close_at)),
             Some(notice) => notice.review_by().or(Some(days_after(now, 1))),
+            None if self.dormancy.is_some_and(|it| it.ends() <= now) => Some(days_after(now, 1)),
             None => self.dormancy.map(|it| it.ends().min(days_after(now, CHECK_DAYS))),
         };
         Step::new(encode(self), due)

@@ -5,6 +5,7 @@ use ledger::{Authority, Blocker, Blockers, Buckets, Closing, Effect, Rejection, 
 use super::action::{Action, ClosureEvent, IDLE_DAYS, STATEMENT_BYTES_MAX};
 use super::body::{Cause, Dormancy, NOTICE_DAYS, Notice, Objection, REVIEW_DAYS, days_after};
 use super::order::Closure;
+use crate::credit::order as credit;
 
 impl Closure<'_> {
     pub(super) fn set_dormancy(mut self, idle_days: Option<u16>) -> Result<Step, Rejection> {
@@ -86,22 +87,42 @@ impl Closure<'_> {
         match (&self.body.notice, self.body.dormancy) {
             _ if self.wallet.closed => Ok(self.body.closed()),
             (Some(notice), _) if notice.review_by().is_some() => self.cancel(),
-            // A deadline wakes no other order. This message does, so no dormant debt is overlooked.
-            (Some(_), _) => {
-                let close = Action::Close { account: self.wallet.id, to_card: None };
-                Ok(self.body.waiting(now).with(Effect::Send(self.order.id, close.encode())))
-            }
+            (Some(_), _) => Ok(self.start_review()),
             (None, Some(dormancy)) if dormancy.account_version != self.wallet.version => {
                 self.start_timer(Some(dormancy.idle_days));
                 Ok(self.body.waiting(now))
             }
-            (None, Some(dormancy)) if dormancy.ends() <= now => self.give_notice(Cause::Dormancy),
+            (None, Some(dormancy)) if dormancy.ends() <= now => Ok(self.start_review()),
             (None, _) => Ok(self.body.waiting(now)),
         }
     }
 
+    /// A deadline wakes no other order. This message does, so no dormant credit line is overlooked.
+    fn start_review(&self) -> Step {
+        let close = Action::Close { account: self.wallet.id, to_card: None };
+        self.body.waiting(self.present.now).with(Effect::Send(self.order.id, close.encode()))
+    }
+
+    /// Gives or enforces a notice, while the wallet's credit lines are awake.
+    pub(super) fn review(mut self) -> Result<Step, Rejection> {
+        let is_timed = self.body.notice.is_none() && !self.wallet.closed;
+        let Some(mut dormancy) = self.body.dormancy.filter(|_| is_timed) else {
+            return self.enforce();
+        };
+        let Self { order, wallet, present, .. } = self;
+        dormancy.idle_since = credit::line_ids(present.directory, order.tenant, wallet.id)
+            .filter_map(|id| credit::Body::read(present.open_order(id)?)?.used_on)
+            .map(|day| day.plus_days(1).start().min(present.now))
+            .fold(dormancy.idle_since, Ord::max);
+        self.body.dormancy = Some(dormancy);
+        if dormancy.ends() <= present.now && dormancy.account_version == wallet.version {
+            return self.give_notice(Cause::Dormancy);
+        }
+        Ok(self.body.waiting(present.now))
+    }
+
     /// Closes the wallet if its notice has run out. A court's freeze keeps it open.
-    pub(super) fn enforce(mut self) -> Result<Step, Rejection> {
+    fn enforce(mut self) -> Result<Step, Rejection> {
         let (now, mut blockers) = (self.present.now, self.obligations());
         if self.wallet.freezes.of(Authority::Judicial).is_some() {
             blockers = blockers.union(Blockers::COURT_ORDER);

@@ -41,7 +41,7 @@ impl Product for Closures {
                 closure()?.act(codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?)
             }
             Trigger::Due => closure()?.reach_deadline(),
-            Trigger::Received { from, .. } if from == order.id => closure()?.enforce(),
+            Trigger::Received { from, .. } if from == order.id => closure()?.review(),
             Trigger::Told(_) => Ok(closure()?.end_payout()),
             // The daily attempt to close has failed, and the next one is scheduled.
             Trigger::Undelivered { .. } => Ok(Step::unchanged(order)),

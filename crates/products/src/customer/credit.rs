@@ -27,7 +27,11 @@ pub(crate) enum CreditUse {
     /// A purchase that the borrower authorized when confirming a service.
     Collection,
     Draw(Option<CardId>),
-    Repayment(Option<CardId>),
+    Repayment {
+        card: Option<CardId>,
+        /// What the card pays beyond the debt, into the wallet.
+        top_up: u64,
+    },
     /// A repayment that the borrower authorized when setting autopay.
     Autopay(Option<CardId>),
 }
@@ -53,7 +57,7 @@ impl CreditUse {
     const fn card(self) -> Option<CardId> {
         match self {
             Self::Purchase { .. } | Self::Collection => None,
-            Self::Draw(card) | Self::Repayment(card) | Self::Autopay(card) => card,
+            Self::Draw(card) | Self::Repayment { card, .. } | Self::Autopay(card) => card,
         }
     }
 
@@ -109,8 +113,12 @@ impl<'a> Borrower<'a> {
         let mut limits = self.limits(&body, usage, consent.is_verified);
         limits.extend(consent.limit);
         let others = Others::of(body.owner, (record, present));
-        let counted =
-            body.count((BusinessDate::at(present.now), amount.minor()), &limits, &others)?;
+        // A use has one counted amount, and the limit of an attested method needs the whole.
+        let minor = match (usage, consent.limit) {
+            (CreditUse::Repayment { top_up: minor @ 1.., .. }, None) => minor,
+            _ => amount.minor(),
+        };
+        let counted = body.count((BusinessDate::at(present.now), minor), &limits, &others)?;
 
         self.changed = Some(body);
         self.events.extend(consent.event.map(Effect::Report));
@@ -122,7 +130,7 @@ impl<'a> Borrower<'a> {
         match usage {
             CreditUse::Purchase { payee, .. } => Some(Payee::of(payee)),
             CreditUse::Draw(card) => Some(card.map_or(Payee::Account(self.account), Payee::Card)),
-            CreditUse::Repayment(_) => Some(Payee::Account(self.line.id.payee())),
+            CreditUse::Repayment { .. } => Some(Payee::Account(self.line.id.payee())),
             CreditUse::Collection | CreditUse::Autopay(_) => None,
         }
     }
@@ -139,15 +147,15 @@ impl<'a> Borrower<'a> {
             }
             CreditUse::Collection => [own, None],
             CreditUse::Draw(Some(_)) => [own, Some(body.card_limit(directory, now))],
-            CreditUse::Draw(None) => {
+            CreditUse::Draw(None) | CreditUse::Repayment { top_up: 1.., .. } => {
                 of_class = body.top_up_limits(&table);
                 [None, None]
             }
-            CreditUse::Repayment(None) | CreditUse::Autopay(None) => {
+            CreditUse::Repayment { card: None, .. } | CreditUse::Autopay(None) => {
                 [own.filter(|_| is_protected), None]
             }
             // A borrower who has used up the wallet's limits can still repay.
-            CreditUse::Repayment(Some(_)) | CreditUse::Autopay(Some(_)) => return Vec::new(),
+            CreditUse::Repayment { .. } | CreditUse::Autopay(Some(_)) => return Vec::new(),
         };
         limits.into_iter().flatten().chain(of_class.into_iter().filter(|_| is_protected)).collect()
     }

@@ -250,7 +250,7 @@ numbered! {
     205 ExposureCapExceeded { max };
     206 CostCapExceeded;
     207 CreditNotOffered;
-    208 CreditOutOfRange { min, max };
+    208 CreditOutOfRange { requested, max };
     209 PlanNotFound;
     210 NotOverdue;
     211 NotCancellable;

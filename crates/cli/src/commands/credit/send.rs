@@ -137,7 +137,9 @@ fn in_currency(mut error: Error, currency: Option<Currency>) -> Error {
                 format!("the cap on a person's credit leaves {}", money("max"))
             }
             "QUOTE_EXPIRED" => format!("it costs {}, not {}", money("price"), money("quoted")),
-            "CREDIT_OUT_OF_RANGE" => format!("{message} (an amount is in minor units)"),
+            "CREDIT_OUT_OF_RANGE" => {
+                format!("amount: {} is too much; use at most {}", money("requested"), money("max"))
+            }
             _ => return error,
         };
     }

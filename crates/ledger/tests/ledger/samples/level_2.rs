@@ -67,7 +67,7 @@ pub(super) fn rejections() -> Vec<Rejection> {
         Rejection::ExposureCapExceeded { max: 1 },
         Rejection::CostCapExceeded,
         Rejection::CreditNotOffered,
-        Rejection::CreditOutOfRange { min: 1, max: 2 },
+        Rejection::CreditOutOfRange { requested: 1, max: 2 },
         Rejection::PlanNotFound,
         Rejection::NotOverdue,
         Rejection::NotCancellable,

@@ -41,6 +41,10 @@ pub struct Body {
     pub(super) plan_payees: BTreeMap<u32, AccountId>,
     /// The latest bills that the borrower's score has not been told of.
     pub(super) unscored: Vec<BillResult>,
+    /// Whether a repayment or refund has come since the latest bill. A small bill ends as paid even without one.
+    pub(super) has_paid: bool,
+    /// The date of the latest completed activity, for the wallet's dormancy timer.
+    pub(crate) used_on: Option<BusinessDate>,
 }
 
 /// Whether a bill was paid on time.
@@ -67,6 +71,8 @@ impl Body {
             pending: Vec::new(),
             plan_payees: BTreeMap::new(),
             unscored: Vec::new(),
+            has_paid: false,
+            used_on: None,
         }
     }
 

@@ -9,7 +9,7 @@ use ledger::{
 
 use super::body::{BillResult, encode};
 use super::journal::{Journal, Route};
-use super::{Activity, ActivityId, ActivityState, Body, CreditEvent, Dated, History};
+use super::{Activity, ActivityId, ActivityKind, ActivityState, Body, CreditEvent, Dated, History};
 use crate::credit::line::{BillEnd, Event, Mark, Operation, Outcome, Record};
 use crate::customer::credit::{Approved, Borrower, CreditUse};
 use crate::{BusinessDate, Happened, score};
@@ -96,6 +96,9 @@ impl<'a> Draft<'a> {
     /// Commits the outcome of an activity, and records the activity as done.
     pub(super) fn complete(&mut self, mut activity: Activity, outcome: Outcome, route: Route) {
         activity.date = outcome.line.today();
+        self.body.used_on = Some(activity.date);
+        self.body.has_paid |=
+            matches!(activity.kind, ActivityKind::Repayment | ActivityKind::Refund);
         for record in &outcome.records {
             if let Record::Repaid(receipt) = *record {
                 activity.receipt = Some(receipt);
@@ -127,9 +130,12 @@ impl<'a> Draft<'a> {
     fn store(&mut self, record: Record) {
         let mut decision = String::new();
         let (history, event) = match record {
-            Record::Bill(statement) => (History::Bills, Some(CreditEvent::Billed(statement))),
+            Record::Bill(statement) => {
+                self.body.has_paid = false;
+                (History::Bills, Some(CreditEvent::Billed(statement)))
+            }
             Record::BillEnded(bill, end) => {
-                if matches!(end, BillEnd::Paid | BillEnd::MinimumPaid) {
+                if self.body.has_paid && matches!(end, BillEnd::Paid | BillEnd::MinimumPaid) {
                     self.note_bill(0);
                 }
                 (History::Bills, Some(CreditEvent::BillEnded(bill, end)))

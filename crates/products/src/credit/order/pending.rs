@@ -77,6 +77,16 @@ impl Draft<'_> {
         if self.body.pending.len() < PENDING_MAX { Ok(()) } else { Err(Rejection::TooManyPending) }
     }
 
+    /// When the wait for an activity begins. One that takes the date of a waiting line joins that
+    /// wait, or overlapping requests could stop the date for ever.
+    pub(super) fn wait_start(&self, activity: &Activity) -> Time {
+        let is_backdated = activity.date < self.today();
+        let is_joined = |it: &&Pending| {
+            is_backdated && it.activity.date == activity.date && it.stops_clock(self.now)
+        };
+        self.body.pending.iter().filter(is_joined).map(|it| it.since).max().unwrap_or(self.now)
+    }
+
     /// Makes the bank's order for the newest activity that lacks one. A step can make only one order.
     pub(super) fn call_bank(&mut self, present: Present<'_>) -> Result<(), Rejection> {
         let Some(pending) = self.body.pending.iter_mut().rfind(|it| it.is_unsent()) else {

@@ -7,14 +7,17 @@ use crate::credit::line::{Missing, Refusal, Status};
 impl From<Refusal> for Rejection {
     fn from(refusal: Refusal) -> Self {
         match refusal {
-            Refusal::OutOfRange(_, _, min, max) => Self::CreditOutOfRange { min, max },
+            Refusal::OutOfRange("amount" | "limit", requested, _, max) => {
+                Self::CreditOutOfRange { requested, max }
+            }
             Refusal::Status(Status::Suspended) => Self::CreditSuspended,
             Refusal::Status(Status::Frozen) => Self::CreditFrozen,
             Refusal::Status(Status::Closed | Status::ClosedWithDebt) => Self::CreditClosed,
             Refusal::Limit(available) => Self::CreditLimitExceeded { available },
             Refusal::Exposure(max) => Self::ExposureCapExceeded { max },
             Refusal::CostCap => Self::CostCapExceeded,
-            Refusal::NotOffered(_) => Self::CreditNotOffered,
+            // The API checks the fixed ranges. That leaves a billing day too far from the product's due day.
+            Refusal::OutOfRange(..) | Refusal::NotOffered(_) => Self::CreditNotOffered,
             Refusal::Missing(Missing::Plan) => Self::PlanNotFound,
             Refusal::Missing(Missing::OverdueBill) => Self::NotOverdue,
             Refusal::Missing(Missing::DrawToday | Missing::LoanToday) => Self::NotCancellable,

@@ -13,7 +13,7 @@ use super::{
     Action, Activity, ActivityId, ActivityKind, ActivityState, CreditEvent, History, Instalments,
     Purchase,
 };
-use crate::credit::line::{Autopay, Event, Operation, PLANS_MAX, Pricing, Spending};
+use crate::credit::line::{Autopay, Debt, Event, Operation, PLANS_MAX, Pricing, Spending};
 use crate::customer::CardId;
 use crate::customer::credit::CreditUse;
 
@@ -25,21 +25,30 @@ impl Draft<'_> {
         match action {
             Action::Pay(purchase) => self.pay(purchase, present),
             Action::Draw { amount, card, plan } => self.draw(amount, card, plan, present),
-            Action::CancelDraw(_) => self.pay_price(cancellation, operation?, None),
-            Action::CancelLoan(plan) => {
-                self.pay_price(Activity { plan: Some(plan), ..cancellation }, operation?, None)
-            }
+            Action::CancelDraw(_) => self.pay_price(cancellation, operation?, None, present),
+            Action::CancelLoan(plan) => self.pay_price(
+                Activity { plan: Some(plan), ..cancellation },
+                operation?,
+                None,
+                present,
+            ),
             Action::Repay { amount, card, .. } => self.repay(
                 Activity { amount: amount.minor(), card, ..repayment },
                 operation?,
                 present,
             ),
-            Action::Settle { plan, card, quoted } => {
-                self.pay_price(Activity { plan: Some(plan), card, ..repayment }, operation?, quoted)
-            }
-            Action::Prepay { plan, card, .. } => {
-                self.pay_price(Activity { plan: Some(plan), card, ..repayment }, operation?, None)
-            }
+            Action::Settle { plan, card, quoted } => self.pay_price(
+                Activity { plan: Some(plan), card, ..repayment },
+                operation?,
+                quoted,
+                present,
+            ),
+            Action::Prepay { plan, card, .. } => self.pay_price(
+                Activity { plan: Some(plan), card, ..repayment },
+                operation?,
+                None,
+                present,
+            ),
             Action::SetAutopay { autopay, card } => self.set_autopay(autopay, card),
             Action::ConvertPurchase { payee, .. } => self.convert(operation?, payee, present),
             Action::ConvertBill(_) | Action::Restructure { .. } => {
@@ -205,7 +214,7 @@ impl Draft<'_> {
         if activity.card.is_none() && available < activity.amount {
             return Err(Rejection::Insufficient { available, requested: activity.amount });
         }
-        self.collect(activity, operation, CreditUse::Repayment(activity.card))
+        self.collect_by_hand(activity, operation, present)
     }
 
     /// Collects what an operation costs on the line's date.
@@ -214,13 +223,40 @@ impl Draft<'_> {
         activity: Activity,
         operation: Operation,
         quoted: Option<Amount>,
+        present: Present<'_>,
     ) -> Result<(), Rejection> {
         let price = self.preview(operation)?.debited(funds(activity.card).source());
         if let Some(quoted) = quoted.map(Amount::minor).filter(|quoted| *quoted < price) {
             return Err(Rejection::QuoteExpired { quoted, price });
         }
         let activity = Activity { amount: price, date: self.body.line.today(), ..activity };
-        self.collect(activity, operation, CreditUse::Repayment(activity.card))
+        self.collect_by_hand(activity, operation, present)
+    }
+
+    /// What a card pays beyond the debt tops up the wallet, so it follows the rules of a top-up.
+    fn collect_by_hand(
+        &mut self,
+        activity: Activity,
+        operation: Operation,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let Activity { card, amount, .. } = activity;
+        let top_up = if card.is_some() { self.overpayment(amount, operation) } else { 0 };
+        if let Ok(top_up) = Amount::from_minor(top_up) {
+            self.wallet(present)?.after_credit(top_up)?;
+        }
+        self.collect(activity, operation, CreditUse::Repayment { card, top_up })
+    }
+
+    /// The part of a payment that finds no debt if the pending repayments succeed.
+    fn overpayment(&self, minor: u64, operation: Operation) -> u64 {
+        let is_plain = matches!(operation, Operation::Repay(..));
+        let debts = self.body.line.owed().into_iter();
+        let payable = debts.filter(|it| !(is_plain && matches!(it.debt, Debt::Plan(_))));
+        let owed = payable.map(|it| it.amount).fold(0, u64::saturating_add);
+        let repayments = self.body.pending().filter(|it| it.kind == ActivityKind::Repayment);
+        let earlier = repayments.filter(|it| !(is_plain && it.plan.is_some()));
+        minor.saturating_sub(earlier.map(|it| it.amount).fold(owed, u64::saturating_sub))
     }
 
     /// Takes the borrower's money for an operation. A rejection changes nothing in the draft.
@@ -239,7 +275,8 @@ impl Draft<'_> {
         }
         self.check_room()?;
         let approved = self.approve(usage, activity.amount)?;
-        self.body.pending.push(Pending::new(activity, operation, approved, self.now));
+        let since = self.wait_start(&activity);
+        self.body.pending.push(Pending::new(activity, operation, approved, since));
         if activity.card.is_some() {
             return Ok(());
         }

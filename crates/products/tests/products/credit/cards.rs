@@ -2,7 +2,7 @@
 
 use ledger::AccountKind;
 use products::bank::Word;
-use products::credit::line::{Autopay, Pricing, Status};
+use products::credit::line::{Autopay, Prepayment, Pricing, Status};
 use products::credit::order::{Action, ActivityId, ActivityState, CreditEvent, Instalments};
 
 use super::{Borrower, LIMIT, THREE_PERIODS, draw, loan, midnight, repay};
@@ -120,4 +120,17 @@ fn a_debit_that_comes_after_its_failure_goes_to_the_wallet() {
     it.bank_says(Word::Declined);
     it.scene.bank_says(Word::Paid);
     assert_eq!((it.debt(), it.gained()), (50_000, 50_000));
+}
+
+#[test]
+fn overlapping_prepayments_do_not_extend_the_wait() {
+    let mut it = Borrower::with_cards();
+    it.ask(&loan(30_000, THREE_PERIODS)).unwrap();
+    let prepay = Action::Prepay { plan: 1, amount: minor(1), card: CARD, how: Prepayment::Shorten };
+    for time in [midnight("02-13").minus_ms(60_000), midnight("02-14").minus_ms(120_000)] {
+        it.jump(time);
+        it.ask(&prepay).unwrap();
+    }
+    it.reach("02-14");
+    assert_eq!(it.body().line.status(), Status::Suspended);
 }

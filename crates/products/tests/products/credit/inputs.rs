@@ -25,7 +25,7 @@ fn each_refusal_has_its_code() {
         (draw(LIMIT + 1, None), "CREDIT_LIMIT_EXCEEDED"),
         (draw(1, Some(CardId(9))), "CARD_NOT_FOUND"),
         (loan(900, Instalments { periods: 4, ..THREE_PERIODS }), "CREDIT_NOT_OFFERED"),
-        (loan(900, Instalments { periods: 361, ..THREE_PERIODS }), "CREDIT_OUT_OF_RANGE"),
+        (loan(900, Instalments { periods: 361, ..THREE_PERIODS }), "CREDIT_NOT_OFFERED"),
         (loan(900, Instalments { periods: 3, pricing: dear }), "COST_CAP_EXCEEDED"),
         (Action::Pay(purchase(payer.account, 1)), "SAME_ACCOUNT"),
         (Action::Pay(purchase(envelope, 1)), "ORDER_NOT_PAYABLE"),
@@ -147,4 +147,12 @@ fn sound_and_damaged_requests_at_any_time_leave_the_books_reconciled() {
         assert_eq!(it.settled().held(), 0);
     }
     assert!(accepted > 500, "{accepted}");
+}
+
+#[test]
+fn an_amount_out_of_range_is_named() {
+    let mut it = Borrower::with_cards();
+    it.ask(&draw(500, None)).unwrap();
+    let why = it.ask(&Action::CancelDraw(minor(501))).unwrap_err();
+    assert_eq!(why.to_string(), "amount: 501 minor units is out of range; use 1 to 500");
 }

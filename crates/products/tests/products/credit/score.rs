@@ -51,3 +51,15 @@ fn a_rise_lifts_the_limit_once() {
         });
     assert_eq!(steps, [(649, LIMIT), (650, 550_000), (655, 550_000), (565, 550_000)]);
 }
+
+#[test]
+fn a_tolerated_bill_earns_points_only_if_something_was_paid() {
+    let mut borrower = Borrower::new(Layout::CrossShard);
+    open_verified(&mut borrower.scene);
+    borrower.buy(10_000);
+    borrower.reach("02-05");
+    borrower.ask(&repay(9_500, None)).unwrap();
+    borrower.reach("05-20");
+    borrower.reach("05-22");
+    assert_eq!((borrower.debt(), borrower.score().evidence.on_time), (500, 1));
+}

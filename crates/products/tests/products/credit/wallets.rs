@@ -2,6 +2,7 @@
 
 use ledger::{Authority, Command, Currency, FreezeScope};
 use products::bank::Word;
+use products::closure;
 use products::credit::line::Autopay;
 use products::credit::order::{Action, CreditEvent, Purchase};
 use products::customer::wallet::{Payee, Verification, WalletAction, record_id};
@@ -16,6 +17,16 @@ const PASSWORD: Proof = Proof([1; 32]);
 const AUTOPAY: Action = Action::SetAutopay { autopay: Autopay::Full, card: None };
 
 impl Borrower {
+    fn authorize(&mut self, payee: Payee, units: u64) {
+        self.customer(&customer::Action::Wallet(WalletAction::Authorize {
+            nonce: 7,
+            verification: Verification::Password(PASSWORD),
+            payments: vec![(payee, minor(units))],
+            currency: Currency::CNY,
+            ttl_ms: 60_000,
+        }));
+    }
+
     fn customer(&mut self, action: &customer::Action) {
         let Party { account, tenant } = self.scene.payer;
         let (order, action) = (record_id(tenant, account), action.encode());
@@ -41,13 +52,7 @@ fn a_protected_wallet_authorizes_every_use_once() {
         (repay(100, CARD), Payee::Account(line)),
     ] {
         assert_eq!(it.refused(&action), "AUTHORIZATION_NEEDED", "{action:?}");
-        it.customer(&customer::Action::Wallet(WalletAction::Authorize {
-            nonce: 7,
-            verification: Verification::Password(PASSWORD),
-            payments: vec![(payee, minor(100))],
-            currency: Currency::CNY,
-            ttl_ms: 60_000,
-        }));
+        it.authorize(payee, 100);
         it.ask(&action).unwrap();
         it.refused(&action);
     }
@@ -85,4 +90,52 @@ fn a_frozen_wallet_borrows_nothing_and_repays_only_by_card() {
     it.ask(&repay(50_000, CARD)).unwrap();
     it.bank_says(Word::Paid);
     assert_eq!((it.debt(), it.gained()), (0, 0));
+}
+
+#[test]
+fn a_card_cannot_overpay_a_wallet_that_takes_no_money() {
+    let mut it = Borrower::with_cards();
+    it.buy(50_000);
+    let Party { account, tenant } = it.scene.payer;
+    let freeze = Command::Freeze { account, scope: FreezeScope::All, authority: Authority::Risk };
+    it.scene.ask(tenant, freeze).unwrap();
+    assert_eq!(it.refused(&repay(50_001, CARD)), "ACCOUNT_FROZEN");
+    it.ask(&repay(50_000, CARD)).unwrap();
+    assert_eq!(it.refused(&repay(1, CARD)), "ACCOUNT_FROZEN");
+}
+
+#[test]
+fn a_cards_overpayment_counts_as_a_top_up() {
+    let mut it = Borrower::with_cards();
+    it.buy(400_000);
+    it.customer(&customer::Action::Password { old: None, new: Some(PASSWORD) });
+    it.customer(&customer::Action::Wallet(WalletAction::Protect));
+    let attempts = [(500_000, Word::Declined), (500_000, Word::Paid), (1, Word::Paid)];
+    let codes = attempts.map(|(units, word)| {
+        it.authorize(Payee::Account(it.line.payee()), units);
+        let outcome = it.ask(&repay(units, CARD));
+        it.bank_says(word);
+        outcome.err().map(|why| why.code())
+    });
+    assert_eq!((codes, it.gained()), ([None, None, Some("LIMIT_EXCEEDED")], 100_000));
+}
+
+#[test]
+fn a_wallet_that_buys_on_credit_is_not_dormant() {
+    let mut it = Borrower::with_cards();
+    let Party { account, tenant } = it.scene.payer;
+    let order = closure::Wallet { tenant, account }.closure();
+    let terms = closure::Terms { account }.encode();
+    let make = Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] };
+    it.scene.ask(tenant, make).unwrap();
+    let action = closure::Action::SetDormancy(Some(30)).encode();
+    it.scene.ask(tenant, Command::Act { order, action }).unwrap();
+    it.reach("01-20");
+    it.buy(500);
+    for (day, has_notice) in [("02-02", false), ("02-19", false), ("02-20", true)] {
+        it.scene.restart();
+        it.reach(day);
+        let body = closure::Body::read(&it.scene.groups[0].order(&order).unwrap()).unwrap();
+        assert_eq!(body.notice.is_some(), has_notice, "{day}");
+    }
 }
