@@ -125,7 +125,7 @@ impl AccountActor for AccountState {
             // Another request under a used key goes on as well: the ledger answers it.
             Entry::Occupied(_) => {}
             Entry::Vacant(place) => {
-                _ = place.insert(Original { waiter, digest, copies: Vec::new() })
+                place.insert(Original { waiter, digest, copies: Vec::new() });
             }
         }
         let limit = if self.admitted == Some(waiter.frame) { IN_FLIGHT_MAX } else { share };
