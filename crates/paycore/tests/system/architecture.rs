@@ -37,7 +37,6 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("import", &["app", "client", "ledger", "wire"]),
     ("wechatpay", &["app", "client", "products", "wire"]),
     ("sandbox", &["app", "client", "gateway", "loadtest", "wire"]),
-    ("feed", &["app", "client", "wire"]),
     (
         "cli",
         &[

@@ -1,1 +1,0 @@
-//! Publishes a tenant's events to NATS JetStream.
