@@ -46,6 +46,7 @@ pub(super) fn commands() -> impl Iterator<Item = (&'static str, Command)> {
     ])
 }
 
+#[allow(clippy::too_many_lines, reason = "one sample for each rejection")]
 pub(super) fn rejections() -> Vec<Rejection> {
     vec![
         Rejection::AuthorizationNeeded,
