@@ -450,8 +450,8 @@ pub struct Account {
     pub closed: bool,
     /// Whether every debit needs the approval of the [`crate::Guard`].
     pub protected: bool,
-    /// Its payment meter, if a product has started one. The count wraps around.
-    pub payments: Option<u16>,
+    /// Its payment meter, if a product has started one.
+    pub payments: Option<crate::MeterReading>,
 }
 
 impl Account {

@@ -143,6 +143,7 @@ pub use movement::{Clearing, Draw, Movement, Payout};
 pub use order::{BODY_BYTES_MAX, Order};
 pub use order_kind::{OrderKind, SubKind};
 pub use outcome::{Answer, Decided, Outcome, Posted, Said};
+pub use payment_meter::MeterReading;
 pub use plant::Plant;
 pub use product::{
     EventRules, Input, Links, NoProducts, OrdersOfAccount, Present, Product, Products, Purpose,

@@ -9,6 +9,22 @@ use crate::id::{AccountId, OrderId};
 use crate::journal::{Journal, JournalKind, Posting};
 use crate::ledger::Ledger;
 
+/// A meter's count, which wraps around. It is kept as bytes because an aligned `u16` would add 16 bytes to every account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MeterReading([u8; 2]);
+
+impl MeterReading {
+    pub(crate) const fn new(count: u16) -> Self {
+        Self(count.to_le_bytes())
+    }
+
+    /// The count.
+    #[must_use]
+    pub const fn count(self) -> u16 {
+        u16::from_le_bytes(self.0)
+    }
+}
+
 /// How a debit or a credit moves the meter. Money sent to a bank card is no payment, and one that
 /// another shard returns is taken back.
 fn meter_change(kind: JournalKind, is_credit: bool, counter: AccountId) -> i16 {
@@ -57,7 +73,8 @@ impl Ledger {
 
     fn set_meter(&mut self, id: AccountId, next: impl FnOnce(Option<u16>) -> Option<u16>) {
         if let Some(account) = self.accounts.get(&id).map(|stored| stored.account) {
-            self.write_account(Account { payments: next(account.payments), ..account }, None);
+            let payments = next(account.payments.map(MeterReading::count)).map(MeterReading::new);
+            self.write_account(Account { payments, ..account }, None);
         }
     }
 }

@@ -9,6 +9,7 @@ use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 
 use super::Account;
+use crate::MeterReading;
 
 const CLOSED: u8 = 0b01;
 const PROTECTED: u8 = 0b10;
@@ -40,7 +41,7 @@ impl Hash for Account {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.fields().hash(state);
         if let Some(payments) = self.payments {
-            payments.hash(state);
+            payments.count().hash(state);
         }
     }
 }
@@ -48,7 +49,7 @@ impl Hash for Account {
 impl Encode for Account {
     fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
         self.fields().encode(encoder)?;
-        self.payments.map_or(Ok(()), |payments| payments.encode(encoder))
+        self.payments.map_or(Ok(()), |payments| payments.count().encode(encoder))
     }
 }
 
@@ -57,6 +58,7 @@ impl<C> Decode<C> for Account {
         let (id, posted, held, version, opened_at, tenant, holds) = Decode::decode(decoder)?;
         let (currency, kind, freezes, flags): (_, _, _, u8) = Decode::decode(decoder)?;
         let payments = (flags & METERED != 0).then(|| u16::decode(decoder)).transpose()?;
+        let payments = payments.map(MeterReading::new);
         let (closed, protected) =
             Self::read_flags(flags & !METERED).ok_or(DecodeError::Other("unknown account flag"))?;
         let empty = Self::new(id, tenant, currency, kind, opened_at);

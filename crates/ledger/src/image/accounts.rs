@@ -77,7 +77,7 @@ pub(super) fn write<'a>(accounts: impl Iterator<Item = &'a Account>) -> Vec<u8> 
             put(account.holds.into(), &mut page);
         }
         if let Some(payments) = account.payments {
-            put(payments.into(), &mut page);
+            put(payments.count().into(), &mut page);
         }
         if let Some(traits) = traits {
             codec::put_cold(&traits, &mut page);
@@ -113,7 +113,8 @@ fn take_account(bytes: &mut &[u8], before: &Before) -> Option<Account> {
     let (posted, version) = (signed(take(bytes)?), take(bytes)?);
     let later = i64::try_from(signed(take(bytes)?)).ok()?;
     let (held, holds) = if head & HAS_HOLDS == 0 { (0, 0) } else { (take(bytes)?, take(bytes)?) };
-    let payments = if head & HAS_METER == 0 { None } else { Some(take(bytes)?) };
+    let payments =
+        if head & HAS_METER == 0 { None } else { Some(crate::MeterReading::new(take(bytes)?)) };
     let (tenant, currency, kind, freezes, flags) = if head & HAS_TRAITS == 0 {
         before.traits?
     } else {
@@ -215,7 +216,11 @@ mod tests {
                     2 => Account { kind: AccountKind::DueTo(63), ..plain },
                     3 => Account { freezes: frozen, ..plain },
                     4 => Account { closed: true, ..plain },
-                    5 => Account { protected: true, payments: Some(300), ..plain },
+                    5 => Account {
+                        protected: true,
+                        payments: Some(crate::MeterReading::new(300)),
+                        ..plain
+                    },
                     _ => plain,
                 }
             },

@@ -61,7 +61,7 @@ impl<'a> Update<'a> {
     fn read_meter(&mut self) {
         let body = &mut self.body;
         let reading = self.present.account(body.account).and_then(|account| account.payments);
-        let Some(reading) = reading else { return };
+        let Some(reading) = reading.map(ledger::MeterReading::count) else { return };
         // A payment that was counted and then returned is set against the next one.
         let payments = reading.wrapping_sub(body.meter);
         if payments.wrapping_neg() > u8::MAX.into() {

@@ -181,7 +181,7 @@ fn the_meter_agrees_with_the_statement_and_survives_a_restart() {
     scene.restart();
 
     let meter = |account| scene.home(account).ledger.account(&account).unwrap().payments;
-    assert_eq!((meter(payer), meter(payee)), (Some(3), None));
+    assert_eq!((meter(payer).map(ledger::MeterReading::count), meter(payee)), (Some(3), None));
     let statement = scene.home(payer).statement(payer);
     assert_eq!(statement.iter().map(ledger::Posting::meter_change).sum::<i16>(), 3);
 }
