@@ -1,7 +1,7 @@
 """The rows: what we do, and what the peers do beside it.
 
 `ours` are the arguments of `paycore bench`. Rows of one `group` take turns with each other too; `base` is the row of ours
-that a row is held against. A row runs by its own name or its group's.
+that a row is held against. A row runs by its own name or its group's. Its ratios compare rates, or the latency that `figure` names.
 """
 
 ACCOUNTS = 10_000
@@ -32,8 +32,15 @@ CLAIMS = ["envelope-rush", *SPAWN, "--connections", "50", "--batch", "64", "--vi
 MANY = {"postgres": _postgres(bulk=80, clients=4), "redis": _redis(connections=50, pipeline=64)}
 # One transfer a request.
 ONE = {"postgres": _postgres(clients=32), "redis": _redis(connections=256)}
+ONE_TIGERBEETLE = _tigerbeetle(clients=32, batch=1)
+PAID_CLAIMS = {"redis": _redis(connections=50, pipeline=64, claims="paid")}
 
 ROWS = [
+    {"name": "sharded-single", "group": "sharded", "title": "16 shards, single calls, random payees",
+     "ours": [*ONE_CALL, "--shards", "16", "--connections", "4", "--inflight", "64"],
+     "peers": {**ONE, "tigerbeetle": ONE_TIGERBEETLE}},
+    {"name": "sharded-envelopes", "group": "sharded", "title": "16 shards, claims of red envelopes that all pay",
+     "ours": [*CLAIMS, "--claims", "1", "--shards", "16"], "peers": PAID_CLAIMS},
     {"name": "full-uniform", "group": "full", "title": "full batches, uniform", "ours": ["transfer-uniform", *SPAWN, *FULL],
      "peers": {"tigerbeetle": _tigerbeetle(), **MANY}},
     {"name": "full-hot", "group": "full", "title": "full batches, 80 % to one merchant", "ours": ["transfer-hot", *SPAWN, *FULL],
@@ -49,7 +56,7 @@ ROWS = [
     {"name": "single-unary-4", "group": "unary", "title": "single calls, 256 callers on 4 connections, gRPC",
      "ours": [*ONE_CALL, "--connections", "4", "--inflight", "64"],
      "peers": {"postgres": ONE["postgres"], "redis": ONE["redis"], "etcd": {"accounts": ACCOUNTS},
-               "tigerbeetle": _tigerbeetle(clients=32, batch=1)}},
+               "tigerbeetle": ONE_TIGERBEETLE}},
     {"name": "single-grpc-256", "title": "single calls, 256 connections, gRPC", "ours": [*ONE_CALL, "--connections", "256"],
      "peers": ONE},
     {"name": "single-http-256", "title": "single calls, 256 connections, HTTP/1.1 JSON",
@@ -69,7 +76,7 @@ ROWS = [
      "ours": ["transfer-uniform", *SPAWN, "--batch", "50", "--connections", "4", "--inflight", "16"],
      "peers": {"postgres": _postgres(bulk=50, clients=4), "redis": _redis(connections=64, pipeline=50)}},
     {"name": "envelope-paid", "group": "envelopes", "title": "claims of red envelopes that all pay",
-     "ours": [*CLAIMS, "--claims", "1"], "peers": {"redis": _redis(connections=50, pipeline=64, claims="paid")}},
+     "ours": [*CLAIMS, "--claims", "1"], "peers": PAID_CLAIMS},
     {"name": "envelope-late", "group": "envelopes", "title": "claims of red envelopes that are empty",
      "ours": [*CLAIMS, "--shares", "1", "--claims", "9000"],
      "peers": {"redis": _redis(connections=50, pipeline=64, claims="late")}},
@@ -80,6 +87,13 @@ ROWS = [
        "ours": ["transfer-uniform", *SPAWN, "--shards", "2", "--cross", f"{share}%"], "peers": {}} for share in (10, 50)),
     {"name": "cross-100", "group": "cross", "title": "2 shards, all across", "base": "cross-0",
      "ours": ["transfer-uniform", *SPAWN, "--shards", "2", "--cross", "100%"], "peers": {}},
+    {"name": "cross4-0", "group": "cross4", "title": "full batches, 4 shards, none across",
+     "ours": ["transfer-uniform", *SPAWN, "--shards", "4", "--cross", "0%"], "peers": {}},
+    {"name": "cross4-100", "group": "cross4", "title": "full batches, 4 shards, all across", "base": "cross4-0",
+     "ours": ["transfer-uniform", *SPAWN, "--shards", "4", "--cross", "100%"], "peers": {}},
+    {"name": "checkout", "title": "checkouts", "ours": ["checkout", *SPAWN], "peers": {}},
+    {"name": "spring-festival", "title": "New Year's Eve, peak of 12,000 claims a second; latency outside the fault",
+     "ours": ["spring-festival", *SPAWN, "--rate", "12000"], "figure": "p99", "peers": {}},
 ]
 
 
@@ -113,9 +127,13 @@ _series("batch", "batches of {}, 4 connections", [(n, str(n)) for n in (1, 10, 1
 BY_NAME = {row["name"]: row for row in ROWS}
 assert len(BY_NAME) == len(ROWS) and all(row.get("base", row["name"]) in BY_NAME for row in ROWS)
 
+# The rows that have a speed target. `bench/run targets` selects them.
+TARGETS = ["sharded", "cross4", "full-uniform", "single-http-256", "one-at-a-time", "checkout", "spring-festival"]
+
 
 def chosen(names):
     """The rows of these names and groups, in the order of the list."""
+    names = [each for name in names for each in (TARGETS if name == "targets" else [name])]
     unknown = [name for name in names if not any(name in (row["name"], row.get("group")) for row in ROWS)]
     if unknown:
         raise SystemExit(f"no row is named {', '.join(unknown)}; bench/run --list names all")

@@ -25,6 +25,10 @@ def made_up(per_s, cpu_s=1.0, p50=1000):
             "written": 250_000_000, "latency_us": {"p50": p50, "p99": 2000, "p999": None}, "settings": {}, "checks": {}}
 
 
+def in_rounds(runs):
+    return [run | {"round": turn} for turn, run in enumerate(runs)]
+
+
 class Parsers(unittest.TestCase):
     """What programs print."""
 
@@ -80,6 +84,10 @@ class Parsers(unittest.TestCase):
             with self.assertRaises(RuntimeError):
                 ours.parse_summary(summary | broken)
 
+    def test_a_run_with_a_fault_is_compared_outside_it(self):
+        calm = {"workload": "spring-festival", "history_indexed": 1, "latency_us_calm": {"p50": 1, "p99": 2, "p999": 3}}
+        self.assertEqual(ours.parse_summary(json.loads(sample("summary.json")) | calm)["latency_us"]["p99"], 2)
+
     def test_our_flags(self):
         flags, doors = ours.parse_flags(sample("help.txt"))
         self.assertLessEqual({"--spawn", "--keys", "--cross", "--inflight", "--out"}, flags)
@@ -114,16 +122,26 @@ class Tables(unittest.TestCase):
                    "ours": [], "runs": {"ours": [made_up(100 * x)] * 3}} for x in (10, 1000)]
         alone = {"name": "two", "title": "theirs alone", "peers": {}, "notes": [], "ours": [],
                  "runs": {"redis": [made_up(50)], "etcd": [made_up(20)]}}
+        for row in (first, *others, alone):
+            row["runs"] = {who: in_rounds(runs) for who, runs in row["runs"].items()}
         self.rows = table.summarise([first, *others, alone])
         self.names = {"ours": "paycore", "redis": "Redis"}
 
-    def test_ratios_are_of_medians(self):
+    def test_digests_and_ratios(self):
         first, ten = self.rows[0], self.rows[1]
         self.assertEqual(first["digest"]["ours"]["per_s"], {"min": 100, "median": 200, "max": 300})
-        self.assertEqual(first["ratios"]["redis"], {"per_s": 4.0, "cpu": 0.5})
-        self.assertEqual(ten["to_base"]["per_s"], 5.0)
+        self.assertEqual(first["ratios"]["redis"]["times"], {"min": 2.0, "median": 4.0, "max": 6.0})
+        self.assertEqual(ten["to_base"]["times"]["median"], 5.0)
         self.assertEqual(first["digest"]["ours"]["cpu_us"]["all"]["median"], 2.0)
         self.assertEqual(first["digest"]["ours"]["written"]["median"], 250)
+
+    def test_ratios_pair_runs_of_the_same_round(self):
+        mine = in_rounds([made_up(100), made_up(200, p50=500), made_up(900, p50=250)])
+        # The other side's first round failed.
+        others = in_rounds([made_up(1), made_up(100), made_up(300)])[1:]
+        self.assertEqual(table.held_against(table.ratio(mine, others, "per_s")), "2.50 × (2.00 to 3.00), CPU 1.00 ×")
+        self.assertEqual(table.held_against(table.ratio(mine, others, "p50")), "p50 0.38 × (0.25 to 0.50), CPU 1.00 ×")
+        self.assertIsNone(table.ratio(mine[:1], others, "per_s"))
 
     def test_the_table(self):
         about = {"started": "2026-01-02T03:04:05", "commit": "0123456789", "cpu_model": "Some CPU", "cores": 2,
@@ -131,8 +149,8 @@ class Tables(unittest.TestCase):
         result = {"environment": about, "rounds": 3, "seconds": 10.0, "names": self.names, "rows": self.rows}
         text = table.markdown(result)
         self.assertIn("| first | **paycore** | 100 / 200 / 300 |  | 2 (a 1, b 1) | 250 | 1 / 2 / – |", text)
-        self.assertIn("|  | Redis | 50 / 50 / 50 | 4.00 ×, CPU 0.50 × | 4 (a 2, b 2) | 250 | – / 2 / – |", text)
-        self.assertIn("5.00 × one, CPU 1.00 ×", text)
+        self.assertIn("|  | Redis | 50 / 50 / 50 | 4.00 × (2.00 to 6.00), CPU 0.50 × | 4 (a 2, b 2) | 250 | – / 2 / – |", text)
+        self.assertIn("5.00 × one (3.33 to 10.00), CPU 1.00 ×", text)
         self.assertEqual(text.count("theirs alone"), 1)
         self.assertIn("- one: etcd: not there", text)
         self.assertIn("The machine was busy", text)
@@ -148,6 +166,8 @@ class Tables(unittest.TestCase):
 
     def test_rows_are_found_by_name_and_group(self):
         self.assertEqual([row["name"] for row in rows.chosen(["cross", "full-hot"])], ["full-hot", "cross-0", "cross-10", "cross-50", "cross-100"])
+        targets = [row["name"] for row in rows.chosen(["targets"])]
+        self.assertEqual((targets[:2], len(targets)), (["sharded-single", "sharded-envelopes"], 9))
         self.assertEqual(len(rows.chosen([])), len(rows.ROWS))
         with self.assertRaises(SystemExit):
             rows.chosen(["nothing"])

@@ -13,6 +13,8 @@ from . import proc
 
 ROOT = Path(__file__).resolve().parents[2]
 BINARY = Path(os.environ.get("PAYCORE", ROOT / "target/dist/paycore"))
+# An earlier release to compare with, if one is named.
+RELEASED = os.environ.get("PAYCORE_RELEASED")
 # What it says when the last outcome has come, and what follows is the verdict.
 MEASURED = "reading the ledger's record"
 
@@ -28,9 +30,9 @@ def parse_flags(help_text):
     return known, set(re.findall(r"^ +- ([a-z]+)", doors[1], re.M)) if doors else set()
 
 
-def check_able(arguments):
+def check_able(arguments, binary=BINARY):
     """Rows come before the flags that they need."""
-    done = subprocess.run([BINARY, "bench", "--help"], capture_output=True, text=True, check=True)
+    done = subprocess.run([binary, "bench", "--help"], capture_output=True, text=True, check=True)
     known, doors = parse_flags(done.stdout)
     for name, value in zip(arguments, [*arguments[1:], ""]):
         if name.startswith("--") and name not in known:
@@ -47,14 +49,15 @@ def parse_summary(summary):
     if summary["sync"] != "fdatasync":
         raise RuntimeError(f"its nodes sync by {summary['sync']}")
     indexed = summary.get("history_indexed")
-    is_rush = summary["workload"] == "envelope-rush"
-    if indexed is not None and not is_rush and indexed != 2 * summary["posted"]:
+    is_rush = summary["workload"] in ("envelope-rush", "spring-festival")
+    if indexed is not None and summary["workload"].startswith("transfer-") and indexed != 2 * summary["posted"]:
         raise RuntimeError(f"{summary['posted']} were posted, and {indexed} lines of statements are indexed")
     # Where hardly anybody gets a share, it is the answers that count.
     done = summary["posted"]
     if is_rush and summary["attempts"] > 2 * done:
         done = summary["attempts"]
-    latency = summary["latency_us"]
+    # A run with a fault is compared by the requests that the fault did not delay.
+    latency = summary.get("latency_us_calm", summary["latency_us"])
     checked = next((c["facts"] for c in verdict["checks"] if c["claim"].startswith("every acknowledged transfer")), None)
     return {
         "posted": done,
@@ -70,14 +73,14 @@ def parse_summary(summary):
     }
 
 
-def run(row, folder, seconds):
+def run(row, folder, seconds, binary=BINARY):
     """The row's work for `seconds`. It opens its accounts before the clock starts, and has no other warm-up."""
     # Each connection is a file, at both ends.
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 65_536) if hard > 0 else 65_536, hard))
     folder = Path(folder)
     folder.parent.mkdir(parents=True, exist_ok=True)
-    command = [str(BINARY), "bench", *row["ours"], "--duration", f"{seconds:g}s", "--out", str(folder)]
+    command = [str(binary), "bench", *row["ours"], "--duration", f"{seconds:g}s", "--out", str(folder)]
     watch = proc.Watch(folder.parent)
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     try:
@@ -93,7 +96,7 @@ def run(row, folder, seconds):
             raise RuntimeError(f"paycore bench ended with {code}:\n{''.join(said[-20:])}")
         profile = json.loads((folder / "env.json").read_text(encoding="utf-8"))["profile"]
         if profile != "release":
-            raise RuntimeError(f"{BINARY} is a {profile} build")
+            raise RuntimeError(f"{binary} is a {profile} build")
         outcome = parse_summary(json.loads((folder / "summary.json").read_text(encoding="utf-8")))
         outcome["written"] = None if ended is None else watch.between(ended - outcome["seconds"], ended)
         outcome["command"] = " ".join(["paycore", "bench", *row["ours"], "--duration", f"{seconds:g}s"])

@@ -29,21 +29,27 @@ def summarise(rows):
     """Adds to each row what its runs come to, and the ratios: to each peer, and to the row of ours it is held against."""
     for row in rows:
         row["digest"] = {who: digest(runs) for who, runs in row["runs"].items() if runs}
-    ours = {row["name"]: row["digest"].get("ours") for row in rows}
+    ours = {row["name"]: row["runs"].get("ours", []) for row in rows}
     for row in rows:
-        mine, base = row["digest"].get("ours"), ours.get(row.get("base"))
-        row["ratios"] = {
-            who: ratio(mine, other) for who, other in row["digest"].items() if mine and who != "ours"
-        }
-        row["to_base"] = ratio(mine, base) if mine and base else None
+        mine, figure = ours[row["name"]], row.get("figure", "per_s")
+        row["ratios"] = {who: ratio(mine, runs, figure) for who, runs in row["runs"].items() if who != "ours"}
+        row["to_base"] = ratio(mine, ours.get(row.get("base"), []), figure)
     return rows
 
 
-def ratio(mine, other):
-    """Of the medians: how many times as many a second, and how many times the CPU for each."""
+def ratio(mine, others, figure):
+    """The ratios of runs from the same round: of the rate or a latency, and of the CPU per transfer. None without a pair."""
+    pairs = [(one, other) for one in mine for other in others if one["round"] == other["round"]]
+    if not pairs:
+        return None
+
+    def each(measure):
+        return spread([measure(one) / measure(other) for one, other in pairs if measure(other)])
+
     return {
-        "per_s": mine["per_s"]["median"] / other["per_s"]["median"],
-        "cpu": mine["cpu_us"]["all"]["median"] / other["cpu_us"]["all"]["median"] if other["cpu_us"]["all"]["median"] else None,
+        "figure": figure,
+        "times": each(lambda run: run["per_s"] if figure == "per_s" else run["latency_us"][figure]),
+        "cpu": each(lambda run: sum(run["cpu_s"].values()) / run["posted"]),
     }
 
 
@@ -65,11 +71,12 @@ def middle(values, scale=1.0):
 
 
 def held_against(held, what=""):
-    """A ratio in words: transfers a second, then the CPU of each."""
-    if not held:
+    """A ratio in words: its median and range, then the CPU of each transfer."""
+    if not held or not held["times"]:
         return ""
-    cpu = "" if held["cpu"] is None else f", CPU {held['cpu']:.2f} ×"
-    return f"{held['per_s']:.2f} ×{what}{cpu}"
+    cpu = "" if held["cpu"] is None else f", CPU {held['cpu']['median']:.2f} ×"
+    figure, times = "" if held["figure"] == "per_s" else f"{held['figure']} ", held["times"]
+    return f"{figure}{times['median']:.2f} ×{what} ({times['min']:.2f} to {times['max']:.2f}){cpu}"
 
 
 def row_lines(row, names):
@@ -95,8 +102,8 @@ def markdown(result):
         f"{environment.words(about)}. Load average at the beginning: {about['load_average']}. "
         f"{result['rounds']} rounds of {result['seconds']:g} s each, in turn. Every commit is synced.",
         "",
-        "The ratio is ours to the peer's by their medians, or to another row of ours: transfers a second (more is better), and CPU "
-        "for each (less is better). CPU is user and system "
+        "The ratio is ours to the other side's, or to another row of ours, as the median and range of the rounds' ratios: transfers "
+        "a second (more is better) or p99 where it says so, and CPU for each (less is better). CPU is user and system "
         "time of every process, in µs a transfer; bytes are the whole disk's, a transfer; latency is p50 / p99 / p99.9 in ms, "
         "of a request: of a batch where transfers go in batches.",
         "",
