@@ -120,7 +120,9 @@ async fn nodes_that_name_one_another_are_not_asked_in_a_circle() {
     let (cluster, lin, wang) = rich(|_| ()).await;
     *cluster.shared.hints.lock().unwrap() = Hints::Wrong(2);
     cluster.elect(0);
-    assert_eq!(submit(&cluster, transfer("t", &lin, &wang, 1), 1_000).await, "NO_LEADER");
+    let outcome = submit(&cluster, transfer("t", &lin, &wang, 1), 1_000).await;
+    // The outcome is unknown if the deadline passes during an attempt.
+    assert!(["NO_LEADER", "OUTCOME_UNKNOWN"].contains(&outcome.as_str()), "{outcome}");
     let seen = cluster.seen("t");
     assert!((2..=20).contains(&seen), "sent {seen} times in a second");
 }

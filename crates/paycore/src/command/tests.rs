@@ -23,7 +23,7 @@ fn every_commands_help_has_an_example_that_parses() {
         let example =
             after.strip_prefix("Example:\n  ").unwrap_or_else(|| panic!("{path}: no example"));
         assert!(example.starts_with(path), "{path}: the example is of another command: {example}");
-        let words = example.split_whitespace().map(std::ffi::OsString::from);
+        let words = shlex::split(example).unwrap().into_iter().map(std::ffi::OsString::from);
         let parsed = parse(words);
         assert!(parsed.is_ok(), "{path}: {}", parsed.unwrap_err());
         assert!(command.get_about().is_some(), "{path}: no help");

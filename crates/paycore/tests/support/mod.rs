@@ -17,7 +17,7 @@ pub(crate) mod sim;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Write as _};
-use std::net::{TcpListener, TcpStream};
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -413,7 +413,12 @@ impl Cluster {
         words.extend(flags.iter().map(String::as_str));
         let gateway = self.spawn("gateway", &words);
         assert!(self.gateway.replace(gateway).is_none(), "the gateway runs already");
-        until("the gateway listens", || TcpStream::connect(&self.endpoint).ok());
+        let mut probe = until("the gateway listens", || TcpStream::connect(&self.endpoint).ok());
+        // It listens before it has built its services, which can outlast a client's keep-alive on a busy machine. It closes
+        // this connection once it serves.
+        probe.set_read_timeout(Some(PATIENCE)).unwrap();
+        let _closed =
+            probe.shutdown(Shutdown::Write).and_then(|()| probe.read_to_end(&mut Vec::new()));
     }
 
     /// Asks the gateway to stop, and waits until it has.
@@ -556,7 +561,8 @@ impl Cluster {
     pub(crate) fn introduced(&self) {
         let nodes = self.ids().len();
         until("the directory knows everybody", || {
-            let known = self.json("directory show");
+            let (_, shown, _) = self.run("directory show -o json");
+            let known: Value = serde_json::from_str(&shown).ok()?;
             let shards = known["shards"].as_array()?;
             let (_meta, shards) = shards.split_last().filter(|(_, shards)| !shards.is_empty())?;
             let hears = |shard: &Value| shard["heard_version"] == known["version"];
