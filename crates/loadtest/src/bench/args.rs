@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
-use super::chaos::ScheduledFault;
+use super::chaos::FaultSeries;
 use super::slo::Objective;
 use app::config::Flag;
 use app::options::{Credentials, reach};
@@ -46,12 +46,12 @@ pub struct Args {
     /// Number of accounts
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(2..=100_000_000))]
     pub(super) accounts: u32,
-    /// Maximum requests per frame [default: 8192; 1 for transfer-single, checkout, offer, repayment and wallet; 64 for
-    /// envelope-rush and spring-festival]
+    /// Maximum requests per frame [default: 8192; 1 for transfer-single, transfer-flood, checkout, offer, repayment and
+    /// wallet; 64 for envelope-rush and spring-festival]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=8_192))]
     pub(super) batch: Option<u16>,
-    /// Number of connections [default: 4; 256 for transfer-single; 64 for checkout, offer, repayment and wallet; 50 for
-    /// envelope-rush and spring-festival]
+    /// Number of connections [default: 4; 256 for transfer-single and transfer-flood; 64 for checkout, offer, repayment and
+    /// wallet; 50 for envelope-rush and spring-festival]. A flood gets as many again
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=4_096))]
     pub(super) connections: Option<u16>,
     /// Frames or single calls in flight per connection
@@ -59,7 +59,7 @@ pub struct Args {
     pub(super) inflight: u16,
     /// Requests per second, sent on schedule regardless of responses (open loop). Without a rate, each response
     /// triggers the next request (closed loop). For spring-festival this is the peak rate [default: 6000 for
-    /// spring-festival; 5000 for midnight, credit-cycle and pay-score]
+    /// spring-festival; 5000 for midnight, credit-cycle and pay-score; 1000 for transfer-flood]
     #[arg(long, value_name = "R", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     pub(super) rate: Option<u64>,
     /// Do not retry requests that certainly had no effect, such as those refused with OVERLOADED
@@ -88,8 +88,8 @@ pub struct Args {
     /// pay-score: number of credit lines or scores
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(2..=1_000_000))]
     pub(super) due: u32,
-    /// API to send requests through [default: unary for transfer-single, checkout, offer, repayment and wallet;
-    /// otherwise session]
+    /// API to send requests through [default: unary for transfer-single, transfer-flood, checkout, offer, repayment and
+    /// wallet; otherwise session]
     #[arg(long, visible_alias = "api", value_name = "API", value_enum)]
     pub(super) door: Option<Api>,
     /// Kind of idempotency keys
@@ -97,9 +97,9 @@ pub struct Args {
     pub(super) keys: KeyOrder,
     /// Faults to inject, timed from the start, such as `leader-kill@10s,gateway-kill@20s`. Faults: leader-kill,
     /// node-kill, gateway-kill, all-kill, and bank-kill (repayment and wallet only). Killed processes restart after 2
-    /// seconds
+    /// seconds. `leader-kill@4sx50` strikes every 4 seconds, 50 times, and waits for the restarted node to catch up
     #[arg(long, value_name = "FAULT@TIME", value_delimiter = ',', conflicts_with = "cluster")]
-    pub(super) chaos: Vec<ScheduledFault>,
+    pub(super) chaos: Vec<FaultSeries>,
     /// Random seed for the requests [default: a new seed, which is printed]
     #[arg(long)]
     pub(super) seed: Option<u64>,
@@ -149,6 +149,8 @@ pub enum Workload {
     TransferHot,
     /// Transfers between random accounts, one per call
     TransferSingle,
+    /// Single transfers at --rate. In the second half, one more account pays at ten times that rate
+    TransferFlood,
     /// Red envelopes with far more claims than shares. Only paid shares count as posted
     EnvelopeRush,
     /// Red envelopes on New Year's Eve: warm-up, evening, countdown, a tenfold midnight peak, a long tail and expiries.
@@ -184,6 +186,7 @@ impl Workload {
             Self::TransferUniform
             | Self::TransferHot
             | Self::TransferSingle
+            | Self::TransferFlood
             | Self::EnvelopeRush => false,
             Self::SpringFestival
             | Self::Checkout

@@ -1,6 +1,7 @@
 //! What goes wrong on purpose during a run, and when.
 
 use std::cell::RefCell;
+use std::num::NonZeroU16;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -13,6 +14,7 @@ use tokio::sync::Notify;
 use super::cluster::{Cluster, Role};
 use super::load::{Clock, SharedLoad};
 use super::plan::Plan;
+use super::replicas;
 use super::stages;
 use super::steering::Press;
 use super::watch::Seen;
@@ -45,9 +47,31 @@ pub(super) struct ScheduledFault {
     pub(super) fault: Fault,
     /// When, after the beginning.
     pub(super) at: Duration,
+    /// Whether it first waits for the cluster to recover from the fault before.
+    pub(super) awaits_recovery: bool,
 }
 
-impl FromStr for ScheduledFault {
+/// One term of `--chaos`: `leader-kill@10s`, or `leader-kill@4sx50` for one every 4 seconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct FaultSeries {
+    /// What.
+    pub(super) fault: Fault,
+    every: Duration,
+    times: NonZeroU16,
+}
+
+impl FaultSeries {
+    /// Its faults, in order.
+    pub(super) fn faults(&self) -> impl Iterator<Item = ScheduledFault> {
+        (1..=self.times.get()).map(|nth| ScheduledFault {
+            fault: self.fault,
+            at: self.every.saturating_mul(nth.into()),
+            awaits_recovery: nth > 1,
+        })
+    }
+}
+
+impl FromStr for FaultSeries {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -63,7 +87,11 @@ impl FromStr for ScheduledFault {
                 return Err(format!("unknown fault `{other}`; use one of {kinds}"));
             }
         };
-        Ok(Self { fault, at: duration(at)? })
+        let (every, times) = at.split_once('x').unwrap_or((at, "1"));
+        let times = times.parse().map_err(|_| {
+            format!("`{times}` is not a count from 1 to 65535; write it as leader-kill@4sx50")
+        })?;
+        Ok(Self { fault, every: duration(every)?, times })
     }
 }
 
@@ -76,6 +104,9 @@ pub(super) struct InjectedFault {
     pub(super) at_ms: u64,
     /// When everything ran again.
     pub(super) healed_ms: u64,
+    /// For a leader kill, the microseconds until the next success on its shard, if there was one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) failover_us: Option<u64>,
     /// Whom it struck.
     pub(super) victims: Vec<Victim>,
 }
@@ -110,7 +141,7 @@ pub(super) async fn strike(
         let fault = tokio::select! {
             biased;
             () = over.notified() => break,
-            fault = due(next, clock) => {
+            fault = due(next, cluster, clock) => {
                 next = blows.next();
                 fault
             }
@@ -123,6 +154,9 @@ pub(super) async fn strike(
         stages::read(Some(cluster), seen).await;
         let roles = victims(fault, cluster, &mut rng).await;
         load.borrow_mut().trouble(true);
+        if fault == Fault::LeaderKill {
+            load.borrow_mut().failovers.killed(clock.now());
+        }
         let mut killed = Vec::new();
         for role in &roles {
             if let Some(pid) = cluster.kill(*role)? {
@@ -130,8 +164,9 @@ pub(super) async fn strike(
                 seen.borrow_mut().blows.push((clock.now_ms(), format!("kill {role}")));
             }
         }
+        let at_ms = clock.now_ms();
         let mut blow =
-            InjectedFault { fault, at_ms: clock.now_ms(), healed_ms: 0, victims: killed };
+            InjectedFault { fault, at_ms, healed_ms: 0, failover_us: None, victims: killed };
         tokio::time::sleep(DEAD_FOR).await;
         for role in &roles {
             let pid = cluster.start(*role)?;
@@ -149,10 +184,13 @@ pub(super) async fn strike(
 }
 
 /// Waits for a blow's time; for ever, where none is left.
-async fn due(blow: Option<ScheduledFault>, clock: Clock) -> Fault {
-    let Some(ScheduledFault { fault, at }) = blow else { return std::future::pending().await };
-    clock.sleep_until(u64::try_from(at.as_nanos()).unwrap_or(u64::MAX)).await;
-    fault
+async fn due(blow: Option<ScheduledFault>, cluster: &Cluster, clock: Clock) -> Fault {
+    let Some(blow) = blow else { return std::future::pending().await };
+    clock.sleep_until(u64::try_from(blow.at.as_nanos()).unwrap_or(u64::MAX)).await;
+    if blow.awaits_recovery {
+        Box::pin(replicas::caught_up(cluster)).await;
+    }
+    blow.fault
 }
 
 async fn victims(fault: Fault, cluster: &Cluster, rng: &mut impl Rng) -> Vec<Role> {
@@ -176,10 +214,18 @@ mod tests {
 
     #[test]
     fn faults_are_read_as_written() {
-        let blow: ScheduledFault = "leader-kill@10s".parse().unwrap();
-        assert_eq!(blow, ScheduledFault { fault: Fault::LeaderKill, at: Duration::from_secs(10) });
+        let read = |text: &str| {
+            let series: FaultSeries = text.parse().unwrap();
+            assert_eq!(series.fault, Fault::LeaderKill);
+            series.faults().map(|it| (it.at.as_secs(), it.awaits_recovery)).collect::<Vec<_>>()
+        };
+        assert_eq!(read("leader-kill@10s"), [(10, false)]);
+        assert_eq!(read("leader-kill@4sx3"), [(4, false), (8, true), (12, true)]);
+        for wrong in ["leader-kill@4sx", "leader-kill@4sx0", "leader-kill@x3"] {
+            assert!(wrong.parse::<FaultSeries>().is_err(), "{wrong}");
+        }
         for wrong in ["leader-kill", "@10s", "leader-kill@", "leader-killed@1s", "all-kill@10"] {
-            assert!(wrong.parse::<ScheduledFault>().is_err(), "{wrong}");
+            assert!(wrong.parse::<FaultSeries>().is_err(), "{wrong}");
         }
     }
 }

@@ -14,6 +14,7 @@ use ledger::{AccountId, SLOTS, Shards, Slot};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
 
+use super::flood::Traffic;
 use super::flow::Flow;
 use super::rush::Rush;
 use crate::verify::Wanted;
@@ -60,6 +61,8 @@ pub(crate) struct Intents {
     pub(crate) flow: Option<Flow>,
     /// Whether they do all sorts of things with their wallets instead.
     pub(crate) is_wallet: bool,
+    /// The request with which the last account's flood begins, if there is one. That account takes no other part.
+    pub(crate) flood_from: Option<u64>,
     /// When the run began, in milliseconds since 1970: part of every account's id, so that no two runs share one.
     pub(crate) began_ms: u64,
 }
@@ -76,6 +79,7 @@ impl Default for Intents {
             rush: None,
             flow: None,
             is_wallet: false,
+            flood_from: None,
             began_ms: 0,
         }
     }
@@ -84,6 +88,14 @@ impl Default for Intents {
 impl Intents {
     /// What request `n` asks for.
     pub(crate) fn wanted(&self, n: u64) -> Wanted {
+        if self.flood_from.is_some() {
+            let flooded = self.accounts.saturating_sub(1);
+            let ordinary = Self { accounts: flooded, flood_from: None, ..*self }.wanted(n);
+            return match self.traffic(n) {
+                Traffic::Ordinary => ordinary,
+                Traffic::Flood => Wanted { debit: flooded, ..ordinary },
+            };
+        }
         let hash = xxh3_128_with_seed(&n.to_le_bytes(), self.seed);
         let [amount, hot, debit, credit] = quarters(hash);
         let amount = u64::from(scaled(amount, AMOUNT_MAX)).saturating_add(1);
@@ -111,6 +123,11 @@ impl Intents {
         let credit = u32::try_from(credit.unwrap_or(0))
             .expect("a remainder is below the number of accounts");
         Wanted { debit, credit, amount }
+    }
+
+    /// Whether request `n` belongs to a flood.
+    pub(super) fn traffic(&self, n: u64) -> Traffic {
+        Traffic::of(n, self.flood_from)
     }
 
     /// Whether request `n` is one of those that the merchant is paid with.

@@ -20,6 +20,8 @@ use wire::proto::v1;
 
 use super::answers::Heard;
 use super::codes::Codes;
+use super::failover::Failovers;
+use super::flood::{Queues, Traffic};
 use super::history::Calls;
 use super::intents::Intents;
 use super::keys::Keys;
@@ -141,11 +143,14 @@ pub(super) struct Load {
     pub(super) envelopes: Envelopes,
     /// What a person has done to it.
     pub(super) steering: Steering,
+    /// How long each leader kill kept its shard from succeeding.
+    pub(super) failovers: Failovers,
     pub(super) clock: Clock,
     /// Whether requests go on past the planned duration.
     pub(super) is_prolonged: bool,
     pace: Pace,
     pauses: Pauses,
+    queues: Queues,
     told: Vec<u64>,
     retries: BinaryHeap<Reverse<(u64, Item)>>,
     open: u64,
@@ -181,9 +186,11 @@ impl Load {
             calls,
             clock,
             steering: Steering::none(),
+            failovers: Failovers::default(),
             is_prolonged: false,
             pace,
             pauses: Pauses::of(intents.shards),
+            queues: Queues::default(),
             told: Vec::new(),
             retries: BinaryHeap::new(),
             open: 0,
@@ -211,8 +218,30 @@ impl Load {
         Turn::Send
     }
 
+    /// As [`Self::take_ahead`], for a caller of one kind of traffic. Requests of the other kind that come first are queued.
+    pub(super) fn take_for(&mut self, traffic: Traffic) -> Result<Item, Turn> {
+        if self.intents.flood_from.is_none() {
+            return self.take_ahead();
+        }
+        let now = self.clock.now();
+        if self.is_given_up(now) {
+            return Err(Turn::Over);
+        }
+        let flood_begins = self.evening().1.last().map_or(0, |during| during.begins);
+        if traffic == Traffic::Flood && now < flood_begins {
+            return Err(Turn::Wait(flood_begins));
+        }
+        loop {
+            if let Some(item) = self.queues.of(traffic).pop_front() {
+                return Ok(item);
+            }
+            let item = self.take_ahead()?;
+            self.queues.of(self.intents.traffic(item.n)).push_back(item);
+        }
+    }
+
     /// Takes one request, even one whose time has not come: whoever takes it waits for it.
-    pub(super) fn take_ahead(&mut self) -> Result<Item, Turn> {
+    fn take_ahead(&mut self) -> Result<Item, Turn> {
         let now = self.clock.now();
         let mut items = Vec::new();
         if self.is_given_up(now) {
@@ -318,6 +347,7 @@ impl Load {
                 self.envelopes.told(item.n, *share);
                 self.tally.shared = self.tally.shared.saturating_add((*share).into());
                 self.tally.posted = self.tally.posted.saturating_add(1);
+                self.failovers.posted(item.home, item.start, now);
                 self.end(item, Ending::Posted(*transfer), now);
             }
             Heard::Rejected { code, .. } => {
@@ -362,13 +392,15 @@ impl Load {
                     self.end_trouble(now);
                 }
                 let is_beside = self.intents.hot > 0 && !self.intents.is_hot(item.n);
-                let part = self.pace.rhythm.as_ref().map(|rhythm| rhythm.part_at(item.start));
+                let is_flood = self.intents.traffic(item.n) == Traffic::Flood;
+                let rhythm = self.pace.rhythm.as_ref().filter(|_| !is_flood);
+                let part = rhythm.map(|rhythm| rhythm.part_at(item.start));
                 let took_us = now.saturating_sub(item.start) / 1_000;
                 let trace = item.traced_in.map(|frame| TraceId { seed: self.intents.seed, frame });
                 let at_ms = item.start / 1_000_000;
                 self.tally.note(Slow { request: item.n, at_ms, took_us, trace });
                 let is_calm = !self.is_troubled(item.start, now);
-                self.tally.took(took_us, Took { is_beside, part, is_calm });
+                self.tally.took(took_us, Took { is_beside, is_flood, part, is_calm });
             }
             Ending::Unknown => self.tally.unknown = self.tally.unknown.saturating_add(1),
             Ending::NotDone(_) => self.tally.not_done = self.tally.not_done.saturating_add(1),
@@ -441,6 +473,9 @@ impl Load {
         self.gives_up = Some(0);
         let code = self.codes.number("GIVEN_UP");
         while let Some(Reverse((_, item))) = self.retries.pop() {
+            self.hand_back(item, code, now);
+        }
+        for item in self.queues.take_all() {
             self.hand_back(item, code, now);
         }
         self.tally.pause_max_us = self.pauses.longest() / 1_000;
@@ -568,6 +603,31 @@ mod tests {
         let second = load.take_ahead().unwrap();
         assert_eq!((second.n, second.start), (1, NS_PER_S));
         assert_eq!(load.take_ahead(), Err(Turn::Over));
+    }
+
+    #[test]
+    fn a_flood_that_nobody_sends_neither_delays_the_others_nor_counts_in_their_latency() {
+        let length = Duration::from_secs(1_000);
+        let mut load = load(Until::Time(length), None);
+        load.pace.rhythm = Some(Rhythm::flood(1, length));
+        load.tally = Tally::new(3);
+        load.intents.flood_from = Some(500);
+        assert_eq!(load.take_for(Traffic::Flood), Err(Turn::Wait(500 * NS_PER_S)));
+        for second in 0..1_000 {
+            let item = load.take_for(Traffic::Ordinary).unwrap();
+            let Wanted { debit, credit, .. } = load.intents.wanted(item.n);
+            assert!(item.start == second * NS_PER_S && debit < 9 && credit < 9, "{item:?}");
+            load.answered(item, &posted(item.n), item.start);
+        }
+        assert_eq!(load.take_for(Traffic::Ordinary), Err(Turn::Over));
+
+        let item = load.queues.of(Traffic::Flood).pop_front().unwrap();
+        assert_eq!(load.intents.wanted(item.n).debit, 9);
+        load.answered(item, &posted(item.n), item.start);
+        let ended: Vec<u64> = load.tally.parts.iter().map(hdrhistogram::Histogram::len).collect();
+        assert_eq!((ended, load.tally.latency_flood.len()), (vec![100, 400, 500], 1));
+        load.close();
+        assert_eq!((load.open(), load.tally.not_done), (0, 4_999));
     }
 
     #[test]

@@ -10,6 +10,7 @@
 //! - Where envelopes are claimed, [`rush`] has what differs; where merchants are paid or cards repaid, [`flow`].
 //! - Requests that do not wait for each other have a [`rhythm`]; on New Year's Eve a person sees it [`live`], and may steer it ([`steering`]).
 //! - Beside the transfers, many things can come due at once: [`midnight`], and [`mass`] on a test clock.
+//! - One account can be flooded beside the others ([`flood`]), and each leader kill is timed ([`failover`]).
 //! - What it starts, it stops ([`cluster`]): nodes and gateway are children that do not outlive it.
 
 mod accounts;
@@ -28,7 +29,9 @@ mod counters;
 mod coverage;
 mod environment;
 mod events;
+mod failover;
 mod files;
+mod flood;
 mod flow;
 mod gate;
 mod grpc;

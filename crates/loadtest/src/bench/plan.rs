@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::args::{Api, Args, KeyOrder, Store, Workload};
-use super::chaos::{Fault, ScheduledFault};
+use super::chaos::{Fault, FaultSeries, ScheduledFault};
 use super::flow::{Flow, wallet};
 use super::gate::GatewayAddress;
 use super::history::CALLS_MAX;
@@ -22,6 +22,9 @@ const FESTIVAL_RATE: u64 = 6_000;
 /// Transfers a second while very much falls due, when nothing is said; and how long they are made.
 const MIDNIGHT_RATE: u64 = 5_000;
 const MIDNIGHT_DURATION: Duration = Duration::from_secs(60);
+
+/// Ordinary transfers a second beside a flood, by default.
+const FLOOD_RATE: u64 = 1_000;
 
 /// Bits that a seed of our own making leaves out: the rest is exact in every language that reads the summary.
 const SEED_SPARE_BITS: u32 = 16;
@@ -113,7 +116,8 @@ impl Plan {
     pub(super) fn of(args: &Args, settings: &Client) -> Result<Self, exit::Failure> {
         let flow = flow(args)?;
         let is_flow = flow.is_some() || args.workload == Workload::Wallet;
-        let single = args.workload == Workload::TransferSingle || is_flow;
+        let is_flood = args.workload == Workload::TransferFlood;
+        let single = args.workload == Workload::TransferSingle || is_flood || is_flow;
         let door = args.door.unwrap_or(if single { Api::Unary } else { Api::Session });
         let one_each = single || door != Api::Session;
         if one_each && args.batch.is_some_and(|batch| batch != 1) {
@@ -148,7 +152,7 @@ impl Plan {
             target: target(args, settings)?,
             shards: args.shards,
             until,
-            accounts: args.accounts,
+            accounts: args.accounts.saturating_add(is_flood.into()),
             batch: usize::from(batch),
             connections: usize::from(connections),
             inflight: usize::from(args.inflight),
@@ -182,10 +186,21 @@ impl Plan {
         let rate = self.rate?;
         Some(match self.until {
             Until::Time(length) if self.is_festival() => Rhythm::festival(rate, length),
+            Until::Time(length) if self.is_flood() => Rhythm::flood(rate, length),
             Until::Time(_) if self.due.is_some() => Rhythm::midnight(rate),
             Until::Time(_) if self.mass.is_some() => Rhythm::beginning_with("before", rate),
             Until::Time(_) | Until::Count(_) => Rhythm::steady(rate),
         })
+    }
+
+    /// Whether one account is flooded.
+    pub(super) fn is_flood(&self) -> bool {
+        self.workload == Workload::TransferFlood
+    }
+
+    /// The request with which the flood begins, if there is one.
+    pub(super) fn flood_from(&self) -> Option<u64> {
+        Some(self.rhythm().filter(|_| self.is_flood())?.parts().last()?.first)
     }
 
     /// Whether it is New Year's Eve.
@@ -214,6 +229,13 @@ fn length_and_rate(args: &Args) -> Result<(Duration, Option<u64>), exit::Failure
             return Err(exit::Failure::usage("spring-festival: use --duration, not --count"));
         }
         return Ok((length, args.rate.or(Some(FESTIVAL_RATE))));
+    }
+    if args.workload == Workload::TransferFlood {
+        if args.count.is_some() || args.door == Some(Api::Session) {
+            let why = "transfer-flood supports neither --count nor --api session; omit them";
+            return Err(exit::Failure::usage(why));
+        }
+        return Ok((length, args.rate.or(Some(FLOOD_RATE))));
     }
     if !is_midnight && mass_kind(args).is_none() {
         return Ok((length, args.rate));
@@ -248,7 +270,7 @@ fn chaos(
     until: Until,
     mass: Option<MassPlan>,
 ) -> Result<Vec<ScheduledFault>, exit::Failure> {
-    let mut chaos = args.chaos.clone();
+    let mut chaos: Vec<_> = args.chaos.iter().flat_map(FaultSeries::faults).collect();
     chaos.sort_by_key(|blow| blow.at);
     let Until::Time(length) = until else { return Ok(chaos) };
     if chaos.iter().any(|blow| blow.at >= length) {
@@ -258,7 +280,8 @@ fn chaos(
         let festival = (args.workload == Workload::SpringFestival)
             .then(|| Rhythm::festival(FESTIVAL_RATE, length).worst_moment());
         let update = mass.filter(|it| it.kind == MassKind::Scoring).map(|it| it.worst_moment());
-        chaos.extend(festival.or(update).map(|at| ScheduledFault { fault: Fault::LeaderKill, at }));
+        let kill = |at| ScheduledFault { fault: Fault::LeaderKill, at, awaits_recovery: false };
+        chaos.extend(festival.or(update).map(kill));
     }
     Ok(chaos)
 }
@@ -287,6 +310,7 @@ fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
         Workload::TransferUniform
         | Workload::TransferHot
         | Workload::TransferSingle
+        | Workload::TransferFlood
         | Workload::EnvelopeRush
         | Workload::SpringFestival
         | Workload::CreditCycle
@@ -378,6 +402,7 @@ fn target(args: &Args, settings: &Client) -> Result<Target, exit::Failure> {
             Workload::TransferUniform
             | Workload::TransferHot
             | Workload::TransferSingle
+            | Workload::TransferFlood
             | Workload::EnvelopeRush
             | Workload::SpringFestival
             | Workload::Checkout

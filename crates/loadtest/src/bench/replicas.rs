@@ -16,6 +16,28 @@ use crate::verify::Check;
 const LEVEL_MAX: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
+/// The replicas of a shard in a cluster that the bench starts, if it has that many nodes.
+const REPLICAS: usize = 3;
+
+/// Waits until shard 0 has a leader, and all its replicas have applied what was committed when that leader was first seen.
+pub(super) async fn caught_up(cluster: &Cluster) {
+    let mut goal = None;
+    loop {
+        let mut said = Vec::new();
+        for address in cluster.addresses().values() {
+            said.extend(status::ask(address, &[0]).await.unwrap_or_default());
+        }
+        if let Some((_, leader)) = said.iter().find(|(_, status)| status.leads) {
+            let goal = *goal.get_or_insert(leader.committed_index);
+            let level = said.iter().filter(|(_, status)| status.applied_index >= goal).count();
+            if level >= cluster.addresses().len().min(REPLICAS) {
+                return;
+            }
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
 /// Asks the nodes of a cluster at rest.
 pub(super) async fn check(cluster: &Cluster, shards: u16) -> Check {
     let (shards, began) = ((0..shards).collect::<Vec<u16>>(), Instant::now());

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::flood;
 use super::midnight::{BEFORE, LASTS};
 
 const NS_PER_S: u128 = 1_000_000_000;
@@ -28,7 +29,7 @@ pub(super) struct Part {
     /// Requests a second.
     pub(super) rate: u64,
     /// The number of its first request.
-    first: u64,
+    pub(super) first: u64,
 }
 
 /// When each request begins.
@@ -81,6 +82,18 @@ impl Rhythm {
             Part { name, begins: whole(begins), rate, first }
         };
         Self(["before", "midnight", "after"].into_iter().zip(begins).map(part).collect())
+    }
+
+    /// A steady rate, with a flood on top in the second half. The first tenth opens connections, and is compared with nothing.
+    pub(super) fn flood(rate: u64, length: Duration) -> Self {
+        let length = whole(length.as_nanos());
+        let mut rhythm = Self::beginning_with("warm-up", rate);
+        rhythm.split("before", length / 10);
+        rhythm.split("during", length / 2);
+        if let Some(during) = rhythm.0.last_mut() {
+            during.rate = rate.saturating_mul(flood::TIMES.saturating_add(1));
+        }
+        rhythm
     }
 
     /// What is left of it from a time on at which request `first` begins, at so many hundredths of its rates.

@@ -24,6 +24,7 @@ use super::coverage;
 use super::environment::Environment;
 use super::events;
 use super::files::Files;
+use super::flood::Traffic;
 use super::flow::Customer;
 use super::flow::wallet::{Holder, Wallets};
 use super::gate::GatewayAddress;
@@ -88,6 +89,9 @@ impl Stage<'_> {
         let Performance { load, seen, struck, cost, wallets } = performance;
         let mut summary = Summary::of(self.plan, &load, &cost, &seen);
         summary.steered = load.steering.steered().to_vec();
+        if self.plan.is_flood() {
+            summary = summary.of_flood(&load.tally.latency_flood);
+        }
         if load.intents.rush.is_some() {
             let (envelopes, views) = load.envelopes.counts();
             summary = summary.of_rush(envelopes, views);
@@ -217,6 +221,7 @@ impl Stage<'_> {
             rush: self.plan.rush,
             flow: self.plan.flow,
             is_wallet: self.plan.is_wallet(),
+            flood_from: self.plan.flood_from(),
             began_ms: unix_ms()?,
         })
     }
@@ -337,7 +342,9 @@ impl Stage<'_> {
         if let Some(wallets) = wallets {
             return self.callers(load, || Holder::at(&Lane::to(gate), (wallets, intents)));
         }
-        for _ in 0..self.plan.connections {
+        let kinds =
+            [Traffic::Ordinary].into_iter().chain(intents.flood_from.map(|_| Traffic::Flood));
+        for traffic in kinds.flat_map(|kind| std::iter::repeat_n(kind, self.plan.connections)) {
             match self.plan.door {
                 Api::Session => {
                     let send_mode = SendMode {
@@ -352,13 +359,13 @@ impl Stage<'_> {
                     let lane = Lane::to(gate);
                     for _ in 0..self.plan.inflight {
                         let caller = GrpcCaller::on(&lane, &method);
-                        workers.push(Box::pin(unary::run(Rc::clone(load), caller)));
+                        workers.push(Box::pin(unary::run(Rc::clone(load), traffic, caller)));
                     }
                 }
                 Api::Http => {
                     let address = cluster.context("a cluster of the run's own")?.http();
                     let caller = HttpCaller::to(address.into());
-                    workers.push(Box::pin(unary::run(Rc::clone(load), caller)));
+                    workers.push(Box::pin(unary::run(Rc::clone(load), traffic, caller)));
                 }
             }
         }
@@ -374,7 +381,7 @@ impl Stage<'_> {
         let mut workers: Vec<Worker> = Vec::new();
         for _ in 0..self.plan.connections {
             for caller in std::iter::repeat_n(connect()?, self.plan.inflight) {
-                workers.push(Box::pin(unary::run(Rc::clone(load), caller)));
+                workers.push(Box::pin(unary::run(Rc::clone(load), Traffic::Ordinary, caller)));
             }
         }
         Ok(workers)

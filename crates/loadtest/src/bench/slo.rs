@@ -24,6 +24,7 @@ enum Measure {
     P999,
     Max,
     CalmP99,
+    FailoverP99,
     MidnightP99Percent,
     DuringP99Percent,
     IdleBytes,
@@ -42,7 +43,7 @@ enum Comparison {
     Above,
 }
 
-const MEASURES: &str = "p50, p90, p99, p999, max, calm_p99, midnight_p99_percent, during_p99_percent, idle_bytes, pause_max, posted_per_s, attempts_per_s, unknown, retries";
+const MEASURES: &str = "p50, p90, p99, p999, max, calm_p99, failover_p99, midnight_p99_percent, during_p99_percent, idle_bytes, pause_max, posted_per_s, attempts_per_s, unknown, retries";
 
 impl Objective {
     /// Whether a run reached it; if not, what it reached instead. One that was steered reaches none: a pause makes any latency.
@@ -117,6 +118,7 @@ impl Measure {
             "p999" => Self::P999,
             "max" => Self::Max,
             "calm_p99" => Self::CalmP99,
+            "failover_p99" => Self::FailoverP99,
             "midnight_p99_percent" => Self::MidnightP99Percent,
             "during_p99_percent" => Self::DuringP99Percent,
             "idle_bytes" => Self::IdleBytes,
@@ -137,6 +139,7 @@ impl Measure {
             | Self::P999
             | Self::Max
             | Self::CalmP99
+            | Self::FailoverP99
             | Self::PauseMax => true,
             Self::MidnightP99Percent
             | Self::DuringP99Percent
@@ -156,6 +159,7 @@ impl Measure {
             Self::P999 => summary.latency_us.p999,
             Self::Max => summary.latency_us.max,
             Self::CalmP99 => summary.latency_us_calm.unwrap_or(summary.latency_us).p99,
+            Self::FailoverP99 => summary.failover_us.map_or(u64::MAX, |failover| failover.p99),
             // A run that has no midnight meets no bound on it.
             Self::MidnightP99Percent => summary.p99_percent("midnight").unwrap_or(u64::MAX),
             Self::DuringP99Percent => summary.p99_percent("during").unwrap_or(u64::MAX),
@@ -189,6 +193,7 @@ mod tests {
         assert_eq!(missed("p99>=99999us"), None);
         assert!(missed("pause_max<=5s").is_some() && missed("pause_max<=5001ms").is_none());
         assert!(missed("midnight_p99_percent<=500").is_some(), "there was none");
+        assert!(missed("failover_p99<=500ms").is_some(), "no leader was killed");
         for wrong in
             ["p99", "p99=1s", "p98<1s", "p99<100", "posted_per_s>1s", "p99<=", "unknown<=-1"]
         {

@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::args::flag;
 use super::baseline::{Baseline, Comparison};
 use super::books::Conserved;
-use super::chaos::InjectedFault;
+use super::chaos::{Fault, InjectedFault};
 use super::load::Load;
 use super::mass::MassReport;
 use super::plan::{Plan, Target, Until};
@@ -70,11 +70,13 @@ pub(super) struct Summary {
     /// something was.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) latency_us_calm: Option<Latency>,
-    /// The parts of New Year's Eve, or those around midnight or a mass event. The latter leave out requests that a fault delayed.
+    /// The parts of New Year's Eve, or those around midnight, a flood or a mass event. The last leave out requests that a fault delayed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     phases: Vec<Phase>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) mass_event: Option<MassReport>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    flood: Option<Flood>,
     /// Where the time went, by the metrics of a cluster of the run's own.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     stages: Vec<StageLatency>,
@@ -110,6 +112,9 @@ pub(super) struct Summary {
     history_indexed: Option<u64>,
     leaders: Vec<Leader>,
     faults: Vec<InjectedFault>,
+    /// From a leader kill to the next success on its shard. Absent unless there was a kill, and a success after each.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) failover_us: Option<Latency>,
     /// The keys that a person pressed while it went on. `rate`, `planned_s` and the phases' rates are what was planned.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) steered: Vec<Steered>,
@@ -119,6 +124,18 @@ pub(super) struct Summary {
     pub(super) verdict: Verdict,
     #[serde(skip)]
     calm: Latency,
+    #[serde(skip)]
+    failovers: Vec<u64>,
+}
+
+/// A flooded account's requests. They count in the run's totals and in the rate of its phase, but not in the phase's latency.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Flood {
+    /// Requests that had a final outcome.
+    ended: u64,
+    latency_us: Latency,
+    /// The other accounts' p99 during the flood, in percent of that before.
+    during_p99_percent: Option<u64>,
 }
 
 /// One part of a run that has several.
@@ -234,8 +251,19 @@ impl Summary {
             history_indexed: seen.history_indexed,
             leaders: seen.leaders.clone(),
             calm: Latency::of(&tally.latency_calm),
+            failovers: load.failovers.times_us(),
             ..Self::default()
         }
+    }
+
+    /// The summary with the latencies of a flood's requests.
+    pub(super) fn of_flood(mut self, latency: &Histogram<u64>) -> Self {
+        self.flood = Some(Flood {
+            ended: latency.len(),
+            latency_us: Latency::of(latency),
+            during_p99_percent: self.p99_percent("during"),
+        });
+        self
     }
 
     /// The summary of a rush: with how many envelopes were sent, and how often somebody looked at one.
@@ -254,6 +282,13 @@ impl Summary {
     pub(super) fn with(mut self, faults: Vec<InjectedFault>, verdict: Verdict) -> Self {
         self.latency_us_calm = (!faults.is_empty()).then_some(self.calm);
         self.faults = faults;
+        let mut kills = 0_usize;
+        for kill in self.faults.iter_mut().filter(|fault| fault.fault == Fault::LeaderKill) {
+            kill.failover_us = self.failovers.get(kills).copied();
+            kills = kills.saturating_add(1);
+        }
+        self.failover_us =
+            Latency::of_few(&self.failovers).filter(|_| self.failovers.len() == kills);
         self.verdict = verdict;
         self
     }
@@ -307,11 +342,58 @@ impl Latency {
         Self { p50: at(0.5), p90: at(0.9), p99: at(0.99), p999: at(0.999), max: latency.max() }
     }
 
+    /// Of a few values, by nearest rank; `None` of none.
+    fn of_few(values: &[u64]) -> Option<Self> {
+        let mut sorted = values.to_vec();
+        sorted.sort_unstable();
+        let at = |per_mille: usize| {
+            let rank = sorted.len().saturating_mul(per_mille).div_ceil(1_000);
+            sorted.get(rank.checked_sub(1)?).copied()
+        };
+        Some(Self { p50: at(500)?, p90: at(900)?, p99: at(990)?, p999: at(999)?, max: at(1_000)? })
+    }
+
     /// For a person.
     pub(super) fn text(&self) -> String {
         let [p50, p90, p99, p999, max] =
             [self.p50, self.p90, self.p99, self.p999, self.max].map(ms);
         format!("p50 {p50}  p90 {p90}  p99 {p99}  p99.9 {p999}  max {max} ms")
+    }
+}
+
+impl Flood {
+    fn text(self) -> String {
+        let others = self.during_p99_percent.map_or(String::new(), |percent| {
+            format!("\nothers     p99 during the flood is {percent}% of that before")
+        });
+        format!("flood      {:>12}  {:11}  {}{others}", self.ended, "", self.latency_us.text())
+    }
+}
+
+impl Summary {
+    /// A line for each fault, and one for the failovers.
+    fn fault_lines(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        for fault in &self.faults {
+            let victims = fault
+                .victims
+                .iter()
+                .map(|victim| format!("{} (pid {})", victim.process, victim.pid));
+            let name = serde_json::to_string(&fault.fault).unwrap_or_default();
+            let victims = victims.collect::<Vec<_>>().join(", ");
+            let failover = fault
+                .failover_us
+                .map_or(String::new(), |us| format!(", next success after {} ms", ms(us)));
+            lines.push(format!(
+                "fault      {} ms {}: {victims}{failover}",
+                fault.at_ms,
+                name.trim_matches('"')
+            ));
+        }
+        if let Some(failover) = self.failover_us {
+            lines.push(format!("failover   {:>12}  {}", self.failovers.len(), failover.text()));
+        }
+        lines
     }
 }
 
@@ -333,6 +415,7 @@ impl Show for Summary {
         for Phase { name, rate, ended, latency_us, .. } in &self.phases {
             lines.push(format!("{name:<10} {ended:>12}  {rate:>9}/s  {}", latency_us.text()));
         }
+        lines.extend(self.flood.map(Flood::text));
         lines.extend(self.mass_event.iter().flat_map(MassReport::lines));
         if let (Some(envelopes), Some(views)) = (self.envelopes, self.views) {
             lines.push(format!("envelopes  {envelopes:>12}  looked at {views} times"));
@@ -360,19 +443,7 @@ impl Show for Summary {
         }
         let cpu = self.cpu_s.iter().map(|(name, seconds)| format!("{name} {seconds:.2} s"));
         lines.push(format!("cpu        {}", cpu.collect::<Vec<_>>().join("  ")));
-        for fault in &self.faults {
-            let victims = fault
-                .victims
-                .iter()
-                .map(|victim| format!("{} (pid {})", victim.process, victim.pid));
-            let name = serde_json::to_string(&fault.fault).unwrap_or_default();
-            let victims = victims.collect::<Vec<_>>().join(", ");
-            lines.push(format!(
-                "fault      {} ms {}: {victims}",
-                fault.at_ms,
-                name.trim_matches('"')
-            ));
-        }
+        lines.extend(self.fault_lines());
         lines.extend(steering::line(&self.steered));
         lines.extend(self.baseline.iter().flat_map(Comparison::lines));
         for line in self.verdict.lines() {

@@ -37,6 +37,8 @@ pub(super) struct Tally {
     pub(super) latency: Histogram<u64>,
     /// The same of those that did not pay the merchant whom most pay, if there is one.
     pub(super) latency_beside: Histogram<u64>,
+    /// The same of a flood's requests, which count in no part.
+    pub(super) latency_flood: Histogram<u64>,
     /// The same of those that should have been sent while nothing was broken on purpose, and nobody waited because something had been.
     pub(super) latency_calm: Histogram<u64>,
     /// The same of each part of the run, if requests begin on time.
@@ -96,6 +98,8 @@ pub(super) struct Second {
 pub(super) struct Took {
     /// Whether it did not pay the merchant whom most pay.
     pub(super) is_beside: bool,
+    /// Whether it belongs to a flood.
+    pub(super) is_flood: bool,
     /// In which part of the run it should have begun.
     pub(super) part: Option<usize>,
     /// Whether nothing was broken on purpose then.
@@ -119,6 +123,7 @@ impl Tally {
             pause_max_us: 0,
             latency: histogram(3),
             latency_beside: histogram(3),
+            latency_flood: histogram(3),
             latency_calm: histogram(3),
             parts: vec![histogram(3); parts],
             calm_parts: vec![histogram(3); parts],
@@ -151,10 +156,13 @@ impl Tally {
     }
 
     /// Counts how long a final outcome took, in microseconds.
-    pub(super) fn took(&mut self, micros: u64, Took { is_beside, part, is_calm }: Took) {
+    pub(super) fn took(&mut self, micros: u64, Took { is_beside, is_flood, part, is_calm }: Took) {
         self.latency.saturating_record(micros);
         if is_beside {
             self.latency_beside.saturating_record(micros);
+        }
+        if is_flood {
+            self.latency_flood.saturating_record(micros);
         }
         if is_calm {
             self.latency_calm.saturating_record(micros);

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use prost::Message;
 
 use super::answers::{Heard, PostedAnswer};
+use super::flood::Traffic;
 use super::grpc::{MethodHead, put_message};
 use super::lane::{Lane, RECONNECT_AFTER};
 use super::load::{SharedLoad, Turn};
@@ -23,10 +24,10 @@ pub(super) trait Caller {
 }
 
 /// Calls until there is nothing to ask any more.
-pub(super) async fn run(load: SharedLoad, mut caller: impl Caller) {
+pub(super) async fn run(load: SharedLoad, traffic: Traffic, mut caller: impl Caller) {
     let clock = load.borrow().clock;
     loop {
-        let turn = load.borrow_mut().take_ahead();
+        let turn = load.borrow_mut().take_for(traffic);
         match turn {
             Ok(item) => {
                 clock.sleep_until_later(item.start).await;

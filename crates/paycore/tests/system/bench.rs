@@ -198,6 +198,44 @@ fn a_ledger_that_gives_somebody_two_shares_is_found_out() {
 }
 
 #[test]
+fn a_flood_is_measured_apart_and_judged_with_the_other_transfers() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let dir = out.to_str().unwrap();
+    let load = ["bench", "transfer-flood", "--spawn", "1", "--duration", "4s", "--rate", "20"];
+    let rest = ["--accounts", "10", "--connections", "8", "--out", dir, "-o", "json"];
+    let output = run(home.path(), &[&load[..], &rest[..]].concat());
+    assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let number = |path: &str| summary.pointer(path).and_then(Value::as_u64).expect(path);
+    let (others, flood) = (number("/phases/2/ended"), number("/flood/ended"));
+    assert!(others > 0 && others <= 40 && flood.abs_diff(10 * others) <= 10, "{summary}");
+    assert_eq!(number("/posted"), 40 + others + flood);
+    assert_eq!(number("/history_indexed"), 2 * number("/posted"));
+    assert!(number("/flood/during_p99_percent") > 0);
+    assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(0));
+}
+
+#[test]
+fn repeated_leader_kills_are_each_timed_to_the_next_success() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let load =
+        ["bench", "transfer-single", "--duration", "12s", "--rate", "50", "--accounts", "10"];
+    let rest = ["--chaos", "leader-kill@1sx2", "--slo", "failover_p99<=60s", "-o", "json", "--out"];
+    let output = run(home.path(), &[&load[..], &rest[..], &[out.to_str().unwrap()]].concat());
+    assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let number = |path: &str| summary.pointer(path).and_then(Value::as_u64).expect(path);
+    assert!(number("/faults/1/at_ms") >= number("/faults/0/healed_ms"));
+    let times = [number("/faults/0/failover_us"), number("/faults/1/failover_us")];
+    assert_eq!(number("/failover_us/p50"), times[0].min(times[1]));
+    assert_eq!(number("/failover_us/p99"), times[0].max(times[1]));
+}
+
+#[test]
 fn a_missed_objective_is_not_a_broken_promise() {
     let home = tempfile::tempdir().unwrap();
     let out = home.path().join("run");
