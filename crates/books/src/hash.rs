@@ -2,13 +2,15 @@
 //!
 //! Journals are hashed in the compact form in which the ledger stores them, so a replica decodes
 //! nothing. They are chained entry by entry, so the state between two entries is just a hash.
+//!
+//! Every replica hashes every journal. SHA-256 comes from `ring`, which has vector code for processors without SHA instructions.
 
 use std::fmt;
 use std::str::FromStr;
 
 use bincode::{Decode, Encode};
 use ledger::{Time, codec};
-use sha2::{Digest, Sha256};
+use ring::digest::{Context, Digest, SHA256, digest};
 
 use crate::format::{Audit, Balance, FORMAT, Opening};
 use crate::text::{from_hex, to_hex};
@@ -19,11 +21,17 @@ pub struct Hash(pub [u8; 32]);
 
 impl Hash {
     pub(crate) fn of(bytes: &[u8]) -> Self {
-        Self(Sha256::digest(bytes).into())
+        digest(&SHA256, bytes).into()
     }
 
     pub(crate) fn prefix<const N: usize>(&self) -> [u8; N] {
         *self.0.first_chunk().expect("a prefix is shorter than the hash")
+    }
+}
+
+impl From<Digest> for Hash {
+    fn from(digest: Digest) -> Self {
+        Self(digest.as_ref().try_into().expect("a SHA-256 has 32 bytes"))
     }
 }
 
@@ -55,11 +63,17 @@ pub(crate) struct Heads {
     audit: Hash,
 }
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct DayHasher {
     heads: Heads,
     /// The index and time of the entry that may have more journals, and its hash so far.
-    entry: Option<((u64, Time), Sha256)>,
+    entry: Option<((u64, Time), Context)>,
+}
+
+impl fmt::Debug for DayHasher {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("DayHasher").field(&self.saved()).finish()
+    }
 }
 
 impl DayHasher {
@@ -77,7 +91,11 @@ impl DayHasher {
         if self.entry.as_ref().is_some_and(|(open, _)| *open != entry) {
             self.close_entry();
         }
-        let begin = || (entry, Sha256::new_with_prefix(encoded(&(self.heads.journals, entry))));
+        let begin = || {
+            let mut hash = Context::new(&SHA256);
+            hash.update(&encoded(&(self.heads.journals, entry)));
+            (entry, hash)
+        };
         self.entry.get_or_insert_with(begin).1.update(bytes);
     }
 
@@ -92,7 +110,7 @@ impl DayHasher {
 
     fn close_entry(&mut self) {
         if let Some((_, entry)) = self.entry.take() {
-            self.heads.journals = Hash(entry.finalize().into());
+            self.heads.journals = entry.finish().into();
         }
     }
 }
