@@ -6,6 +6,7 @@
 mod annotations;
 mod charges;
 mod children;
+mod envelope_views;
 mod lists;
 mod repayment_kinds;
 mod repayments;
@@ -40,6 +41,7 @@ use wire::proto::v1;
 use wire::status::Said;
 use wire::{Failure, Reply, status};
 
+use self::envelope_views::EnvelopeViews;
 use crate::link::{Link, Suspicion, pause};
 use crate::nodes::Nodes;
 use crate::router::Router;
@@ -60,6 +62,7 @@ pub(crate) struct Reads {
     replicas: Vec<Vec<u64>>,
     /// The directory, as far as it is known.
     known: watch::Receiver<Arc<Directory>>,
+    envelope_views: EnvelopeViews,
 }
 
 /// One question, and how it may be answered.
@@ -71,13 +74,13 @@ struct Ask {
 }
 
 impl Reads {
-    pub(crate) const fn new(
+    pub(crate) fn new(
         router: Arc<Router>,
         nodes: Arc<Nodes>,
         replicas: Vec<Vec<u64>>,
         known: watch::Receiver<Arc<Directory>>,
     ) -> Self {
-        Self { router, nodes, replicas, known }
+        Self { router, nodes, replicas, known, envelope_views: EnvelopeViews::default() }
     }
 
     /// The directory, for its tables. Fails until it has been read, so that no answer shows built-in tables for published ones.
@@ -184,10 +187,17 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Envelope, Status> {
         let id = convert::envelope_id("name", &asked.name).map_err(refused)?.order();
-        let (found, annotation) =
-            self.annotated_order(behalf, id, (asked.stale_ok, deadline)).await?;
-        let (greeting, metadata) = convert::annotation_fields(&annotation);
-        Ok(v1::Envelope { greeting, metadata, ..convert::envelope(&found.0, found.1, found.2) })
+        // Boxed, so that a shared view does not carry the state of a read.
+        let read = async {
+            let reading = self.annotated_order(behalf, id, (asked.stale_ok, deadline));
+            let (found, annotation) = Box::pin(reading).await?;
+            let (greeting, metadata) = convert::annotation_fields(&annotation);
+            Ok(v1::Envelope { greeting, metadata, ..convert::envelope(&found.0, found.1, found.2) })
+        };
+        if asked.stale_ok {
+            return self.envelope_views.get((behalf.tenant, id), deadline, read).await;
+        }
+        read.await
     }
 
     pub(crate) async fn offer(
