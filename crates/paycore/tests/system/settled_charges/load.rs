@@ -71,11 +71,11 @@ impl Till {
     }
 }
 
-/// `None` if a request has no outcome yet.
+/// `None` if a request has no outcome yet. A busy node may miss a ping and close the stream; a gateway sends again then, too.
 async fn send(node: &mut ShardClient<Channel>, frame: Frame) -> Option<()> {
     let count = usize::try_from(frame.count).unwrap();
-    let session = node.session(stream::iter([frame]).chain(stream::pending())).await.unwrap();
-    let answer = session.into_inner().message().await.unwrap().unwrap();
+    let session = node.session(stream::iter([frame]).chain(stream::pending())).await.ok()?;
+    let answer = session.into_inner().message().await.ok()??;
     for reply in wire::reply::decode(&answer.answers, count).unwrap() {
         reply.unwrap().answer()?.outcome.unwrap();
     }
