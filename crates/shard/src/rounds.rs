@@ -14,8 +14,8 @@ use tokio::sync::oneshot;
 
 use crate::proposer::ENTRIES_IN_FLIGHT_MAX;
 
-/// The longest wait for a round. It must outlast a round on a saturated node, or entries shrink just when they cost most.
-const WAIT_MAX: Duration = Duration::from_millis(40);
+/// The longest wait for a round.
+const WAIT_MAX: Duration = Duration::from_millis(10);
 
 /// The rounds of one node, which its shards share.
 #[derive(Clone, Debug, Default)]

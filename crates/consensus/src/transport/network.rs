@@ -44,12 +44,9 @@ const SESSION_BYTES_MAX: usize = 16 << 20;
 /// for a second breaks by itself.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a commit notice waits for entries, which would carry it. A notice of its own costs almost as much as an entry.
+/// What only tells of a commit waits so long for entries that tell of it too. Where one request follows the other, followers hear half as many
+/// messages; without it nobody hears of a commit later than he would notice.
 const NEWS_WAIT: Duration = Duration::from_millis(1);
-
-/// The same in a group whose last entries were at most this far apart, once every member has the committed entry. Until then
-/// the notice is urgent, because it tells the followers what the leader's own disk has promised ([`crate::witness`]).
-const NEWS_WAIT_BUSY: Duration = Duration::from_millis(40);
 
 type RpcError = RPCError<Group>;
 
@@ -182,14 +179,6 @@ impl Network {
         if by.is_empty() { Bytes::new() } else { codec::encode(&Acked { term, by }) }
     }
 
-    /// Whether every other member has synced what a notice calls committed, so that nothing depends on the leader's disk.
-    fn have_all_synced(&self, notice: &AppendEntriesRequest) -> bool {
-        let acked = self.peers.witness.acked_to(self.group, notice.vote.leader_id.term);
-        self.peers.roster.others_of(self.group).iter().all(|member| {
-            acked.iter().any(|(node, last)| node == member && Some(*last) >= notice.leader_commit)
-        })
-    }
-
     /// Notes that the peer has the log up to an entry on its disk.
     fn note_acked(&self, term: u64, last: LogId) {
         if let Some(disk) = self.peers.roster.disk_of(self.link.peer) {
@@ -234,10 +223,6 @@ struct Session<S> {
     bytes_under_way: usize,
     /// A request without entries, and until when it waits for one that has some. openraft counts an answer for all requests before it.
     news: Option<(AppendEntriesRequest, runtime::Instant)>,
-    /// When entries were last sent.
-    entries_sent: Option<runtime::Instant>,
-    /// Until when more entries are likely to follow. In the past, if the last two were far apart.
-    busy_until: runtime::Instant,
     /// When the answer to the oldest is late. Its time begins when the one before it is answered: whoever answers slowly is not
     /// broken. Whatever is sent behind it changes nothing.
     oldest_until: runtime::Instant,
@@ -294,7 +279,7 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
                         self.take_news()
                     }
                 },
-                () = reached(news_until), if has_room => self.take_due_news(),
+                () = reached(news_until), if has_room => self.take_news(),
             };
             if let Some(request) = request
                 && let Err(error) = self.send(&request).await
@@ -308,26 +293,11 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
     fn unless_news(&mut self, request: AppendEntriesRequest) -> Option<AppendEntriesRequest> {
         let waited = self.news.take();
         if !request.entries.is_empty() {
-            let now = runtime::Instant::now();
-            let before = self.entries_sent.replace(now);
-            if before.is_some_and(|before| now.saturating_duration_since(before) < NEWS_WAIT_BUSY) {
-                self.busy_until = runtime::instant_in(NEWS_WAIT_BUSY);
-            }
             return Some(request);
         }
-        let soon = runtime::instant_in(NEWS_WAIT);
-        self.news = Some((request, waited.map_or(soon, |(_, until)| until.min(soon))));
+        let until = waited.map_or_else(|| runtime::instant_in(NEWS_WAIT), |(_, until)| until);
+        self.news = Some((request, until));
         None
-    }
-
-    /// The notice whose wait is over, unless it may wait longer.
-    fn take_due_news(&mut self) -> Option<AppendEntriesRequest> {
-        let (notice, until) = self.news.as_mut()?;
-        if !runtime::is_past(self.busy_until) && self.network.have_all_synced(notice) {
-            *until = self.busy_until;
-            return None;
-        }
-        self.take_news()
     }
 
     fn take_news(&mut self) -> Option<AppendEntriesRequest> {
@@ -407,8 +377,6 @@ impl RaftNetworkV2<Group> for Network {
             under_way: VecDeque::new(),
             bytes_under_way: 0,
             news: None,
-            entries_sent: None,
-            busy_until: runtime::Instant::now(),
             oldest_until: runtime::instant_in(APPEND_TIMEOUT),
         };
         let answers = stream::unfold(Some(session), |session| async move {

@@ -7,7 +7,7 @@
 use std::{
     collections::BTreeMap,
     io,
-    sync::{Arc, Condvar, Mutex, MutexGuard},
+    sync::{Condvar, Mutex, MutexGuard},
 };
 
 use bytes::Bytes;
@@ -66,15 +66,6 @@ impl Waiting {
     }
 }
 
-/// Wakes the idle writer when it is dropped. Requests that are made until then share its next sync.
-pub struct Wakeup(Arc<Queue>);
-
-impl Drop for Wakeup {
-    fn drop(&mut self) {
-        self.0.arrived.notify_one();
-    }
-}
-
 pub(crate) struct Queue {
     waiting: Mutex<Waiting>,
     arrived: Condvar,
@@ -88,10 +79,7 @@ impl Queue {
     }
 
     /// Adds a request. Gives it back when the queue is closed.
-    pub(crate) fn push(
-        self: &Arc<Self>,
-        request: Request,
-    ) -> Result<Option<Wakeup>, (Done, Misuse)> {
+    pub(crate) fn push(&self, request: Request) -> Result<(), (Done, Misuse)> {
         let mut waiting = self.lock();
         if waiting.is_closing {
             return Err((request.done, Misuse::Closed));
@@ -102,10 +90,13 @@ impl Queue {
         // by itself.
         let wakes = std::mem::take(&mut waiting.is_writer_idle);
         drop(waiting);
+        if wakes {
+            self.arrived.notify_one();
+        }
         if let Some(on_work) = &self.on_work {
             on_work();
         }
-        Ok(wakes.then(|| Wakeup(Arc::clone(self))))
+        Ok(())
     }
 
     pub(crate) fn put_committed(&self, group: u32, committed: Bytes) {

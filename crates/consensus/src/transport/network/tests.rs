@@ -158,34 +158,6 @@ async fn a_commit_waits_for_the_next_entries() {
     assert_eq!(sent, [(11, 1, Duration::ZERO), (12, 0, NEWS_WAIT)]);
 }
 
-#[tokio::test(start_paused = true)]
-async fn in_a_busy_group_a_commit_waits_longer_once_every_member_has_synced() {
-    for (synced, wait) in [(&[2, 3][..], NEWS_WAIT_BUSY), (&[2], NEWS_WAIT)] {
-        let mut way = Way::new();
-        for node in synced {
-            let promise = Promise { disk: [*node; 16], term: 4, acked: Some((4, log_id(4, 11))) };
-            way.peers.witness.note(0, (*node).into(), &promise);
-        }
-        let notice = AppendEntriesRequest {
-            leader_commit: Some(log_id(4, 11)),
-            entries: Vec::new(),
-            ..request(12)
-        };
-        let input = stream::iter([request(10), request(11), notice]).chain(stream::pending());
-        let mut network = way.network();
-        let option = RPCOption::new(Duration::from_millis(200));
-        let mut answers = network.stream_append(input, option).await.unwrap();
-        let begun = tokio::time::Instant::now();
-        for _ in 0..3 {
-            tokio::select! {
-                _ = answers.next() => unreachable!("nobody answers"),
-                _ = way.outbound.recv() => {}
-            }
-        }
-        assert_eq!(begun.elapsed(), wait, "synced by {synced:?}");
-    }
-}
-
 /// The answer to entries may be lost; then a question without any hears that they are there, and the leader counts it.
 #[tokio::test]
 async fn what_a_follower_says_to_a_question_without_entries_is_remembered_too() {
