@@ -29,7 +29,7 @@ const PAGE_DEADLINES: usize = 128;
 
 /// Deadlines for each millisecond of log time while there are requests. Each costs a disk read and as
 /// much as dozens of transfers, so a share for each request would overload a shard that is half busy.
-const WAKES_PER_MS: usize = 2;
+const WAKES_PER_MS: usize = 1;
 
 /// A large entry takes one more for so many requests, which hardly lengthens it.
 const REQUESTS_PER_WAKE: usize = 16;

@@ -330,7 +330,7 @@ fn a_mass_deadline_wakes_orders_only_as_they_are_run() {
     let before = done(&mut pair);
     pair.shards[0].at = due.plus_ms(2);
     pair.submit(vec![act(id(0, 1), &[]); 10]);
-    assert_eq!(done(&mut pair) - before, 4, "the pace is set by time, and not by requests");
+    assert_eq!(done(&mut pair) - before, 2, "the pace is set by time, and not by requests");
     assert_eq!(pair.run_timers(due.plus_ms(2)), 0);
     assert_eq!(done(&mut pair), 597);
 }
