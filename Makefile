@@ -1,13 +1,13 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
 .PHONY: fix lint ignored failpoints simulator seeds sim loom planted jepsen-short chaos \
-	full doc release image-context matrix-short next-level released upgrade membership instructions deny jepsen bench
+	full doc release dist packages image-context matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
 TEST = cargo test --workspace
 
 # A simulated cluster is all computation, so the simulator is optimised.
-SIMULATED = --features sim/run --config profile.dev.package.consensus.opt-level=2 \
-	--config profile.dev.package.gateway.opt-level=1 --config profile.dev.package.sim.opt-level=1
+SIMULATED = --features sim/run --config profile.dev.package.paycore-consensus.opt-level=2 \
+	--config profile.dev.package.paycore-gateway.opt-level=1 --config profile.dev.package.sim.opt-level=1
 
 # Compiles the workspace's own crates as a future release, whose feature level is one higher.
 NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
@@ -55,7 +55,7 @@ sim: simulator
 
 # Every interleaving of the group commit.
 loom:
-	RUSTFLAGS="--cfg loom" CARGO_TARGET_DIR=target/loom cargo test -p group-commit --release
+	RUSTFLAGS="--cfg loom" CARGO_TARGET_DIR=target/loom cargo test -p paycore-group-commit --release
 
 # Naming a test gives these binaries the features of the test build: nothing is compiled twice, and paycore has failpoints.
 planted:
@@ -79,6 +79,8 @@ chaos: planted
 full:
 	$(MAKE) doc
 	$(MAKE) release
+	$(MAKE) dist
+	$(MAKE) packages VERIFY=1
 	$(MAKE) image-context
 	$(MAKE) sim SEEDS=1000
 	$(MAKE) matrix-short
@@ -92,6 +94,16 @@ doc:
 
 release:
 	cargo build --release --workspace --bin paycore --bin jepsen
+
+# A stripped binary as an archive and as a Debian package, in target/packages.
+dist:
+	CARGO_PROFILE_DIST_DEBUG=false cargo build --profile dist --locked --package paycore
+	deploy/package target/dist/paycore target/packages
+
+# Every crate that can be published, as a .crate file. VERIFY=1 also builds each from its file.
+packages:
+	cargo package --workspace --exclude client --exclude sim --exclude jepsen-tests --exclude micro \
+		--allow-dirty $(if $(VERIFY),,--no-verify)
 
 # Builds the binary from exactly the files that the Docker image's build gets. Needs no Docker.
 # The image uses PROFILE=dist; PROFILE=dev reads the same files and is much quicker.

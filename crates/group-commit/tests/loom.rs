@@ -1,7 +1,7 @@
 //! Every interleaving of two or three threads, by loom:
 //!
 //! ```text
-//! RUSTFLAGS="--cfg loom" cargo test -p group-commit --release
+//! RUSTFLAGS="--cfg loom" cargo test -p paycore-group-commit --release
 //! ```
 //!
 //! In each model a few items join while others are sealed, cancelled, landed or dropped. Whatever

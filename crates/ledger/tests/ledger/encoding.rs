@@ -1,7 +1,7 @@
 //! The bytes that an old log, an old checkpoint and an old volume are made of. They never change: what stands in
 //! `golden/` was written once, and every later release reads it and would write it again.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test -p ledger --test ledger encoding::` adds what is new to `golden/encoding.txt`; a line that
+//! `UPDATE_GOLDENFILES=1 cargo test -p paycore-ledger --test ledger encoding::` adds what is new to `golden/encoding.txt`; a line that
 //! is there already is never replaced by it.
 
 #![allow(

@@ -1,4 +1,4 @@
-//! Golden scripts: one behaviour a file. `UPDATE_GOLDENFILES=1 cargo test -p ledger` writes what the ledger says; a
+//! Golden scripts: one behaviour a file. `UPDATE_GOLDENFILES=1 cargo test -p paycore-ledger` writes what the ledger says; a
 //! person reads it.
 
 #![allow(clippy::unwrap_used, reason = "a test that panics has said what it had to say")]

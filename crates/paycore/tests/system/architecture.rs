@@ -4,6 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cargo_metadata::{DependencyKind, MetadataCommand};
 
+/// What this file calls the package `client`, the released name of the SDK.
+const ALIAS: &str = "client (alias)";
+
+/// A package's name in the tables, which leave out the common prefix.
+fn short(package: &str) -> &str {
+    if package == "client" { ALIAS } else { package.trim_start_matches("paycore-") }
+}
+
 /// Each crate, and the workspace crates it may use.
 const ALLOWED: &[(&str, &[&str])] = &[
     ("ledger", &[]),
@@ -17,6 +25,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("consensus", &["ledger", "runtime", "storage"]),
     ("shard", &["books", "consensus", "group-commit", "ledger", "products", "runtime", "wire"]),
     ("client", &["ledger", "runtime", "wire"]),
+    (ALIAS, &["client"]),
     ("gateway", &["books", "ledger", "products", "runtime", "transcode", "wire"]),
     ("app", &["client", "gateway", "ledger", "products", "runtime", "wire"]),
     ("bank", &["app", "client", "gateway", "ledger", "products", "runtime", "wire"]),
@@ -111,13 +120,13 @@ fn crates_depend_in_one_direction() {
     let metadata =
         MetadataCommand::new().exec().expect("cargo metadata runs where cargo test does");
     let members: BTreeSet<&str> =
-        metadata.workspace_packages().iter().map(|package| package.name.as_str()).collect();
+        metadata.workspace_packages().iter().map(|package| short(&package.name)).collect();
     let allowed: BTreeMap<&str, &[&str]> = ALLOWED.iter().copied().collect();
     assert_eq!(members, allowed.keys().copied().collect(), "every crate has its line in the table");
     for package in metadata.workspace_packages() {
-        let name = package.name.as_str();
+        let name = short(&package.name);
         for dependency in &package.dependencies {
-            let on = dependency.name.as_str();
+            let on = short(&dependency.name);
             let counts = members.contains(on) && dependency.kind != DependencyKind::Development;
             assert!(!counts || allowed[name].contains(&on), "{name} must not depend on {on}");
         }
@@ -130,7 +139,7 @@ fn what_must_be_absent_is() {
         MetadataCommand::new().exec().expect("cargo metadata runs where cargo test does");
     let resolve = metadata.resolve.as_ref().expect("the graph is resolved");
     let name_of: BTreeMap<_, _> =
-        metadata.packages.iter().map(|package| (&package.id, package.name.as_str())).collect();
+        metadata.packages.iter().map(|package| (&package.id, short(&package.name))).collect();
     for (root, absent) in ABSENT {
         let mut seen = BTreeSet::new();
         let mut next: Vec<_> =

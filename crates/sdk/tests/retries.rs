@@ -11,7 +11,7 @@ mod support;
 
 use std::time::{Duration, Instant};
 
-use client::{
+use paycore_client::{
     AccountId, Client, Currency, Dial, Error, Freshness, Money, Rejection, Request, Session,
 };
 use futures::TryStreamExt;

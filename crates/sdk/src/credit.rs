@@ -3,9 +3,9 @@
 //! Build a [`CreditRequest`], show the customer its quote, and then send the same request.
 //!
 //! ```no_run
-//! # use client::*;
+//! # use paycore_client::*;
 //! # async fn buy(client: Client, lin: AccountId, charge: ChargeId, price: Money) -> Result<(), Error> {
-//! use client::credit::{CreditRequest, Instalments, LineId};
+//! use paycore_client::credit::{CreditRequest, Instalments, LineId};
 //!
 //! let purchase = CreditRequest::pay(LineId::pay_later(lin), charge, price, Some(Instalments::listed(12)));
 //! let schedule = client.credit_quote(&purchase).await?.schedule;

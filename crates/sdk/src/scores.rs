@@ -1,7 +1,7 @@
 //! Pay Score, its risk tiers and appeals. Each `key` is an idempotency key.
 //!
 //! ```no_run
-//! # use client::{AccountId, Client, Error, scores::NewScore};
+//! # use paycore_client::{AccountId, Client, Error, scores::NewScore};
 //! # async fn open(client: Client, wallet: AccountId) -> Result<(), Error> {
 //! client.open_score(&NewScore::new(wallet, "1990-05-17")).await?;
 //! println!("{}", client.score(wallet).await?.score);

@@ -57,7 +57,7 @@ impl Client {
     /// Verifies the payer and authorizes payments. Then make them with the usual calls.
     ///
     /// ```no_run
-    /// # use client::*;
+    /// # use paycore_client::*;
     /// # async fn pay(client: Client, lin: AccountId, shop: AccountId, price: Money) -> Result<(), Error> {
     /// let payment = AuthorizedPayment::to(shop, price);
     /// client.authorize(&NewAuthorization::new(lin, Verification::Password("834159"), [payment])).await?;

@@ -1,11 +1,11 @@
 //! Service orders, authorizations of services and funding orders. They need feature level 2.
 //!
 //! ```no_run
-//! # use client::service_orders::*;
-//! # async fn finish(client: client::Client, order: client::ServiceOrderId) -> Result<(), client::Error> {
+//! # use paycore_client::service_orders::*;
+//! # async fn finish(client: paycore_client::Client, order: paycore_client::ServiceOrderId) -> Result<(), paycore_client::Error> {
 //! let rental = ServiceItem { name: "Rental".into(), amount_minor: 300, ..Default::default() };
 //! let complete = CompleteServiceOrderRequest {
-//!     idempotency_key: client::new_key(),
+//!     idempotency_key: paycore_client::new_key(),
 //!     name: order.to_string(),
 //!     items: vec![rental],
 //!     total_minor: 300,

@@ -1,0 +1,139 @@
+//! The Rust SDK for paycore, with automatic idempotency keys and safe retries.
+//!
+//! A [`Request`] gets an idempotency key when it is built, and takes effect at most once however often you pass it to
+//! [`Client::send`]. The client retries retryable failures until its timeout. After [`Error::Unknown`], send the same
+//! request again to learn its outcome. Building a new one could pay twice.
+//!
+//! ```no_run
+//! # async fn example() -> Result<(), paycore_client::Error> {
+//! use paycore_client::{Client, Currency, Money, Request};
+//!
+//! let client = Client::connect("http://127.0.0.1:7100").await?;
+//! let opening = Money::parse("100.00", Currency::CNY).expect("a hundred yuan");
+//! let lin = client.send(&Request::open_account(Currency::CNY).with_opening(opening.amount)).await?;
+//! let wang = client.send(&Request::open_account(Currency::CNY)).await?;
+//! let (lin, wang) = (lin.account.expect("it opened one"), wang.account.expect("it opened one"));
+//!
+//! let request = Request::transfer(lin, wang, Money::parse("8.88", Currency::CNY).expect("8.88 yuan"));
+//! let posted = client.send(&request).await?;
+//! assert_eq!(client.send(&request).await?.transfer, posted.transfer);
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! If the gateway requires an API key, set it with [`Client::with_api_key`].
+//!
+//! Use [`Client::send_batch`] for many requests at once, and [`Client::session`] for a continuous stream.
+//!
+//! Times are in *log time*: the cluster clock as recorded in a shard's log. Balances are in minor units, such as fen.
+
+mod annotated;
+mod audit;
+mod audit_log;
+mod bills;
+mod bookmarks;
+mod buckets;
+mod cards;
+mod charges;
+mod client;
+mod clock;
+mod closures;
+mod credentials;
+pub mod credit;
+mod customers;
+mod dial;
+mod directory;
+mod endpoint_details;
+mod envelopes;
+mod error;
+mod events;
+mod key;
+mod list_query;
+mod lists;
+mod money;
+mod offers;
+mod onboarding;
+mod passwords;
+mod payments;
+mod payroll;
+mod posted;
+mod read_all;
+mod reads;
+mod refunds;
+mod repayments;
+mod request;
+mod retry;
+pub mod scores;
+mod security;
+pub mod service_orders;
+mod session;
+mod suspense;
+mod tls;
+mod transfers;
+mod unclaimed;
+mod views;
+mod wallets;
+
+pub use annotated::{Annotated, MetadataUpdate};
+pub use audit::{Audit, AuditSum};
+pub use audit_log::{AuditFilter, BooksExport};
+pub use bills::{BillKind, BillPart, Summary as StatementSummary, SummaryLine};
+pub use buckets::{Bucket, PendingBalance};
+pub use cards::{CardDetails, CardRequest, CardVerification, Cards, PlanEntry, PlanEntryState};
+pub use charges::{Charge, ChargeDetails, ChargeRequest, ChargeState};
+pub use client::Client;
+pub use clock::ClockReading;
+pub use closures::{Closure, ClosureCause, ClosureNotice, ClosureRequest, ClosureState};
+pub use customers::{
+    Autopay, AutopayEnd, Card, CardBill, Customer, CustomerRequest, Identity, NewCard, Part,
+    Schedule,
+};
+pub use dial::Dial;
+pub use endpoint_details::{DeliveryFailure, EndpointDetails};
+pub use envelopes::{Envelope, EnvelopeShare, EnvelopeState, NewEnvelope, Split};
+pub use error::Error;
+pub use events::{
+    Delivery, Endpoint, EndpointRequest, EndpointSecret, EndpointState, Event, Retry,
+};
+pub use key::new_key;
+pub use ledger::{
+    AccountId, Amount, Authority, Blocker, Blockers, Currency, EventFilter, EventId, FreezeScope,
+    HoldId, HoldState, IdError, Leg, ReleasedAccountKind as AccountKind,
+    ReleasedOperation as Operation, ReleasedRejection as Rejection, Side, TenantId, Time,
+    TransferId,
+};
+pub use list_query::{ListPage, ListQuery};
+pub use lists::ListFilter;
+pub use money::Money;
+pub use offers::{NewOffer, Offer, OfferState};
+pub use onboarding::{
+    AbnormalOrder, Anomaly, BreakerSettings, BreakerState, NewService, Service, ServiceChange,
+    ServiceId, ServiceMode, ServiceSettings, ServiceStage,
+};
+pub use passwords::PasswordRequest;
+pub use payments::{NewPayment, PaymentCode};
+pub use payroll::Payroll;
+pub use posted::Posted;
+pub use read_all::{ChannelMoney, Found, Piece, Summary};
+pub use reads::{Freshness, Subject};
+pub use refunds::{Refund, RefundSummary};
+pub use repayments::{
+    NewRepayment, Repayment, RepaymentKind, RepaymentPage, RepaymentStage, RepaymentState,
+};
+pub use request::Request;
+pub use security::{PasswordStatus, RiskDecision, SecurityStatus};
+pub use session::{Pending, Session};
+pub use suspense::SuspenseCase;
+pub use tls::Tls;
+pub use transfers::{Transfer, TransferFilter, TransferLeg, TransferState};
+pub use unclaimed::Unclaimed;
+pub use views::{Account, Freeze, Hold, JournalKind, Position, Posting};
+pub use wallets::{
+    Authorization, AuthorizedPayment, NewAuthorization, NewStandingAuthorization, Protection,
+    StandingAuthorization, Verification,
+};
+pub use wire::convert::{
+    CardId, ChargeId, EnvelopeId, FieldViolation, OfferId, Portion, RefundId, RefundIdError,
+    RepaymentId, ServiceOrderId, UnclaimedId,
+};
+pub use wire::proto::v1::{AuditAction, AuditRecord, DaySeal};
