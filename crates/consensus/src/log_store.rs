@@ -19,6 +19,7 @@ use crate::codec;
 use crate::failpoint::{Crew, Moment, Plant, Shift, Traffic};
 use crate::offload::Offload;
 use crate::raft::{Entry, Group, LogId, Vote};
+use crate::runtime;
 use storage::log::{Done, GroupLog};
 
 /// Bytes of entries that are read at once to be sent or applied: enough to keep a link busy, and one message.
@@ -26,6 +27,9 @@ pub(crate) const READ_BYTES_MAX: u64 = 4 << 20;
 
 /// Bytes of entries that are handed to the log in one request: a fourth of what it takes.
 const APPEND_BYTES_MAX: usize = 64 << 20;
+
+/// A larger append is written at once: its own bytes cost more than a second sync.
+const DEFERRED_BYTES_MAX: usize = 64 << 10;
 
 /// The last entry of a group that became durable, in the order of the log. Clones are the same one.
 ///
@@ -244,7 +248,11 @@ impl RaftLogStorage<Group> for LogStore {
                 callback.io_completed(result);
             }
         });
-        self.log.append(run, flushed);
+        let wakeup = self.log.append_deferred(run, flushed);
+        if wakeup.is_some() && bytes < DEFERRED_BYTES_MAX {
+            // Other groups with entries of the same round are ready to run. They come first, and share the sync.
+            runtime::spawn(async move { drop(wakeup) });
+        }
         if let Some(early) = early {
             early.io_completed(Ok(()));
         }

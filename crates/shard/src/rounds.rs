@@ -4,18 +4,27 @@
 //! request or two. So once a node has several entries in flight, its shards wait, and then seal together in one *round*. Their
 //! entries share a sync and a message to each peer.
 //!
-//! The next round begins when this one has landed, so the pace follows the load, and an idle node waits for nothing. A shard
-//! that cannot commit delays the others for [`WAIT_MAX`]; then its entries belong to an old round, and do not count.
+//! The next round begins when this one has landed, so the pace follows the load, and an idle node waits for nothing. If several
+//! shards wait, it begins a little later: the landed entries have just sent cross-shard messages, which would otherwise miss it.
+//! A shard that cannot commit delays the others for [`WAIT_MAX`]; then its entries belong to an old round, and do not count.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use runtime::Instant;
 use tokio::sync::oneshot;
 
 use crate::proposer::ENTRIES_IN_FLIGHT_MAX;
 
-/// The longest wait for a round.
-const WAIT_MAX: Duration = Duration::from_millis(10);
+/// The longest wait for a round. It must outlast a round on a saturated node, or entries shrink just when they cost most.
+const WAIT_MAX: Duration = Duration::from_millis(40);
+
+/// The gap between two rounds is half the time that the first took, and at most this. Timers cannot keep one below the minimum.
+const GAP_MAX: Duration = Duration::from_millis(8);
+const GAP_MIN: Duration = Duration::from_millis(1);
+
+/// With fewer waiting shards there is little to share, and no gap.
+const GAP_SHARDS_MIN: usize = 3;
 
 /// The rounds of one node, which its shards share.
 #[derive(Clone, Debug, Default)]
@@ -25,8 +34,10 @@ pub struct Rounds(Arc<Mutex<Round>>);
 struct Round {
     number: u64,
     in_flight: usize,
-    /// At most one for each shard.
-    waiting: Vec<oneshot::Sender<()>>,
+    /// When its first entry was sealed.
+    began: Option<Instant>,
+    /// At most one for each shard. The one that is sent a gap waits it out, and then begins the round for all.
+    waiting: Vec<oneshot::Sender<Option<Duration>>>,
 }
 
 /// Counts an entry as in flight until it is dropped.
@@ -46,17 +57,23 @@ impl Rounds {
     pub(crate) fn enter(&self) -> InFlight {
         let mut round = self.lock();
         round.in_flight = round.in_flight.saturating_add(1);
+        round.began.get_or_insert_with(Instant::now);
         InFlight { rounds: self.clone(), round: round.number }
     }
 
     /// Waits for the next round. Call it only when there is no room.
     pub(crate) fn next(&self) -> impl Future<Output = ()> + Send + use<> {
         let (begin, begun) = oneshot::channel();
-        self.lock().waiting.push(begin);
-        let rounds = self.clone();
+        let mut round = self.lock();
+        round.waiting.push(begin);
+        let (rounds, number) = (self.clone(), round.number);
         async move {
-            if runtime::timeout(WAIT_MAX, begun).await.is_err() {
-                rounds.lock().advance();
+            if let Ok(Ok(Some(gap))) = runtime::timeout(WAIT_MAX, begun).await {
+                runtime::sleep(gap).await;
+            }
+            let mut round = rounds.lock();
+            if round.number == number {
+                round.advance();
             }
         }
     }
@@ -71,10 +88,19 @@ impl Round {
         self.waiting.is_empty() && self.in_flight < ENTRIES_IN_FLIGHT_MAX
     }
 
+    fn landed(&mut self) {
+        let took = self.began.map(|began| Instant::now().saturating_duration_since(began));
+        let gap = took.and_then(|took| took.checked_div(2)).unwrap_or_default().min(GAP_MAX);
+        let has_gap = gap >= GAP_MIN && self.waiting.len() >= GAP_SHARDS_MIN;
+        if !has_gap || self.waiting.remove(0).send(Some(gap)).is_err() {
+            self.advance();
+        }
+    }
+
     fn advance(&mut self) {
-        (self.number, self.in_flight) = (self.number.wrapping_add(1), 0);
+        (self.number, self.in_flight, self.began) = (self.number.wrapping_add(1), 0, None);
         for shard in self.waiting.drain(..) {
-            let _stopped = shard.send(());
+            let _stopped = shard.send(None);
         }
     }
 }
@@ -85,7 +111,7 @@ impl Drop for InFlight {
         if round.number == self.round {
             round.in_flight = round.in_flight.saturating_sub(1);
             if round.in_flight == 0 {
-                round.advance();
+                round.landed();
             }
         }
     }
@@ -114,6 +140,19 @@ mod tests {
         assert!(!rounds.has_room(), "nobody overtakes a shard that waits");
         entries.clear();
         assert!(poll!(&mut first).is_ready() && poll!(&mut second).is_ready());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn many_waiting_shards_leave_a_gap_for_messages() {
+        let (rounds, entries) = busy();
+        let waiting = futures::future::join_all([(); GAP_SHARDS_MIN].map(|()| rounds.next()));
+        tokio::time::advance(Duration::from_millis(6)).await;
+        drop(entries);
+        assert!(!rounds.has_room(), "a shard that gets work in the gap joins the round");
+        let landed = tokio::time::Instant::now();
+        waiting.await;
+        assert_eq!(landed.elapsed(), Duration::from_millis(3));
+        assert!(rounds.has_room());
     }
 
     #[tokio::test(start_paused = true)]

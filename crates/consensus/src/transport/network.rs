@@ -44,8 +44,7 @@ const SESSION_BYTES_MAX: usize = 16 << 20;
 /// for a second breaks by itself.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What only tells of a commit waits so long for entries that tell of it too. Where one request follows the other, followers hear half as many
-/// messages; without it nobody hears of a commit later than he would notice.
+/// How long a commit notice waits for entries, which would carry it. A notice of its own costs almost as much as an entry.
 const NEWS_WAIT: Duration = Duration::from_millis(1);
 
 type RpcError = RPCError<Group>;

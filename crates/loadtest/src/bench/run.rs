@@ -396,7 +396,8 @@ impl Stage<'_> {
         rush: Rush,
     ) -> anyhow::Result<Vec<Worker>> {
         let mut others: Vec<Worker> = vec![Box::pin(sender.keep_ahead(Rc::clone(load)))];
-        for _ in 0..self.plan.connections {
+        let connections = if rush.views == 0 { 0 } else { self.plan.connections };
+        for _ in 0..connections {
             for viewer in Viewer::several(&Lane::to(gate), VIEWERS)? {
                 others.push(Box::pin(viewer.run(Rc::clone(load), rush)));
             }

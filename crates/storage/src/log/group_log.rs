@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::{
     entry_cache::{Change, EntryCache, Held},
     error::Misuse,
-    queue::{Done, Request},
+    queue::{Done, Request, Wakeup},
     writer::Log,
 };
 
@@ -43,7 +43,12 @@ impl GroupLog {
     /// Adds entries. They must follow the last one; an empty log that was never purged may begin at
     /// any index.
     pub fn append(&self, entries: Vec<(u64, Bytes)>, done: Done) {
-        self.ask(done, |held| held.append(entries).map(Some));
+        self.append_deferred(entries, done);
+    }
+
+    /// Like [`Self::append`], but an idle writer sleeps on until the result is dropped.
+    pub fn append_deferred(&self, entries: Vec<(u64, Bytes)>, done: Done) -> Option<Wakeup> {
+        self.ask(done, |held| held.append(entries).map(Some))
     }
 
     /// Drops the entries after `last`; all of them when it is `None`.
@@ -129,16 +134,21 @@ impl GroupLog {
 
     /// Changes the entry cache and queues the change under one lock, so that both happen in the same
     /// order.
-    fn ask(&self, done: Done, admit: impl FnOnce(&mut Held) -> Result<Option<Change>, Misuse>) {
+    fn ask(
+        &self,
+        done: Done,
+        admit: impl FnOnce(&mut Held) -> Result<Option<Change>, Misuse>,
+    ) -> Option<Wakeup> {
         let mut held = self.entry_cache.lock();
         let asked = match admit(&mut held) {
             Ok(change) => self.log.shared.queue.push(Request::new(self.group, change, done)),
             Err(misuse) => Err((done, misuse)),
         };
         drop(held);
-        if let Err((done, misuse)) = asked {
+        asked.unwrap_or_else(|(done, misuse)| {
             let failure = self.log.failed().map(Into::into);
             done(Err(failure.unwrap_or_else(|| misuse.into())));
-        }
+            None
+        })
     }
 }

@@ -92,7 +92,7 @@ pub use failure::Watcher;
 pub use format::DiskId;
 pub use group_log::GroupLog;
 pub use inspect::{Finding, inspect};
-pub use queue::Done;
+pub use queue::{Done, Wakeup};
 pub use real_disk::RealDisk;
 pub use recovery::{Cut, Recovered};
 pub use sim_disk::SimDisk;

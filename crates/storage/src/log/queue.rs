@@ -7,7 +7,7 @@
 use std::{
     collections::BTreeMap,
     io,
-    sync::{Condvar, Mutex, MutexGuard},
+    sync::{Arc, Condvar, Mutex, MutexGuard},
 };
 
 use bytes::Bytes;
@@ -66,6 +66,15 @@ impl Waiting {
     }
 }
 
+/// Wakes the idle writer when it is dropped. Requests that are made until then share its next sync.
+pub struct Wakeup(Arc<Queue>);
+
+impl Drop for Wakeup {
+    fn drop(&mut self) {
+        self.0.arrived.notify_one();
+    }
+}
+
 pub(crate) struct Queue {
     waiting: Mutex<Waiting>,
     arrived: Condvar,
@@ -79,7 +88,10 @@ impl Queue {
     }
 
     /// Adds a request. Gives it back when the queue is closed.
-    pub(crate) fn push(&self, request: Request) -> Result<(), (Done, Misuse)> {
+    pub(crate) fn push(
+        self: &Arc<Self>,
+        request: Request,
+    ) -> Result<Option<Wakeup>, (Done, Misuse)> {
         let mut waiting = self.lock();
         if waiting.is_closing {
             return Err((request.done, Misuse::Closed));
@@ -90,13 +102,10 @@ impl Queue {
         // by itself.
         let wakes = std::mem::take(&mut waiting.is_writer_idle);
         drop(waiting);
-        if wakes {
-            self.arrived.notify_one();
-        }
         if let Some(on_work) = &self.on_work {
             on_work();
         }
-        Ok(())
+        Ok(wakes.then(|| Wakeup(Arc::clone(self))))
     }
 
     pub(crate) fn put_committed(&self, group: u32, committed: Bytes) {

@@ -91,6 +91,29 @@ fn many_groups_write_at_once() {
 }
 
 #[test]
+fn appends_behind_a_deferred_one_share_its_sync() {
+    let log = started(&SimDisk::new(1));
+    let first = log.group(0);
+    // Only an idle writer can be left asleep.
+    let asleep = (0..100_000).find_map(|index| {
+        let (done, told) = answer();
+        let Some(wakeup) = first.append_deferred(entry(index, "a"), done) else {
+            wait(&told).expect("the disk works");
+            return None;
+        };
+        Some((wakeup, told))
+    });
+    let (wakeup, told) = asleep.expect("the writer becomes idle");
+    let synced = log.synced_frames();
+    let (done, told_too) = answer();
+    log.group(1).append(entry(0, "b"), done);
+    assert!(told.recv_timeout(Duration::from_millis(20)).is_err(), "nothing is written yet");
+    drop(wakeup);
+    wait(&told).and(wait(&told_too)).expect("the disk works");
+    assert_eq!(log.synced_frames(), synced + 1);
+}
+
+#[test]
 fn entries_are_read_before_they_are_synced_and_told_after() {
     let disk = SimDisk::new(1);
     let (log, mut writer) = LogWriter::inline(wal(&disk), WriterOptions::default());
