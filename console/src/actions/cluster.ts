@@ -1,0 +1,32 @@
+import { post } from '../api/http';
+import type { Audit, ClusterNode, Shard } from '../api/resources';
+import { t } from '../state/preferences.svelte';
+import { action, commandLine } from './action.svelte';
+
+export const shardName = (shard: Shard) => (shard.is_meta ? t('Meta group', '元数据组') : t(`Shard ${shard.shard}`, `分片 ${shard.shard}`));
+
+export const nodeName = (id: number) => t(`Node ${id}`, `节点 ${id}`);
+
+export const moveLeader = (shard: Shard, candidates: number[]) =>
+  action({
+    title: t('Move leadership', '迁移主节点'),
+    hint: t(`${shardName(shard)} pauses for a moment. Its requests are retried.`, `${shardName(shard)} 会短暂停顿，请求将自动重试。`),
+    fields: { node: { label: t('New leader', '新的主节点'), choices: candidates.map((id) => [String(id), nodeName(id)]) } },
+    command: ({ node }) => commandLine('cluster transfer-leader', [shard.shard, node], { yes: true }),
+    run: ({ node }) => post('cluster:transfer-leader', { shard: shard.shard, node_id: Number(node) }),
+  });
+
+export function setDrained({ node_id, is_drained }: ClusterNode) {
+  const verb = is_drained ? 'undrain' : 'drain';
+  return action({
+    title: is_drained ? t(`Undrain node ${node_id}`, `恢复节点 ${node_id}`) : t(`Drain node ${node_id}`, `排空节点 ${node_id}`),
+    hint: is_drained
+      ? t('The node may lead again.', '该节点可以再次担任主节点。')
+      : t('Its leaders move to other nodes. It keeps its replicas, and stays drained across restarts.', '其主节点角色将迁往其他节点。副本保留，重启后仍保持排空。'),
+    fields: {},
+    command: () => commandLine(`cluster ${verb}`, [node_id], { yes: true }),
+    run: () => post(`cluster:${verb}`, { node_id }),
+  });
+}
+
+export const runAudit = () => post<Audit>('audit:run', {});

@@ -1,0 +1,40 @@
+import { nameOf, post } from '../api/http';
+import type { ApiKey } from '../api/resources';
+import { t } from '../state/preferences.svelte';
+import { choicesOf } from './accounts';
+import { Report, action, commandLine } from './action.svelte';
+
+async function create(api_key: ApiKey) {
+  const { secret } = await post<{ secret: string }>('api-keys', { api_key });
+  return new Report({ message: t('Copy the key now. It is not shown again.', '请立即复制，密钥不会再次显示。'), secret });
+}
+
+export const createKey = () =>
+  action({
+    title: t('Create an API key', '创建 API 密钥'),
+    fields: {
+      name: { label: t('Name', '名称') },
+      tenant: { label: t('Tenant', '租户'), kind: 'number', value: '1' },
+      scope: { label: t('Scope', '权限'), choices: choicesOf(['tenant', 'read', 'admin']) },
+    },
+    command: (values) => commandLine('keys new', [], values),
+    run: (values) => create({ ...values, tenant: Number(values.tenant) }),
+  });
+
+export const rotateKey = ({ name: old, tenant, scope, expire_time }: ApiKey) =>
+  action({
+    title: t('Rotate the key', '轮换密钥'),
+    hint: t(`This creates a key with the same rights and expiry. Deploy it, and then revoke ${old}.`, `将创建权限和有效期相同的新密钥。部署后再吊销 ${old}。`),
+    fields: { name: { label: t('New name', '新名称'), value: `${old}-next` } },
+    command: ({ name }) => commandLine('keys new', [], { name, tenant, scope, expires: expire_time }),
+    run: ({ name }) => create({ name, tenant, scope, expire_time }),
+  });
+
+export const revokeKey = ({ name }: ApiKey) =>
+  action({
+    title: t(`Revoke ${name}`, `吊销 ${name}`),
+    hint: t('Every gateway refuses it within two seconds. This cannot be undone.', '所有网关将在两秒内拒绝该密钥，此操作无法撤销。'),
+    fields: {},
+    command: (_, key) => commandLine('keys revoke', [name], { 'idempotency-key': key }),
+    run: (_, key) => post(`${nameOf('api-keys', name)}:revoke`, {}, key),
+  });

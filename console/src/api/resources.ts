@@ -1,0 +1,89 @@
+// The fields of the API's resources that the console reads. `/openapi.json` describes them in full.
+
+export interface Money { amount: bigint; currency: string }
+export interface Page<T> { data: T[]; next_cursor: string | null; has_more: boolean }
+export interface Posted { transfer: string; resource?: string; share_minor?: bigint }
+export interface Caller { tenant: number; scope: 'read' | 'tenant' | 'admin'; key_name: string; is_demo: boolean }
+export interface Clock { time: string; is_test_clock: boolean }
+export interface Alias { alias: string; account: string }
+interface Annotated { name: string; memo?: string; metadata?: Record<string, string> }
+
+export interface ClusterNode {
+  node_id: number; address: string; is_up: boolean; is_drained: boolean; release: string; uptime_ms?: number;
+  free_bytes: number; clock_alarm: string;
+}
+export interface Shard {
+  shard: number; is_meta: boolean; leader?: number; term: number; committed_index: number;
+  replicas: { node_id: number; is_voter: boolean; lag?: number }[];
+}
+export interface Traffic {
+  uptime_ms: number; posted: number; rejected: number; failed: number; latency: { max_micros: number; calls: number }[];
+}
+export interface Cluster { nodes: ClusterNode[]; shards: Shard[]; traffic: Traffic }
+export interface Audit { parts: unknown[]; discrepancies: { detail: string }[] }
+
+export type Condition = 'running' | 'stopped' | 'cut_off';
+export interface Rush {
+  is_running: boolean; tenant: number; posted: number; rejected: number; pending: number; checks: number; error: string;
+  invariants: { name: string; holds: boolean; detail: string }[];
+}
+export interface Faults { nodes: { node_id: number; condition: Condition }[]; rush?: Rush }
+
+export interface Freeze { authority: string; scope: string }
+export interface Account extends Annotated {
+  state: string; posted: Money; held: Money; available: Money; create_time: string; freezes: Freeze[]; is_protected?: boolean;
+}
+export interface Posting {
+  transfer: string; side: 'debit' | 'credit'; amount: Money; balance: Money; counter_account: string; post_time: string;
+  kind: string; exact_kind?: string; memo?: string;
+}
+export interface Summary { opening: Money; closing: Money; lines: { side: string; amount: Money }[] }
+export interface Card { name: string; bank: string; brand: string; last_four: string; label: string }
+export interface Security {
+  password: { is_set: boolean; attempts_left: number; unlock_time?: string }; protection: { is_protected: boolean };
+  cards: Card[]; risk_decisions: { verdict: string; decide_time: string }[];
+}
+
+export interface Leg { debit_account: string; credit_account: string; amount: Money }
+export interface Transfer extends Annotated {
+  kind: string; exact_kind?: string; state: string; legs: Leg[]; create_time: string; reverses?: string; reversed_by?: string;
+}
+export interface Charge extends Annotated {
+  merchant_account: string; payer_account?: string; amount: Money; refunded: Money; fee: Money; state: string;
+  out_trade_no?: string; create_time?: string; pay_time?: string;
+}
+export interface Refund { name: string; amount: Money; returned_fee: Money; reason?: string; transfer: string; create_time: string }
+
+export interface Envelope {
+  name: string; sender_account: string; amount: Money; remaining: Money; share_count: number; split: string; state: string;
+  shares: { account: string; amount: Money; is_luckiest: boolean }[]; expire_time: string; greeting?: string;
+}
+
+export interface CardBill { amount: Money; minimum: Money; due_date: string }
+export interface Repayment {
+  name: string; card: string; amount: Money; kind: string; state: string; progress: { stage: string; reach_time: string }[];
+}
+export interface CreditBill { number: number; state: string; due_date: string; unpaid: Money; unpaid_minimum: Money; total?: Money }
+export interface CreditLine {
+  name: string; state: string; limit: Money; available: Money; owed: Money; past_due: Money; next_bill_date?: string;
+  open_bills: CreditBill[]; open_plans: number[];
+}
+export interface Period { number: number; due_date: string; principal: Money; interest: Money; fee: Money; payment: Money }
+export interface Schedule { periods: Period[]; total_cost: Money; apr_simple_percent: string }
+export interface CreditPlan { name: string; schedule: Schedule; unbilled_periods: Period[] }
+
+export type ScoreParts = Record<'payment' | 'compliance' | 'social' | 'assets', number>;
+export interface Incident { name: string; kind: string; time: string; amount?: Money; appeal?: { state: string; statement: string } }
+export interface Score { name: string; score: number; zone: string; sub_scores: ScoreParts; weights: ScoreParts; is_suspended: boolean; incidents: Incident[] }
+export interface ScoreChange { time: string; reason: string; previous_score: number; score: number; zone: string }
+export interface Service { name: string; code: string; title: string; stage: string; risk_cap: Money }
+export interface ServiceOrder {
+  name: string; service: string; merchant_account: string; out_order_no: string; customer_account?: string; state: string;
+  risk_fund: Money; total?: Money; deposit_paid: boolean; confirm_time?: string;
+}
+
+export interface Event { id: string; type: string; subject: string; source: string; time: string }
+export interface Delivery { event: string; time: string; tries: number; status: number; is_given_up: boolean; failure?: string }
+export interface Endpoint { url: string; state: string; deliveries: Delivery[]; retries: { event: string; next_time: string }[] }
+export interface ApiKey { name: string; tenant: number; scope: string; expire_time?: string }
+export interface AuditRecord { id: string; create_time: string; action: string; subject: string; detail: string; actor: string; reason: string }

@@ -1,0 +1,49 @@
+<script lang="ts">
+  import { freeze, unfreeze } from '../../actions/accounts';
+  import type { Account, Security } from '../../api/resources';
+  import { t } from '../../state/preferences.svelte';
+  import { query } from '../../state/query.svelte';
+  import { label } from '../../text/labels';
+  import { time } from '../../text/time';
+  import Act from '../../ui/Act.svelte';
+  import Badge from '../../ui/Badge.svelte';
+  import Loaded from '../../ui/Loaded.svelte';
+  import Panel from '../../ui/Panel.svelte';
+
+  let { account }: { account: Account } = $props();
+  const security = query<Security>(() => `${account.name}/security`);
+
+  function passwordText({ is_set, attempts_left, unlock_time }: Security['password']) {
+    if (unlock_time) return t(`Locked until ${time(unlock_time)}`, `锁定至 ${time(unlock_time)}`);
+    return is_set ? t(`Set, ${attempts_left} attempts left`, `已设置，还可尝试 ${attempts_left} 次`) : t('Not set', '未设置');
+  }
+</script>
+
+<Panel title={t('Security', '安全状态')}>
+  {#snippet tools()}<Act action={freeze(account)} text={t('Freeze', '冻结')} />{/snippet}
+  <Loaded query={security}>
+    {#snippet children({ password, protection, cards, risk_decisions: [decision] })}
+      <dl class="facts">
+        <dt>{t('State', '状态')}</dt>
+        <dd class="stack tight">
+          {#each account.freezes as held (held.authority)}
+            <div class="row">
+              <Badge value="frozen" />{label(held.authority)} · {label(held.scope)}
+              <Act action={unfreeze(account, held)} />
+            </div>
+          {:else}
+            <div><Badge value={account.state} /></div>
+          {/each}
+        </dd>
+        <dt>{t('Protection', '钱包保护')}</dt>
+        <dd>{protection.is_protected ? t('Every debit needs an authorization', '每笔支出均需授权') : t('Off', '未开启')}</dd>
+        <dt>{t('Payment password', '支付密码')}</dt>
+        <dd>{passwordText(password)}</dd>
+        <dt>{t('Cards', '银行卡')}</dt>
+        <dd>{cards.map((card) => `${card.label || card.brand} •••• ${card.last_four}`).join(', ') || t('None', '无')}</dd>
+        <dt>{t('Last risk decision', '最近风控结果')}</dt>
+        <dd>{decision ? `${label(decision.verdict)} · ${time(decision.decide_time)}` : t('None', '无')}</dd>
+      </dl>
+    {/snippet}
+  </Loaded>
+</Panel>

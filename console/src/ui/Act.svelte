@@ -1,0 +1,12 @@
+<!-- A button that opens an action's dialog. A read-only key gets none, unless the action only reads. -->
+<script lang="ts">
+  import { type Action, dialog } from '../actions/action.svelte';
+  import { session } from '../state/session.svelte';
+
+  interface Props { action: Action; text?: string; look?: 'primary' | 'small' | ''; disabled?: boolean; onlyReads?: boolean }
+  let { action, text, look = 'small', disabled, onlyReads }: Props = $props();
+</script>
+
+{#if session.canWrite || onlyReads}
+  <button class={look} {disabled} onclick={() => (dialog.action = action)}>{text ?? action.title}</button>
+{/if}

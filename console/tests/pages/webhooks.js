@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { test } from 'node:test';
+import { visit } from '../support/browser.js';
+import { api, fen, open } from '../support/demo.js';
+
+for (const account of ['acc_hooked', '']) {
+  test(`Webhooks: see why a delivery to ${account || 'the tenant'} failed, replay it, and rotate the secret`, async (context) => {
+    let status = 503;
+    const receiver = createServer((_, response) => response.writeHead(status).end()).listen(0, '127.0.0.1');
+    context.after(() => receiver.close().closeAllConnections());
+    await once(receiver, 'listening');
+    if (account) await open(account);
+
+    await visit(`webhooks/${account}`, { refusals: [/\/endpoint$/] }, async (user) => {
+      await user.sees('No endpoint is set.');
+      await user.act('Set URL', { url: `http://127.0.0.1:${receiver.address().port}/` });
+      const { transfer } = await api('transfers', { debit_account: 'acc_lin', credit_account: account || 'acc_wang', amount: fen(100) });
+      await user.row('Failed', 'HTTP 503').first().waitFor();
+      status = 204;
+      await user.act('Replay');
+      await user.row('Delivered', 'HTTP 204').first().waitFor();
+
+      const show = await user.fill('Secret');
+      const before = await user.submitForSecret();
+      assert((await user.run(show)).includes(before));
+      const rotate = await user.fill('Rotate');
+      const after = (await user.submitForSecret()).split('\n');
+      assert(after.length === 2 && after.includes(before), 'both secrets sign after a rotation');
+      await user.run(rotate);
+
+      if (account) {
+        await user.row('Opening balance').first().waitFor();
+        await user.audit('webhooks');
+        await user.page.evaluate((hash) => (location.hash = hash), `#/payments/${transfer.split('/')[1]}`);
+        await user.row('account.credited', 'Delivered').waitFor();
+        await user.page.goBack();
+      }
+      await user.act('Stop');
+      await user.sees('Off', user.panel('Webhook endpoint'));
+    });
+  });
+}
