@@ -1,5 +1,5 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
-.PHONY: fix lint ignored failpoints simulator seeds sim loom planted jepsen-short chaos \
+.PHONY: fix lint ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks \
 	full doc release dist packages image-context matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
@@ -74,6 +74,10 @@ chaos: planted
 	target/planted/paycore bench transfer-uniform --spawn 3 --shards 4 --cross 50% --duration 30s --batch 100 --rate 2000 \
 		--chaos leader-kill@3s,all-kill@10s,all-kill@12300ms,all-kill@20s,all-kill@22100ms --out runs/chaos
 	target/planted/paycore verify runs/chaos
+
+# The console and the Python and TypeScript SDKs, each against real processes.
+console sdks: planted
+	PAYCORE=$(CURDIR)/target/planted/paycore $@/check
 
 # What is too long for CI. Run it before a release; it takes hours.
 full:

@@ -18,6 +18,7 @@ export default defineConfig({
     emptyOutDir: true,
     modulePreload: false,
     rolldownOptions: {
+      checks: { bundlerTimings: false },
       output: { entryFileNames: 'console.js', assetFileNames: 'console[extname]', postFooter: `/*\n${notices.join('\n')}*/` },
     },
   },

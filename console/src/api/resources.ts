@@ -82,7 +82,7 @@ export interface ServiceOrder {
   risk_fund: Money; total?: Money; deposit_paid: boolean; confirm_time?: string;
 }
 
-export interface Event { id: string; type: string; subject: string; source: string; time: string }
+export interface Event { id: string; type: string; subject: string; source: string; time: string; data: { amount?: Money; counter_account?: string } }
 export interface Delivery { event: string; time: string; tries: number; status: number; is_given_up: boolean; failure?: string }
 export interface Endpoint { url: string; state: string; deliveries: Delivery[]; retries: { event: string; next_time: string }[] }
 export interface ApiKey { name: string; tenant: number; scope: string; expire_time?: string }

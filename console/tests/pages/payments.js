@@ -26,7 +26,7 @@ test('Transfers and charges: reverse a transfer, and refund a charge', () =>
     await user.act('Create a charge', { merchant: 'acc_shop', amount: '100', memo: MARKUP });
     await user.act('Pay the charge', { payer: 'acc_lin' });
     await user.act('Refund', { amount: '40', reason: MARKUP });
-    await user.row('¥40.00', '¥0.24', MARKUP).waitFor();
+    await user.row('¥40.00', MARKUP).waitFor();
     await user.row('charge.refunded').waitFor();
     await user.sees('¥40.00', user.page.getByRole('table', { name: 'acc_lin' }));
     assert.deepEqual(await cellsOf(user, 'acc_lin'), ['¥100.00', '', '', '¥40.00']);
@@ -44,7 +44,8 @@ test(`Transfers and charges: lists of ${TRANSFERS} transfers load a page at a ti
   await open('acc_till');
   for (let sent = 0; sent < TRANSFERS; sent += BATCH) {
     const requests = Array.from({ length: Math.min(BATCH, TRANSFERS - sent) }, (_, index) => ({
-      transfer: { idempotency_key: `bulk-${sent + index}`, debit_account: 'acc_busy', credit_account: 'acc_till', amount: fen(1) },
+      idempotency_key: `bulk-${sent + index}`,
+      transfer: { debit_account: 'acc_busy', credit_account: 'acc_till', amount: fen(1) },
     }));
     await api('batches', { requests });
   }

@@ -245,6 +245,17 @@ impl Grant {
         }
     }
 
+    /// The widest scope of the caller.
+    pub(crate) fn scope(&self) -> Option<Scope> {
+        self.scopes.widest()
+    }
+
+    /// The name of the caller's API key, if the gateway checks keys.
+    pub(crate) fn key_name(&self) -> Option<&str> {
+        let (keyring, mac) = self.key.as_ref()?;
+        keyring.find(mac).map(|key| key.name.as_str())
+    }
+
     /// The cluster's feature level, once the gateway has read the directory.
     pub(crate) fn level(&self) -> Option<u32> {
         self.directory.as_ref().filter(|it| it.version() > 0).map(|it| it.level())

@@ -6,6 +6,7 @@
 //!
 //! Invariant: nothing here is kept (A9). A gateway that starts again reads it all again.
 
+mod aliases;
 mod api;
 
 use std::sync::Arc;

@@ -26,11 +26,14 @@ use wire::proto::v1::cards_server::CardsServer;
 use wire::proto::v1::charges_server::ChargesServer;
 use wire::proto::v1::clock_server::ClockServer;
 use wire::proto::v1::closures_server::ClosuresServer;
+use wire::proto::v1::cluster_server::ClusterServer;
 use wire::proto::v1::credit_server::CreditServer;
 use wire::proto::v1::customers_server::CustomersServer;
 use wire::proto::v1::directory_server::DirectoryServer;
 use wire::proto::v1::envelopes_server::EnvelopesServer;
 use wire::proto::v1::events_server::EventsServer;
+use wire::proto::v1::faults_server::FaultsServer;
+use wire::proto::v1::feed_server::FeedServer;
 use wire::proto::v1::lists_server::ListsServer;
 use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::onboarding_server::OnboardingServer;
@@ -62,7 +65,9 @@ use crate::router::Router;
 use crate::services::Services;
 use crate::services::audit::AdminApi;
 use crate::services::buckets::Merchants;
+use crate::services::cluster::ClusterApi;
 use crate::services::customers::CardBanks;
+use crate::services::faults::{FaultInjector, FaultsApi};
 use crate::services::passwords::Passwords;
 use crate::services::turn::Turns;
 use crate::tls::{Door, Guests, Identity, TlsError};
@@ -105,6 +110,7 @@ pub struct Gateway {
     has_test_clock: bool,
     check: Option<ClusterCheck>,
     addresses: Option<watch::Receiver<BTreeMap<u64, String>>>,
+    faults: Option<Arc<dyn FaultInjector>>,
 }
 
 /// Why a gateway stopped that was not told to.
@@ -166,6 +172,7 @@ impl Gateway {
             has_test_clock: false,
             check: None,
             addresses: None,
+            faults: None,
         })
     }
 
@@ -221,6 +228,12 @@ impl Gateway {
     #[must_use]
     pub fn with_addresses(self, addresses: watch::Receiver<BTreeMap<u64, String>>) -> Self {
         Self { addresses: Some(addresses), ..self }
+    }
+
+    /// The same, which serves the fault routes. Only the demo does.
+    #[must_use]
+    pub fn with_faults(self, faults: Arc<dyn FaultInjector>) -> Self {
+        Self { faults: Some(faults), ..self }
     }
 
     /// Serves HTTP/JSON too, on this listener.
@@ -301,7 +314,10 @@ impl Gateway {
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
         let payments = payments(Arc::clone(&api));
         let others = routes(&api)
+            .add_service(directory(Arc::clone(&api), self.faults.is_some()))
             .add_service(admin(&parts))
+            .add_service(self.cluster(&api, &parts))
+            .add_service(self.faults(&api))
             .add_service(health)
             .add_service(reflection().build_v1()?)
             .add_service(reflection().build_v1alpha()?);
@@ -368,6 +384,15 @@ impl Gateway {
         Parts { nodes, router, reads, links, follower, access, tasks }
     }
 
+    fn cluster(&self, api: &Arc<Api>, parts: &Parts) -> ClusterServer<ClusterApi> {
+        let (nodes, meter) = (Arc::clone(&parts.nodes), Arc::clone(&self.meter));
+        ClusterServer::new(ClusterApi { api: Arc::clone(api), nodes, meter })
+    }
+
+    fn faults(&self, api: &Arc<Api>) -> FaultsServer<FaultsApi> {
+        FaultsServer::new(FaultsApi { api: Arc::clone(api), injector: self.faults.clone() })
+    }
+
     fn api(&self, parts: &Parts, draining: watch::Receiver<bool>) -> Arc<Api> {
         let (router, reads) = (Arc::clone(&parts.router), Arc::clone(&parts.reads));
         let (access, banks) = (parts.access.clone(), Arc::clone(&self.banks));
@@ -397,7 +422,7 @@ impl Gateway {
     }
 }
 
-/// The services of [`Api`], except payments.
+/// The services of [`Api`], except payments and the directory.
 fn routes(api: &Arc<Api>) -> Routes {
     Routes::new(EnvelopesServer::from_arc(Arc::clone(api)))
         .add_service(OnboardingServer::from_arc(Arc::clone(api)))
@@ -414,13 +439,13 @@ fn routes(api: &Arc<Api>) -> Routes {
         .add_service(ScoresServer::from_arc(Arc::clone(api)))
         .add_service(WalletsServer::from_arc(Arc::clone(api)))
         .add_service(EventsServer::from_arc(Arc::clone(api)))
+        .add_service(FeedServer::from_arc(Arc::clone(api)))
         .add_service(AnnotationsServer::from_arc(Arc::clone(api)))
         .add_service(AuditLogServer::from_arc(Arc::clone(api)))
         .add_service(BillsServer::from_arc(Arc::clone(api)))
         .add_service(ListsServer::from_arc(Arc::clone(api)))
         .add_service(ClockServer::from_arc(Arc::clone(api)))
         .add_service(BookmarksServer::from_arc(Arc::clone(api)))
-        .add_service(directory(Arc::clone(api)))
 }
 
 fn payments(api: Arc<Api>) -> PaymentsServer<Api> {
@@ -429,8 +454,8 @@ fn payments(api: Arc<Api>) -> PaymentsServer<Api> {
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
-fn directory(api: Arc<Api>) -> DirectoryServer<DirectoryApi> {
-    DirectoryServer::new(DirectoryApi { api }).max_encoding_message_size(MESSAGE_BYTES_MAX)
+fn directory(api: Arc<Api>, is_demo: bool) -> DirectoryServer<DirectoryApi> {
+    DirectoryServer::new(DirectoryApi { api, is_demo }).max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
 fn admin(parts: &Parts) -> AdminServer<AdminApi> {

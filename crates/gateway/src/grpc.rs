@@ -152,6 +152,16 @@ impl Api {
         Ok((grant, self.caller(call.metadata(), method::<T>)))
     }
 
+    /// Admits only an operator, and gives the call's deadline.
+    pub(crate) fn operator<T>(
+        &self,
+        call: &Request<T>,
+    ) -> Result<(Grant, runtime::Instant), Status> {
+        let (grant, caller) = self.reader(call)?;
+        grant.check_operates().map_err(refused)?;
+        Ok((grant, caller.deadline))
+    }
+
     /// What a call that was let in is owed. Nobody else's is traced.
     pub(crate) fn caller(&self, metadata: &MetadataMap, name: impl FnOnce() -> String) -> Caller {
         let said = |name: &str| metadata.get(name).and_then(|said| said.to_str().ok());

@@ -54,6 +54,7 @@ mod session;
 pub mod simulated;
 pub mod tls;
 mod trace;
+mod traffic;
 mod unread;
 
 pub use api_key::{ApiKey, KeyMac, MacKey};
@@ -69,4 +70,5 @@ pub use pool::{TenantPermit, TenantPool};
 pub use risk::{Payment, RiskEngine, Verdict};
 pub use services::cards::HolderCheck;
 pub use services::customers::{BankNews, BankSaid, CardBanks, CardBill, News};
+pub use services::faults::FaultInjector;
 pub use services::passwords::Passwords;

@@ -1,6 +1,6 @@
 //! What a gateway measures, and how it stands.
 //!
-//! A request costs nothing of its own: a call that ends looks at its places once and touches at most five counters, a
+//! A request costs nothing of its own: a call that ends looks at its places once and touches a few counters, a
 //! frame touches two. What can be looked at when somebody asks is not counted along the way ([`Vitals`]).
 
 use std::fmt;
@@ -12,6 +12,7 @@ use tokio::sync::watch;
 
 use crate::budget::Budget;
 use crate::risk::Verdict;
+use crate::traffic::Traffic;
 
 const REQUESTS: &str = "paycore_gateway_requests_total";
 const CALL: &str = "paycore_gateway_call_duration_seconds";
@@ -104,6 +105,7 @@ pub struct Meter {
     resent: Counter,
     judged: [Counter; 5],
     called: [Counter; 2],
+    traffic: Traffic,
 }
 
 impl Default for Meter {
@@ -133,7 +135,13 @@ impl Meter {
             judged: ["allow", "allow_by_default", "challenge", "hold", "deny"]
                 .map(|verdict| counter!(JUDGED, "verdict" => verdict)),
             called: ["first", "again"].map(|heard| counter!(CALLED, "heard" => heard)),
+            traffic: Traffic::new(),
         })
+    }
+
+    /// The writes that were answered so far.
+    pub(crate) fn traffic(&self) -> wire::proto::v1::GatewayTraffic {
+        self.traffic.read()
     }
 
     /// A bank has said what became of a payment, perhaps not for the first time.
@@ -154,6 +162,7 @@ impl Meter {
                 *count = count.saturating_add(1);
             }
         }
+        self.traffic.record(took, counts);
         for (counter, count) in self.requests.iter().zip(counts) {
             if count > 0 {
                 counter.increment(count);

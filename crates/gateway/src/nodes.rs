@@ -117,6 +117,11 @@ impl Nodes {
         self.lock().keys().copied().collect()
     }
 
+    /// The address of every node that is known.
+    pub(crate) fn addresses(&self) -> Vec<(u64, String)> {
+        self.lock().iter().map(|(id, node)| (*id, node.address.clone())).collect()
+    }
+
     /// Learns of a node that somebody named. What was known before wins: the configuration may name an address that
     /// only we can reach.
     pub(crate) fn learn(&self, named: &Leader) {

@@ -307,6 +307,20 @@ impl AccountKind {
     }
 }
 
+impl AccountId {
+    /// Stands for all accounts of a tenant in its webhook endpoint. It is reserved, and no system account has it.
+    #[must_use]
+    pub const fn all_of(tenant: TenantId) -> Self {
+        Self::from_u128(SYSTEM_MARK << SYSTEM_MARK_SHIFT | tenant.0 as u128)
+    }
+
+    /// Whether it is [`Self::all_of`] some tenant.
+    #[must_use]
+    pub const fn is_all(self) -> bool {
+        self.to_u128() >> u32::BITS == Self::all_of(TenantId(0)).to_u128() >> u32::BITS
+    }
+}
+
 /// What a frozen account may no longer do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub enum FreezeScope {

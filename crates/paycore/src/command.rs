@@ -13,7 +13,7 @@ use app::options::Global;
 use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, audit, balance, bill, card, charge, clock, closure, cluster, code, config,
-    credit, directory, envelope, event, get_transfer, hold, import, keys, list, log, lookup,
+    credit, directory, envelope, event, feed, get_transfer, hold, import, keys, list, log, lookup,
     multi_transfer, offer, password, pay, payroll, read_all, refund, repayment, reverse, score,
     service, service_order, statement, tables, tenants, transfer, unclaimed, wallet, webhook,
 };
@@ -54,6 +54,7 @@ pub(crate) enum Command {
     Directory(directory::Args),
     Envelope(envelope::Args),
     Event(event::Args),
+    Feed(feed::Args),
     Gateway(server::gateway::Args),
     GetTransfer(get_transfer::Args),
     Hold(hold::Args),
@@ -110,6 +111,7 @@ impl Command {
             Self::Directory(args) => Some(args.reach().flags()),
             Self::Envelope(args) => Some(args.reach().flags()),
             Self::Event(args) => Some(args.reach().flags()),
+            Self::Feed(args) => Some(args.reach().flags()),
             Self::Hold(args) => Some(args.reach().flags()),
             Self::Bench(args) => args.flags(),
             Self::Import(args) => Some(args.flags()),
@@ -198,6 +200,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Directory(args) => directory::run(args, around),
         Command::Envelope(args) => envelope::run(args, around),
         Command::Event(args) => event::run(args, around),
+        Command::Feed(args) => feed::run(args, around),
         Command::Gateway(args) => server::gateway::run(args, around),
         Command::GetTransfer(args) => get_transfer::run(args, around),
         Command::Hold(args) => hold::run(args, around),

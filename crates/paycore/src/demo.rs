@@ -4,6 +4,9 @@
 //! shared. Three accounts are opened, a bank stands ready whose cards can be repaid, and the screen shows what to type next.
 
 mod bench;
+mod faults;
+mod node;
+mod rush;
 mod services;
 mod tariff;
 mod wallet;
@@ -12,6 +15,7 @@ mod wechat;
 use std::net::TcpListener;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -32,10 +36,13 @@ use app::Invocation;
 use app::config::{Topology, Trace};
 use app::context::{self, Aliases};
 use app::exit::Failure;
+use app::output::Screen;
 use bank::{self, Secret};
 use loadtest::bench::Workload;
 use server::gateway::Guests;
-use server::{Ports, Sockets, Supervisor, gateway as gateway_process, node};
+use server::{Ports, Sockets, Supervisor, gateway as gateway_process, node as node_process};
+
+use self::faults::Faults;
 
 const NODES: u16 = 3;
 
@@ -124,7 +131,8 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let topology = topology(&data, &ports, args.test_clock)?;
 
     let (stop, stopping) = watch::channel(false);
-    let threads = start(&topology, &data, &sockets, &stopping)?;
+    let faults = Arc::new(Faults::new(topology.nodes.iter().map(|node| node.id)));
+    let threads = start(&topology, &data, &sockets, &faults, &stopping)?;
     let shown = app::block_on(async {
         let statuses = ready(&topology, &threads, 0).await?;
         for group in topology.shards().groups().skip(1) {
@@ -149,6 +157,7 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         let ended = tokio::select! {
             asked = app::signals::asked_to_stop() => asked,
             () = any_ended(&threads) => Ok(()),
+            () = faults.rush.serve(gateway_address(&topology)) => Ok(()),
         };
         if let Some(listener) = listener {
             listener.server.stop().await;
@@ -243,6 +252,7 @@ fn start(
     topology: &Topology,
     data: &Path,
     sockets: &Sockets,
+    faults: &Arc<Faults>,
     stopping: &watch::Receiver<bool>,
 ) -> Result<Vec<Part>, Failure> {
     let mut threads = Vec::new();
@@ -254,11 +264,20 @@ fn start(
             Ports { admin: spec.admin.clone(), sockets: sockets.clone(), ..Ports::default() };
         let (joins, hands_over, files) = (false, false, None);
         let (id, listen) = (spec.id, None);
-        let plan = node::Plan { topology, id, listen, data, ports, joins, hands_over, files };
-        let asked = asked(stopping.clone());
-        let thread = name(&format!("n{}", spec.id)).spawn(move || {
-            actix::System::new().block_on(node::serve(plan, Supervisor::none(), asked))
-        });
+        let (is_stopped, partition) = faults.of(id);
+        let (partition, stopping) = (Some(partition), stopping.clone());
+        let plan = node_process::Plan {
+            topology,
+            id,
+            listen,
+            data,
+            ports,
+            joins,
+            hands_over,
+            files,
+            partition,
+        };
+        let thread = name(&format!("n{id}")).spawn(move || node::run(&plan, is_stopped, stopping));
         threads.push(thread.map_err(|why| Failure::io("a thread", &why))?);
     }
     if let Some(spec) = topology.banks.first() {
@@ -285,11 +304,13 @@ fn start(
     }
     let (topology, sockets) = (topology.clone(), sockets.clone());
     let asked = asked(stopping.clone());
+    let faults: Option<Arc<dyn gateway::FaultInjector>> = Some(Arc::<Faults>::clone(faults));
     let thread = name("gateway").spawn(move || {
         let Some(listeners) = topology.gateways.first().cloned() else { return Ok(()) };
         let (guests, trace) = (Guests::ThisMachine, Trace::default());
+        let files = None;
         let plan =
-            gateway_process::Plan { topology, listeners, trace, sockets, guests, files: None };
+            gateway_process::Plan { topology, listeners, trace, sockets, guests, files, faults };
         app::block_on(gateway_process::serve(plan, Supervisor::none(), asked))
     });
     threads.push(thread.map_err(|why| Failure::io("a thread", &why))?);
@@ -435,6 +456,10 @@ fn show(
     let (screen, paint) = (&around.screen, around.screen.paint());
     screen.line(&paint.bold("paycore demo: three replicas and a gateway in one process"))?;
     screen.line(&paint.dim("demo only – not for production"))?;
+    let http = topology.gateways.first().and_then(|gateway| gateway.http.as_deref());
+    if let Some(http) = http {
+        screen.line(&paint.bold(&format!("\nConsole http://{http}/")))?;
+    }
     screen.line("")?;
     for spec in &topology.nodes {
         let status = statuses.iter().find(|status| status.node_id == spec.id);
@@ -452,7 +477,6 @@ fn show(
         "\nShards: {} (the roles above are those of shard 0)",
         topology.shards().count()
     ))?;
-    let http = topology.gateways.first().and_then(|gateway| gateway.http.as_deref());
     if let Some(http) = http {
         screen.line(&format!("\nAPI docs http://{http}/docs"))?;
     }
@@ -468,6 +492,10 @@ fn show(
         None => "Data: temporary, removed on exit (--data DIR keeps it)".to_owned(),
     };
     screen.line(&format!("{data}\n"))?;
+    show_commands(screen, topology, has_wallet)
+}
+
+fn show_commands(screen: &Screen, topology: &Topology, has_wallet: bool) -> Result<(), Failure> {
     screen.line("Try in a second terminal:\n")?;
     let program = program();
     let endpoint_flag = if gateway_address(topology) == "127.0.0.1:7100" {

@@ -91,8 +91,8 @@ impl Leveled for customer::Terms {
 
 impl Leveled for endpoint::FullTerms {
     fn level(&self) -> u32 {
-        let (endpoint::Terms { account: _, url: _ }, Appended((_, Appended(header)))) = self;
-        if header.is_some() { LEVEL_2 } else { LEVEL_FIRST }
+        let (endpoint::Terms { account, url: _ }, Appended((_, Appended(header)))) = self;
+        if header.is_some() || account.is_all() { LEVEL_2 } else { LEVEL_FIRST }
     }
 }
 
@@ -165,7 +165,7 @@ impl Leveled for endpoint::Action {
             | Self::Replay(..)
             | Self::Sent { .. }
             | Self::SetWithoutPostings(..) => LEVEL_FIRST,
-            Self::SetWithHeader { .. } | Self::Record(..) => LEVEL_2,
+            Self::SetWithHeader { .. } | Self::Record(..) | Self::Part(_) => LEVEL_2,
         }
     }
 }

@@ -47,6 +47,7 @@ mod endpoint_details;
 mod envelopes;
 mod error;
 mod events;
+pub mod feed;
 mod key;
 mod list_query;
 mod lists;

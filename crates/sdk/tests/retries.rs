@@ -11,11 +11,11 @@ mod support;
 
 use std::time::{Duration, Instant};
 
+use futures::TryStreamExt;
+use futures::stream::Pending;
 use paycore_client::{
     AccountId, Client, Currency, Dial, Error, Freshness, Money, Rejection, Request, Session,
 };
-use futures::TryStreamExt;
-use futures::stream::Pending;
 use support::{Say, Script};
 use tokio::sync::mpsc;
 use tonic::Status;

@@ -1,8 +1,11 @@
 //! `paycore gateway`: a door to a cluster. It keeps nothing; any number of them will do.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
-use gateway::{ClusterCheck, Gateway, GatewayConfig, Meter, ServeError, Standing, Vitals};
+use gateway::{
+    ClusterCheck, FaultInjector, Gateway, GatewayConfig, Meter, ServeError, Standing, Vitals,
+};
 use tokio::net::TcpListener;
 
 use super::admin::{self, Admin, LivenessProbe, Metrics, Reading, Sample, flag, float, series};
@@ -60,6 +63,8 @@ pub struct Plan {
     pub guests: Guests,
     /// What it shows, and whom it trusts; `None` for plaintext.
     pub files: Option<Files>,
+    /// What serves the fault routes; `None` outside the demo.
+    pub faults: Option<Arc<dyn FaultInjector>>,
 }
 
 /// Whom a gateway lets in.
@@ -99,7 +104,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let admin = args.admin.clone().or_else(|| spec.and_then(|spec| spec.admin.clone()));
     let (listeners, trace) = (GatewaySpec { grpc, http, admin }, settings.trace.clone());
     let sockets = Sockets::default();
-    let plan = Plan { topology, listeners, trace, sockets, guests, files };
+    let plan = Plan { topology, listeners, trace, sockets, guests, files, faults: None };
     app::block_on(serve(plan, Supervisor::of_environment(), app::signals::asked_to_stop()))
 }
 
@@ -134,7 +139,7 @@ pub async fn serve(
     supervisor: Supervisor,
     asked: impl Future<Output = Result<(), Failure>>,
 ) -> Result<(), Failure> {
-    let Plan { topology, listeners, trace, sockets, guests, files } = plan;
+    let Plan { topology, listeners, trace, sockets, guests, files, faults } = plan;
     let mut asked = std::pin::pin!(asked);
     // The first look begins to listen: who is told that the door is open may ask to close it at once.
     if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
@@ -173,6 +178,7 @@ pub async fn serve(
         Some(listener) => gateway.with_http(listener),
     };
     let gateway = with_outside(with_cluster(gateway, &topology), &topology)?;
+    let gateway = faults.into_iter().fold(gateway, Gateway::with_faults);
     let gateway = gateway.with_meter(Meter::new(&*metrics.recorder()));
     let gateway = match trace.otlp {
         Some(_) => gateway.with_traces(trace.sample_ratio),

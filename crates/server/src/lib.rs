@@ -13,9 +13,11 @@ mod keys;
 mod lifecycle;
 mod memory;
 pub mod node;
+mod partition;
 mod risk;
 mod sockets;
 mod webhooks;
 
 pub use admin::{Ports, Supervisor};
+pub use partition::Partition;
 pub use sockets::Sockets;

@@ -14,6 +14,7 @@ use consensus::{
     Certified, CheckpointOptions, Node, NodeConfig, OpenError, PeerTls, Replica, ReplicaStatus,
     Replicas, ScrubOptions, SpaceOptions, StopReason, Timing,
 };
+use futures::TryStreamExt as _;
 use gateway::Shown;
 use gateway::tls::{Door, Guests, Identity, Role};
 use ledger::Shards;
@@ -29,6 +30,7 @@ use tracing::Instrument as _;
 
 use super::admin::Metrics;
 use super::lifecycle::Lifecycle;
+use super::partition::{Breakable, Partition};
 use super::{Ports, Supervisor};
 use app::Invocation;
 use app::config::tls::Files;
@@ -93,7 +95,8 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let ports = Ports { admin, trace: settings.trace.clone(), ..Ports::default() };
     let files = app::config::tls::files(&topology, &format!("node-{id}"), args.plaintext)?;
     let (listen, joins) = (args.listen.clone(), args.join);
-    let plan = Plan { topology, id, listen, data, ports, joins, hands_over: true, files };
+    let plan =
+        Plan { topology, id, listen, data, ports, joins, hands_over: true, files, partition: None };
     let supervisor = Supervisor::of_environment();
     let span = tracing::info_span!("node", node = plan.id);
     let life = serve(plan, supervisor, app::signals::asked_to_stop());
@@ -120,6 +123,8 @@ pub struct Plan {
     pub hands_over: bool,
     /// What it shows, and whom it trusts; `None` for plaintext.
     pub files: Option<Files>,
+    /// How the demo cuts it off from the network; `None` elsewhere.
+    pub partition: Option<Partition>,
 }
 
 impl Plan {
@@ -276,7 +281,7 @@ pub async fn serve(
         .add_service(InterceptedService::new(node.peer_service(), alone))
         .add_service(shard_server(plan.id, handles.clone(), node.addresses()))
         .add_service(InterceptedService::new(operations, show_certificate));
-    let connections = gateway::connections(listener, CONNECTIONS_MAX, door, gateway::Port::Node);
+    let connections = connections(listener, door, plan.partition.clone());
     let serving = tokio::spawn(server.serve_with_incoming_shutdown(connections, async {
         let _ = stopped.await;
     }));
@@ -306,6 +311,15 @@ pub async fn serve(
     serving.abort();
     crate::damage::report(&node, &plan.data, &life, &metrics).await;
     if is_to_restart { ended.and(Err(to_be_restarted())) } else { ended }
+}
+
+fn connections(
+    listener: tokio::net::TcpListener,
+    door: Door,
+    partition: Option<Partition>,
+) -> impl futures::Stream<Item = std::io::Result<Breakable>> {
+    gateway::connections(listener, CONNECTIONS_MAX, door, gateway::Port::Node)
+        .map_ok(move |connection| Breakable::new(connection, partition.as_ref()))
 }
 
 /// Is done when the process is asked to stop from outside, or to end for a restart at its operators' door.
@@ -343,6 +357,9 @@ async fn live(
     let addresses = node.addresses();
     let update = move |edited| addresses.update(edited);
     actix::spawn(crate::addresses::follow(plan.topology.clone(), update));
+    if let Some(partition) = plan.partition.clone() {
+        actix::spawn(partition.follow(node.addresses(), plan.topology.peers()));
+    }
     let mut must_stop = node.stopped();
     let work = async {
         node.start().await.map_err(|reason| stopped(&reason))?;

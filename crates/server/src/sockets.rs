@@ -55,7 +55,9 @@ impl Sockets {
         Ok(listener)
     }
 
-    fn take(&self, address: &str) -> Option<TcpListener> {
+    /// Takes out the open socket of an address.
+    #[must_use]
+    pub fn take(&self, address: &str) -> Option<TcpListener> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(address)
     }
 }

@@ -23,6 +23,8 @@ use wire::proto::cluster::{
 };
 use wire::{Failure, Reply};
 
+pub(crate) use self::lists::tenant_events;
+
 /// Answers a question to a shard on this node, which knows that leader.
 ///
 /// # Errors

@@ -11,6 +11,7 @@ mod backfill;
 mod batching;
 mod external_calls;
 mod sealing;
+mod tenant_webhooks;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -46,6 +46,7 @@ mod settlement;
 mod statement;
 mod statements;
 mod suspense;
+pub mod tenant_endpoint;
 #[cfg(test)]
 mod tests;
 mod transfers;

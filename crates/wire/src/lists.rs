@@ -4,6 +4,7 @@
 //! it depends neither on the shards' clocks agreeing nor on any state in a gateway or leader.
 
 mod cursor;
+mod feed;
 mod filters;
 mod pager;
 mod question;
@@ -11,6 +12,7 @@ mod requests;
 #[cfg(test)]
 mod tests;
 
+pub use feed::FeedCursor;
 pub use filters::metadata_pair;
 pub use pager::{Page, Pager};
 pub use question::{EventList, List, MetadataFilter, ObjectList};

@@ -24,6 +24,7 @@
   const postings = new Query(
     () => (found.data ? `${found.data.state} ${found.data.refunded.amount}` : ''),
     () => chargeLegs(found.data as Charge),
+    5000,
   );
 </script>
 
@@ -50,6 +51,7 @@
       <Loaded query={postings}>
         {#snippet children({ legs, isPartial })}
           <TAccounts {legs} />
+          {#if charge.fee.amount}<p class="note">{t('The fee goes to the operator’s own account, which is not shown.', '手续费记入运营方账户，此处未列出。')}</p>{/if}
           {#if isPartial}<p class="note">{t('Later postings may be missing; see the statements.', '较晚的分录可能未列出，请查看账户明细。')}</p>{/if}
         {/snippet}
       </Loaded>

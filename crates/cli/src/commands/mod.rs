@@ -24,6 +24,7 @@ pub mod credit;
 pub mod directory;
 pub mod envelope;
 pub mod event;
+pub mod feed;
 pub mod get_transfer;
 pub mod hold;
 pub mod import;

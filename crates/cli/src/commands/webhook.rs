@@ -1,6 +1,6 @@
 //! `paycore webhook`: manages the endpoint that receives an account's events.
 
-mod views;
+pub(super) mod views;
 
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -68,16 +68,36 @@ pub(super) struct Set {
     /// Omit postings, which can delay a busy account's other events
     #[arg(long)]
     without_postings: bool,
+    #[command(flatten)]
+    header: HeaderFlags,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    pub(super) reach: Connection,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct HeaderFlags {
     /// Header for every delivery, as 'NAME: VALUE'. It is stored encrypted
     #[arg(long, value_name = "HEADER")]
     header: Option<String>,
     /// Read the header from a file, to keep it out of the shell history
     #[arg(long, value_name = "FILE", conflicts_with = "header")]
     header_file: Option<PathBuf>,
-    #[command(flatten)]
-    key: KeyArg,
-    #[command(flatten)]
-    pub(super) reach: Connection,
+}
+
+impl HeaderFlags {
+    /// The header's name and value.
+    pub(super) fn read(&self) -> Result<Option<(String, String)>, Failure> {
+        let from_file = self.header_file.as_deref().map(read_header).transpose()?;
+        let Some(header) = from_file.as_ref().or(self.header.as_ref()) else { return Ok(None) };
+        // The message does not repeat the header, which is probably a credential.
+        let (name, value) = header.split_once(':').ok_or_else(|| {
+            Failure::usage("the header has no colon")
+                .with_hint("write it as 'Authorization: Bearer TOKEN'")
+        })?;
+        Ok(Some((name.to_owned(), value.trim().to_owned())))
+    }
 }
 
 #[derive(Debug, clap::Args)]
@@ -142,15 +162,9 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 pub(super) fn set(args: &Set, context: &CliContext<'_>) -> Result<(), Failure> {
     let account = context.account(&args.account)?;
     let filter = EventFilter::new(args.without_postings);
-    let from_file = args.header_file.as_deref().map(read_header).transpose()?;
-    let request = match from_file.as_ref().or(args.header.as_ref()) {
-        Some(header) => {
-            // The message does not repeat the header, which is probably a credential.
-            let (name, value) = header.split_once(':').ok_or_else(|| {
-                Failure::usage("the header has no colon")
-                    .with_hint("write it as 'Authorization: Bearer TOKEN'")
-            })?;
-            EndpointRequest::set_with_header(account, &args.url, filter, (name, value.trim()))
+    let request = match args.header.read()? {
+        Some((name, value)) => {
+            EndpointRequest::set_with_header(account, &args.url, filter, (&name, &value))
         }
         None => EndpointRequest::set_for(account, &args.url, filter),
     };

@@ -21,8 +21,7 @@ impl Grant {
     }
 
     pub(crate) fn attribution(&self) -> Attribution {
-        let key = self.key.as_ref().and_then(|(keyring, mac)| keyring.find(mac));
-        let actor = actor(key.map(|key| key.name.as_str()), self.certificate);
+        let actor = actor(self.key_name(), self.certificate);
         Attribution { actor, reason: self.reason.clone() }
     }
 

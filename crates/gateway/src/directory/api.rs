@@ -19,6 +19,7 @@ use crate::call::Caller;
 use crate::deadline;
 use crate::directory::Follower;
 use crate::grpc::Api;
+use crate::keyring::Scope;
 
 /// How often a call that waits for the shards asks the meta group: about one round trip to them.
 const SHARDS_POLL: Duration = Duration::from_millis(20);
@@ -27,6 +28,7 @@ const SHARDS_POLL: Duration = Duration::from_millis(20);
 #[derive(Clone, Debug)]
 pub(crate) struct DirectoryApi {
     pub(crate) api: Arc<Api>,
+    pub(crate) is_demo: bool,
 }
 
 impl Api {
@@ -150,6 +152,24 @@ impl Directory for DirectoryApi {
         Ok(Response::new(wire::convert::directory(&self.api.follower.known())))
     }
 
+    async fn get_caller(
+        &self,
+        call: Request<v1::GetCallerRequest>,
+    ) -> Result<Response<v1::CallerInfo>, Status> {
+        let grant = self.grant(&call)?;
+        let scope = match grant.scope() {
+            Some(Scope::Admin) => v1::ApiKeyScope::Admin,
+            Some(Scope::Tenant) => v1::ApiKeyScope::Tenant,
+            Some(Scope::Read) | None => v1::ApiKeyScope::Read,
+        };
+        Ok(Response::new(v1::CallerInfo {
+            tenant: grant.tenant.0,
+            scope: scope.into(),
+            key_name: grant.key_name().unwrap_or_default().to_owned(),
+            is_demo: self.is_demo,
+        }))
+    }
+
     async fn put_tenant(
         &self,
         call: Request<v1::PutTenantRequest>,
@@ -224,6 +244,18 @@ impl Directory for DirectoryApi {
     ) -> Result<Response<v1::Alias>, Status> {
         let grant = self.grant(&call)?;
         self.api.alias(&grant, call.into_inner().alias).await.map(Response::new)
+    }
+
+    async fn list_aliases(
+        &self,
+        call: Request<v1::ListAliasesRequest>,
+    ) -> Result<Response<v1::ListAliasesResponse>, Status> {
+        let grant = self.grant(&call)?;
+        if !*self.api.follower.is_read.borrow() {
+            return Err(refused(Refusal::DirectoryUnread));
+        }
+        let page = super::aliases::page(&self.api.follower.known(), grant.tenant, call.get_ref());
+        page.map(Response::new).map_err(refused)
     }
 
     async fn publish_table(

@@ -16,7 +16,8 @@ use super::batch::Batches;
 use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
-    aliases, banks, batch, bills, clock, derived, events, openapi, pages, payroll, transfers,
+    aliases, banks, batch, bills, clock, console, derived, events, feed, openapi, pages, payroll,
+    transfers,
 };
 use crate::grpc::Api;
 use crate::services::Services;
@@ -76,17 +77,20 @@ fn handler(route: &'static transcode::Route) -> Route {
 }
 
 /// The routes whose shape is not that of a unary method.
-fn handwritten() -> [(Verb, &'static str, Route); 9] {
+fn handwritten() -> [(Verb, &'static str, Route); 12] {
     [
         (Verb::Post, "/v1/batches", web::to(batch::submit)),
         (Verb::Post, "/v1/aliases", web::to(aliases::create_alias)),
         (Verb::Post, "/v1/banks/{id}:notify", web::to(banks::notify)),
         (Verb::Get, "/v1/accounts/{id}/bills/{date}", web::to(bills::describe)),
         (Verb::Get, "/v1/accounts/{id}/bills/{date}/csv", web::to(bills::download)),
+        (Verb::Get, "/v1/feed", web::to(feed::watch)),
         (Verb::Get, "/openapi.json", web::to(openapi::document)),
         (Verb::Get, "/docs/errors", web::to(pages::errors)),
         (Verb::Get, "/docs/errors/{id}", web::to(pages::error)),
         (Verb::Get, "/docs", web::to(pages::to_browser)),
+        (Verb::Get, "/", web::to(console::file)),
+        (Verb::Get, "/console/{id}", web::to(console::file)),
     ]
 }
 

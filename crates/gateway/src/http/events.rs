@@ -5,8 +5,10 @@ use std::time::Duration;
 use actix_web::HttpResponse;
 use actix_web::http::header::{ACCEPT, CACHE_CONTROL};
 use actix_web::web::{Bytes, Payload};
-use futures::{StreamExt, stream};
+use futures::stream::{self, BoxStream};
+use futures::{StreamExt, TryStreamExt};
 use runtime::sleep;
+use tonic::Status;
 use transcode::{Json, Route};
 use wire::proto::v1;
 
@@ -14,7 +16,6 @@ use super::derived::typed;
 use super::extract::Call;
 use super::outcome::Answer;
 use super::problem::Problem;
-use crate::services::events::Told;
 
 /// The media type of a stream of events.
 pub(super) const EVENT_STREAM: &str = "text/event-stream";
@@ -39,18 +40,19 @@ pub(super) async fn list(route: &'static Route, call: Call, payload: Payload) ->
     let after = header(LAST_EVENT_ID).map_or(after, str::to_owned);
     let watch = v1::WatchEventsRequest { parent, after, without_postings };
     match call.api.watch(call.grant, watch, call.deadline).await {
-        Ok(events) => Ok(stream_events(events)),
+        Ok(events) => Ok(server_sent(Box::pin(events.map_ok(|event| write_event(&event))))),
         Err(status) => {
             Err(Problem::from(status).relocated(|field, why| route.locate(field, why, &[])))
         }
     }
 }
 
-fn stream_events(events: Told) -> HttpResponse {
+/// Sends events that are already written, with heartbeats between them.
+pub(super) fn server_sent(events: BoxStream<'static, Result<Bytes, Status>>) -> HttpResponse {
     let lines = stream::unfold(events, |mut events| async {
         let line = tokio::select! {
             // An error ends the stream, and the client reconnects.
-            event = events.next() => write_event(&event?.ok()?),
+            event = events.next() => event?.ok()?,
             () = sleep(HEARTBEAT_EVERY) => Bytes::from_static(HEARTBEAT),
         };
         Some((Ok::<_, std::io::Error>(line), events))

@@ -19,7 +19,7 @@ use utoipa_swagger_ui::{Config, SwaggerUi};
 use self::conventions::{Conventions, add_parameter, complete, header};
 use self::webhook::Webhook;
 use super::events::{EVENT_STREAM, LAST_EVENT_ID};
-use super::{aliases, batch, bills, problem};
+use super::{aliases, batch, bills, feed, problem};
 
 #[derive(OpenApi)]
 #[openapi(
@@ -33,7 +33,7 @@ use super::{aliases, batch, bills, problem};
         license(name = "Apache-2.0", identifier = "Apache-2.0"),
     ),
     servers((url = "/", description = "This gateway")),
-    paths(aliases::create_alias, batch::submit, bills::describe, bills::download),
+    paths(aliases::create_alias, batch::submit, bills::describe, bills::download, feed::watch),
     components(schemas(problem::Document, bills::BillKind)),
     modifiers(&Conventions, &Webhook),
 )]

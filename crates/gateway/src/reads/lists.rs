@@ -1,11 +1,11 @@
 //! A page of a list, from the leaders of all shards that can have rows.
 
 use ledger::codec;
-use ledger::lists::Window;
+use ledger::lists::{Slice, Window};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::Behalf;
-use wire::lists::{ListRequest, Page, Pager};
+use wire::lists::{List, ListRequest, Page, Pager};
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 
@@ -22,16 +22,23 @@ impl Reads {
         let shards = self.router.shards();
         let home = list.home().map(|id| shards.shard(id.slot()));
         let groups = home.map_or(0..shards.count(), |shard| shard..shard.saturating_add(1));
-        let fetch = |shard, window: Window| {
-            let mut bytes = Vec::new();
-            codec::put_cold(&(&list, window), &mut bytes);
-            let (link, question) = (self.group_link(shard), Question::List(bytes.into()));
-            async move {
-                let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
-                let Some(Answer::List(rows)) = reply.answer else { return read(None) };
-                read(rows.read())
-            }
-        };
+        let fetch = |shard, window| self.list_slice(shard, &list, window, deadline);
         Pager::new(query, groups, &list).map_err(refused)?.read(fetch).await
+    }
+
+    /// One shard's rows in a window of a list.
+    pub(crate) async fn list_slice<T: prost::Message + Default>(
+        &self,
+        shard: u16,
+        list: &List,
+        window: Window,
+        deadline: Instant,
+    ) -> Result<Slice<T>, Status> {
+        let mut bytes = Vec::new();
+        codec::put_cold(&(list, window), &mut bytes);
+        let (link, question) = (self.group_link(shard), Question::List(bytes.into()));
+        let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
+        let Some(Answer::List(rows)) = reply.answer else { return read(None) };
+        read(rows.read())
     }
 }

@@ -46,13 +46,13 @@ pub(crate) type Told = Pin<Box<dyn Stream<Item = Result<v1::Event, Status>> + Se
 pub(crate) struct Watchers(Mutex<BTreeMap<TenantId, usize>>);
 
 /// A place among them.
-struct Place {
+pub(super) struct Place {
     watchers: Arc<Watchers>,
     tenant: TenantId,
 }
 
 impl Watchers {
-    fn admit(self: &Arc<Self>, tenant: TenantId) -> Option<Place> {
+    pub(super) fn admit(self: &Arc<Self>, tenant: TenantId) -> Option<Place> {
         let mut watching = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if watching.values().sum::<usize>() >= WATCHERS_MAX {
             return None;
@@ -201,10 +201,17 @@ impl Api {
         account: &str,
         deadline: Instant,
     ) -> Result<v1::EndpointSecret, Status> {
+        self.callbacks()?;
+        self.secret_of(&self.reads.endpoint(grant.behalf(), (account, false), deadline).await?)
+    }
+
+    /// The keys that are in force for an endpoint.
+    pub(super) fn secret_of(
+        &self,
+        (order, position): &(Order, v1::Position),
+    ) -> Result<v1::EndpointSecret, Status> {
         let callbacks = self.callbacks()?;
-        let found = self.reads.endpoint(grant.behalf(), (account, false), deadline).await?;
-        let (order, position) = found;
-        let Body { secret, old_until, .. } = Body::of(&order);
+        let Body { secret, old_until, .. } = Body::of(order);
         let now = position.log_time.map_or(0, |time| time.seconds.saturating_mul(1_000));
         let is_old_good = u64::try_from(now).is_ok_and(|now| now < old_until.0);
         let old = secret.checked_sub(1).filter(|_| is_old_good);
@@ -216,23 +223,28 @@ impl Api {
         })
     }
 
-    fn callbacks(&self) -> Result<&Callbacks, Status> {
+    pub(super) fn callbacks(&self) -> Result<&Callbacks, Status> {
         self.callbacks.as_ref().ok_or_else(|| refused(Refusal::NotConfigured("callbacks")))
     }
 }
 
-/// An endpoint as this caller sees it: what stands behind the host may be a secret between the merchant and his server.
+/// An endpoint as this caller may see it.
 pub(crate) fn shown(grant: &Grant, (order, position): &(Order, v1::Position)) -> v1::Endpoint {
     let mut endpoint = convert::endpoint(order, *position);
+    hide_path(grant, &mut endpoint.url);
+    endpoint
+}
+
+/// A URL's path and query may hold a secret, so a read-only key does not see them.
+pub(super) fn hide_path(grant: &Grant, text: &mut String) {
     if grant.check_moves().is_err()
-        && let Ok(mut url) = endpoint.url.parse::<Url>()
+        && let Ok(mut url) = text.parse::<Url>()
     {
         url.set_path("");
         url.set_query(None);
         url.set_fragment(None);
-        endpoint.url = url.to_string();
+        *text = url.to_string();
     }
-    endpoint
 }
 
 #[tonic::async_trait]

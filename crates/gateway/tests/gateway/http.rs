@@ -27,7 +27,7 @@ async fn paths_methods_and_media_types_are_refused_as_problems() {
     let cluster = Cluster::start().await;
     let mut http = Http::connect(&cluster.http).await;
     for target in [
-        "/",
+        "/index.html",
         "/v1",
         "/v1/nothing",
         "/v1/accounts/",

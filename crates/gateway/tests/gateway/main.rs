@@ -14,6 +14,7 @@ mod bad_calls;
 mod both_doors;
 mod buckets;
 mod connections;
+mod console;
 mod conventions;
 mod derived;
 mod directory;

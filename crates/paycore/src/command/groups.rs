@@ -27,7 +27,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ),
     ("Customers", &["wallet", "customer", "card", "password", "score", "closure"]),
     ("Credit", &["credit"]),
-    ("Events", &["event", "webhook"]),
+    ("Events", &["event", "feed", "webhook"]),
     ("Merchant onboarding", &["service", "sandbox"]),
     ("Administration", &["tenants", "keys", "tables", "unclaimed", "audit", "read-all"]),
     ("Cluster", &["node", "gateway", "cluster", "directory", "clock", "log"]),

@@ -22,6 +22,7 @@ mod directory;
 mod disks;
 mod envelopes;
 mod failpoints;
+mod feed;
 mod file_permissions;
 mod files;
 mod first_contact;

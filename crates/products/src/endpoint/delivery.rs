@@ -102,7 +102,7 @@ impl Body {
         let (event, status) = (result.event, result.status.unwrap_or(0));
         let before = self.late.iter().position(|late| late.event == event);
         let tries = before.map_or(0, |place| self.late.remove(place).tries).saturating_add(1);
-        self.after = self.after.max(event.place);
+        self.pass(event);
         let is_accepted = OK.contains(&status);
         let again = AGAIN_S.get(usize::from(tries).saturating_sub(1)).filter(|_| !is_accepted);
         // There is always room: a round has no more new events than the queue can take.

@@ -10,6 +10,8 @@
 
 mod delivery;
 mod order;
+pub mod tenant;
+mod types;
 
 use bincode::{Decode, Encode};
 use ledger::{AccountId, AccountKind, EventFilter, EventId, EventPlace, Order, Time, codec};
@@ -20,6 +22,7 @@ use crate::versioned::Version2;
 pub use delivery::{Attempt, DeliveryFailure, DeliveryResult, JITTER_PERCENT_MAX, Round};
 pub use order::{Action, Terms, begins_after};
 pub(crate) use order::{Endpoints, FullTerms};
+pub use types::{TYPES_MAX, Types};
 
 /// Bytes of an address at the most.
 pub const URL_BYTES_MAX: usize = 512;
@@ -118,6 +121,7 @@ struct Extension {
     paused_until: Option<Time>,
     /// The causes for the newest entries of [`Body::log`]. The two lists end together.
     failures: Vec<Option<DeliveryFailure>>,
+    part: Appended<Option<tenant::Part>>,
 }
 
 /// A custom header that is sent with every delivery.

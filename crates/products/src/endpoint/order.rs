@@ -6,6 +6,7 @@ use ledger::{
     Product, Rejection, Step, Time, Trigger, codec,
 };
 
+use super::tenant::PartAction;
 use super::{
     Attempt, Body, Extension, HEADER_ENCRYPTED_BYTES_MAX, HEADER_NAME_BYTES_MAX, Header, Round,
     State, URL_BYTES_MAX,
@@ -76,6 +77,8 @@ pub enum Action {
     },
     /// Records a round. Shard leaders use it instead of [`Self::Sent`] from feature level 2 on.
     Record(Round),
+    /// An action for a part of a tenant's endpoint.
+    Part(PartAction),
 }
 
 impl Terms {
@@ -123,15 +126,15 @@ impl Body {
     }
 
     /// Replaces all settings, so that a credential never follows the endpoint to another URL.
-    fn set(
+    pub(super) fn set(
         &mut self,
         url: String,
         without_postings: bool,
         header: Option<Header>,
     ) -> Result<(), Rejection> {
         check(&url, header.as_ref())?;
-        let failures = std::mem::take(&mut self.extension_mut().failures);
-        let extension = Extension { header, failures, ..Extension::default() };
+        let earlier = std::mem::take(self.extension_mut());
+        let extension = Extension { header, paused_until: None, ..earlier };
         self.without_postings = Appended((without_postings, Appended(extension)));
         (self.url, self.state) = (url, State::On);
         // Results that are still on their way belong to the old receiver.
@@ -152,7 +155,7 @@ impl Product for Endpoints {
     ) -> Result<Step, Rejection> {
         let now = present.now;
         match trigger {
-            Trigger::Made { terms, chance } => make(terms, chance, now),
+            Trigger::Made { terms, chance } => make(terms, chance, (order, now)),
             Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
@@ -194,21 +197,26 @@ fn check(url: &str, header: Option<&Header>) -> Result<(), Rejection> {
     if is_one && fits { Ok(()) } else { Err(Rejection::InvalidCommand) }
 }
 
-fn make(terms: &[u8], begins: &[u8; 32], now: Time) -> Result<Step, Rejection> {
+fn make(terms: &[u8], begins: &[u8; 32], (order, now): (&Order, Time)) -> Result<Step, Rejection> {
     let (Terms { account, url }, Appended((without_postings, Appended(header)))): FullTerms =
         codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
     let index = begins.first_chunk().map_or(0, |index| u64::from_be_bytes(*index));
     let after = EventPlace { index, number: u32::MAX };
     check(&url, header.as_ref())?;
-    if AccountKind::reserves(account) || OrderId::of_payee(account).is_some() {
+    let is_part = account == AccountId::all_of(order.tenant);
+    if !is_part && (AccountKind::reserves(account) || OrderId::of_payee(account).is_some()) {
         return Err(Rejection::AccountNotFound);
     }
     let (state, secret, old_until, round) = (State::On, 0, Time(0), 0);
     let (late, log) = (Vec::new(), Vec::new());
     let extension = Extension { header, ..Extension::default() };
     let without_postings = Appended((without_postings, Appended(extension)));
-    let body =
+    let mut body =
         Body { account, url, state, secret, old_until, after, round, late, log, without_postings };
+    if is_part {
+        body.become_part(now);
+        return Ok(body.step(now));
+    }
     Ok(body.step(now).with(Effect::RequireOwner(account)).with(Effect::ExternalCall))
 }
 
@@ -219,10 +227,15 @@ fn ask(mut body: Body, action: Action, (order, now): (&Order, Time)) -> Result<S
         Action::SetWithHeader { url, without_postings, header } => {
             body.set(url, without_postings, Some(header))?;
         }
-        Action::Stop => body.state = State::Off,
+        Action::Part(action) => body.act_as_part(action)?,
+        Action::Stop => {
+            body.state = State::Off;
+            body.revise();
+        }
         Action::Rotate => {
             body.secret = body.secret.wrapping_add(1);
             body.old_until = now.plus_ms(OLD_SECRET_MS);
+            body.revise();
         }
         Action::Replay(after) => {
             body.after = body.after.min(after);

@@ -9,6 +9,7 @@ use gateway::{Callbacks, EndpointKeys};
 use ledger::directory::LEVEL_2;
 use ledger::{EventId, Order, OrderId, Time};
 use products::ExternalResult;
+use products::endpoint::tenant::key_owner;
 use products::endpoint::{Action, Attempt, Body, DeliveryFailure, DeliveryResult, Header, Round};
 use reqwest::Url;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
@@ -65,7 +66,7 @@ impl Sender {
         let sender = self.clone();
         let round = async move {
             let body = Body::of(&order);
-            let outcomes = match sender.target(order.id, &body, now).await {
+            let outcomes = match sender.target(key_owner(&order, &body), &body, now).await {
                 Ok(target) => sender.send_all(&target, events).await,
                 Err(failure) => events.iter().map(|(id, _)| (*id, Err(failure))).collect(),
             };

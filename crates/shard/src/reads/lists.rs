@@ -8,14 +8,15 @@ mod refunds;
 
 use consensus::Replica;
 use ledger::directory::LEVEL_2;
-use ledger::lists::{ListKind, Window};
+use ledger::lists::{ListKind, Slice, Window};
 use ledger::{Ledger, codec};
 use products::credit::order::LINES;
 use products::lists::{CHARGES, ENVELOPES, REFUNDS, SERVICE_AUTHORIZATIONS, SERVICE_ORDERS};
 use wire::Failure;
 use wire::limits::PAGE_SIZE_MAX;
-use wire::lists::List;
+use wire::lists::{EventList, List};
 use wire::proto::cluster::ListRows;
+use wire::proto::v1::Event;
 
 use super::failure;
 use objects::Reader;
@@ -26,12 +27,7 @@ pub(super) async fn rows(replica: &Replica, question: &[u8]) -> Result<ListRows,
     if !(1..=PAGE_SIZE_MAX + 1).contains(&window.limit.into()) {
         return Err(Failure::InvalidRecord);
     }
-    if replica.with_ledger(|ledger| ledger.directory().level()) < LEVEL_2 {
-        return Err(Failure::LevelTooLow);
-    }
-    if !replica.with_ledger(Ledger::are_lists_ready) {
-        return Err(Failure::ListsNotReady);
-    }
+    check_ready(replica)?;
     let rows = match &list {
         List::Events(list) => events::rows(replica, *list, window).await.map(ListRows::new),
         List::Objects(list) => {
@@ -51,4 +47,24 @@ pub(super) async fn rows(replica: &Replica, question: &[u8]) -> Result<ListRows,
         }
     };
     rows.map_err(failure)
+}
+
+/// A window of a tenant's events, as far as this replica has applied them.
+pub(crate) async fn tenant_events(
+    replica: &Replica,
+    list: EventList,
+    window: Window,
+) -> Result<Slice<Event>, Failure> {
+    check_ready(replica)?;
+    events::rows(replica, list, window).await.map_err(failure)
+}
+
+fn check_ready(replica: &Replica) -> Result<(), Failure> {
+    if replica.with_ledger(|ledger| ledger.directory().level()) < LEVEL_2 {
+        return Err(Failure::LevelTooLow);
+    }
+    if !replica.with_ledger(Ledger::are_lists_ready) {
+        return Err(Failure::ListsNotReady);
+    }
+    Ok(())
 }

@@ -18,11 +18,13 @@ use ledger::batch::put_record;
 use ledger::{
     AccountId, AccountKind, Command, EventFilter, EventId, Order, OrderId, Request, TenantId, Time,
 };
-use products::endpoint::{Wanted, wanted};
+use products::endpoint::tenant::part_id;
+use products::endpoint::{Body, Wanted, wanted};
 use products::{ExternalResult, repayment};
 use wire::convert::{Annotations, endpoint_of};
 use wire::proto::v1::Event;
 
+use super::tenant_webhooks::{self, Found};
 use super::{End, ShardRuntime};
 use crate::account::AccountActor;
 use crate::leader_state::{FrameIn, SessionId};
@@ -138,7 +140,11 @@ impl<A: AccountActor> ShardRuntime<A> {
         let mut accounts = reported.to_vec();
         accounts.sort_unstable();
         accounts.dedup();
-        let endpoints = accounts.into_iter().map(|(tenant, account)| endpoint_of(tenant, account));
+        let slot = self.place.0.first_slot(self.place.1);
+        let tenants = accounts.chunk_by(|one, next| one.0 == next.0).filter_map(<[_]>::first);
+        let parts = tenants.map(|(tenant, _)| part_id(*tenant, slot));
+        let own = accounts.iter().map(|(tenant, account)| endpoint_of(*tenant, *account));
+        let endpoints = own.chain(parts);
         let mut endpoints: Vec<OrderId> = self.replica.with_ledger(|ledger| {
             endpoints.filter(|endpoint| ledger.order(endpoint).is_some()).collect()
         });
@@ -187,11 +193,14 @@ impl<A: AccountActor> ShardRuntime<A> {
             let level = self.replica.with_ledger(|ledger| ledger.directory().level());
             let (replica, wanted) = (self.replica.clone(), wanted(&order, now));
             self.work(async move {
-                let events = match wanted {
-                    Some(wanted) => events(&replica, &order, wanted).await,
-                    None => Vec::new(),
+                let found = match wanted {
+                    Some(wanted) => find(&replica, &order, wanted).await,
+                    None => Found::Events(Vec::new()),
                 };
-                let heard = runner.run(order, events, now, level).await;
+                let heard = match found {
+                    Found::Events(events) => runner.run(order, events, now, level).await,
+                    Found::Skip(skip) => vec![skip],
+                };
                 End::ExternalCall(ExternalCall { leader_term, order: id, tenant, heard })
             });
         }
@@ -269,7 +278,16 @@ impl<A: AccountActor> ShardRuntime<A> {
     }
 }
 
-/// What an endpoint is to be sent now: first what is sent again, and then the new events in their order.
+async fn find(replica: &Replica, endpoint: &Order, wanted: Wanted) -> Found {
+    let body = Body::of(endpoint);
+    let Some(part) = body.part() else {
+        return Found::Events(events(replica, endpoint, wanted).await);
+    };
+    let found = tenant_webhooks::find(replica, endpoint.tenant, (&body, part), &wanted).await;
+    found.unwrap_or(Found::Events(Vec::new()))
+}
+
+/// What an account's endpoint is to be sent now: first what is sent again, and then the new events in their order.
 async fn events(replica: &Replica, endpoint: &Order, wanted: Wanted) -> Vec<(EventId, Event)> {
     let Wanted { account, late, after, filter, new_max } = wanted;
     let shard = replica.shard();

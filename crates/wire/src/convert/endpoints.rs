@@ -62,20 +62,7 @@ pub fn new_endpoint<'a>(
     let key = key(&asked.idempotency_key)?;
     let mut fields = Fields::of(behalf);
     let account = fields.account("account", &asked.account);
-    let is_short = (1..=URL_BYTES_MAX).contains(&asked.url.len())
-        && asked.url.bytes().all(|byte| byte.is_ascii_graphic());
-    let checked = if is_short {
-        check(&asked.url)
-    } else {
-        Err("missing or malformed; use a URL of at most 512 ASCII characters, without spaces"
-            .to_owned())
-    };
-    if let Err(why) = checked {
-        fields.wrong("url", why);
-    }
-    if let Some(header) = &asked.header {
-        check_header(&mut fields, header);
-    }
+    check_target(&mut fields, &asked.url, asked.header.as_ref(), check);
     let account = fields.done(account)?;
     let header = asked.header.as_ref().map(|header| Header {
         name: header.name.clone(),
@@ -83,6 +70,29 @@ pub fn new_endpoint<'a>(
     });
     let (url, without_postings) = (asked.url.clone(), asked.without_postings);
     Ok(NewEndpoint { key, tenant, account, url, without_postings, header })
+}
+
+/// Checks an endpoint's URL and custom header.
+pub(super) fn check_target(
+    fields: &mut Fields<'_>,
+    url: &str,
+    header: Option<&v1::EndpointHeader>,
+    check: impl FnOnce(&str) -> Result<(), String>,
+) {
+    let is_short =
+        (1..=URL_BYTES_MAX).contains(&url.len()) && url.bytes().all(|byte| byte.is_ascii_graphic());
+    let checked = if is_short {
+        check(url)
+    } else {
+        Err("missing or malformed; use a URL of at most 512 ASCII characters, without spaces"
+            .to_owned())
+    };
+    if let Err(why) = checked {
+        fields.wrong("url", why);
+    }
+    if let Some(header) = header {
+        check_header(fields, header);
+    }
 }
 
 /// The errors repeat neither the value nor a malformed name: either may hold a credential.

@@ -55,6 +55,9 @@ pub enum Refusal {
     /// Create a new cluster with a test clock.
     #[error("this cluster runs on the real clock, which cannot be advanced")]
     TestClockAbsent,
+    /// Run the demo.
+    #[error("this call exists only in `paycore demo`")]
+    DemoOnly,
     /// Look the path up.
     #[error("no route matches this path; see /openapi.json")]
     RouteNotFound,
@@ -140,6 +143,7 @@ impl Refusal {
             Self::KeysAbsent => "KEYS_ABSENT",
             Self::NotConfigured(_) => "NOT_CONFIGURED",
             Self::TestClockAbsent => "TEST_CLOCK_ABSENT",
+            Self::DemoOnly => "DEMO_ONLY",
             Self::RouteNotFound => "ROUTE_NOT_FOUND",
             Self::MethodNotAllowed => "METHOD_NOT_ALLOWED",
             Self::BodyTooLarge(_) => "BODY_TOO_LARGE",
@@ -183,6 +187,7 @@ impl Refusal {
             | Self::KeysAbsent
             | Self::NotConfigured(_)
             | Self::TestClockAbsent
+            | Self::DemoOnly
             | Self::RouteNotFound
             | Self::MethodNotAllowed
             | Self::BodyTooLarge(_)
@@ -193,7 +198,7 @@ impl Refusal {
 
     /// One of each that has a code of its own, for tests of the catalogue.
     #[must_use]
-    pub fn every() -> [Self; 17] {
+    pub fn every() -> [Self; 18] {
         [
             Self::field("amount", "wrong"),
             Self::MissingKey,
@@ -208,6 +213,7 @@ impl Refusal {
             Self::KeysAbsent,
             Self::NotConfigured("callbacks"),
             Self::TestClockAbsent,
+            Self::DemoOnly,
             Self::RouteNotFound,
             Self::MethodNotAllowed,
             Self::BodyTooLarge(0),

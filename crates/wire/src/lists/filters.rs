@@ -35,7 +35,10 @@ pub(super) fn window(query: &v1::ListQuery) -> Result<Window, Refusal> {
     Ok(Window { after, before, direction, limit })
 }
 
-fn bound(field: &'static str, time: Option<&Timestamp>) -> Result<Option<Sequence>, Refusal> {
+pub(super) fn bound(
+    field: &'static str,
+    time: Option<&Timestamp>,
+) -> Result<Option<Sequence>, Refusal> {
     let Some(time) = time else { return Ok(None) };
     let at = read_bound(time).ok_or_else(|| {
         let value = format!("{} s and {} ns", time.seconds, time.nanos);

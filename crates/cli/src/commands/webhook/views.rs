@@ -96,9 +96,9 @@ impl Show for EndpointView {
 }
 
 #[derive(Serialize)]
-pub(super) struct SecretView {
-    pub(super) signing_secrets: Vec<String>,
-    pub(super) sealing_keys: Vec<String>,
+pub(crate) struct SecretView {
+    pub(crate) signing_secrets: Vec<String>,
+    pub(crate) sealing_keys: Vec<String>,
 }
 
 impl Show for SecretView {

@@ -22,6 +22,7 @@ const PAGES: &[&str] = &[
     "docs/import.md",
     "docs/tables.md",
     "docs/lists.md",
+    "docs/feed.md",
     "docs/freezes.md",
     "docs/audit-log.md",
     "docs/books.md",

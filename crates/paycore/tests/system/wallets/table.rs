@@ -70,6 +70,7 @@ const NEVER_DEBIT: &str = "AcceptOffer AdvanceClock BindCard CancelRepaymentPlan
     ReturnOffer RevokeApiKey RevokeAuthorization RotateEndpointSecret SetAccountMetadata SetCardReminder
     SetCustomerIdentity SetCustomerLevel SetCustomerLimit SetEndpoint SetPassword SetTenantIsolation SetTenantPair
     SetWalletDefaults SettleBankDay SettleCharge ShareCardReminder ShareCharge StopAutopay StopEndpoint UnbindCard
+    SetTenantEndpoint StopTenantEndpoint RotateTenantEndpointSecret ReplayTenantEvents
     UnfreezeAccount UnprotectWallet VerifyCard VoidHold WithdrawTable WriteDownPayment";
 
 /// What a class 1 account may ever pay, in fen.

@@ -1,0 +1,78 @@
+//! Lists a tenant's aliases from the gateway's copy of the directory.
+
+use ledger::directory::{Name, Record};
+use ledger::{Directory, TenantId};
+use wire::convert::{Refusal, account_name, invalid};
+use wire::proto::v1;
+
+const PAGE_SIZE_DEFAULT: usize = 100;
+const PAGE_SIZE_MAX: usize = 1_000;
+
+/// Records of all kinds and tenants that one page examines. The gateway's one thread also carries the payments.
+const EXAMINED_MAX: usize = 2_000;
+
+/// One page, in the order of creation. Its token is the version of the last record examined.
+pub(super) fn page(
+    directory: &Directory,
+    tenant: TenantId,
+    asked: &v1::ListAliasesRequest,
+) -> Result<v1::ListAliasesResponse, Refusal> {
+    let size = match usize::try_from(asked.page_size) {
+        Ok(0) => PAGE_SIZE_DEFAULT,
+        Ok(size) => size.min(PAGE_SIZE_MAX),
+        Err(_) => {
+            return Err(Refusal::field("page_size", invalid::number(asked.page_size, "0 or more")));
+        }
+    };
+    let mut last: u64 = match asked.page_token.as_str() {
+        "" => 0,
+        token => token.parse().map_err(|_| Refusal::PageTokenInvalid)?,
+    };
+    let mut page = v1::ListAliasesResponse::default();
+    for (examined, (version, name, record)) in directory.changes(last).enumerate() {
+        if examined == EXAMINED_MAX || page.aliases.len() == size {
+            page.next_page_token = last.to_string();
+            break;
+        }
+        if let (Name::Alias(owner, alias), Record::Alias(account)) = (name, record)
+            && *owner == tenant
+        {
+            let alias = format!("acc_{alias}");
+            page.aliases.push(v1::Alias { alias, account: account_name(*account) });
+        }
+        last = version;
+    }
+    Ok(page)
+}
+
+#[cfg(test)]
+mod tests {
+    use ledger::{AccountId, Slot};
+
+    use super::*;
+
+    #[test]
+    fn pages_have_each_of_a_tenants_aliases_once_and_none_of_anothers() {
+        let mut directory = Directory::default();
+        for version in 1..=2_500_u64 {
+            let tenant = TenantId(if version % 1_200 == 0 { 7 } else { 8 });
+            let name = Name::Alias(tenant, format!("n{version}"));
+            directory.take(
+                name,
+                version,
+                Record::Alias(AccountId::in_slot(1, Slot::new(0).unwrap())),
+            );
+        }
+        for page_size in [0, 1] {
+            let mut asked = v1::ListAliasesRequest { page_size, page_token: String::new() };
+            let mut pages = Vec::new();
+            while pages.is_empty() || !asked.page_token.is_empty() {
+                let page = page(&directory, TenantId(7), &asked).unwrap();
+                pages.push(page.aliases.into_iter().map(|it| it.alias).collect::<Vec<_>>());
+                asked.page_token = page.next_page_token;
+            }
+            assert_eq!(pages.concat(), ["acc_n1200", "acc_n2400"]);
+            assert!(pages.len() > 1, "one page examined every record");
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! Changes and reads the parts of a tenant's webhook endpoint. [`products::endpoint::tenant`] explains them.
+
+use futures::future::try_join_all;
+use ledger::{Order, Rejection, Slot};
+use products::endpoint::tenant::{PartAction, part_id};
+use products::endpoint::{Action, Body};
+use runtime::Instant;
+use tonic::{Code, Status};
+use wire::convert::{Intent, tenant_endpoint as convert};
+use wire::proto::v1;
+use wire::status::Said;
+
+use super::events::hide_path;
+use crate::auth::Grant;
+use crate::call::Caller;
+use crate::grpc::{Api, refused};
+
+/// One call on a tenant's endpoint.
+pub(super) struct TenantEndpoint<'a> {
+    api: &'a Api,
+    grant: &'a Grant,
+    deadline: Instant,
+}
+
+impl Api {
+    pub(super) const fn tenant_endpoint<'a>(
+        &'a self,
+        grant: &'a Grant,
+        caller: &Caller,
+    ) -> TenantEndpoint<'a> {
+        TenantEndpoint { api: self, grant, deadline: caller.deadline }
+    }
+}
+
+impl TenantEndpoint<'_> {
+    pub(super) async fn set(
+        &self,
+        request: &v1::SetTenantEndpointRequest,
+    ) -> Result<v1::Posted, Status> {
+        let callbacks = self.api.callbacks()?;
+        let check = |url: &str| callbacks.check(url);
+        let encrypt = |endpoint, value: &str| callbacks.encrypt_header(endpoint, value);
+        let settings = convert::settings(request, self.grant.tenant, check, encrypt);
+        let action = Action::Part(PartAction::Set(settings.map_err(refused)?));
+        let set = self.intent(Slot::of(0), Some(&request.idempotency_key), &action)?;
+        self.create(Slot::of(0), &request.url).await?;
+        self.change(set).await
+    }
+
+    pub(super) async fn stop(&self, key: &str) -> Result<v1::Posted, Status> {
+        self.change(self.intent(Slot::of(0), Some(key), &Action::Stop)?).await
+    }
+
+    pub(super) async fn rotate(&self, key: &str) -> Result<v1::Posted, Status> {
+        self.change(self.intent(Slot::of(0), Some(key), &Action::Rotate)?).await
+    }
+
+    pub(super) async fn replay(
+        &self,
+        request: &v1::ReplayTenantEventsRequest,
+    ) -> Result<v1::Posted, Status> {
+        let action = convert::replay(request).map_err(refused)?;
+        let intent = |slot| self.intent(slot, Some(&request.idempotency_key), &action);
+        // A missing part would reject the key for good, so `change` creates them first.
+        let posted = self.change(intent(Slot::of(0))?).await?;
+        let others = self.other_slots().map(intent).collect::<Result<Vec<_>, _>>()?;
+        try_join_all(others.into_iter().map(|intent| self.send(intent))).await?;
+        Ok(posted)
+    }
+
+    pub(super) async fn read(&self) -> Result<v1::TenantEndpoint, Status> {
+        let primary = self.part(Slot::of(0)).await?;
+        let others = try_join_all(self.other_slots().map(|slot| self.find(slot))).await?;
+        let mut endpoint = convert::resource(&primary, &others);
+        hide_path(self.grant, &mut endpoint.url);
+        Ok(endpoint)
+    }
+
+    pub(super) async fn secret(&self) -> Result<v1::EndpointSecret, Status> {
+        self.api.callbacks()?;
+        self.api.secret_of(&self.part(Slot::of(0)).await?)
+    }
+
+    /// Changes the primary, and copies it to every other part. A retry with the same key completes the copies.
+    async fn change(&self, intent: Intent) -> Result<v1::Posted, Status> {
+        let posted = self.send(intent).await?;
+        let primary = Body::of(&self.part(Slot::of(0)).await?.0);
+        if let Some(shared) = primary.shared() {
+            let copy = Action::Part(PartAction::Copy(shared));
+            try_join_all(self.other_slots().map(|slot| self.copy(slot, &primary.url, &copy)))
+                .await?;
+        }
+        Ok(posted)
+    }
+
+    async fn copy(&self, slot: Slot, url: &str, copy: &Action) -> Result<v1::Posted, Status> {
+        self.create(slot, url).await?;
+        self.send(self.intent(slot, None, copy)?).await
+    }
+
+    /// Creates a part unless it exists.
+    async fn create(&self, slot: Slot, url: &str) -> Result<(), Status> {
+        let Err(status) = self.send(convert::create(self.grant.tenant, slot, url.to_owned())).await
+        else {
+            return Ok(());
+        };
+        let code = Rejection::OrderExists.code();
+        let exists = matches!(Said::read(&status), Said::Coded { entry, .. } if entry.code == code);
+        if exists { Ok(()) } else { Err(status) }
+    }
+
+    async fn part(&self, slot: Slot) -> Result<(Order, v1::Position), Status> {
+        let id = part_id(self.grant.tenant, slot);
+        let read = self.api.reads.order(self.grant.behalf(), id, (false, self.deadline)).await;
+        read.map(|(order, _, position)| (order, position))
+    }
+
+    async fn find(&self, slot: Slot) -> Result<Option<(Order, v1::Position)>, Status> {
+        match self.part(slot).await {
+            Err(status) if status.code() == Code::NotFound => Ok(None),
+            found => found.map(Some),
+        }
+    }
+
+    fn intent(&self, slot: Slot, key: Option<&str>, action: &Action) -> Result<Intent, Status> {
+        convert::act((self.grant.tenant, slot), key, action).map_err(refused)
+    }
+
+    async fn send(&self, intent: Intent) -> Result<v1::Posted, Status> {
+        self.api.send(intent, self.deadline.into()).await
+    }
+
+    fn other_slots(&self) -> impl Iterator<Item = Slot> + use<> {
+        let shards = self.api.router.shards();
+        (1..shards.count()).map(move |shard| shards.first_slot(shard))
+    }
+}

@@ -1,0 +1,73 @@
+//! The feed over server-sent events and the CLI.
+
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+
+use serde_json::Value;
+
+use super::{ByAccount, add, cluster, expected, open_accounts, pay, restart_a_leader};
+use crate::support::bank::Bank;
+use crate::support::{Cluster, PATIENCE, get, until};
+
+/// Reads up to `count` events after a cursor, and moves the cursor. HTTP/1.0 has no chunks to decode.
+fn read_events(cluster: &Cluster, cursor: &mut String, count: usize) -> Vec<Value> {
+    let mut socket = TcpStream::connect(&cluster.http).unwrap();
+    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    write!(socket, "GET /v1/feed HTTP/1.0\r\nHost: test\r\nLast-Event-ID: {cursor}\r\n\r\n")
+        .unwrap();
+    let mut events = Vec::new();
+    for line in BufReader::new(socket).lines().map(Result::unwrap) {
+        if let Some(id) = line.strip_prefix("id: ") {
+            id.clone_into(cursor);
+        } else if let Some(data) = line.strip_prefix("data: ") {
+            events.push(serde_json::from_str(data).unwrap());
+            if events.len() == count {
+                break;
+            }
+        }
+    }
+    events
+}
+
+#[test]
+fn a_reader_that_resumes_anywhere_gets_each_event_once() {
+    let mut cluster = cluster();
+    let bank = Bank::open(&cluster.endpoint);
+    let accounts = open_accounts(&bank);
+    let (mut seen, mut cursor, mut left) = (ByAccount::new(), String::new(), accounts.len());
+    for shard in 0..2 {
+        pay(&bank, &accounts, 300);
+        left += 600;
+        restart_a_leader(&mut cluster, shard);
+        until("the reader has caught up", || {
+            for event in read_events(&cluster, &mut cursor, left.min(97)) {
+                add(&mut seen, &event);
+                left -= 1;
+            }
+            (left == 0).then_some(())
+        });
+    }
+    assert_eq!(seen, expected(&bank, &accounts));
+
+    // The CLI takes the same cursor, with another filter.
+    pay(&bank, &accounts, 5);
+    let (code, out, err) = cluster
+        .run(&format!("feed watch --cursor {cursor} --type account.debited --count 5 -o jsonl"));
+    assert_eq!((code, out.lines().count()), (0, 5), "{err}");
+    for line in out.lines() {
+        let event = &serde_json::from_str::<Value>(line).unwrap()["event"];
+        assert_eq!(event["type"], "paycore.account.debited.v1");
+        let earlier = &seen[event["source"].as_str().unwrap()];
+        assert!(earlier.iter().all(|id| event["id"] != **id), "{event}");
+    }
+
+    for (query, said) in [
+        ("cursor=abc", "PAGE_TOKEN_INVALID"),
+        ("types=paid", "not an event type"),
+        ("since=today", "not a time"),
+        ("type=charge.paid", "not a parameter"),
+    ] {
+        let (status, body) = get(&cluster.http, &format!("/v1/feed?{query}")).unwrap();
+        assert!(status == 400 && body.contains(said), "{query}: {status} {body}");
+    }
+}

@@ -1,0 +1,61 @@
+//! Finds the events that this shard's part of a tenant's endpoint is to send.
+
+use consensus::Replica;
+use ledger::lists::Window;
+use ledger::{Direction, EventId, Sequence, TenantId};
+use products::ExternalResult;
+use products::endpoint::tenant::{Part, PartAction};
+use products::endpoint::{Action, Body, Wanted};
+use wire::convert::untimed_key;
+use wire::lists::EventList;
+use wire::proto::v1::Event;
+
+use crate::reads::tenant_events;
+
+/// Events that one round looks at when there is a filter.
+const SCANNED_MAX: u16 = 256;
+
+/// Skipping costs a log entry, so fewer filtered events are looked at again by the next round instead.
+const SKIPPED_MIN: usize = 32;
+
+/// The work of one round.
+pub(super) enum Found {
+    /// The retries that are due, and then new events in log order.
+    Events(Vec<(EventId, Event)>),
+    /// There is nothing to send, and this moves the part past the filtered events.
+    Skip(ExternalResult),
+}
+
+/// Reads a round. `None` if the shard cannot be read now; the endpoint's timer tries again.
+pub(super) async fn find(
+    replica: &Replica,
+    tenant: TenantId,
+    (body, part): (&Body, &Part),
+    wanted: &Wanted,
+) -> Option<Found> {
+    let read = |after: Sequence, limit: u16, without_postings: bool| {
+        let window = Window { after, ..Window::new(Direction::OldestFirst, limit) };
+        tenant_events(replica, EventList { tenant, account: None, without_postings }, window)
+    };
+    let mut rows = Vec::new();
+    for late in body.late.iter().filter(|late| wanted.late.contains(&late.event.place)) {
+        let before = late.event.place.before().position(late.event.at);
+        rows.extend(read(before, 1, false).await.ok()?.rows);
+    }
+    if wanted.new_max > 0 {
+        let is_filtered = !part.types.patterns().is_empty();
+        let limit = if is_filtered { SCANNED_MAX } else { u16::try_from(wanted.new_max).ok()? };
+        let new = read(part.position, limit, !part.types.admits_postings()).await.ok()?;
+        let last = new.rows.last().filter(|_| new.rows.len() >= SKIPPED_MIN);
+        let end = new.scanned_to.or(last.map(|(position, _)| *position));
+        let admitted = new.rows.into_iter().filter(|(_, event)| part.types.admits(&event.r#type));
+        rows.extend(admitted.take(wanted.new_max));
+        if let Some(to) = end.filter(|_| rows.is_empty()) {
+            let action = Action::Part(PartAction::Skip { round: body.round, to }).encode();
+            return Some(Found::Skip(ExternalResult { action, key: untimed_key() }));
+        }
+    }
+    let shard = replica.shard();
+    let id = |position: Sequence| EventId { shard, place: position.into(), at: position.at };
+    Some(Found::Events(rows.into_iter().map(|(position, event)| (id(position), event)).collect()))
+}
