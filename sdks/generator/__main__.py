@@ -1,0 +1,41 @@
+"""Writes the generated files, or checks that they are current."""
+
+import argparse
+import json
+import subprocess
+import sys
+import tempfile
+import urllib.request
+from pathlib import Path
+
+from harness.cluster import BINARY, Cluster
+
+from . import python, typescript
+from .api import Api, read_rejections
+
+SDKS = Path(__file__).resolve().parent.parent
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="sdks/generate", description=__doc__)
+    parser.add_argument("--check", action="store_true", help="change nothing, and fail if a file is stale")
+    check = parser.parse_args().check
+
+    with Cluster(nodes=1, gateways=1) as cluster:
+        api = Api(json.load(urllib.request.urlopen(f"{cluster.urls[0]}/openapi.json", timeout=30)))
+    with tempfile.TemporaryDirectory() as directory:
+        subprocess.run([BINARY, "reference", "--quiet", "--out", directory], check=True, stdout=subprocess.DEVNULL)
+        rejections = read_rejections(Path(directory, "errors.md").read_text())
+
+    files = python.files(api, rejections) | typescript.files(api, rejections)
+    stale = [name for name, text in files.items() if not (SDKS / name).exists() or (SDKS / name).read_text() != text]
+    for name in stale:
+        if check:
+            print(f"sdks/{name} is stale; run sdks/generate", file=sys.stderr)
+        else:
+            (SDKS / name).write_text(files[name])
+            print(f"wrote sdks/{name}")
+    return 1 if check and stale else 0
+
+
+sys.exit(main())

@@ -1,0 +1,1 @@
+"""Real paycore processes on free loopback ports, for the generator and the tests."""

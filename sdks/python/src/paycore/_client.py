@@ -1,0 +1,53 @@
+"""The client: the generated operations on a configured transport."""
+
+import ssl
+from collections.abc import Sequence
+from typing import Self
+
+import httpx
+
+from ._operations import Operations
+from ._transport import Transport
+
+# Long enough for an attempt that times out, an election and another attempt.
+TIMEOUT = 30.0
+# The gateway's own default deadline.
+ATTEMPT_TIMEOUT = 10.0
+
+
+class Client(Operations):
+    """A client of one cluster. Threads may share it.
+
+    `urls` are the cluster's gateways. The client stays with one until that fails, and then moves to the next.
+    `timeout` bounds a call with all its retries, and `attempt_timeout` one request. Both are in seconds.
+    `tenant` is the tenant that an operator's key acts for. `tls` supplies a private CA or a client certificate.
+    """
+
+    def __init__(
+        self,
+        urls: str | Sequence[str],
+        *,
+        api_key: str | None = None,
+        tenant: int | None = None,
+        timeout: float = TIMEOUT,
+        attempt_timeout: float = ATTEMPT_TIMEOUT,
+        tls: ssl.SSLContext | None = None,
+    ) -> None:
+        headers = {}
+        if api_key is not None:
+            headers["Authorization"] = f"Bearer {api_key}"
+        if tenant is not None:
+            headers["Paycore-Tenant"] = str(tenant)
+        self._http = httpx.Client(verify=tls or True)
+        gateways = [urls] if isinstance(urls, str) else urls
+        super().__init__(Transport(self._http, gateways, headers, timeout, attempt_timeout))
+
+    def close(self) -> None:
+        """Close the connections."""
+        self._http.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()

@@ -1,0 +1,53 @@
+"""A request, and how its path and query are written."""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal
+from urllib.parse import quote, urlencode
+
+# How a second copy of a request is made harmless. A `read` changes nothing, a `keyed` request carries an
+# `Idempotency-Key`, and a `batch` has a key in each item. Nothing protects an `unkeyed` one.
+Safety = Literal["read", "keyed", "batch", "unkeyed"]
+
+
+@dataclass(frozen=True)
+class Request:
+    """An operation with its arguments. `ids` fill the `{parameters}` of `route`, in order."""
+
+    method: str
+    route: str
+    safety: Safety
+    ids: Sequence[str] = ()
+    query: Mapping[str, object] | None = None
+    body: object = None
+
+    def target(self) -> str:
+        """The path and the query string."""
+        ids = iter(self.ids)
+        path = re.sub(r"([^/]*)/\{(\w+)\}", lambda part: _segment(part[1], part[2], next(ids)), self.route)
+        query = urlencode(list(_pairs(self.query or {})))
+        return f"{path}?{query}" if query else path
+
+
+def _segment(collection: str, parameter: str, value: str) -> str:
+    """Responses give resource names, such as `charges/chg_…`, so those are accepted in place of ids."""
+    *parents, last = value.split("/")
+    identifier = last if parents[-1:] == [collection] else value
+    # These would turn the path into that of another route.
+    if identifier in ("", ".", ".."):
+        raise ValueError(f"{parameter}: {value!r} is not an id; pass an id or a resource name")
+    return f"{collection}/{quote(identifier, safe='')}"
+
+
+def _pairs(query: Mapping[str, object]) -> Iterator[tuple[str, str]]:
+    for name, value in query.items():
+        if isinstance(value, Mapping):
+            yield from _pairs({f"{name}[{key}]": item for key, item in value.items()})
+        elif isinstance(value, list | tuple):
+            for item in value:
+                yield from _pairs({name: item})
+        elif isinstance(value, bool):
+            yield name, str(value).lower()
+        elif value is not None:
+            yield name, str(value)

@@ -1,0 +1,221 @@
+"""The client against a scripted gateway, for what a real cluster does not do on demand."""
+
+import json
+import select
+import socket
+import threading
+import time
+import unittest
+import uuid
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from itertools import islice
+
+import paycore
+
+TRANSFER = {"debit_account": "acc_a", "credit_account": "acc_b", "amount": {"amount": 1, "currency": "CNY"}}
+
+
+def reply(status, body, content_type="application/json", **headers):
+    def answer(handler):
+        handler.send_response(status)
+        for name, value in {"Content-Type": content_type, **headers}.items():
+            handler.send_header(name, value)
+        handler.end_headers()
+        handler.wfile.write(body if isinstance(body, bytes) else json.dumps(body).encode())
+
+    return answer
+
+
+def problem(status, code, headers=None, **members):
+    document = {"code": code, "detail": "as scripted", "retryable": status in (429, 503, 504), **members}
+    return reply(status, document, "application/problem+json", **headers or {})
+
+
+def events(text):
+    return reply(200, text.encode(), "text/event-stream")
+
+
+def drop(_handler):
+    """Closes the connection without a response."""
+
+
+def hang(handler):
+    handler.rfile.read()
+
+
+def has_left(handler, within):
+    return bool(select.select([handler.connection], [], [], within)[0])
+
+
+POSTED = reply(201, {"replayed": False})
+NO_LEADER = problem(503, "NO_LEADER")
+UNKNOWN = problem(504, "OUTCOME_UNKNOWN", outcome="unknown")
+
+
+class Gateway(ThreadingHTTPServer):
+    """Gives the answers in turn, and then repeats the last."""
+
+    def __init__(self, answers):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.answers, self.requests = answers, []
+        self.url = f"http://127.0.0.1:{self.server_port}"
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.body, self.time = self.rfile.read(int(self.headers.get("Content-Length", 0))), time.monotonic()
+        self.server.requests.append(self)
+        self.server.answers[min(len(self.server.requests), len(self.server.answers)) - 1](self)
+
+    do_GET = do_POST
+
+    def log_message(self, *_):
+        """Keeps the test's output clean."""
+
+
+class ClientTest(unittest.TestCase):
+    def gateway(self, *answers):
+        gateway = Gateway(answers)
+        threading.Thread(target=gateway.serve_forever, args=[0.01], daemon=True).start()
+        self.addCleanup(gateway.server_close)
+        self.addCleanup(gateway.shutdown)
+        return gateway
+
+    def script(self, *answers, **options):
+        gateway = self.gateway(*answers)
+        return self.enterContext(paycore.Client(gateway.url, **options)), gateway.requests
+
+    def dead_url(self):
+        """A port that is taken, and on which nothing listens."""
+        port = self.enterContext(socket.socket())
+        port.bind(("127.0.0.1", 0))
+        return f"http://127.0.0.1:{port.getsockname()[1]}"
+
+    def test_every_attempt_has_the_same_key_and_every_call_a_new_one(self):
+        client, requests = self.script(NO_LEADER, UNKNOWN, drop, reply(502, b"<html>", "text/html"), POSTED)
+        client.transfer(TRANSFER)
+        client.transfer(TRANSFER)
+        sent = [(request.headers["Idempotency-Key"], request.body) for request in requests]
+        self.assertEqual(sent[:5], [sent[0]] * 5)
+        self.assertNotEqual(sent[5], sent[0])
+        key = uuid.UUID(sent[0][0].strip('"'))
+        self.assertEqual(key.version, 7)
+        self.assertAlmostEqual((key.int >> 80) / 1000, time.time(), delta=60)
+
+    def test_an_error_that_is_not_retryable_is_sent_once(self):
+        for answer, kind in [
+            (problem(422, "INSUFFICIENT"), paycore.RejectedError),
+            (problem(422, "RISK_CHALLENGED"), paycore.RefusedError),
+            (problem(422, "FROM_A_LATER_RELEASE"), paycore.RefusedError),
+            (problem(503, "FROM_A_LATER_RELEASE", retryable=False), paycore.RefusedError),
+        ]:
+            client, requests = self.script(answer, POSTED)
+            with self.assertRaises(kind) as caught:
+                client.transfer(TRANSFER, idempotency_key="rent")
+            self.assertEqual((len(requests), caught.exception.idempotency_key), (1, "rent"))
+
+    def test_only_a_rejection_settles_an_unknown_attempt(self):
+        slow_down = problem(503, "DISK_FULL", {"Retry-After": "3600"})
+        for first in [UNKNOWN, drop, reply(502, b"", "text/html"), reply(201, b'{"replayed"')]:
+            for second, kind in [
+                (slow_down, paycore.OutcomeUnknownError),
+                (problem(401, "UNAUTHENTICATED"), paycore.OutcomeUnknownError),
+                (problem(422, "INSUFFICIENT"), paycore.RejectedError),
+            ]:
+                client, requests = self.script(first, second)
+                with self.assertRaises(kind) as caught:
+                    client.transfer(TRANSFER)
+                self.assertEqual(f'"{caught.exception.idempotency_key}"', requests[0].headers["Idempotency-Key"])
+
+    def test_a_write_without_a_key_is_not_resent_after_it_may_have_applied(self):
+        client, requests = self.script(NO_LEADER, drop, POSTED)
+        with self.assertRaises(paycore.OutcomeUnknownError):
+            client.create_payment_code("acc_a")
+        self.assertEqual(len(requests), 2)
+        client, requests = self.script(drop, reply(200, {}))
+        client.submit_batch({"requests": [{"idempotency_key": "rent", "transfer": TRANSFER}]})
+        self.assertEqual(len(requests), 2)
+
+    def test_the_client_moves_to_a_working_gateway_and_stays(self):
+        draining, working = self.gateway(problem(503, "DRAINING")), self.gateway(problem(429, "RATE_LIMITED"), POSTED)
+        with paycore.Client([self.dead_url(), draining.url, working.url]) as client:
+            client.transfer(TRANSFER)
+            client.transfer(TRANSFER)
+        self.assertEqual((len(draining.requests), len(working.requests)), (1, 3))
+
+    def test_a_call_that_never_connects_applied_nothing(self):
+        with paycore.Client(self.dead_url(), timeout=0.3) as client, self.assertRaises(paycore.UnavailableError):
+            client.transfer(TRANSFER)
+
+    def test_retry_after_is_honoured(self):
+        client, requests = self.script(problem(429, "RATE_LIMITED", {"Retry-After": "1"}), POSTED)
+        client.transfer(TRANSFER)
+        self.assertGreaterEqual(requests[1].time - requests[0].time, 1)
+
+    def test_every_wait_is_bounded(self):
+        def trickle(handler):
+            reply(200, b"")(handler)
+            while not has_left(handler, within=0.05):
+                handler.wfile.write(b" ")
+
+        client, requests = self.script(hang, trickle, POSTED, attempt_timeout=0.5)
+        self.assertEqual(client.transfer(TRANSFER), {"replayed": False})
+        self.assertLessEqual(int(requests[0].headers["Grpc-Timeout"].removesuffix("m")), 450)
+        client, _ = self.script(hang, attempt_timeout=600)
+        with self.assertRaises(paycore.OutcomeUnknownError):
+            client.transfer(TRANSFER, timeout=0.5)
+        with self.assertRaises(paycore.UnavailableError):
+            client.get_charge("chg_1", timeout=0.5)
+
+    def test_an_iterator_goes_past_an_empty_page_and_stops_at_the_last(self):
+        pages = [([1], True, "a"), ([], True, "b"), ([2], False, "c")]
+        answers = [reply(200, {"data": data, "has_more": more, "next_cursor": cursor}) for data, more, cursor in pages]
+        client, requests = self.script(*answers)
+        self.assertEqual(list(islice(client.iter_charges({"state": "paid"}), 5)), [1, 2])
+        self.assertEqual(
+            [request.path for request in requests],
+            ["/v1/charges?state=paid", "/v1/charges?state=paid&cursor=a", "/v1/charges?state=paid&cursor=b"],
+        )
+
+    def test_a_stream_resumes_after_its_last_complete_message(self):
+        client, requests = self.script(
+            events(':\n\nid: 1\nevent: paid\ndata: "a\u2028b"\n\nid: 2\n\nid: 3\ndata: "cut'),
+            NO_LEADER,
+            events("id: 3\r\ndata: [9007199254740993,\r\ndata: 1]\r\n\r\n"),
+        )
+        messages = list(islice(client.stream_events("acc_a", last_event_id="0"), 2))
+        expected = [paycore.Message("1", "paid", "a\u2028b"), paycore.Message("3", "message", [2**53 + 1, 1])]
+        self.assertEqual(messages, expected)
+        self.assertEqual([request.headers["Last-Event-ID"] for request in requests], ["0", "2", "2"])
+
+    def test_a_quiet_stream_outlives_the_attempt_timeout(self):
+        def quiet(handler):
+            events(":\n\n")(handler)
+            if not has_left(handler, within=1):
+                handler.wfile.write(b'data: "late"\n\n')
+
+        client, _ = self.script(quiet, events('data: "reconnected"\n\n'), attempt_timeout=0.5)
+        self.assertEqual(next(client.stream_events("acc_a")).data, "late")
+
+    def test_an_id_cannot_change_the_route(self):
+        client, requests = self.script(reply(200, {}))
+        for name in ["charges/chg_1", "holds/hold_1", "chg_1:pay?a#b"]:
+            client.get_charge(name)
+        self.assertEqual(
+            [request.path for request in requests],
+            ["/v1/charges/chg_1", "/v1/charges/holds%2Fhold_1", "/v1/charges/chg_1%3Apay%3Fa%23b"],
+        )
+
+    def test_a_bad_argument_fails_before_anything_is_sent(self):
+        client, requests = self.script(POSTED)
+        for field, call in [
+            ("id", lambda: client.get_charge("")),
+            ("id", lambda: client.get_charge("charges/..")),
+            ("idempotency_key", lambda: client.transfer(TRANSFER, idempotency_key="")),
+            ("idempotency_key", lambda: client.transfer(TRANSFER, headers={"idempotency-key": "rent"})),
+            ("Paycore-Proof", lambda: client.transfer(TRANSFER, headers={"Paycore-Proof": "a\nb"})),
+            ("timeout", lambda: client.transfer(TRANSFER, timeout=0)),
+            ("urls", lambda: paycore.Client("localhost:7200")),
+        ]:
+            self.assertRaisesRegex(ValueError, field, call)
+        self.assertEqual(requests, [])

@@ -1,0 +1,18 @@
+/** The TypeScript SDK for paycore's HTTP API. `Client` has a method for each operation. */
+
+export { Client } from "./client.js";
+export {
+  CallError,
+  OutcomeUnknownError,
+  PaycoreError,
+  RefusedError,
+  RejectedError,
+  UnavailableError,
+  WebhookError,
+} from "./errors.js";
+export type { Schemas } from "./generated/schemas.js";
+export type { Input } from "./json.js";
+export { newIdempotencyKey } from "./keys.js";
+export type { Message } from "./sse.js";
+export type { ClientOptions, Options, StreamOptions, WriteOptions } from "./transport.js";
+export { Webhook, type WebhookHeaders } from "./webhooks.js";

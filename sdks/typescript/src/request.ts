@@ -1,0 +1,48 @@
+/** A request, and how its path and query are written. */
+
+import { digits } from "./json.js";
+
+/**
+ * How a second copy of a request is made harmless. A `read` changes nothing, a `keyed` request carries an
+ * `Idempotency-Key`, and a `batch` has a key in each item. Nothing protects an `unkeyed` one.
+ */
+export type Safety = "read" | "keyed" | "batch" | "unkeyed";
+
+/** An operation with its arguments. `ids` fill the `{parameters}` of `route`, in order. */
+export interface Request {
+  method: string;
+  route: string;
+  safety: Safety;
+  ids?: readonly string[];
+  query?: object;
+  body?: unknown;
+}
+
+/** The path and the query string. */
+export function target(request: Request): string {
+  const ids = [...(request.ids ?? [])];
+  const path = request.route.replace(/([^/]*)\/\{(\w+)\}/g, (_, collection: string, parameter: string) =>
+    segment(collection, parameter, ids.shift() ?? ""),
+  );
+  const pairs = Object.entries(request.query ?? {}).flatMap(([name, value]) => flatten(name, value));
+  return pairs.length > 0 ? `${path}?${new URLSearchParams(pairs).toString()}` : path;
+}
+
+/** Responses give resource names, such as `charges/chg_…`, so those are accepted in place of ids. */
+function segment(collection: string, parameter: string, value: string): string {
+  const parts = value.split("/");
+  const id = parts.at(-2) === collection ? (parts.at(-1) ?? "") : value;
+  // These would turn the path into that of another route.
+  if (["", ".", ".."].includes(id)) {
+    throw new RangeError(`${parameter}: ${JSON.stringify(value)} is not an id; pass an id or a resource name`);
+  }
+  return `${collection}/${encodeURIComponent(id)}`;
+}
+
+function flatten(name: string, value: unknown): [string, string][] {
+  if (typeof value === "string" || typeof value === "boolean") return [[name, String(value)]];
+  if (typeof value === "number" || typeof value === "bigint") return [[name, digits(value, name)]];
+  if (value instanceof Date) return [[name, value.toISOString()]];
+  if (Array.isArray(value)) return value.flatMap((item) => flatten(name, item));
+  return Object.entries(value ?? {}).flatMap(([key, item]) => flatten(`${name}[${key}]`, item));
+}

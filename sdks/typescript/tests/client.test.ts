@@ -1,0 +1,235 @@
+/** The client against a scripted gateway, for what a real cluster does not do on demand. */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer, type IncomingHttpHeaders, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+import { after, test } from "node:test";
+
+import { type CallError, Client, type ClientOptions } from "paycore";
+
+type Answer = (response: ServerResponse) => void;
+
+const TRANSFER = { debit_account: "acc_a", credit_account: "acc_b", amount: { amount: 1, currency: "CNY" } };
+
+function reply(status: number, body: string | object, type = "application/json", headers = {}): Answer {
+  const written = typeof body === "string" ? body : JSON.stringify(body);
+  return (response) => response.writeHead(status, { "Content-Type": type, ...headers }).end(written);
+}
+
+function problem(status: number, code: string, members = {}, headers = {}): Answer {
+  const document = { code, detail: "as scripted", retryable: [429, 503, 504].includes(status), ...members };
+  return reply(status, document, "application/problem+json", headers);
+}
+
+const events = (body: string) => reply(200, body, "text/event-stream");
+const drop: Answer = (response) => response.destroy();
+const hang: Answer = () => undefined;
+const POSTED = reply(201, { replayed: false });
+const NO_LEADER = problem(503, "NO_LEADER");
+const UNKNOWN = problem(504, "OUTCOME_UNKNOWN", { outcome: "unknown" });
+
+const closers: (() => void)[] = [];
+after(() => closers.forEach((close) => close()));
+
+/** Gives the answers in turn, and then repeats the last. */
+async function gateway(...answers: Answer[]) {
+  const requests: { path?: string; headers: IncomingHttpHeaders; body: string; time: number }[] = [];
+  const server = createServer((request, response) => {
+    void text(request).then((body) => {
+      requests.push({ path: request.url, headers: request.headers, body, time: performance.now() });
+      answers[Math.min(requests.length, answers.length) - 1](response);
+    });
+  });
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  const close = () => server.close().closeAllConnections();
+  closers.push(close);
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, requests, close };
+}
+
+async function script(answers: Answer[], options?: ClientOptions) {
+  const { url, requests } = await gateway(...answers);
+  return { client: new Client(url, options), requests };
+}
+
+async function deadUrl(): Promise<string> {
+  const { url, close } = await gateway();
+  close();
+  return url;
+}
+
+async function take<T>(count: number, items: AsyncIterable<T>): Promise<T[]> {
+  const taken = [];
+  for await (const item of items) if (taken.push(item) === count) break;
+  return taken;
+}
+
+test("every attempt has the same key, and every call a new one", async () => {
+  const { client, requests } = await script([NO_LEADER, UNKNOWN, drop, reply(502, "<html>", "text/html"), POSTED]);
+  await client.transfer(TRANSFER);
+  await client.transfer(TRANSFER);
+  const sent = requests.map(({ headers, body }) => [String(headers["idempotency-key"]), body]);
+  assert.deepEqual(sent.slice(0, 5), Array(5).fill(sent[0]));
+  assert.notDeepEqual(sent[5], sent[0]);
+  const [, high, low] = /^"(\w{8})-(\w{4})-7\w{3}-[89ab]\w{3}-\w{12}"$/.exec(sent[0][0])!;
+  assert.ok(Math.abs(parseInt(high + low, 16) - Date.now()) < 60_000);
+});
+
+test("an error that is not retryable is sent once", async () => {
+  for (const [answer, name] of [
+    [problem(422, "INSUFFICIENT"), "RejectedError"],
+    [problem(422, "RISK_CHALLENGED"), "RefusedError"],
+    [problem(422, "FROM_A_LATER_RELEASE"), "RefusedError"],
+    [problem(503, "FROM_A_LATER_RELEASE", { retryable: false }), "RefusedError"],
+  ] as const) {
+    const { client, requests } = await script([answer, POSTED]);
+    await assert.rejects(client.transfer(TRANSFER, { idempotencyKey: "rent" }), { name, idempotencyKey: "rent" });
+    assert.equal(requests.length, 1);
+  }
+});
+
+test("only a rejection settles an unknown attempt", async () => {
+  for (const first of [UNKNOWN, drop, reply(502, "", "text/html"), reply(201, '{"replayed"')]) {
+    for (const [second, name] of [
+      [problem(503, "DISK_FULL", {}, { "Retry-After": "3600" }), "OutcomeUnknownError"],
+      [problem(401, "UNAUTHENTICATED"), "OutcomeUnknownError"],
+      [problem(422, "INSUFFICIENT"), "RejectedError"],
+    ] as const) {
+      const { client, requests } = await script([first, second]);
+      const error = (await client.transfer(TRANSFER).catch((error: unknown) => error)) as CallError;
+      assert.deepEqual([error.name, `"${error.idempotencyKey}"`], [name, requests[0].headers["idempotency-key"]]);
+    }
+  }
+});
+
+test("a write without a key is not resent after it may have applied", async () => {
+  const unkeyed = await script([NO_LEADER, drop, POSTED]);
+  await assert.rejects(unkeyed.client.createPaymentCode("acc_a"), { name: "OutcomeUnknownError" });
+  const batch = await script([drop, reply(200, {})]);
+  await batch.client.submitBatch({ requests: [{ idempotency_key: "rent", transfer: TRANSFER }] });
+  assert.deepEqual([unkeyed.requests.length, batch.requests.length], [2, 2]);
+});
+
+test("the client moves to a working gateway, and stays", async () => {
+  const draining = await gateway(problem(503, "DRAINING"));
+  const working = await gateway(problem(429, "RATE_LIMITED"), POSTED);
+  const client = new Client([await deadUrl(), draining.url, working.url]);
+  await client.transfer(TRANSFER);
+  await client.transfer(TRANSFER);
+  assert.deepEqual([draining.requests.length, working.requests.length], [1, 3]);
+});
+
+test("a call that never connects applied nothing", async () => {
+  // Node's real error, but given at once: on a busy machine an attempt could time out before it is refused.
+  const refused = await fetch(await deadUrl()).catch((error: Error) => error);
+  const client = new Client(await deadUrl(), { timeoutMs: 300, fetch: () => Promise.reject(refused as Error) });
+  await assert.rejects(client.transfer(TRANSFER), { name: "UnavailableError", message: /ECONNREFUSED/ });
+});
+
+test("Retry-After is honoured", async () => {
+  const { client, requests } = await script([problem(429, "RATE_LIMITED", {}, { "Retry-After": "1" }), POSTED]);
+  await client.transfer(TRANSFER);
+  assert.ok(requests[1].time - requests[0].time >= 1_000);
+});
+
+test("every wait is bounded", async () => {
+  const stall: Answer = (response) => response.writeHead(200).write(" ");
+  const slow = await script([hang, stall, POSTED], { attemptTimeoutMs: 500 });
+  assert.deepEqual(await slow.client.transfer(TRANSFER), { replayed: false });
+  assert.ok(parseInt(String(slow.requests[0].headers["grpc-timeout"])) <= 450);
+  const { client } = await script([hang], { attemptTimeoutMs: 600_000 });
+  await assert.rejects(client.transfer(TRANSFER, { timeoutMs: 500 }), { name: "OutcomeUnknownError" });
+  await assert.rejects(client.getCharge("chg_1", {}, { timeoutMs: 500 }), { name: "UnavailableError" });
+});
+
+test("a cancelled write that was sent has an unknown outcome", async () => {
+  let cancel = new AbortController();
+  const { client, requests } = await script([() => cancel.abort()]);
+  await assert.rejects(client.transfer(TRANSFER, { signal: cancel.signal }), { name: "OutcomeUnknownError" });
+  await assert.rejects(client.transfer(TRANSFER, { signal: cancel.signal }), { name: "AbortError" });
+  cancel = new AbortController();
+  await assert.rejects(client.getCharge("chg_1", {}, { signal: cancel.signal }), { name: "AbortError" });
+  assert.equal(requests.length, 2);
+});
+
+test("integers are exact in both directions", async () => {
+  const { client, requests } = await script([reply(201, '{"share_minor": 9007199254740993}')]);
+  const body = { ...TRANSFER, amount: { amount: 2n ** 53n + 1n, currency: "CNY" }, memo: undefined };
+  assert.equal((await client.transfer(body)).share_minor, 2n ** 53n + 1n);
+  const sent = '{"debit_account":"acc_a","credit_account":"acc_b","amount":{"amount":9007199254740993,"currency":"CNY"}}';
+  assert.equal(requests[0].body, sent);
+});
+
+test("an iterator goes past an empty page, and stops at the last", async () => {
+  const { client, requests } = await script([
+    reply(200, { data: [1], has_more: true, next_cursor: "a" }),
+    reply(200, { data: [], has_more: true, next_cursor: "b" }),
+    reply(200, { data: [2], has_more: false, next_cursor: "c" }),
+  ]);
+  assert.deepEqual(await take(5, client.iterCharges({ state: "paid" })), [1n, 2n]);
+  assert.deepEqual(
+    requests.map(({ path }) => path),
+    ["/v1/charges?state=paid", "/v1/charges?state=paid&cursor=a", "/v1/charges?state=paid&cursor=b"],
+  );
+});
+
+test("a stream resumes after its last complete message", async () => {
+  const { client, requests } = await script([
+    events(':\n\nid: 1\nevent: paid\ndata: "a\u2028b"\n\nid: 2\n\nid: 3\ndata: "cut'),
+    NO_LEADER,
+    events("id: 3\r\ndata: [9007199254740993,\r\ndata: 1]\r\n\r\n"),
+  ]);
+  assert.deepEqual(await take(2, client.streamEvents("acc_a", {}, { lastEventId: "0" })), [
+    { id: "1", event: "paid", data: "a\u2028b" },
+    { id: "3", event: "message", data: [2n ** 53n + 1n, 1n] },
+  ]);
+  assert.deepEqual(
+    requests.map(({ headers }) => headers["last-event-id"]),
+    ["0", "2", "2"],
+  );
+});
+
+test("leaving or cancelling a stream closes its connection", async () => {
+  const closed: Promise<unknown>[] = [];
+  const { client } = await script([
+    (response) => {
+      closed.push(once(response, "close"));
+      response.writeHead(200, { "Content-Type": "text/event-stream" }).write("data: 1\n\n");
+    },
+  ]);
+  await take(1, client.streamEvents("acc_a"));
+  const cancel = new AbortController();
+  const stream = client.streamEvents("acc_a", {}, { signal: cancel.signal });
+  await stream.next();
+  const waiting = stream.next();
+  setImmediate(() => cancel.abort());
+  await assert.rejects(waiting, { name: "AbortError" });
+  assert.equal((await Promise.all(closed)).length, 2);
+});
+
+test("an id cannot change the route", async () => {
+  const { client, requests } = await script([reply(200, {})]);
+  for (const name of ["charges/chg_1", "holds/hold_1", "chg_1:pay?a#b"]) await client.getCharge(name);
+  assert.deepEqual(
+    requests.map(({ path }) => path),
+    ["/v1/charges/chg_1", "/v1/charges/holds%2Fhold_1", "/v1/charges/chg_1%3Apay%3Fa%23b"],
+  );
+});
+
+test("a bad argument fails before anything is sent", async () => {
+  const { client, requests } = await script([POSTED]);
+  for (const [message, call] of [
+    [/^id/, () => client.getCharge("")],
+    [/^id/, () => client.getCharge("charges/..")],
+    [/^idempotencyKey/, () => client.transfer(TRANSFER, { idempotencyKey: "" })],
+    [/idempotencyKey/, () => client.transfer(TRANSFER, { headers: { "idempotency-key": "rent" } })],
+    [/Paycore-Proof/, () => client.transfer(TRANSFER, { headers: { "Paycore-Proof": "a\nb" } })],
+    [/^timeoutMs/, () => client.transfer(TRANSFER, { timeoutMs: 0 })],
+    [/^body.amount.amount/, () => client.transfer({ ...TRANSFER, amount: { amount: 2 ** 53, currency: "CNY" } })],
+  ] as const) {
+    await assert.rejects(call, { name: "RangeError", message });
+  }
+  assert.throws(() => new Client("localhost:7200"), /urls/);
+  assert.deepEqual(requests, []);
+});
