@@ -17,7 +17,7 @@
   let cursors = $derived<string[]>(list ? [] : []);
   // svelte-ignore state_referenced_locally (a list's interval never changes)
   const page = query<Page<T>>(() => withQuery(list, { limit: size, cursor: cursors.at(-1) }), everyMs);
-  const next = $derived(page.data?.next_cursor);
+  const next = $derived(page.data?.has_more ? page.data.next_cursor : null);
 </script>
 
 <Loaded query={page}>

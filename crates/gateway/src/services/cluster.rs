@@ -195,11 +195,13 @@ fn shard(number: u32, meta: u32, statuses: &Statuses) -> v1::ClusterShard {
     let Some((reporter, report)) = best else { return unknown };
     let leader = (report.role() == Role::Leader).then_some(reporter);
     let replicas = report.members.iter().map(|member| {
-        let behind = report.last_log_index.saturating_sub(member.matched_index);
+        // A new leader knows nothing about a member until that member answers.
+        let behind = (member.matched_index > 0)
+            .then(|| report.last_log_index.saturating_sub(member.matched_index));
         v1::ClusterReplica {
             node_id: member.node_id,
             is_voter: member.is_voter,
-            lag: leader.map(|leader| if leader == member.node_id { 0 } else { behind }),
+            lag: leader.and_then(|leader| if leader == member.node_id { Some(0) } else { behind }),
         }
     });
     v1::ClusterShard {

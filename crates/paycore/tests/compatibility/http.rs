@@ -68,7 +68,8 @@ fn fill(path: &str, with: &str) -> String {
 
 fn is_served(address: &str, method: &str, path: &str) -> bool {
     let (status, body) = match method {
-        "get" => get(address, path).unwrap(),
+        // Without the malformed cursor, the feed would never end.
+        "get" => get(address, &format!("{path}?cursor=x")).unwrap(),
         "post" => post(address, path, "key", "{}").unwrap(),
         other => panic!("{path}: this test cannot send {other} yet"),
     };

@@ -118,13 +118,10 @@ impl<'a> Publisher<'a> {
         let config = stream::Config { name: args.stream.clone(), subjects, ..Default::default() };
         let stream = jetstream.get_or_create_stream(config).await;
         let stream = stream.map_err(|why| failed("stream", &why))?;
-        let checkpoints = if let Ok(bucket) = jetstream.get_key_value(BUCKET).await {
-            bucket
-        } else {
-            let num_replicas = stream.cached_info().config.num_replicas;
-            let config = kv::Config { bucket: BUCKET.into(), num_replicas, ..Default::default() };
-            jetstream.create_key_value(config).await.map_err(|why| failed("bucket", &why))?
-        };
+        let bucket = bucket_stream(stream.cached_info().config.num_replicas);
+        jetstream.get_or_create_stream(bucket).await.map_err(|why| failed("bucket", &why))?;
+        let checkpoints = jetstream.get_key_value(BUCKET).await;
+        let checkpoints = checkpoints.map_err(|why| failed("bucket", &why))?;
         Ok(Self { args, jetstream, stream, checkpoints, acknowledged: 0 })
     }
 
@@ -212,6 +209,20 @@ impl<'a> Publisher<'a> {
             }
             Err(why) => Err(from_nats(why)),
         }
+    }
+}
+
+/// The stream behind the key-value bucket. `create_key_value` would make the same, but fails on NATS 2.9.
+fn bucket_stream(num_replicas: usize) -> stream::Config {
+    stream::Config {
+        name: format!("KV_{BUCKET}"),
+        subjects: vec![format!("$KV.{BUCKET}.>")],
+        max_messages_per_subject: 1,
+        discard: stream::DiscardPolicy::New,
+        allow_rollup: true,
+        deny_delete: true,
+        num_replicas,
+        ..Default::default()
     }
 }
 

@@ -71,6 +71,7 @@ const NEVER_DEBIT: &str = "AcceptOffer AdvanceClock BindCard CancelRepaymentPlan
     SetCustomerIdentity SetCustomerLevel SetCustomerLimit SetEndpoint SetPassword SetTenantIsolation SetTenantPair
     SetWalletDefaults SettleBankDay SettleCharge ShareCardReminder ShareCharge StopAutopay StopEndpoint UnbindCard
     SetTenantEndpoint StopTenantEndpoint RotateTenantEndpointSecret ReplayTenantEvents
+    MoveLeader DrainNode UndrainNode SetNodeCondition StartRush StopRush
     UnfreezeAccount UnprotectWallet VerifyCard VoidHold WithdrawTable WriteDownPayment";
 
 /// What a class 1 account may ever pay, in fen.
