@@ -254,7 +254,7 @@ async fn the_door_describes_itself_without_a_network() {
             let query = if method == "get" { "?nonsense=1" } else { "" };
             let target = path.replace("{id}", "x") + query;
             let answer = http.send(&method.to_uppercase(), &target, &[], None).await;
-            let code = answer.code();
+            let code = if answer.status == 200 { String::new() } else { answer.code() };
             assert!(
                 !["ROUTE_NOT_FOUND", "METHOD_NOT_ALLOWED"].contains(&code.as_str()),
                 "{method} {path}: {code}"
