@@ -14,7 +14,7 @@ export default defineConfig({
   server: { proxy: { '/v1': process.env.PAYCORE_HTTP ?? 'http://127.0.0.1:7200' } },
   build: {
     // The gateway embeds these files under fixed names.
-    outDir: '../crates/gateway/console',
+    outDir: '../crates/ingress/console',
     emptyOutDir: true,
     modulePreload: false,
     rolldownOptions: {

@@ -1,6 +1,6 @@
 //! Compiles the protobuf without `protoc`, and makes the catalogue's table.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
 #[path = "build/catalogue.rs"]
@@ -17,6 +17,27 @@ fn proto_files(directory: &str) -> io::Result<Vec<PathBuf>> {
     files.retain(|file| file.extension().is_some_and(|extension| extension == "proto"));
     files.sort();
     Ok(files)
+}
+
+/// What tonic generates for a unary call, on the client and on the server, and the same through `src/erased.rs`.
+const ERASED: [(&str, &str); 2] = [
+    (
+        "self.inner.unary(req, path, codec).await",
+        "crate::erased::response(self.inner.unary(crate::erased::request(req), path, codec).await)",
+    ),
+    ("grpc.unary(method, req)", "grpc.unary(crate::erased::Method::of(method), req)"),
+];
+
+/// Rewrites the unary calls in a generated file. A tonic that words them differently still works, and only compiles more slowly.
+fn erase_unary_calls(generated: &Path) -> io::Result<()> {
+    let mut code = fs::read_to_string(generated)?;
+    for (typed, erased) in ERASED {
+        if !code.contains(typed) {
+            println!("cargo::warning=tonic did not generate `{typed}`; update ERASED in build.rs");
+        }
+        code = code.replace(typed, erased);
+    }
+    fs::write(generated, code)
 }
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -38,6 +59,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             .bytes(".paycore.cluster.v1")
             .compile_fds_with_config(compiler.file_descriptor_set(), config)?;
     }
+
+    erase_unary_calls(&out.join("paycore.v1.rs"))?;
 
     // The same service for gateways, whose sessions have types of their own.
     let own = out.join("gateway");

@@ -20,7 +20,7 @@ pub const GENERATED_BYTES_MAX: u64 = 256 << 20;
 pub const RUN_DATA_BYTES_MAX: u64 = 16 << 30;
 
 /// Bytes at the start of a file that are examined to recognise UTF-16.
-pub(crate) const HEAD_BYTES: usize = 4 << 10;
+pub const HEAD_BYTES: usize = 4 << 10;
 
 /// Reads a file or a pipe of at most `bytes_max` bytes.
 ///
@@ -82,7 +82,7 @@ pub fn decode(bytes: &[u8]) -> io::Result<String> {
 }
 
 /// The encoding that a byte order mark names, or UTF-16 if the zero bytes of its ASCII characters show.
-pub(crate) fn unicode_form(bytes: &[u8]) -> Option<&'static Encoding> {
+pub fn unicode_form(bytes: &[u8]) -> Option<&'static Encoding> {
     if let Some((encoding, _)) = Encoding::for_bom(bytes) {
         return Some(encoding);
     }

@@ -1,5 +1,8 @@
 //! What surrounds one invocation: the screen, and the settings that hold.
 
+use std::future::poll_fn;
+use std::pin::pin;
+
 use crate::config::{Flag, Layers, Problem, Settings};
 use crate::context::{self, Aliases};
 use crate::exit::Failure;
@@ -55,11 +58,12 @@ pub fn bare_screen(global: &Global) -> Screen {
 /// # Errors
 /// As the future; and when the process may not open another file.
 pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(|why| Failure::io("cannot start the async runtime", &why))?
-        .block_on(future)
+    let (mut future, mut result) = (Box::pin(future), None);
+    runtime::block_on(pin!(poll_fn(|context| {
+        future.as_mut().poll(context).map(|output| result = Some(output))
+    })))
+    .map_err(|why| Failure::io("cannot start the async runtime", &why))?;
+    result.expect("the future has ended")
 }
 
 fn layers(global: &Global, reach: Option<Vec<Flag>>) -> Result<Layers, Failure> {

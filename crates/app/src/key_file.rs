@@ -24,8 +24,8 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::time::SystemTime;
 
-use gateway::keyring::{self, KeyEntry, Keyring, KeyringError, Rate, Scope};
-use gateway::{ApiKey, KeyMac, MacKey};
+use access::keyring::{self, KeyEntry, Keyring, KeyringError, Rate, Scope};
+use access::{ApiKey, KeyMac, MacKey};
 use jiff::Timestamp;
 use ledger::TenantId;
 use serde::{Deserialize, Serialize};

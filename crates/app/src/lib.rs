@@ -18,6 +18,5 @@ pub mod replace_file;
 pub mod settings_file;
 pub mod signals;
 pub mod stamp;
-pub mod table;
 
 pub use invocation::{Invocation, bare_screen, block_on};

@@ -8,10 +8,14 @@ use tracing_subscriber::EnvFilter;
 use crate::config::{Log, LogFormat};
 use crate::exit::Failure;
 
-/// Log targets of release 0.1.0, and the targets that their events have now.
+/// Log targets of earlier releases, and the targets that their events have now.
 const MOVED_TARGETS: &[(&str, &str)] = &[
     ("consensus::log", "storage::log"),
     ("consensus::store", "storage::store"),
+    ("gateway::gateway", "ingress::server"),
+    ("gateway::http", "ingress::http"),
+    ("gateway::incoming", "access::incoming"),
+    ("gateway::tls", "access::tls"),
     ("paycore::bank", "bank"),
     ("paycore::bank::errands", "bank::external_calls"),
     ("paycore::callbacks", "server::webhooks"),

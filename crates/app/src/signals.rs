@@ -4,6 +4,9 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::exit::Failure;
 
+/// Ends when a server is to stop. It is boxed, so that a server is compiled once for all its callers.
+pub type StopSignal<'a> = std::pin::Pin<Box<dyn Future<Output = Result<(), Failure>> + 'a>>;
+
 /// Returns when the process is asked to stop, by SIGTERM or from the keyboard.
 ///
 /// # Errors

@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use gateway::{BankNews, BankSaid, CardBanks, CardBill, HolderCheck, News};
 use products::bank::Word;
 use products::customer::{BankVerdict, CheckId};
 use products::repayment::Action;
+use wire::card_banks::{BankNews, BankSaid, CardBanks, CardBill, HolderCheck, News};
 use wire::convert::{CardNumber, key};
 
 use super::client::BankClient;

@@ -10,13 +10,13 @@ use app::config::BankSpec;
 use app::exit::Failure;
 use app::outbound::{cause, read_body};
 use bytes::Bytes;
-use gateway::{BankSaid, CardBill, HolderCheck, News};
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{Method, StatusCode};
 use ledger::{Currency, TenantId};
 use products::customer::{BankVerdict, Bill, CheckId};
 use reqwest::{Client, Url};
 use serde::de::DeserializeOwned;
+use wire::card_banks::{BankSaid, CardBill, HolderCheck, News};
 
 use super::protocol::{
     ANSWER_BYTES_MAX, Answer, CodeCheck, DayFile, FILE_BYTES_MAX, NameCheck, Named, Owed, Payment,

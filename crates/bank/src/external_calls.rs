@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use gateway::BankSaid;
 use ledger::{AccountKind, Order, TenantId, Time};
 use products::BusinessDate;
 use products::ExternalResult;
 use products::bank::{Fate, Word};
 use products::customer::{self, Card, bills};
 use products::repayment::{Action, Bank, Errand, errand};
+use wire::card_banks::BankSaid;
 use wire::convert::key;
 
 use super::client::BankClient;

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use app::exit::Failure;
-use app::table::{Layout, Options, Source, Table};
 use ledger::OrderId;
 use products::repayment::Bank;
 use serde::{Deserialize, Serialize};
+use spreadsheet::{Layout, Options, Source, Table};
 use wire::convert::RepaymentId;
 
 /// What an answer shows of who has given it.

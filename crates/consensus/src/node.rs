@@ -21,6 +21,7 @@ mod tenancy;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use futures::future::BoxFuture;
 use tokio::sync::{Semaphore, mpsc, watch};
 
 use crate::clock::{ClockAlarm, ClusterClock};
@@ -257,17 +258,19 @@ impl Node {
     }
 
     /// Takes the node out of service in good order: what it acknowledged is durable anyway.
-    pub async fn shutdown(&self) {
-        self.0.going_down.send_replace(true);
-        for replica in self.replicas() {
-            replica.host.ends.send_replace(true);
-            if let Err(error) = replica.host.raft.shutdown().await {
-                tracing::error!(shard = replica.shard(), %error, "a group did not end well");
+    pub fn shutdown(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.0.going_down.send_replace(true);
+            for replica in self.replicas() {
+                replica.host.ends.send_replace(true);
+                if let Err(error) = replica.host.raft.shutdown().await {
+                    tracing::error!(shard = replica.shard(), %error, "a group did not end well");
+                }
+                replica.host.shard.close().await;
             }
-            replica.host.shard.close().await;
-        }
-        let log = self.0.log.clone();
-        self.0.offload.run(move || log.close()).await;
+            let log = self.0.log.clone();
+            self.0.offload.run(move || log.close()).await;
+        })
     }
 }
 

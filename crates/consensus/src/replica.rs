@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use ledger::{
     AccountId, ColdName, ColdValue, Decided, Ledger, Posting, PostingKey, ScopedKey, Time,
     posting_range,
@@ -371,18 +372,20 @@ impl Replica {
 
     /// Asks this node, if it leads, to make another voter the leader. Returns at once. Watch the leadership, and ask again when that does
     /// not change: the other one takes over only with the whole log on its disk.
-    pub async fn transfer_leadership(&self, to: u64) {
-        if let Err(stopped) = self.host.raft.trigger().transfer_leader(to).await {
-            tracing::warn!(shard = self.shard(), %stopped, "no hand-over");
-        }
+    pub fn transfer_leadership(&self, to: u64) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if let Err(stopped) = self.host.raft.trigger().transfer_leader(to).await {
+                tracing::warn!(shard = self.shard(), %stopped, "no hand-over");
+            }
+        })
     }
 
     /// Makes a checkpoint now, lets memory and log go as far as it allows, and returns the entry it covers.
     ///
     /// # Errors
     /// `StorageFull` when the disk has no room for one; others when the group or the store has stopped.
-    pub async fn checkpoint(&self) -> std::io::Result<u64> {
-        self.keeper.checkpoint().await
+    pub fn checkpoint(&self) -> BoxFuture<'_, std::io::Result<u64>> {
+        Box::pin(async move { self.keeper.checkpoint().await })
     }
 
     /// Whether this node, `own`, has lately heard the shard's leader, and a majority of its voters. Raft alone remembers

@@ -9,28 +9,26 @@ mod attribution;
 use std::sync::Arc;
 use std::time::Duration;
 
+use access::keyring::{KeyEntry, Keyring, Scope, Scopes};
+use access::{ApiKey, Bucket, KeyMac};
 use ledger::directory::LEVEL_2;
 use ledger::{Authority, Command, Directory, TenantId};
 use tokio::sync::watch;
-use tonic::Request;
-use wire::audit_log::{Fingerprint, REASON};
+use wire::audit_log::Fingerprint;
 use wire::convert::{Behalf, CredentialFault, Forbidden, Intent, Refusal, ToIntent, invalid};
 
-use crate::api_key::{ApiKey, KeyMac};
-use crate::in_process::Outer;
-use crate::keyring::{KeyEntry, Keyring, Scope, Scopes};
 use crate::keys::Keys;
-use crate::rate::Bucket;
+use crate::outer::Outer;
 
 /// Where a caller's key stands: `Bearer pk_…`.
-pub(crate) const AUTHORIZATION: &str = "authorization";
+pub const AUTHORIZATION: &str = "authorization";
 
 /// Where the operator says for which tenant a call is. Others need not say it, and may name themselves only.
-pub(crate) const TENANT: &str = "paycore-tenant";
+pub const TENANT: &str = "paycore-tenant";
 
 /// Whom a gateway lets in.
 #[derive(Clone, Debug)]
-pub(crate) struct Access {
+pub struct Access {
     /// Who has one of these keys. Without keys whoever reaches the gateway is the operator: for one that only its own
     /// machine reaches.
     pub(crate) keys: Option<Keys>,
@@ -42,9 +40,9 @@ pub(crate) struct Access {
 
 /// What a caller may do.
 #[derive(Clone, Debug)]
-pub(crate) struct Grant {
+pub struct Grant {
     /// On whose behalf the call is.
-    pub(crate) tenant: TenantId,
+    pub tenant: TenantId,
     scopes: Scopes,
     /// The keyring that knew the API key, and its hash there.
     key: Option<(Arc<Keyring>, KeyMac)>,
@@ -56,23 +54,13 @@ pub(crate) struct Grant {
 }
 
 impl Access {
-    /// What the caller may do who sent this with a gRPC call.
-    ///
-    /// # Errors
-    /// As [`Self::grant`].
-    pub(crate) fn grant_call<T>(&self, call: &Request<T>) -> Result<Grant, Refusal> {
-        let value = |name| call.metadata().get(name).map(|value| value.as_bytes());
-        self.grant(value(AUTHORIZATION), value(TENANT))?
-            .with_origin(value(REASON), call.extensions().get())
-    }
-
     /// What the caller may do who sent these headers.
     ///
     /// # Errors
     /// [`Refusal::Unauthenticated`] without a key that is good here, [`Refusal::PermissionDenied`] when it names a
     /// tenant that is not its own, [`Refusal::InvalidField`] when what it names is no tenant, and
     /// [`Refusal::DirectoryUnread`] for a key that may be in a directory that has not been read yet.
-    pub(crate) fn grant(
+    pub fn grant(
         &self,
         authorization: Option<&[u8]>,
         tenant: Option<&[u8]>,
@@ -165,7 +153,7 @@ fn read_tenant(header: &[u8]) -> Result<TenantId, Refusal> {
 
 impl Grant {
     /// On whose behalf the call is, and what his aliases stand for.
-    pub(crate) fn behalf(&self) -> Behalf<'_> {
+    pub fn behalf(&self) -> Behalf<'_> {
         match &self.directory {
             Some(directory) => Behalf::new(self.tenant, directory),
             None => Behalf::before_directory(self.tenant),
@@ -176,7 +164,7 @@ impl Grant {
     ///
     /// # Errors
     /// [`Refusal::PermissionDenied`].
-    pub(crate) fn check_moves(&self) -> Result<(), Refusal> {
+    pub fn check_moves(&self) -> Result<(), Refusal> {
         if self.scopes.allow(Scope::Tenant) {
             return Ok(());
         }
@@ -198,13 +186,13 @@ impl Grant {
     ///
     /// # Errors
     /// When it cannot be read, or the caller may not ask for it.
-    pub(crate) fn read<T: ToIntent>(&self, wanted: &T) -> Result<Intent, Refusal> {
+    pub fn read<T: ToIntent>(&self, wanted: &T) -> Result<Intent, Refusal> {
         self.allow(wanted.to_intent(self.behalf())?)
     }
 
     /// Counts one request against the tenant's rate; or says how long to wait. An HTTP request counts once, whatever
     /// methods it calls.
-    pub(crate) fn charge_one(&self) -> Result<(), Duration> {
+    pub fn charge_one(&self) -> Result<(), Duration> {
         self.bucket
             .as_ref()
             .filter(|_| Outer::current().is_none())
@@ -212,7 +200,7 @@ impl Grant {
     }
 
     /// Counts requests against the tenant's rate. So many of them, the first ones, may go on.
-    pub(crate) fn charge(&self, requests: usize) -> usize {
+    pub fn charge(&self, requests: usize) -> usize {
         self.bucket.as_ref().map_or(requests, |bucket| bucket.take(requests))
     }
 

@@ -72,13 +72,13 @@ impl Way {
 
 /// What a call's caller is owed besides the answer.
 #[derive(Debug)]
-pub(crate) struct Caller {
+pub struct Caller {
     /// When its caller stops waiting.
-    pub(crate) deadline: Instant,
+    pub deadline: Instant,
     /// Its trace, if it has one.
-    pub(crate) trace: Option<Arc<Traced>>,
+    pub trace: Option<Arc<Traced>>,
     /// How the payer has proven who he is, for the risk engine.
-    pub(crate) proof: Option<Arc<str>>,
+    pub proof: Option<Arc<str>>,
 }
 
 impl From<Instant> for Caller {
@@ -92,9 +92,9 @@ impl From<Instant> for Caller {
 #[derive(Debug)]
 pub(crate) struct Call {
     /// When its caller stops waiting.
-    pub(crate) deadline: Instant,
+    pub deadline: Instant,
     /// Its trace, if it has one.
-    pub(crate) trace: Option<Arc<Traced>>,
+    pub trace: Option<Arc<Traced>>,
     state: Mutex<State>,
 }
 

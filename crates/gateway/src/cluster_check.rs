@@ -42,7 +42,7 @@ pub struct ClusterCheck {
 
 impl ClusterCheck {
     /// Opens `nodes` for traffic once they agree. Returns only if they do not.
-    pub(crate) async fn run(mut self, nodes: &Nodes) -> ChangedSetting {
+    pub async fn run(mut self, nodes: &Nodes) -> ChangedSetting {
         let mut answers = ask(nodes).await;
         while answers.is_empty() {
             sleep(RETRY_AFTER).await;

@@ -7,10 +7,10 @@ use tonic::metadata::MetadataMap;
 use wire::convert::{Refusal, invalid};
 use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX};
 
-use crate::in_process::Outer;
+use crate::outer::Outer;
 
 /// The header that says how long a caller waits, on gRPC and HTTP.
-pub(crate) const TIMEOUT: &str = "grpc-timeout";
+pub const TIMEOUT: &str = "grpc-timeout";
 
 /// How long before the caller stops waiting its answer goes out at the latest, a tenth of its time or this: an answer
 /// that says what is known is worth more than the caller's own time-out, and it takes a moment to arrive.
@@ -27,7 +27,7 @@ pub(crate) fn of_call(metadata: &MetadataMap) -> Instant {
 
 /// The deadline of a call over HTTP, by the same header with the same default and bound. No library wrote it: who wrote
 /// nonsense is told.
-pub(crate) fn of_header(said: Option<&[u8]>) -> Result<Instant, Refusal> {
+pub fn of_header(said: Option<&[u8]>) -> Result<Instant, Refusal> {
     let timeout = match said {
         Some(said) => read(said).ok_or_else(|| {
             let expected = "one to eight digits and a unit (H, M, S, m, u or n), such as 500m";
@@ -48,7 +48,7 @@ pub(crate) fn of_frame(timeout_ms: u32) -> Instant {
 }
 
 /// The deadline of work that starts now and may take this long.
-pub(crate) fn within(timeout: Duration) -> Instant {
+pub fn within(timeout: Duration) -> Instant {
     let timeout = timeout.min(DEADLINE_MAX);
     let margin = timeout.checked_div(10).unwrap_or(timeout).min(MARGIN_MAX);
     let now = Instant::now();

@@ -1,4 +1,4 @@
-//! How a gateway reaches nodes: what links need of a network, and nothing else.
+//! How a gateway reaches nodes: what links and reads need of a network, and nothing else.
 //!
 //! In production the network is tonic's (`nodes.rs`); a simulation has one of its own. A stream keeps its order and doubles
 //! nothing; it may break at any moment, and what was on it may still arrive.
@@ -18,6 +18,9 @@ pub trait Dial: fmt::Debug + Send + Sync {
 
     /// Learns of a node that somebody named, unless it is known.
     fn learn(&self, named: &Leader);
+
+    /// Forgets a node that has been retired.
+    fn forget(&self, node: u64);
 
     /// Asks a node one question. It may take for ever: whoever asks has a deadline.
     fn ask(

@@ -16,15 +16,14 @@ use ledger::directory::{Heard, Name, Record};
 use ledger::{Directory, Time};
 use runtime::Instant;
 use tokio::sync::{Mutex, watch};
-use tokio::time::{MissedTickBehavior, interval};
 use tonic::Status;
 use wire::proto::cluster::{DirectoryPage, Leader};
 use wire::{Failure, status};
 
-use crate::nodes::Nodes;
+use crate::dial::Dial;
 use crate::reads::Reads;
 
-pub(crate) use api::DirectoryApi;
+pub use api::DirectoryApi;
 
 /// How often the meta group is asked for what has changed: a key that was revoked elsewhere is void this much later.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -39,7 +38,7 @@ const FIRST_LOOK_MAX: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(crate) struct Follower {
     reads: Arc<Reads>,
-    nodes: Arc<Nodes>,
+    nodes: Arc<dyn Dial>,
     known: watch::Sender<Arc<Directory>>,
     is_read: watch::Sender<bool>,
     /// Allows one read at a time, and holds the start of the last one that succeeded.
@@ -49,7 +48,7 @@ pub(crate) struct Follower {
 impl Follower {
     pub(crate) fn new(
         reads: Arc<Reads>,
-        nodes: Arc<Nodes>,
+        nodes: Arc<dyn Dial>,
         known: watch::Sender<Arc<Directory>>,
     ) -> Self {
         Self { reads, nodes, known, is_read: watch::Sender::new(false), looking: Mutex::new(None) }
@@ -67,16 +66,15 @@ impl Follower {
 
     /// Looks again and again, until it is dropped.
     pub(crate) async fn run(self: Arc<Self>) {
-        let mut looks = interval(LOOK_EVERY);
-        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            looks.tick().await;
+            let next = runtime::sleep(LOOK_EVERY);
             let now = Instant::now();
             let limit = if *self.is_read.borrow() { LOOK_MAX } else { FIRST_LOOK_MAX };
             let deadline = now.checked_add(limit).unwrap_or(now);
             if let Err(why) = self.look(deadline).await {
                 tracing::debug!(%why, "the directory could not be read; what is known stays");
             }
+            next.await;
         }
     }
 

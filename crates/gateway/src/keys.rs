@@ -2,10 +2,9 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use access::keyring::Keyring;
 use ledger::Directory;
 use tokio::sync::watch;
-
-use crate::keyring::Keyring;
 
 /// Two sources of keys, and the keyring that was made of them last.
 #[derive(Clone, Debug)]

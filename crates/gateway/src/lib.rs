@@ -1,6 +1,7 @@
-//! The edge: gRPC and HTTP in, fixed records out, one stream to each shard's leader.
+//! The public API's services, and the routing of their requests over one stream to each shard's leader. The listeners are in the
+//! `ingress` crate, and the network towards the nodes is a [`Dial`], so the simulator runs this code too.
 //!
-//! Three gRPC doors (unary, batch, session) and the HTTP door lead to one router. A request is checked, encoded once, in
+//! Unary calls, batches, sessions and HTTP requests all lead to one router. A request is checked, encoded once, in
 //! the layout that the log keeps, straight into what waits for its shard's leader, and forgotten: what comes back is 24
 //! bytes at the same place of the same frame.
 //!
@@ -20,55 +21,54 @@
 //! - A gateway keeps nothing that a restart would miss (A9).
 //! - A request that may have been proposed is never answered as if it had not been: once a frame went out and its stream
 //!   broke, only the ledger's own answer or `OUTCOME_UNKNOWN` will do.
-//! - Whoever calls is looked up before anything else, and what he asks for is asked on his tenant's behalf alone.
+//! - A caller is authenticated before anything else, and acts only within its tenant.
 //! - Everything that waits is counted against one budget, and the budget has a bound (A11).
 
-mod api_key;
+mod admission;
+mod api;
 mod auth;
 mod budget;
 mod call;
-mod callbacks;
 mod cluster_check;
 mod config;
-mod deadline;
+pub mod deadline;
 mod dial;
 mod directory;
-mod gateway;
-mod grpc;
-mod http;
-mod in_process;
-mod incoming;
-pub mod keyring;
 mod keys;
 mod link;
 pub mod meter;
 mod nodes;
+mod outer;
 mod pool;
-mod rate;
 mod reads;
 mod risk;
 mod router;
 mod services;
 mod session;
+mod setup;
 #[cfg(feature = "simulated")]
 pub mod simulated;
-pub mod tls;
 mod trace;
 mod traffic;
 mod unread;
 
-pub use api_key::{ApiKey, KeyMac, MacKey};
-pub use callbacks::{Callbacks, EndpointKeys, is_private};
+pub use api::{Api, check_batch, refused};
+pub use auth::{AUTHORIZATION, Access, Grant, TENANT};
+pub use call::Caller;
 pub use cluster_check::ClusterCheck;
 pub use config::{ConfigError, GatewayConfig, Limits, Topology};
 pub use dial::{Dial, Wire};
-pub use gateway::{Gateway, ServeError};
-pub use incoming::{Connection, Port, Remote, Shown, connections};
-pub use keyring::Keyring;
+pub use directory::DirectoryApi;
 pub use meter::{Meter, Standing, Vitals};
+pub use nodes::Nodes;
+pub use outer::Outer;
 pub use pool::{TenantPermit, TenantPool};
-pub use risk::{Payment, RiskEngine, Verdict};
-pub use services::cards::HolderCheck;
-pub use services::customers::{BankNews, BankSaid, CardBanks, CardBill, News};
-pub use services::faults::FaultInjector;
+pub use reads::Reads;
+pub use risk::{PROOF, Payment, RiskEngine, Verdict};
+pub use router::{Halt, Router};
+pub use services::bills::Parts;
+pub use services::cluster::ClusterApi;
+pub use services::faults::{FaultInjector, FaultsApi};
 pub use services::passwords::Passwords;
+pub use setup::{Options, Setup};
+pub use trace::{About, Sampling, TRACEPARENT, Traced};

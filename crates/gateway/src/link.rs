@@ -30,6 +30,8 @@ pub(crate) struct Link {
     queue: Mutex<Queue>,
     wake: Notify,
     leader: watch::Sender<Option<u64>>,
+    /// Wakes reads in their order of arrival. A `watch` wakes in random order, which no seed could repeat.
+    leader_found: Notify,
 }
 
 /// Somebody heard a node say that it does not lead.
@@ -61,6 +63,7 @@ impl Link {
             queue: Mutex::new(Queue::default()),
             wake: Notify::new(),
             leader: watch::Sender::new(None),
+            leader_found: Notify::new(),
         }
     }
 
@@ -86,6 +89,17 @@ impl Link {
     /// The node that leads the shard, as far as the link knows.
     pub(crate) fn leader(&self) -> watch::Receiver<Option<u64>> {
         self.leader.subscribe()
+    }
+
+    /// The shard's leader, as soon as there is one.
+    pub(crate) async fn wait_for_leader(&self) -> u64 {
+        loop {
+            let found = self.leader_found.notified();
+            if let Some(node) = *self.leader.borrow() {
+                return node;
+            }
+            found.await;
+        }
     }
 
     /// Tells the driver that its leader may not lead any more, so that it looks before the next request does.

@@ -145,7 +145,7 @@ impl Meter {
     }
 
     /// A bank has said what became of a payment, perhaps not for the first time.
-    pub(crate) fn called_back(&self, is_again: bool) {
+    pub fn called_back(&self, is_again: bool) {
         let [first, again] = &self.called;
         if is_again { again } else { first }.increment(1);
     }
@@ -195,7 +195,8 @@ impl Meter {
 #[derive(Clone, Debug)]
 pub struct Vitals {
     pub(crate) budget: Arc<Budget>,
-    pub(crate) standing: watch::Receiver<Standing>,
+    /// Follows the leaders and the readiness.
+    pub standing: watch::Receiver<Standing>,
 }
 
 /// How a gateway stands with its shards.

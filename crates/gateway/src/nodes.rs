@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use access::tls::Identity;
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt};
 use tokio::sync::{mpsc, watch};
@@ -17,7 +18,6 @@ use wire::proto::cluster::{Leader, ReadReply, ReadRequest};
 
 use crate::config::{Topology, is_address};
 use crate::dial::{Dial, Wire};
-use crate::tls::Identity;
 
 /// How long a connection may take to be made.
 const CONNECT_MAX: Duration = Duration::from_secs(1);
@@ -35,7 +35,7 @@ const NODES_MAX: usize = 256;
 
 /// The nodes that are known.
 #[derive(Debug)]
-pub(crate) struct Nodes {
+pub struct Nodes {
     known: Mutex<BTreeMap<u64, Node>>,
     /// False until [`crate::ClusterCheck`] has passed.
     is_open: AtomicBool,
@@ -52,10 +52,7 @@ struct Node {
 
 impl Nodes {
     /// The configured nodes. Connections are made when they are needed.
-    pub(crate) fn new(
-        topology: &Topology,
-        identity: Option<watch::Receiver<Arc<Identity>>>,
-    ) -> Self {
+    pub fn new(topology: &Topology, identity: Option<watch::Receiver<Arc<Identity>>>) -> Self {
         let nodes =
             Self { known: Mutex::new(BTreeMap::new()), is_open: AtomicBool::new(true), identity };
         for (node, address) in topology.replicas().iter().flatten() {
@@ -64,15 +61,13 @@ impl Nodes {
         nodes
     }
 
-    pub(crate) fn set_open(&self, is_open: bool) {
+    /// Allows or forbids requests to the nodes.
+    pub fn set_open(&self, is_open: bool) {
         self.is_open.store(is_open, Ordering::Relaxed);
     }
 
     /// Follows the addresses of a topology that is edited.
-    pub(crate) async fn follow(
-        self: Arc<Self>,
-        mut addresses: watch::Receiver<BTreeMap<u64, String>>,
-    ) {
+    pub async fn follow(self: Arc<Self>, mut addresses: watch::Receiver<BTreeMap<u64, String>>) {
         while addresses.changed().await.is_ok() {
             self.update(&addresses.borrow());
         }
@@ -135,11 +130,6 @@ impl Nodes {
         }
     }
 
-    /// Lets go of a node that has left for good.
-    pub(crate) fn forget(&self, node: u64) {
-        self.lock().remove(&node);
-    }
-
     fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Node>> {
         self.known.lock().expect("nothing panics while it holds the nodes")
     }
@@ -152,6 +142,10 @@ impl Dial for Nodes {
 
     fn learn(&self, named: &Leader) {
         Self::learn(self, named);
+    }
+
+    fn forget(&self, node: u64) {
+        self.lock().remove(&node);
     }
 
     fn ask(

@@ -31,7 +31,6 @@ use wire::convert::{
 };
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
-use wire::proto::cluster::shard_client::ShardClient;
 use wire::proto::cluster::{
     AccountQuestion, ClockAnswer, ClockQuestion, CutPage, CutPageQuestion, CutQuestion,
     DirectoryPage, DirectoryQuestion, EventsQuestion, HoldQuestion, Leader, OrderQuestion,
@@ -42,8 +41,9 @@ use wire::status::Said;
 use wire::{Failure, Reply, status};
 
 use self::envelope_views::EnvelopeViews;
+use crate::api::refused;
+use crate::dial::Dial;
 use crate::link::{Link, Suspicion, pause};
-use crate::nodes::Nodes;
 use crate::router::Router;
 
 /// How often a question is asked at the most: as often as a request is sent.
@@ -55,9 +55,9 @@ const ASK_MAX: Duration = Duration::from_secs(2);
 
 /// Asks the shards.
 #[derive(Debug)]
-pub(crate) struct Reads {
+pub struct Reads {
     router: Arc<Router>,
-    nodes: Arc<Nodes>,
+    nodes: Arc<dyn Dial>,
     /// The nodes that were configured to have a replica of each shard, in the order of the shards.
     replicas: Vec<Vec<u64>>,
     /// The directory, as far as it is known.
@@ -76,7 +76,7 @@ struct Ask {
 impl Reads {
     pub(crate) fn new(
         router: Arc<Router>,
-        nodes: Arc<Nodes>,
+        nodes: Arc<dyn Dial>,
         replicas: Vec<Vec<u64>>,
         known: watch::Receiver<Arc<Directory>>,
     ) -> Self {
@@ -157,7 +157,8 @@ impl Reads {
         Ok((bucket, convert::position(reply.index, Time(reply.time_ms))))
     }
 
-    pub(crate) async fn hold(
+    /// Reads a hold.
+    pub async fn hold(
         &self,
         behalf: Behalf<'_>,
         asked: &v1::GetHoldRequest,
@@ -596,7 +597,7 @@ impl Reads {
                 // Replicas move: one that is not where it was is looked for everywhere.
                 None if ask.stale_ok && attempt > 0 => any(&self.nodes.ids()),
                 None if ask.stale_ok => any(&self.replicas(link.shard())),
-                None => leader(link, ask.deadline).await,
+                None => timeout_at(ask.deadline, link.wait_for_leader()).await.ok(),
             };
             let Some(node) = node else { continue };
             match self.ask_node(node, link.shard(), &ask, left).await {
@@ -620,7 +621,6 @@ impl Reads {
         ask: &Ask,
         left: Duration,
     ) -> Result<ReadReply, Miss> {
-        let channel = self.nodes.channel(node).ok_or(Miss::Failed(Failure::NoLeader))?;
         let patience = left.min(ASK_MAX);
         let request = ReadRequest {
             shard: shard.into(),
@@ -628,10 +628,9 @@ impl Reads {
             timeout_ms: u32::try_from(patience.as_millis()).unwrap_or(u32::MAX),
             question: Some(ask.question.clone()),
         };
-        let mut client = ShardClient::new(channel);
-        let answered = timeout(patience, client.read(request)).await;
+        let answered = timeout(patience, self.nodes.ask(node, request)).await;
         let status = match answered {
-            Ok(Ok(reply)) => return Ok(reply.into_inner()),
+            Ok(Ok(reply)) => return Ok(reply),
             Ok(Err(status)) => status,
             Err(_) => return Err(Miss::Failed(Failure::DeadlinePassed)),
         };
@@ -678,13 +677,6 @@ enum Miss {
     Final(Box<Status>),
 }
 
-/// The shard's leader, as soon as there is one.
-async fn leader(link: &Link, deadline: Instant) -> Option<u64> {
-    let mut leader = link.leader();
-    let known = timeout_at(deadline, leader.wait_for(Option::is_some)).await.ok()?;
-    known.ok().and_then(|known| *known)
-}
-
 fn any(replicas: &[u64]) -> Option<u64> {
     let last = replicas.len().checked_sub(1)?;
     replicas.get(rand::random_range(0..=last)).copied()
@@ -705,11 +697,6 @@ fn show(
         next_page_token: next.text(),
         position: Some(position),
     })
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "it is what `map_err` hands over")]
-pub(crate) fn refused(refusal: Refusal) -> Status {
-    status::refusal(&refusal)
 }
 
 /// An answer that this release cannot read is no answer: its node is newer.

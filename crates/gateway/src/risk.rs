@@ -34,7 +34,7 @@ const LOOK_UPS: usize = 64;
 const LOOK_UP_MAX: Duration = Duration::from_millis(500);
 
 /// Where a caller says how the payer has proven who he is.
-pub(crate) const PROOF: &str = "paycore-proof";
+pub const PROOF: &str = "paycore-proof";
 
 /// Asks a risk engine.
 pub trait RiskEngine: Debug + Send + Sync {
@@ -43,9 +43,7 @@ pub trait RiskEngine: Debug + Send + Sync {
 }
 
 /// What a risk engine says to a payment: the later ones are stricter.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, utoipa::ToSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
     /// It may be made.

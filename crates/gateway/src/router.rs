@@ -23,7 +23,7 @@ const LEG_BYTES: usize = 40;
 
 /// Why a request goes no further than its door.
 #[derive(Debug)]
-pub(crate) enum Halt {
+pub enum Halt {
     /// It will be refused again.
     Refused(Refusal),
     /// It may be sent again.
@@ -50,7 +50,7 @@ impl From<Refusal> for Halt {
 
 /// Checks requests against the gateway's bounds and hands them to their shards' links.
 #[derive(Debug)]
-pub(crate) struct Router {
+pub struct Router {
     shards: Shards,
     links: Vec<Arc<Link>>,
     meta: Arc<Link>,
@@ -77,12 +77,12 @@ impl Router {
     }
 
     /// What counts for it.
-    pub(crate) fn meter(&self) -> &Meter {
+    pub fn meter(&self) -> &Meter {
         &self.meter
     }
 
     /// Which calls are traced.
-    pub(crate) const fn sampling(&self) -> Sampling {
+    pub const fn sampling(&self) -> Sampling {
         self.sampling
     }
 

@@ -1,5 +1,6 @@
 //! The calls of the public API, one file for each product or family. The gRPC and HTTP listeners share them.
 
+mod accounts;
 mod annotations;
 pub(crate) mod audit;
 mod audit_log;
@@ -14,7 +15,6 @@ mod closures;
 pub(crate) mod cluster;
 mod credit;
 pub(crate) mod customers;
-mod dispatch;
 pub(crate) mod envelopes;
 pub(crate) mod events;
 pub(crate) mod faults;
@@ -33,8 +33,6 @@ mod security;
 mod service_orders;
 pub(crate) mod suspense;
 mod tenant_endpoint;
+mod transfers;
 pub(crate) mod turn;
 mod wallets;
-
-pub(crate) use dispatch::Services;
-mod transfers;

@@ -14,10 +14,10 @@ use wire::proto::gateway::payments_server::SERVICE_NAME;
 use wire::session::{Frame, Outcomes, Request};
 use wire::{Failure, status};
 
+use crate::api::{Api, check_batch};
 use crate::auth::{Access, Grant};
 use crate::call::{Caller, Finished, Way};
 use crate::deadline;
-use crate::grpc::check_batch;
 use crate::reads::Reads;
 use crate::risk::RiskDesk;
 use crate::router::{Halt, Router};
@@ -45,8 +45,9 @@ type Told = mpsc::UnboundedSender<Result<(u64, Finished), Status>>;
 
 /// Opens a session.
 pub(crate) fn open(
-    (router, risk, reads): (Arc<Router>, Option<Judge>, Option<Arc<Reads>>),
-    (access, grant): (Access, Grant),
+    api: &Api,
+    grant: Grant,
+    proof: Option<Arc<str>>,
     frames: impl Frames,
     draining: watch::Receiver<bool>,
 ) -> Answers {
@@ -55,6 +56,9 @@ pub(crate) fn open(
     let room = Arc::new(Semaphore::new(
         usize::try_from(REQUESTS_IN_FLIGHT_MAX).expect("32,768 fit everywhere"),
     ));
+    let (router, reads, access) =
+        (Arc::clone(&api.router), Arc::clone(&api.reads), api.access.clone());
+    let risk = api.risk.clone().map(|risk| (risk, proof));
     let reader = Reader { router, risk, reads, access, grant, told, room };
     let _goes_on = runtime::spawn(reader.run(frames, draining));
     UnboundedReceiverStream::new(answers)
@@ -80,7 +84,7 @@ struct Reader {
     router: Arc<Router>,
     risk: Option<Judge>,
     /// Absent in the simulator, whose gateways do not read.
-    reads: Option<Arc<Reads>>,
+    reads: Arc<Reads>,
     access: Access,
     grant: Grant,
     told: Told,
@@ -137,12 +141,12 @@ impl Reader {
             call.fail(Failure::Overloaded);
             return Some(());
         }
-        let reads = self.reads.as_ref().filter(|_| wanted.iter().any(Request::is_reversal));
+        let has_reversal = wanted.iter().any(Request::is_reversal);
         let read = read_all(grant, wanted);
-        if reads.is_some() || self.risk.is_some() {
+        if has_reversal || self.risk.is_some() {
             let mut intents: Vec<_> = read.collect();
-            if let Some(reads) = reads {
-                reads.resolve_reversals(&mut intents, deadline).await;
+            if has_reversal {
+                self.reads.resolve_reversals(&mut intents, deadline).await;
             }
             if let Some((risk, proof)) = &self.risk {
                 intents = risk.judge(intents, (proof.as_ref(), deadline)).await;

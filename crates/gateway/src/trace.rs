@@ -20,18 +20,18 @@ use runtime::Instant;
 const SCOPE: &str = "paycore.gateway";
 
 /// W3C's header.
-pub(crate) const TRACEPARENT: &str = "traceparent";
+pub const TRACEPARENT: &str = "traceparent";
 
 /// What goes with it.
 const TRACESTATE: &str = "tracestate";
 
 /// What a call's span says about it, by OpenTelemetry's semantic conventions.
 #[derive(Debug)]
-pub(crate) struct About {
+pub struct About {
     /// The span's name: the method, or the verb and the route.
-    pub(crate) name: String,
+    pub name: String,
     /// What else is known at the door.
-    pub(crate) attributes: Vec<KeyValue>,
+    pub attributes: Vec<KeyValue>,
 }
 
 impl About {
@@ -43,7 +43,7 @@ impl About {
 
 /// Decides which calls are traced.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Sampling {
+pub struct Sampling {
     /// Of 2^32 calls without a caller's word, so many; `None` when nothing is traced at all.
     of_all: Option<u32>,
 }
@@ -56,14 +56,14 @@ impl Sampling {
         clippy::cast_sign_loss,
         reason = "a probability, clamped"
     )]
-    pub(crate) fn of(ratio: f64) -> Self {
+    pub fn of(ratio: f64) -> Self {
         let of_all = ratio.clamp(0.0, 1.0) * f64::from(u32::MAX);
         Self { of_all: Some(of_all as u32) }
     }
 
     /// The span of a call, if it is to have one. `said` finds what its caller says under a name; `about` is asked only
     /// for a span.
-    pub(crate) fn begin<'a>(
+    pub fn begin<'a>(
         self,
         said: impl Fn(&str) -> Option<&'a str>,
         about: impl FnOnce() -> About,
@@ -90,28 +90,28 @@ impl Sampling {
 
 /// A call that is traced. Its span ends with it.
 #[derive(Debug)]
-pub(crate) struct Traced {
+pub struct Traced {
     context: Context,
     begun: Instant,
 }
 
 impl Traced {
     /// Its name, as it travels.
-    pub(crate) fn parent(&self) -> Option<String> {
+    pub fn parent(&self) -> Option<String> {
         let mut carrier = HashMap::new();
         global::get_text_map_propagator(|known| known.inject_context(&self.context, &mut carrier));
         carrier.remove(TRACEPARENT)
     }
 
     /// The trace's id, 32 hexadecimal digits; `None` when nothing collects it.
-    pub(crate) fn id(&self) -> Option<String> {
+    pub fn id(&self) -> Option<String> {
         let span = self.context.span();
         let about = span.span_context();
         about.is_valid().then(|| about.trace_id().to_string())
     }
 
     /// It was answered over HTTP, with this status.
-    pub(crate) fn answered(&self, status: u16) {
+    pub fn answered(&self, status: u16) {
         let span = self.context.span();
         span.set_attribute(KeyValue::new("http.response.status_code", i64::from(status)));
         if status >= 500 {

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use app::exit::Failure;
-use app::table::shown;
 use ledger::AccountId;
+use spreadsheet::shown;
 
 use super::job::Import;
 use super::keys::Keys;

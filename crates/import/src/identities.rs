@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
 
 use app::exit::{self, Failure};
-use app::table::shown;
+use spreadsheet::shown;
 
 use super::job::{Import, OnPaid};
 use super::payments::Payments;

@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use app::context::Aliases;
 use app::exit::Failure;
 use app::output::{Screen, money};
-use app::table::{Options, PaymentColumns, Source, Table};
 use clap::ValueEnum;
 use ledger::AMOUNT_MAX;
 use rust_decimal::Decimal;
 use sha2::{Digest, Sha256};
+use spreadsheet::{Options, PaymentColumns, Source, Table};
 use tokio::time::Instant;
 
 use super::keys::Keys;
@@ -147,7 +147,7 @@ impl Import {
             let bytes = reader.fill_buf().map_err(|why| Failure::io(&self.source, &why))?;
             let count = bytes.len();
             if count == 0 {
-                let sheet = app::table::fold(self.job.format.sheet.as_deref().unwrap_or_default());
+                let sheet = spreadsheet::fold(self.job.format.sheet.as_deref().unwrap_or_default());
                 return Ok(Keys {
                     namespace: self.map.namespace.clone(),
                     digest: hash.finalize().into(),

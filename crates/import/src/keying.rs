@@ -4,7 +4,7 @@
 
 use app::exit::Failure;
 use app::output::one_line;
-use app::table::{ColumnName, fold};
+use spreadsheet::{ColumnName, fold};
 
 use super::job::Import;
 use super::resume::Admitted;

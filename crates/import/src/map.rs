@@ -11,7 +11,7 @@ use serde::Deserialize;
 use super::row::{Party, Reading};
 use super::template::Template;
 use app::config::{Problem, nearest};
-use app::table::{BadRow, ColumnName, Delimiter, Layout, Record, fold, shown};
+use spreadsheet::{BadRow, ColumnName, Delimiter, Layout, Record, fold, shown};
 
 /// Columns of a file at the most.
 const COLUMNS_MAX: usize = 1_000;

@@ -5,9 +5,9 @@ use std::hash::{BuildHasher, RandomState};
 
 use app::context::Aliases;
 use app::exit::Failure;
-use app::table::{BadRow, Payment, Record, plain};
 use ledger::{AMOUNT_MAX, AccountId, Amount, Currency};
 use sha2::{Digest, Sha256};
+use spreadsheet::{BadRow, Payment, Record, plain};
 
 use super::map::Opening;
 use super::report::Entry;

@@ -7,11 +7,11 @@ use std::io::{BufRead, Read};
 
 use app::context::Aliases;
 use app::exit::Failure;
-use app::table::{
-    BadRow, LINE_BYTES_MAX, Payment, ROW_BYTES_MAX, Record, Source, names_a_total, shown,
-};
 use ledger::Amount;
 use rust_decimal::Decimal;
+use spreadsheet::{
+    BadRow, LINE_BYTES_MAX, Payment, ROW_BYTES_MAX, Record, Source, names_a_total, shown,
+};
 
 use super::map::{Dialect, Map};
 use super::plan::Plan;
@@ -109,7 +109,7 @@ impl<R: BufRead> Lines<R> {
             {
                 record.fault = Some(BadRow::OpenQuote);
             } else {
-                record.cells = app::table::split(&mut self.parser, text);
+                record.cells = spreadsheet::split(&mut self.parser, text);
             }
             return Ok(Some(record));
         }

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use app::exit::Failure;
 use app::output::Screen;
-use app::table::BadRow;
 use bincode::{Decode, Encode};
 use ledger::AccountId;
+use spreadsheet::BadRow;
 use wire::spreadsheet::text_cell;
 
 use super::sink::{Task, TaskKind, Verdict};

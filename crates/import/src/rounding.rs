@@ -3,8 +3,8 @@
 //! Consecutive numbers share their first 15 digits, so two rows match only if one ends in zeros and all else is equal.
 
 use app::exit::Failure;
-use app::table::{BadRow, Record, plain};
 use bincode::{Decode, Encode};
+use spreadsheet::{BadRow, Record, plain};
 
 use super::job::Import;
 use super::keys::{Keys, Scheme};

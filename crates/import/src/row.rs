@@ -1,8 +1,8 @@
 //! Turns one row of the file into one payment.
 
-use app::table::{BadRow, ColumnName, Payment, Record, clean, plain};
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Currency};
+use spreadsheet::{BadRow, ColumnName, Payment, Record, clean, plain};
 
 use super::map::Opening;
 use super::rounding::LongNumbers;

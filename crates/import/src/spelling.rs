@@ -1,13 +1,13 @@
 //! Catches one name in two spellings, which would open a second account or pay a row again.
 //!
-//! All spellings of a name share a [plain](app::table::plain) one. A name that was used in its plain spelling is found in the
+//! All spellings of a name share a [plain](spreadsheet::plain) one. A name that was used in its plain spelling is found in the
 //! ledger, as an account or a key. Any other spelling leaves a bookmark under the plain one.
 
 use std::collections::HashMap;
 
 use app::exit::Failure;
-use app::table::shown;
 use ledger::AccountId;
+use spreadsheet::shown;
 
 use super::accounts::find_owned;
 use super::job::Import;

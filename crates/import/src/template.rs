@@ -5,9 +5,9 @@
 //! is written with every byte escaped that is not plain, and a template must keep two values apart by a byte that is
 //! not plain either.
 
-use app::table::{BadRow, ColumnName, Record};
 use ledger::{AccountId, Slot};
 use sha2::{Digest, Sha256};
+use spreadsheet::{BadRow, ColumnName, Record};
 
 use super::map::{Column, Columns};
 

@@ -65,7 +65,7 @@ impl Fixture {
             file: self.path("file.csv"),
             map: self.path("map.toml"),
             periods: None,
-            format: app::table::Options::default(),
+            format: spreadsheet::Options::default(),
             total: None,
             on_paid: OnPaid::Stop,
             has_new_identity: false,

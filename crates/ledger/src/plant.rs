@@ -80,11 +80,13 @@ pub enum Plant {
     BillReturnedPurchase,
     /// A closed credit line keeps its limit, and goes on lending.
     LendAfterClosing,
+    /// A gateway tells a merchant that a payment code was rejected, and leaves the charge payable.
+    LeaveChargeOpen,
 }
 
 impl Plant {
     /// Every bug.
-    pub const ALL: [Self; 34] = [
+    pub const ALL: [Self; 35] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -119,6 +121,7 @@ impl Plant {
         Self::StaleCreditDate,
         Self::BillReturnedPurchase,
         Self::LendAfterClosing,
+        Self::LeaveChargeOpen,
     ];
 
     /// Its name, as `PAYCORE_PLANT` says it.
@@ -159,6 +162,7 @@ impl Plant {
             Self::StaleCreditDate => "stale-credit-date",
             Self::BillReturnedPurchase => "bill-returned-purchase",
             Self::LendAfterClosing => "lend-after-closing",
+            Self::LeaveChargeOpen => "leave-charge-open",
         }
     }
 

@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use gateway::MacKey;
+use access::MacKey;
 use ledger::{AccountId, Time};
 use tokio::sync::watch;
 use tonic::transport::{Channel, Endpoint};
@@ -311,7 +311,7 @@ fn start(
         let files = None;
         let plan =
             gateway_process::Plan { topology, listeners, trace, sockets, guests, files, faults };
-        app::block_on(gateway_process::serve(plan, Supervisor::none(), asked))
+        gateway_process::serve(plan, Supervisor::none(), Box::pin(asked))
     });
     threads.push(thread.map_err(|why| Failure::io("a thread", &why))?);
     Ok(threads)

@@ -7,6 +7,7 @@
 //!
 //! - **Invariant:** in production a call here costs what tokio's own costs: there is nothing between.
 
+mod blocking;
 mod late;
 #[cfg(not(feature = "simulated"))]
 mod real;
@@ -14,6 +15,7 @@ mod real;
 pub mod simulated;
 mod wall;
 
+pub use blocking::block_on;
 pub use late::Late;
 #[cfg(not(feature = "simulated"))]
 pub use real::{

@@ -7,8 +7,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
+use access::MacKey;
 use anyhow::{Context, Result, bail, ensure};
-use gateway::MacKey;
 use loadtest::bench::{PARENT, free_ports};
 use serde_json::Value;
 use tempfile::TempDir;

@@ -9,10 +9,10 @@ use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
+use access::{Callbacks, MacKey};
 use app::exit::Failure;
 use app::output::{Paint, Show};
 use client::{AccountId, TenantId};
-use gateway::{Callbacks, MacKey};
 use serde::Serialize;
 
 pub(crate) const TENANT: TenantId = TenantId(1);

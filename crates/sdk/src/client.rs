@@ -10,13 +10,20 @@ use tonic::{Response, Status};
 use wire::convert::Refusal;
 use wire::limits::{BATCH_REQUESTS_MAX, DEADLINE_DEFAULT, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
+use wire::proto::v1::admin_client::AdminClient;
+use wire::proto::v1::bills_client::BillsClient;
+use wire::proto::v1::bookmarks_client::BookmarksClient;
+use wire::proto::v1::charges_client::ChargesClient;
+use wire::proto::v1::clock_client::ClockClient;
+use wire::proto::v1::customers_client::CustomersClient;
+use wire::proto::v1::directory_client::DirectoryClient;
+use wire::proto::v1::envelopes_client::EnvelopesClient;
+use wire::proto::v1::events_client::EventsClient;
+use wire::proto::v1::offers_client::OffersClient;
 use wire::proto::v1::request::Command;
 use wire::status;
 
-use crate::credentials::{
-    AdminDoor, BillsDoor, ChargesDoor, ClockApi, Credentials, CustomersDoor, DirectoryDoor, Door,
-    EnvelopesDoor, EventsDoor, OffersDoor, RepaymentsDoor,
-};
+use crate::credentials::{Credentials, PaymentsApi, Transport};
 use crate::error::Error;
 use crate::posted::Posted;
 use crate::request::Request;
@@ -40,7 +47,7 @@ const WINDOW_BYTES: u32 = 8 << 20;
 pub struct Client {
     channel: Channel,
     credentials: Credentials,
-    inner: Door,
+    inner: PaymentsApi,
     timeout: Duration,
 }
 
@@ -242,55 +249,55 @@ impl Client {
     }
 
     /// The connection with this client's credentials, for any generated service client.
-    pub(crate) fn transport(&self) -> InterceptedService<Channel, Credentials> {
+    pub(crate) fn transport(&self) -> Transport {
         InterceptedService::new(self.channel.clone(), self.credentials.clone())
     }
 
-    pub(crate) fn admin(&self) -> AdminDoor {
-        self.credentials.admin_over(self.channel.clone())
+    pub(crate) fn admin(&self) -> AdminClient<Transport> {
+        AdminClient::new(self.transport()).max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
-    pub(crate) fn envelopes_door(&self) -> EnvelopesDoor {
-        self.credentials.envelopes_over(self.channel.clone())
+    pub(crate) fn envelopes_door(&self) -> EnvelopesClient<Transport> {
+        EnvelopesClient::new(self.transport())
     }
 
-    pub(crate) fn offers_door(&self) -> OffersDoor {
-        self.credentials.offers_over(self.channel.clone())
+    pub(crate) fn offers_door(&self) -> OffersClient<Transport> {
+        OffersClient::new(self.transport())
     }
 
-    pub(crate) fn repayments_door(&self) -> RepaymentsDoor {
-        self.credentials.repayments_over(self.channel.clone())
+    pub(crate) fn repayments_door(&self) -> RepaymentsClient<Transport> {
+        RepaymentsClient::new(self.transport())
     }
 
-    pub(crate) fn charges_door(&self) -> ChargesDoor {
-        self.credentials.charges_over(self.channel.clone())
+    pub(crate) fn charges_door(&self) -> ChargesClient<Transport> {
+        ChargesClient::new(self.transport())
     }
 
-    pub(crate) fn customers_door(&self) -> CustomersDoor {
-        self.credentials.customers_over(self.channel.clone())
+    pub(crate) fn customers_door(&self) -> CustomersClient<Transport> {
+        CustomersClient::new(self.transport())
     }
 
-    pub(crate) fn bills_door(&self) -> BillsDoor {
-        self.credentials.bills_over(self.channel.clone())
+    pub(crate) fn bills_door(&self) -> BillsClient<Transport> {
+        BillsClient::new(self.transport())
     }
 
-    pub(crate) fn events_door(&self) -> EventsDoor {
-        self.credentials.events_over(self.channel.clone())
+    pub(crate) fn events_door(&self) -> EventsClient<Transport> {
+        EventsClient::new(self.transport())
     }
 
-    pub(crate) fn directory_door(&self) -> DirectoryDoor {
-        self.credentials.directory_over(self.channel.clone())
+    pub(crate) fn directory_door(&self) -> DirectoryClient<Transport> {
+        DirectoryClient::new(self.transport()).max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
-    pub(crate) fn clock_api(&self) -> ClockApi {
-        self.credentials.clock_over(self.channel.clone())
+    pub(crate) fn clock_api(&self) -> ClockClient<Transport> {
+        ClockClient::new(self.transport())
     }
 
-    pub(crate) fn bookmarks_api(&self) -> crate::credentials::BookmarksApi {
-        self.credentials.bookmarks_over(self.channel.clone())
+    pub(crate) fn bookmarks_api(&self) -> BookmarksClient<Transport> {
+        BookmarksClient::new(self.transport())
     }
 
-    pub(crate) fn inner(&self) -> Door {
+    pub(crate) fn inner(&self) -> PaymentsApi {
         self.inner.clone()
     }
 

@@ -8,57 +8,17 @@ use tonic::transport::Channel;
 use tonic::{Request, Status};
 use wire::convert::{CredentialFault, Refusal};
 use wire::limits::MESSAGE_BYTES_MAX;
-use wire::proto::v1::admin_client::AdminClient;
-use wire::proto::v1::bills_client::BillsClient;
-use wire::proto::v1::bookmarks_client::BookmarksClient;
-use wire::proto::v1::charges_client::ChargesClient;
-use wire::proto::v1::clock_client::ClockClient;
-use wire::proto::v1::customers_client::CustomersClient;
-use wire::proto::v1::directory_client::DirectoryClient;
-use wire::proto::v1::envelopes_client::EnvelopesClient;
-use wire::proto::v1::events_client::EventsClient;
-use wire::proto::v1::offers_client::OffersClient;
 use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::repayments_client::RepaymentsClient;
 use wire::status;
 
 use crate::error::Error;
 
-/// The gateway's door, with what this client shows at it.
-pub(crate) type Door = PaymentsClient<InterceptedService<Channel, Credentials>>;
+/// A connection that sends a client's credentials with every call.
+pub(crate) type Transport = InterceptedService<Channel, Credentials>;
 
-/// The operator's door.
-pub(crate) type AdminDoor = AdminClient<InterceptedService<Channel, Credentials>>;
-
-/// The directory's door.
-pub(crate) type DirectoryDoor = DirectoryClient<InterceptedService<Channel, Credentials>>;
-
-/// The envelopes' door.
-pub(crate) type EnvelopesDoor = EnvelopesClient<InterceptedService<Channel, Credentials>>;
-
-/// The offers' door.
-pub(crate) type OffersDoor = OffersClient<InterceptedService<Channel, Credentials>>;
-
-/// The repayments' door.
-pub(crate) type RepaymentsDoor = RepaymentsClient<InterceptedService<Channel, Credentials>>;
-
-/// The charges' door.
-pub(crate) type ChargesDoor = ChargesClient<InterceptedService<Channel, Credentials>>;
-
-/// The customers' door.
-pub(crate) type CustomersDoor = CustomersClient<InterceptedService<Channel, Credentials>>;
-
-/// The bills' door.
-pub(crate) type BillsDoor = BillsClient<InterceptedService<Channel, Credentials>>;
-
-/// The events' door.
-pub(crate) type EventsDoor = EventsClient<InterceptedService<Channel, Credentials>>;
-
-/// The clock service.
-pub(crate) type ClockApi = ClockClient<InterceptedService<Channel, Credentials>>;
-
-/// The bookmark service.
-pub(crate) type BookmarksApi = BookmarksClient<InterceptedService<Channel, Credentials>>;
+/// The client of the `Payments` service.
+pub(crate) type PaymentsApi = PaymentsClient<Transport>;
 
 /// What a client shows with every call. The key is marked as sensitive: nothing writes it into a log.
 #[derive(Clone, Debug, Default)]
@@ -93,68 +53,11 @@ impl Credentials {
         Ok(())
     }
 
-    /// The door of the gateway at the other end of a connection.
-    pub(crate) fn over(&self, channel: Channel) -> Door {
+    /// The `Payments` service at the other end of a connection.
+    pub(crate) fn over(&self, channel: Channel) -> PaymentsApi {
         PaymentsClient::with_interceptor(channel, self.clone())
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX)
-    }
-
-    /// The envelopes' door there.
-    pub(crate) fn envelopes_over(&self, channel: Channel) -> EnvelopesDoor {
-        EnvelopesClient::with_interceptor(channel, self.clone())
-    }
-
-    /// The offers' door there.
-    pub(crate) fn offers_over(&self, channel: Channel) -> OffersDoor {
-        OffersClient::with_interceptor(channel, self.clone())
-    }
-
-    /// The repayments' door there.
-    pub(crate) fn repayments_over(&self, channel: Channel) -> RepaymentsDoor {
-        RepaymentsClient::with_interceptor(channel, self.clone())
-    }
-
-    /// The charges' door there.
-    pub(crate) fn charges_over(&self, channel: Channel) -> ChargesDoor {
-        ChargesClient::with_interceptor(channel, self.clone())
-    }
-
-    /// The customers' door there.
-    pub(crate) fn customers_over(&self, channel: Channel) -> CustomersDoor {
-        CustomersClient::with_interceptor(channel, self.clone())
-    }
-
-    /// The bills' door there.
-    pub(crate) fn bills_over(&self, channel: Channel) -> BillsDoor {
-        BillsClient::with_interceptor(channel, self.clone())
-    }
-
-    /// The events' door there.
-    pub(crate) fn events_over(&self, channel: Channel) -> EventsDoor {
-        EventsClient::with_interceptor(channel, self.clone())
-    }
-
-    /// The clock service there.
-    pub(crate) fn clock_over(&self, channel: Channel) -> ClockApi {
-        ClockClient::with_interceptor(channel, self.clone())
-    }
-
-    /// The bookmark service there.
-    pub(crate) fn bookmarks_over(&self, channel: Channel) -> BookmarksApi {
-        BookmarksClient::with_interceptor(channel, self.clone())
-    }
-
-    /// The directory's door there.
-    pub(crate) fn directory_over(&self, channel: Channel) -> DirectoryDoor {
-        DirectoryClient::with_interceptor(channel, self.clone())
-            .max_decoding_message_size(MESSAGE_BYTES_MAX)
-    }
-
-    /// The operator's door there.
-    pub(crate) fn admin_over(&self, channel: Channel) -> AdminDoor {
-        AdminClient::with_interceptor(channel, self.clone())
-            .max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 }
 

@@ -8,7 +8,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 use wire::proto::v1::{SessionRequest, SessionResponse};
 
-use crate::credentials::Door;
+use crate::credentials::PaymentsApi;
 
 /// The transport of a session. Each stream may go to a different gateway.
 pub trait Dial: Send + 'static {
@@ -22,7 +22,7 @@ pub trait Dial: Send + 'static {
     ) -> impl Future<Output = Result<Self::Answers, Status>> + Send;
 }
 
-impl Dial for Door {
+impl Dial for PaymentsApi {
     type Answers = Streaming<SessionResponse>;
 
     async fn open(

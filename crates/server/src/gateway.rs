@@ -4,8 +4,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use gateway::{
-    ClusterCheck, FaultInjector, Gateway, GatewayConfig, Meter, ServeError, Standing, Vitals,
+    ClusterCheck, FaultInjector, GatewayConfig, Meter, Options, Passwords, Sampling, Standing,
+    Vitals,
 };
+use ingress::{Gateway, ServeError};
 use tokio::net::TcpListener;
 
 use super::admin::{self, Admin, LivenessProbe, Metrics, Reading, Sample, flag, float, series};
@@ -15,6 +17,7 @@ use app::Invocation;
 use app::config::tls::Files;
 use app::config::{GatewaySpec, Topology, Trace};
 use app::exit::Failure;
+use app::signals::StopSignal;
 
 /// Run a gateway, which serves the gRPC and HTTP APIs
 ///
@@ -105,42 +108,40 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let (listeners, trace) = (GatewaySpec { grpc, http, admin }, settings.trace.clone());
     let sockets = Sockets::default();
     let plan = Plan { topology, listeners, trace, sockets, guests, files, faults: None };
-    app::block_on(serve(plan, Supervisor::of_environment(), app::signals::asked_to_stop()))
+    serve(plan, Supervisor::of_environment(), Box::pin(app::signals::asked_to_stop()))
 }
 
-/// The same gateway, which knows whom its cluster asks and tells outside.
-fn with_outside(gateway: Gateway, topology: &Topology) -> Result<Gateway, Failure> {
-    let gateway = gateway.with_banks(topology.known_banks()).with_tariff(topology.tariff());
-    let gateway = gateway.with_test_clock(topology.has_test_clock());
-    let gateway = match bank::card_banks(&topology.banks, topology.directory())? {
-        Some(banks) => gateway.with_card_banks(banks),
-        None => gateway,
-    };
-    let gateway = match topology.callbacks()? {
-        Some(callbacks) => gateway.with_callbacks(callbacks),
-        None => gateway,
-    };
-    let gateway = match &topology.passwords {
-        Some(spec) => gateway.with_passwords(spec.read(topology.directory())?),
-        None => gateway,
-    };
-    Ok(match &topology.risk {
-        Some(spec) => gateway.with_risk(crate::risk::engine(spec, topology.directory())?),
-        None => gateway,
+/// The services' options that come from the topology.
+fn options(topology: &Topology) -> Result<Options, Failure> {
+    let directory = topology.directory();
+    let secret = topology.passwords.as_ref().map(|spec| spec.read(directory));
+    let risk = topology.risk.as_ref().map(|spec| crate::risk::engine(spec, directory));
+    Ok(Options {
+        banks: topology.known_banks(),
+        card_banks: bank::card_banks(&topology.banks, directory)?,
+        tariff: topology.tariff(),
+        callbacks: topology.callbacks()?,
+        passwords: secret.transpose()?.map(Passwords::new),
+        risk: risk.transpose()?,
+        has_test_clock: topology.has_test_clock(),
+        ..Options::default()
     })
 }
 
-/// Runs a gateway until `asked` is done.
+/// Runs a gateway on this thread until `asked` is done.
 ///
 /// # Errors
 /// When it cannot start, or its server ends by itself.
-pub async fn serve(
+pub fn serve(plan: Plan, supervisor: Supervisor, asked: StopSignal<'_>) -> Result<(), Failure> {
+    app::block_on(serve_until(plan, supervisor, asked))
+}
+
+async fn serve_until(
     plan: Plan,
     supervisor: Supervisor,
-    asked: impl Future<Output = Result<(), Failure>>,
+    mut asked: StopSignal<'_>,
 ) -> Result<(), Failure> {
     let Plan { topology, listeners, trace, sockets, guests, files, faults } = plan;
-    let mut asked = std::pin::pin!(asked);
     // The first look begins to listen: who is told that the door is open may ask to close it at once.
     if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
         return asked;
@@ -154,19 +155,23 @@ pub async fn serve(
     };
     let metrics = Metrics::new(&[("cluster", topology.name.clone()), ("role", "gateway".into())])?;
     let places = gateway::Topology::everywhere(topology.shards(), &topology.peers());
-    let gateway =
-        Gateway::new(GatewayConfig::new(places)).map_err(|why| Failure::config(why.to_string()))?;
-    let gateway = match guests {
-        Guests::Keys(file) => gateway.with_keys(crate::keys::follow(&file)?),
+    let keys = match guests {
+        Guests::Keys(file) => Some(crate::keys::follow(&file)?),
         Guests::ThisMachine => {
             let is_open = |listener: &&TcpListener| !is_private(listener);
-            if let Some(door) = std::iter::once(&listener).chain(&web).find(is_open) {
-                return Err(too_open(door));
+            if let Some(listener) = std::iter::once(&listener).chain(&web).find(is_open) {
+                return Err(too_open(listener));
             }
-            gateway
+            None
         }
-        Guests::Everybody => gateway,
+        Guests::Everybody => None,
     };
+    let meter = Arc::new(Meter::new(&*metrics.recorder()));
+    let sampling =
+        trace.otlp.as_ref().map(|_| Sampling::of(trace.sample_ratio)).unwrap_or_default();
+    let options = Options { keys, meter, sampling, ..options(&topology)? };
+    let gateway = Gateway::new(GatewayConfig::new(places), options)
+        .map_err(|why| Failure::config(why.to_string()))?;
     let gateway = match identity {
         None => gateway,
         Some(identity) => gateway
@@ -177,13 +182,8 @@ pub async fn serve(
         None => gateway,
         Some(listener) => gateway.with_http(listener),
     };
-    let gateway = with_outside(with_cluster(gateway, &topology), &topology)?;
+    let gateway = with_cluster(gateway, &topology);
     let gateway = faults.into_iter().fold(gateway, Gateway::with_faults);
-    let gateway = gateway.with_meter(Meter::new(&*metrics.recorder()));
-    let gateway = match trace.otlp {
-        Some(_) => gateway.with_traces(trace.sample_ratio),
-        None => gateway,
-    };
     let (pulse, asked_how) = LivenessProbe::new();
     let vitals = gateway.vitals();
     tokio::spawn(admin::answer(asked_how, move || sample(&vitals)));
@@ -198,7 +198,7 @@ pub async fn serve(
         supervisor.stopping();
         tracing::info!("asked to stop");
     };
-    gateway.serve(listener, shutdown).await.map_err(|why| {
+    gateway.serve(listener, Box::pin(shutdown)).await.map_err(|why| {
         if let ServeError::Topology(changed) = why {
             changed.into()
         } else {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gateway::Keyring;
+use access::Keyring;
 use tokio::sync::watch;
 
 use app::exit::Failure;
@@ -57,7 +57,7 @@ async fn look(path: PathBuf, mut seen: Option<Stamp>, keyring: watch::Sender<Arc
 
 #[cfg(test)]
 mod tests {
-    use gateway::keyring::Scope;
+    use access::keyring::Scope;
 
     use super::*;
     use app::key_file::{NewKey, add};

@@ -9,14 +9,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use access::Shown;
+use access::tls::{Door, Guests, Identity, Role};
 use consensus::failpoint::Operation;
 use consensus::{
     Certified, CheckpointOptions, Node, NodeConfig, OpenError, PeerTls, Replica, ReplicaStatus,
     Replicas, ScrubOptions, SpaceOptions, StopReason, Timing,
 };
 use futures::TryStreamExt as _;
-use gateway::Shown;
-use gateway::tls::{Door, Guests, Identity, Role};
 use ledger::Shards;
 use shard::{
     Drain, NodeContext, Process, Registrar, Shard, ShardHandle, cluster_server, shard_server,
@@ -36,6 +36,7 @@ use app::Invocation;
 use app::config::tls::Files;
 use app::config::{StoreKind, Topology};
 use app::exit::{Failure, TEMPORARY};
+use app::signals::StopSignal;
 
 /// How long a node that is asked to stop waits for others to take over what it leads.
 const HAND_OVER_MAX: Duration = Duration::from_secs(5);
@@ -97,10 +98,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let (listen, joins) = (args.listen.clone(), args.join);
     let plan =
         Plan { topology, id, listen, data, ports, joins, hands_over: true, files, partition: None };
-    let supervisor = Supervisor::of_environment();
-    let span = tracing::info_span!("node", node = plan.id);
-    let life = serve(plan, supervisor, app::signals::asked_to_stop());
-    actix::System::new().block_on(life.instrument(span))
+    serve(plan, Supervisor::of_environment(), Box::pin(app::signals::asked_to_stop()))
 }
 
 /// What a node is to be.
@@ -204,7 +202,7 @@ struct NodesOnly {
 
 impl Interceptor for NodesOnly {
     fn call(&mut self, request: Request<()>) -> Result<Request<()>, Status> {
-        let shown = request.extensions().get::<gateway::Remote>().map(|remote| remote.shown);
+        let shown = request.extensions().get::<access::Remote>().map(|remote| remote.shown);
         self.admit(request, shown)
     }
 }
@@ -223,23 +221,27 @@ impl NodesOnly {
 
 /// Passes the caller's certificate on to the audit log.
 fn show_certificate(mut request: Request<()>) -> Result<Request<()>, Status> {
-    let remote = request.extensions().get::<gateway::Remote>();
+    let remote = request.extensions().get::<access::Remote>();
     if let Some(certificate) = remote.and_then(|remote| remote.shown.certificate) {
         request.extensions_mut().insert(certificate);
     }
     Ok(request)
 }
 
-/// Runs a node until `asked` is done, or the node must stop. Needs an actix system around it.
+/// Runs a node on this thread until `asked` is done, or the node must stop.
 ///
 /// # Errors
 /// When the node cannot start, or has to stop.
-pub async fn serve(
+pub fn serve(plan: Plan, supervisor: Supervisor, asked: StopSignal<'_>) -> Result<(), Failure> {
+    let span = tracing::info_span!("node", node = plan.id);
+    actix::System::new().block_on(serve_until(plan, supervisor, asked).instrument(span))
+}
+
+async fn serve_until(
     plan: Plan,
     supervisor: Supervisor,
-    asked: impl Future<Output = Result<(), Failure>>,
+    mut asked: StopSignal<'_>,
 ) -> Result<(), Failure> {
-    let mut asked = std::pin::pin!(asked);
     // The first look begins to listen: whoever asks while the disk is still read is heard as soon as it is.
     if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
         return asked;
@@ -318,7 +320,7 @@ fn connections(
     door: Door,
     partition: Option<Partition>,
 ) -> impl futures::Stream<Item = std::io::Result<Breakable>> {
-    gateway::connections(listener, CONNECTIONS_MAX, door, gateway::Port::Node)
+    access::connections(listener, CONNECTIONS_MAX, door, access::Port::Node)
         .map_ok(move |connection| Breakable::new(connection, partition.as_ref()))
 }
 

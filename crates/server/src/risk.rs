@@ -12,7 +12,7 @@ use reqwest::header::CONTENT_TYPE;
 use reqwest::{Client, Url};
 use serde::{Deserialize, Serialize};
 
-use app::config::RiskSpec;
+use app::config::{Fallback, RiskSpec};
 use app::exit::Failure;
 use app::outbound::{cause, read_body};
 
@@ -38,7 +38,7 @@ struct Http {
     client: Client,
     url: Url,
     timeout: Duration,
-    otherwise: Verdict,
+    otherwise: Fallback,
     room: Arc<TenantPool>,
 }
 
@@ -78,8 +78,13 @@ impl RiskEngine for Http {
                 Err(_) => "no answer in time".to_owned(),
             };
             tracing::warn!(why, otherwise = ?http.otherwise, "no verdict from the risk engine");
-            let allows = http.otherwise == Verdict::Allow;
-            vec![if allows { Verdict::AllowByDefault } else { http.otherwise }; count]
+            let verdict = match http.otherwise {
+                Fallback::Allow => Verdict::AllowByDefault,
+                Fallback::Challenge => Verdict::Challenge,
+                Fallback::Hold => Verdict::Hold,
+                Fallback::Deny => Verdict::Deny,
+            };
+            vec![verdict; count]
         }
         .boxed()
     }

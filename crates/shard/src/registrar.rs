@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use consensus::{Node, Replica};
+use futures::future::LocalBoxFuture;
 use ledger::directory::{MEMBERS_MAX, Name, NodeRecord, Placement, Record};
 use ledger::{LEVEL_MAX, Shards as Count};
 use tokio::time::{MissedTickBehavior, interval};
@@ -45,22 +46,24 @@ impl Registrar {
     }
 
     /// Says what is so, as long as the node lives.
-    pub async fn run(self) {
-        let mut told: BTreeMap<Name, Record> = BTreeMap::new();
-        let mut looks = interval(LOOK_EVERY);
-        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut stopped = self.node.stopped();
-        loop {
-            tokio::select! {
-                _ = looks.tick() => {}
-                _ = stopped.changed() => return,
+    pub fn run(self) -> LocalBoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut told: BTreeMap<Name, Record> = BTreeMap::new();
+            let mut looks = interval(LOOK_EVERY);
+            looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+            let mut stopped = self.node.stopped();
+            loop {
+                tokio::select! {
+                    _ = looks.tick() => {}
+                    _ = stopped.changed() => return,
+                }
+                let mut news = self.facts();
+                news.retain(|name, record| told.get(name) != Some(record));
+                if !news.is_empty() && self.say(&news).await {
+                    told.extend(news);
+                }
             }
-            let mut news = self.facts();
-            news.retain(|name, record| told.get(name) != Some(record));
-            if !news.is_empty() && self.say(&news).await {
-                told.extend(news);
-            }
-        }
+        })
     }
 
     /// Says that a node which keeps nothing any more has left for good. Whether it is so, after a while; `None` when nobody

@@ -6,16 +6,20 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use access::MacKey;
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt};
 use gateway::simulated::Edge;
-use gateway::{Dial, Limits, Wire};
-use ledger::Request;
+use gateway::{Api, Dial, GatewayConfig, Limits, Options, Passwords, Setup, Topology, Wire};
+use ledger::batch::{get_record, records};
+use ledger::{AccountKind, Command, Request};
+use products::Rate;
 use runtime::Instant;
 use runtime::simulated::{self, Life};
 use tokio::sync::mpsc;
 use tonic::Status;
-use wire::proto::cluster::{Leader, ReadReply, ReadRequest};
+use wire::convert::ChargeTariff;
+use wire::proto::cluster::{Frame, Leader, ReadReply, ReadRequest};
 use wire::proto::v1::SessionRequest;
 use wire::{Failure, Reply, status};
 
@@ -24,6 +28,7 @@ use crate::cluster::Cluster;
 use crate::draw::Draw;
 use crate::host::address;
 use crate::lines::{ClientEnd, GatewayEnd, LINE_MAX, Lines, Said};
+use crate::oracle::Oracle;
 use crate::session::NOBODY;
 use crate::wires::answers;
 
@@ -36,12 +41,21 @@ const FOLLOW_EVERY: Duration = Duration::from_secs(3);
 /// What a request weighs at the most, for a bound on bytes that bites now and then.
 const REQUEST_BYTES: usize = 200;
 
+/// Charges that gateways create have no fee. Other work covers fees.
+pub(crate) const TARIFF: ChargeTariff = ChargeTariff { fee: Rate::ZERO, share_cap: Rate::ZERO };
+
+/// The secret with which all gateways sign payment codes.
+pub(crate) fn secret() -> MacKey {
+    MacKey::read(&"5e".repeat(32)).expect("64 hexadecimal digits")
+}
+
 /// All gateways. Clones are the same ones.
 #[derive(Clone)]
 pub(crate) struct Gateways {
     /// The clients' sessions' lines to them.
     pub(crate) lines: Lines,
     cluster: Cluster,
+    oracle: Oracle,
     places: Arc<Mutex<BTreeMap<u64, Place>>>,
 }
 
@@ -59,7 +73,7 @@ struct Running {
 
 impl Gateways {
     /// As many as were drawn, with bounds so small that they are reached. None of them runs.
-    pub(crate) fn new(seed: u64, draw: &Draw, cluster: Cluster) -> Self {
+    pub(crate) fn new(seed: u64, draw: &Draw, cluster: Cluster, oracle: Oracle) -> Self {
         let place = |number: u64| {
             let mut chance = Chance::of(seed, &format!("gateway {number}"));
             let requests = usize::try_from(chance.between(6, 40)).unwrap_or(6);
@@ -73,7 +87,7 @@ impl Gateways {
         };
         let places = (1..=draw.gateways).map(place).collect();
         let lines = Lines::new(Chance::of(seed, "lines"));
-        Self { lines, cluster, places: Arc::new(Mutex::new(places)) }
+        Self { lines, cluster, oracle, places: Arc::new(Mutex::new(places)) }
     }
 
     /// The numbers of all.
@@ -92,12 +106,16 @@ impl Gateways {
             return;
         };
         let life = Life::default();
-        let (cluster, shards) = (self.cluster.clone(), self.cluster.plan.shards);
+        let (cluster, oracle) = (self.cluster.clone(), self.oracle.clone());
+        let nodes = cluster.ids().into_iter().map(|node| (node, address(node))).collect();
+        let topology = Topology::everywhere(cluster.plan.shards, &nodes);
+        let passwords = Some(Passwords::new(secret()));
+        let options = Options { tariff: TARIFF, passwords, ..Options::default() };
+        let setup = Setup::new(GatewayConfig { topology, limits }, options);
         let beginning = async move {
-            let dial = Arc::new(SimDial { id, known: Mutex::default(), cluster });
+            let dial = Arc::new(SimDial { id, known: Mutex::default(), cluster, oracle });
             dial.follow();
-            let edge =
-                Edge::begin(shards, &(Arc::<SimDial>::clone(&dial) as Arc<dyn Dial>), limits);
+            let edge = Edge::begin(setup, &(Arc::<SimDial>::clone(&dial) as Arc<dyn Dial>));
             simulated::spawn(async move {
                 loop {
                     simulated::sleep(FOLLOW_EVERY).await;
@@ -188,6 +206,13 @@ impl Gateways {
         edge.send(deadline, requests).await
     }
 
+    /// A running gateway's services, and the life within which to call them.
+    pub(crate) fn services(&self, id: u64) -> Option<(Life, Arc<Api>)> {
+        let places = self.places();
+        let running = places.get(&id)?.running.as_ref()?;
+        Some((running.life.clone(), Arc::clone(&running.edge.api)))
+    }
+
     /// Opens a line to a gateway, which carries these frames; gives the answers. `None`: nobody takes it.
     pub(crate) async fn open_line(
         &self,
@@ -236,6 +261,7 @@ struct SimDial {
     id: u64,
     known: Mutex<BTreeSet<u64>>,
     cluster: Cluster,
+    oracle: Oracle,
 }
 
 impl fmt::Debug for SimDial {
@@ -264,6 +290,10 @@ impl Dial for SimDial {
         self.known().insert(named.node_id);
     }
 
+    fn forget(&self, node: u64) {
+        self.known().remove(&node);
+    }
+
     fn ask(
         &self,
         node: u64,
@@ -281,13 +311,38 @@ impl Dial for SimDial {
     }
 
     fn open(&self, node: u64, frames: usize) -> BoxFuture<'static, Option<Wire>> {
-        let (cluster, id) = (self.cluster.clone(), self.id);
+        let (cluster, oracle, id) = (self.cluster.clone(), self.oracle.clone(), self.id);
         async move {
             let wires = cluster.wires.clone();
             let ends = wires.open(cluster, (id, node), frames).await?;
-            Some(Wire { node, frames: ends.frames, answers: answers(ends.answers) })
+            let (frames, sent) = mpsc::channel(frames);
+            simulated::spawn(record_requests(sent, ends.frames, oracle));
+            Some(Wire { node, frames, answers: answers(ends.answers) })
         }
         .boxed()
+    }
+}
+
+/// Passes frames on, and tells the oracle of the requests to charges and customers in them. The services make those themselves,
+/// so no client knows them. The oracle learns their outcomes when it repeats every request at the end.
+async fn record_requests(
+    mut sent: mpsc::Receiver<Frame>,
+    wire: mpsc::Sender<Frame>,
+    oracle: Oracle,
+) {
+    while let Some(frame) = sent.recv().await {
+        for record in records(&frame.records) {
+            let request = record.and_then(|record| get_record(record, 0));
+            let request = request.expect("a gateway writes valid records");
+            if let Command::Make { order, .. } | Command::Act { order, .. } = request.command.bare()
+                && matches!(order.kind(), Some(AccountKind::Charge | AccountKind::Customer))
+            {
+                oracle.asks(&request);
+            }
+        }
+        if wire.send(frame).await.is_err() {
+            return;
+        }
     }
 }
 

@@ -60,7 +60,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     let accounts = Arc::new(accounts::all(cluster.plan.shards));
     let (bites, streams) = (Bites::default(), Arc::new(AtomicU64::new(1)));
     let operator = Operator::new(cluster.clone(), bites.clone());
-    let gateways = Gateways::new(seed, &draw, cluster.clone());
+    let gateways = Gateways::new(seed, &draw, cluster.clone(), oracle.clone());
     let client = |number, goes_through: &[u64]| {
         let around = (cluster.clone(), gateways.clone(), oracle.clone());
         let through = (goes_through, draw.sessions);

@@ -4,6 +4,8 @@
 //! A call to a gateway has a deadline of its own, and the next may go to another gateway with the same keys, while the first
 //! still has them on their way. Of what was certainly not done each time, a client may let go for ever.
 
+mod services;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

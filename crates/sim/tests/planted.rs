@@ -11,7 +11,7 @@ use ledger::Plant;
 
 /// Bugs, and a seed that catches each. When what seeds draw has changed it may be another's turn; then the first
 /// that catches it stands in the output.
-const CAUGHT: [(Plant, u64); 34] = [
+const CAUGHT: [(Plant, u64); 35] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -46,6 +46,7 @@ const CAUGHT: [(Plant, u64); 34] = [
     (Plant::BillReturnedPurchase, 1),
     (Plant::LendAfterClosing, 1),
     (Plant::LateAcknowledgement, 1),
+    (Plant::LeaveChargeOpen, 1),
 ];
 
 /// What clusters are drawn to be for [`Plant::PlainRead`]: it takes many reads, and leaders that do not hear of the next one.
@@ -56,8 +57,6 @@ const READS: &str = "nodes=3 shards=2 replicas=3 clients=24 harm=15000 work=tran
 /// The same for the bugs in service orders and scores, whose work the first seeds do not draw.
 const PAY_LATER: &str = "nodes=3 shards=2 replicas=3 clients=24 harm=7000 work=service-order:3,appeal:1 \
                          faults=kill,cut-off,break";
-const PAY_LATER_BUGS: [Plant; 4] =
-    [Plant::CollectTwice, Plant::ModifyInFlight, Plant::SyncInFlight, Plant::FreezeDespiteAppeal];
 
 /// The same for [`Plant::LateAcknowledgement`].
 const SLOW_LINKS: &str =
@@ -65,6 +64,9 @@ const SLOW_LINKS: &str =
 
 /// The same for the bugs of credit lines, which the first seeds do not draw.
 const CREDIT: &str = "nodes=3 shards=2 replicas=3 clients=40 harm=25000 work=credit:1 faults=kill,cut-off,break,lead";
+
+/// The same for the bug in the gateway's charge-and-pay flow.
+const CODES: &str = "nodes=3 shards=2 replicas=3 clients=8 gateways=2 harm=5000 work=payment-code:1 faults=kill,gateway-kill";
 
 /// A bug that so many seeds do not notice is missed.
 const SEEDS_MAX: u64 = 100;
@@ -98,26 +100,30 @@ fn each_planted_bug_is_caught_by_a_seed() {
     assert_eq!(missed.into_inner().unwrap(), [], "nobody notices");
 }
 
+/// The cluster and work that bring a bug out, if ordinary seeds rarely do.
+fn special_draw(plant: Plant) -> Option<&'static str> {
+    match plant {
+        Plant::CollectTwice
+        | Plant::ModifyInFlight
+        | Plant::SyncInFlight
+        | Plant::FreezeDespiteAppeal => Some(PAY_LATER),
+        Plant::StaleCreditDate | Plant::BillReturnedPurchase | Plant::LendAfterClosing => {
+            Some(CREDIT)
+        }
+        Plant::PlainRead => Some(READS),
+        Plant::LateAcknowledgement => Some(SLOW_LINKS),
+        Plant::LeaveChargeOpen => Some(CODES),
+        _ => None,
+    }
+}
+
 /// What a seed finds wrong: the first line of it.
 fn what_is_broken(sim: &Path, plant: Option<Plant>, seed: u64) -> Option<String> {
     let mut command = Command::new(sim);
     command.args(["--seed", &seed.to_string()]).env_remove("PAYCORE_PLANT");
     if let Some(plant) = plant {
         command.env("PAYCORE_PLANT", plant.name());
-    }
-    if plant.is_some_and(|plant| PAY_LATER_BUGS.contains(&plant)) {
-        command.args(["--draw", PAY_LATER]);
-    }
-    if let Some(Plant::StaleCreditDate | Plant::BillReturnedPurchase | Plant::LendAfterClosing) =
-        plant
-    {
-        command.args(["--draw", CREDIT]);
-    }
-    if plant == Some(Plant::PlainRead) {
-        command.args(["--draw", READS]);
-    }
-    if plant == Some(Plant::LateAcknowledgement) {
-        command.args(["--draw", SLOW_LINKS]);
+        command.args(special_draw(plant).iter().flat_map(|draw| ["--draw", draw]));
     }
     let ran = command.output().unwrap();
     let said = String::from_utf8_lossy(&ran.stdout);

@@ -110,15 +110,15 @@ fn seeds_hold() {
 
 #[test]
 fn later_work_is_done_and_holds() {
-    let draw = |year: &str, work: &str| -> Draw {
+    let draw = |options: &str, work: &str| -> Draw {
         let cluster = "nodes=3 shards=2 replicas=3 clients=24 harm=7000";
-        format!("{year} {cluster} work={work} faults=kill,cut-off,break").parse().unwrap()
+        format!("{options} {cluster} work={work} faults=kill,cut-off,break").parse().unwrap()
     };
     let runs = [
-        (1, draw("", LATER_WORK)),
+        (1, draw("gateways=2", LATER_WORK)),
         (2, draw("year=2018", LATER_WORK)),
         (3, draw("", OPERATORS_WORK)),
-        (4, draw("", CUSTOMERS_WORK)),
+        (4, draw("gateways=2", CUSTOMERS_WORK)),
         (5, draw("", OTHER_WAYS)),
         (6, draw("", PAY_LATER)),
         (7, draw("", PAY_LATER)),

@@ -11,9 +11,11 @@
 //! Nothing here does IO, and nothing here knows who sends.
 
 pub mod audit_log;
+pub mod card_banks;
 pub mod catalogue;
 mod codec;
 pub mod convert;
+mod erased;
 mod failure;
 mod fixed_settings;
 pub mod limits;

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use access::Callbacks;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use gateway::Callbacks;
 use http::HeaderValue;
 use reqwest::Proxy;
 use serde::Deserialize;

@@ -32,7 +32,7 @@ pub use layers::{Flag, check_file};
 pub use layers::{Layers, config_home};
 pub use passwords::PasswordSpec;
 pub use problem::{Problem, check_toml, nearest};
-pub use risk::RiskSpec;
+pub use risk::{Fallback, RiskSpec};
 pub use secret::read as read_secret;
 pub use settings::{Log, Trace};
 pub use settings::{LogFormat, Settings};

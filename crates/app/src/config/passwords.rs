@@ -7,7 +7,7 @@
 
 use std::path::{Path, PathBuf};
 
-use gateway::Passwords;
+use access::MacKey;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -24,11 +24,11 @@ pub struct PasswordSpec {
 }
 
 impl PasswordSpec {
-    /// Who makes proofs of passwords under it.
+    /// Reads the secret.
     ///
     /// # Errors
     /// When the secret cannot be read.
-    pub fn read(&self, directory: &Path) -> Result<Passwords, Failure> {
-        secret::read(&directory.join(&self.secret)).map(Passwords::new)
+    pub fn read(&self, directory: &Path) -> Result<MacKey, Failure> {
+        secret::read(&directory.join(&self.secret))
     }
 }

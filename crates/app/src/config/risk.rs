@@ -9,7 +9,6 @@
 
 use std::path::PathBuf;
 
-use gateway::Verdict;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -22,8 +21,22 @@ const fn short() -> u64 {
     200
 }
 
-const fn hold() -> Verdict {
-    Verdict::Hold
+/// The verdict on a payment that the risk engine has not judged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Fallback {
+    /// Make the payment.
+    Allow,
+    /// Ask for proof of the payer's identity.
+    Challenge,
+    /// Hold it for review.
+    Hold,
+    /// Reject it.
+    Deny,
+}
+
+const fn hold() -> Fallback {
+    Fallback::Hold
 }
 
 /// Who judges money before it moves.
@@ -39,7 +52,7 @@ pub struct RiskSpec {
     /// Verdict to use when the engine fails or does not respond in time.
     #[serde(default = "hold")]
     #[schema(default = hold)]
-    pub otherwise: Verdict,
+    pub otherwise: Fallback,
     /// PEM file with the CAs to trust for it. Default: the system's CAs.
     #[schema(value_type = Option<String>)]
     ca: Option<PathBuf>,

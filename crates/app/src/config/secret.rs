@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use gateway::MacKey;
+use access::MacKey;
 
 use crate::exit::Failure;
 

@@ -20,7 +20,7 @@ mod follow;
 
 use std::path::{Path, PathBuf};
 
-use gateway::tls::{Guests, Identity};
+use access::tls::{Guests, Identity};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

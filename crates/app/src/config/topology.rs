@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use access::Callbacks;
 use figment::Figment;
 use figment::providers::{Format as _, Toml};
-use gateway::Callbacks;
 use ledger::{SHARDS_MAX, Shards, Time};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

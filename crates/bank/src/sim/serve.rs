@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use http::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Bytes, Incoming};
@@ -256,8 +257,10 @@ fn said(status: StatusCode, body: impl Into<Bytes>) -> Said {
 }
 
 /// Serves plaintext HTTP until it is dropped.
-pub async fn serve(listener: TcpListener, bank: Bank) {
-    serve_with(listener, bank, None).await;
+pub fn serve(listener: TcpListener, bank: Bank) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        serve_with(listener, bank, None).await;
+    })
 }
 
 pub(super) async fn serve_with(listener: TcpListener, bank: Bank, tls: Option<TlsAcceptor>) {

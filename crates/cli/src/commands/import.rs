@@ -14,7 +14,7 @@ use app::config::Flag;
 use app::exit::Failure;
 use app::options::{Connection, Credentials};
 use app::output::duration;
-use app::table::{Options, fold};
+use spreadsheet::{Options, fold};
 
 /// Pay the rows of a CSV or .xlsx file, each exactly once
 ///

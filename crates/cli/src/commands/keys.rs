@@ -4,9 +4,9 @@ mod list;
 
 use std::path::PathBuf;
 
+use access::keyring::Scope;
 use clap::Subcommand;
 use client::Client;
-use gateway::keyring::Scope;
 use jiff::Timestamp;
 use serde::Serialize;
 use wire::proto::v1;

@@ -12,7 +12,7 @@ use super::views::{Done, Line, units};
 use app::Invocation;
 use app::exit::Failure;
 use app::options::{Connection, KeyArg};
-use app::table::Options;
+use spreadsheet::Options;
 
 /// Make several transfers in one request, with atomic debits
 #[derive(Debug, clap::Args)]

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use app::exit::Failure;
-use app::table::{ColumnName, Layout, Options, PaymentColumns, Source, Table};
 use ledger::{Amount, Currency};
+use spreadsheet::{ColumnName, Layout, Options, PaymentColumns, Source, Table};
 
 /// Maximum size of such a file: 2 KiB for each row of the largest payroll.
 const FILE_BYTES_MAX: u64 = 16 << 20;

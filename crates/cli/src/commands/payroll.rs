@@ -25,7 +25,7 @@ use super::views::{Amount, units};
 use app::Invocation;
 use app::exit::{self, Failure};
 use app::options::Connection;
-use app::table::{Options, shown};
+use spreadsheet::{Options, shown};
 
 /// Pay many wallets from one account, as a named batch
 ///
@@ -124,7 +124,7 @@ fn keep_released_ids(file: &mut PaymentFile) -> Result<(), Failure> {
     let reader = csv::ReaderBuilder::new().trim(csv::Trim::All).from_reader(file.source.read()?);
     let released = reader.into_deserialize().map_while(Result::ok);
     for (row, Released { id }) in file.rows.iter_mut().zip(released) {
-        if [id.as_str(), id.trim_matches('"')].map(app::table::clean).contains(&row.names[0]) {
+        if [id.as_str(), id.trim_matches('"')].map(spreadsheet::clean).contains(&row.names[0]) {
             row.names[0] = id;
         }
     }

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use openraft::async_runtime::WatchReceiver;
 use openraft::error::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, ServerState};
@@ -134,20 +135,27 @@ impl Node {
     ///
     /// # Errors
     /// When nothing was changed; or, [`ChangeError::Unknown`], when that is not known.
-    pub async fn change(&self, shard: u16, change: Change) -> Result<Changed, ChangeError> {
-        let site = Arc::clone(&self.0);
-        let host = site.desk.host(shard).ok_or(ChangeError::NotLeader { leader: None })?;
-        // Take the turn here and not in the task: tasks start in any order, so a later call could overtake this one.
-        let turn = Arc::clone(&host.change).try_lock_owned().map_err(|_| ChangeError::UnderWay)?;
-        // The change runs in its own task, because the caller may go away between its two halves.
-        let changing = runtime::spawn(async move {
-            let _turn = turn;
-            site.change(&host, shard, change).await
-        });
-        match runtime::timeout(CHANGE_MAX, changing).await {
-            Ok(Ok(changed)) => changed,
-            Ok(Err(_)) | Err(_) => Err(ChangeError::Unknown),
-        }
+    pub fn change(
+        &self,
+        shard: u16,
+        change: Change,
+    ) -> BoxFuture<'_, Result<Changed, ChangeError>> {
+        Box::pin(async move {
+            let site = Arc::clone(&self.0);
+            let host = site.desk.host(shard).ok_or(ChangeError::NotLeader { leader: None })?;
+            // Take the turn here and not in the task: tasks start in any order, so a later call could overtake this one.
+            let turn =
+                Arc::clone(&host.change).try_lock_owned().map_err(|_| ChangeError::UnderWay)?;
+            // The change runs in its own task, because the caller may go away between its two halves.
+            let changing = runtime::spawn(async move {
+                let _turn = turn;
+                site.change(&host, shard, change).await
+            });
+            match runtime::timeout(CHANGE_MAX, changing).await {
+                Ok(Ok(changed)) => changed,
+                Ok(Err(_)) | Err(_) => Err(ChangeError::Unknown),
+            }
+        })
     }
 }
 

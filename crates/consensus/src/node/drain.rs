@@ -7,6 +7,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
 
@@ -56,21 +57,25 @@ impl Node {
     ///
     /// # Errors
     /// When somebody would lose its only possible leader, or the disk fails.
-    pub async fn set_drained(&self, is_drained: bool) -> Result<bool, DrainError> {
-        let change = move |marks: Marks| Marks {
-            by_wish: is_drained,
-            for_restart: marks.for_restart && is_drained,
-        };
-        self.0.remark(is_drained, change).await
+    pub fn set_drained(&self, is_drained: bool) -> BoxFuture<'_, Result<bool, DrainError>> {
+        Box::pin(async move {
+            let change = move |marks: Marks| Marks {
+                by_wish: is_drained,
+                for_restart: marks.for_restart && is_drained,
+            };
+            self.0.remark(is_drained, change).await
+        })
     }
 
     /// Drains the node for a restart, or ends that alone. Says whether anything was different before.
     ///
     /// # Errors
     /// As [`Node::set_drained`].
-    pub async fn set_restarting(&self, is_restarting: bool) -> Result<bool, DrainError> {
-        let change = move |marks: Marks| Marks { for_restart: is_restarting, ..marks };
-        self.0.remark(is_restarting, change).await
+    pub fn set_restarting(&self, is_restarting: bool) -> BoxFuture<'_, Result<bool, DrainError>> {
+        Box::pin(async move {
+            let change = move |marks: Marks| Marks { for_restart: is_restarting, ..marks };
+            self.0.remark(is_restarting, change).await
+        })
     }
 }
 

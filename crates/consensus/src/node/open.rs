@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
+use futures::future::BoxFuture;
 use ledger::{Books, Shards};
 use rand::RngExt;
 use tokio::sync::watch;
@@ -59,86 +60,97 @@ impl Node {
     ///
     /// # Errors
     /// When what is on the disk cannot be trusted, or cannot be read.
-    pub async fn open(config: NodeConfig) -> Result<Self, OpenError> {
-        let offload = Offload::Threads;
-        let its = config.clone();
-        let ground = offload.run(move || ground(&its, offload)).await?;
-        Self::open_on(config, ground).await
+    pub fn open(config: NodeConfig) -> BoxFuture<'static, Result<Self, OpenError>> {
+        Box::pin(async move {
+            let offload = Offload::Threads;
+            let its = config.clone();
+            let ground = offload.run(move || ground(&its, offload)).await?;
+            Self::open_on(config, ground).await
+        })
     }
 
     /// The same on given ground.
     ///
     /// # Errors
     /// As [`Node::open`].
-    pub async fn open_on(config: NodeConfig, ground: Ground) -> Result<Self, OpenError> {
-        if !config.peers.contains_key(&config.node_id) {
-            return Err(OpenError::NotAPeer(config.node_id));
-        }
-        let Ground { log, is_new_log, disk_id, parts, clocks, roads, offload, has_room } = ground;
-        let stop = StopSwitch::new();
-        let watching = stop.clone();
-        log.on_failure(Box::new(move |error| drop(watching.stop(StopReason::Log(error.clone())))));
-
-        let (dir, files) = (config.data_dir.clone(), Arc::clone(&parts.files));
-        let is_log_empty = log.groups().is_empty();
-        let opened = offload.run(move || Register::open(&dir, files, is_log_empty)).await;
-        let (register, known) = opened.map_err(|error| OpenError::Roster { error })?;
-        check_identity(&known, config.node_id, disk_id, is_new_log)?;
-        let configured = (config.shards, config.peers.clone());
-        let roster = Roster::new(config.node_id, disk_id, configured, known);
-        let roster = Arc::new(roster.with_test_clock(config.test_clock.is_some()));
-        if config.joins {
-            roster.settle();
-        }
-
-        let (its, its_log, its_stop) = (config.clone(), log.clone(), stop.clone());
-        let (its_parts, its_roster) = (parts.clone(), Arc::clone(&roster));
-        let finding = move || find(&its, &its_log, (&its_parts, &its_roster), &(offload, its_stop));
-        let found = offload.run(finding).await?;
-        let has_checkpoint = found.values().find(|(_, shard)| shard.state.mark().is_some());
-        if let Some((_, shard)) = has_checkpoint.filter(|_| is_new_log) {
-            return Err(OpenError::LogMissing { shard: shard.number });
-        }
-        let clock = ClusterClock::new(clocks, Clock::new(roster.members().len()));
-        let clock = Arc::new(clock.with_test_clock(config.test_clock));
-        let (witness, going_down) = (Arc::new(Witness::default()), watch::Sender::new(false));
-        let (desk, calls) = Desk::new(
-            Arc::clone(&roster),
-            Arc::clone(&witness),
-            Arc::clone(&clock),
-            (has_room.subscribe(), going_down.subscribe()),
-        );
-        for (group, (log, shard)) in &found {
-            if let Some(mark) = shard.state.mark() {
-                roster.record(*group, &mark.meta.last_membership);
+    pub fn open_on(
+        config: NodeConfig,
+        ground: Ground,
+    ) -> BoxFuture<'static, Result<Self, OpenError>> {
+        Box::pin(async move {
+            if !config.peers.contains_key(&config.node_id) {
+                return Err(OpenError::NotAPeer(config.node_id));
             }
-            if !log.is_pristine() || shard.state.mark().is_some() {
-                desk.trace(*group);
+            let Ground { log, is_new_log, disk_id, parts, clocks, roads, offload, has_room } =
+                ground;
+            let stop = StopSwitch::new();
+            let watching = stop.clone();
+            log.on_failure(Box::new(move |error| {
+                drop(watching.stop(StopReason::Log(error.clone())))
+            }));
+
+            let (dir, files) = (config.data_dir.clone(), Arc::clone(&parts.files));
+            let is_log_empty = log.groups().is_empty();
+            let opened = offload.run(move || Register::open(&dir, files, is_log_empty)).await;
+            let (register, known) = opened.map_err(|error| OpenError::Roster { error })?;
+            check_identity(&known, config.node_id, disk_id, is_new_log)?;
+            let configured = (config.shards, config.peers.clone());
+            let roster = Roster::new(config.node_id, disk_id, configured, known);
+            let roster = Arc::new(roster.with_test_clock(config.test_clock.is_some()));
+            if config.joins {
+                roster.settle();
             }
-        }
-        let left = config.shards.groups().filter(|group| roster.has_left(*group));
-        left.for_each(|group| desk.trace(group));
-        let desk = Arc::new(desk);
-        roads.lead_to(&desk);
-        Ok(Self(Arc::new(Site {
-            peers: Arc::new(Peers::new(roster, witness, offload)),
-            desk,
-            roads,
-            config,
-            log,
-            parts,
-            register: Arc::new(register),
-            clock,
-            offload,
-            stop,
-            going_down,
-            has_room,
-            turns: Turns::default(),
-            replicas: watch::Sender::default(),
-            found: Mutex::new(found),
-            sending: Mutex::default(),
-            calls: Mutex::new(Some(calls)),
-        })))
+
+            let (its, its_log, its_stop) = (config.clone(), log.clone(), stop.clone());
+            let (its_parts, its_roster) = (parts.clone(), Arc::clone(&roster));
+            let finding =
+                move || find(&its, &its_log, (&its_parts, &its_roster), &(offload, its_stop));
+            let found = offload.run(finding).await?;
+            let has_checkpoint = found.values().find(|(_, shard)| shard.state.mark().is_some());
+            if let Some((_, shard)) = has_checkpoint.filter(|_| is_new_log) {
+                return Err(OpenError::LogMissing { shard: shard.number });
+            }
+            let clock = ClusterClock::new(clocks, Clock::new(roster.members().len()));
+            let clock = Arc::new(clock.with_test_clock(config.test_clock));
+            let (witness, going_down) = (Arc::new(Witness::default()), watch::Sender::new(false));
+            let (desk, calls) = Desk::new(
+                Arc::clone(&roster),
+                Arc::clone(&witness),
+                Arc::clone(&clock),
+                (has_room.subscribe(), going_down.subscribe()),
+            );
+            for (group, (log, shard)) in &found {
+                if let Some(mark) = shard.state.mark() {
+                    roster.record(*group, &mark.meta.last_membership);
+                }
+                if !log.is_pristine() || shard.state.mark().is_some() {
+                    desk.trace(*group);
+                }
+            }
+            let left = config.shards.groups().filter(|group| roster.has_left(*group));
+            left.for_each(|group| desk.trace(group));
+            let desk = Arc::new(desk);
+            roads.lead_to(&desk);
+            Ok(Self(Arc::new(Site {
+                peers: Arc::new(Peers::new(roster, witness, offload)),
+                desk,
+                roads,
+                config,
+                log,
+                parts,
+                register: Arc::new(register),
+                clock,
+                offload,
+                stop,
+                going_down,
+                has_room,
+                turns: Turns::default(),
+                replicas: watch::Sender::default(),
+                found: Mutex::new(found),
+                sending: Mutex::default(),
+                calls: Mutex::new(Some(calls)),
+            })))
+        })
     }
 }
 

@@ -1,5 +1,7 @@
 //! How a node does, for those who operate it.
 
+use futures::future::BoxFuture;
+
 use super::Node;
 use crate::clock::{ClockAlarm, Jump};
 use crate::raft::DiskId;
@@ -46,28 +48,30 @@ pub struct PeerOverview {
 
 impl Node {
     /// How the node does.
-    pub async fn overview(&self) -> Overview {
-        let site = &self.0;
-        let dir = site.config.data_dir.clone();
-        let space = site.offload.run(move || space::ask(&dir)).await.ok();
-        let roster = &site.peers.roster;
-        let peers = roster.peers().into_iter().map(|node| PeerOverview {
-            node,
-            address: roster.address(node),
-            is_up: site.peers.link(node).is_up(Lane::Control),
-        });
-        Overview {
-            node: roster.node,
-            address: roster.address(roster.node),
-            disk: roster.disk,
-            is_drained: self.is_drained(),
-            is_restarting: self.is_restarting(),
-            clock_ms: site.clock.now().0,
-            clock_alarm: site.clock.alarm(),
-            clock_jump: site.clock.jump(),
-            free_bytes: space.map(|space| space.free_bytes),
-            total_bytes: space.map(|space| space.total_bytes),
-            peers: peers.collect(),
-        }
+    pub fn overview(&self) -> BoxFuture<'_, Overview> {
+        Box::pin(async move {
+            let site = &self.0;
+            let dir = site.config.data_dir.clone();
+            let space = site.offload.run(move || space::ask(&dir)).await.ok();
+            let roster = &site.peers.roster;
+            let peers = roster.peers().into_iter().map(|node| PeerOverview {
+                node,
+                address: roster.address(node),
+                is_up: site.peers.link(node).is_up(Lane::Control),
+            });
+            Overview {
+                node: roster.node,
+                address: roster.address(roster.node),
+                disk: roster.disk,
+                is_drained: self.is_drained(),
+                is_restarting: self.is_restarting(),
+                clock_ms: site.clock.now().0,
+                clock_alarm: site.clock.alarm(),
+                clock_jump: site.clock.jump(),
+                free_bytes: space.map(|space| space.free_bytes),
+                total_bytes: space.map(|space| space.total_bytes),
+                peers: peers.collect(),
+            }
+        })
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{BoxFuture, join_all};
 use ledger::Time;
 use openraft::error::{InitializeError, RaftError};
 use openraft::{Config, SnapshotPolicy};
@@ -58,47 +58,49 @@ impl Node {
     ///
     /// # Errors
     /// When the node must not take part. [`Node::stopped`] says the same.
-    pub async fn start(&self) -> Result<(), StopReason> {
-        let site = &self.0;
-        let follow = links::follow(Arc::clone(site), site.going_down.subscribe());
-        runtime::spawn(follow);
-        site.watch_space();
-        site.recall_drain().await?;
-        Operation::StartRecalled.reached();
-        let is_new = site.log.groups().is_empty() && site.peers.roster.is_settled();
-        site.recollect(is_new).await?;
-        let mut groups = Vec::new();
-        let mut is_restored = true;
-        for (log, shard) in site.take_found().into_values() {
-            let group = shard.number;
-            let rebuild = Rebuild::of(&log, &shard);
-            let rebuild = rebuild.map_err(|error| site.refuse(raft_error(group, &error)))?;
-            if let Some(rebuild) = rebuild {
-                site.begin_rebuild(rebuild);
-                continue;
+    pub fn start(&self) -> BoxFuture<'_, Result<(), StopReason>> {
+        Box::pin(async move {
+            let site = &self.0;
+            let follow = links::follow(Arc::clone(site), site.going_down.subscribe());
+            runtime::spawn(follow);
+            site.watch_space();
+            site.recall_drain().await?;
+            Operation::StartRecalled.reached();
+            let is_new = site.log.groups().is_empty() && site.peers.roster.is_settled();
+            site.recollect(is_new).await?;
+            let mut groups = Vec::new();
+            let mut is_restored = true;
+            for (log, shard) in site.take_found().into_values() {
+                let group = shard.number;
+                let rebuild = Rebuild::of(&log, &shard);
+                let rebuild = rebuild.map_err(|error| site.refuse(raft_error(group, &error)))?;
+                if let Some(rebuild) = rebuild {
+                    site.begin_rebuild(rebuild);
+                    continue;
+                }
+                // A restored group begins in term 0, and its first leader ends that term.
+                is_restored = is_restored
+                    && log.last_log_id().await.is_ok_and(|last| last.map(codec::term) == Some(0));
+                let raft = Box::pin(site.build_group(log.clone(), shard.clone())).await?;
+                groups.push((raft, log, shard));
             }
-            // A restored group begins in term 0, and its first leader ends that term.
-            is_restored = is_restored
-                && log.last_log_id().await.is_ok_and(|last| last.map(codec::term) == Some(0));
-            let raft = Box::pin(site.build_group(log.clone(), shard.clone())).await?;
-            groups.push((raft, log, shard));
-        }
-        let log_time = groups.iter().map(|(_, _, shard)| shard.state.ledger().now()).max();
-        if let Some(log_time) = log_time.filter(|time| *time > Time(0)) {
-            site.clock.start_from(log_time, is_restored);
-        }
-        for (raft, log, shard) in groups {
-            site.run_group(raft, log, shard);
-        }
-        let (desk, peers) = (Arc::clone(&site.desk), Arc::clone(&site.peers));
-        runtime::spawn(beat::tend(desk, peers, site.going_down.subscribe()));
-        site.begin_scrub();
-        let calls = site.calls.lock().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some(calls) = calls {
-            runtime::spawn(tenancy::run(Arc::clone(site), calls));
-        }
-        Operation::StartRunning.reached();
-        Ok(())
+            let log_time = groups.iter().map(|(_, _, shard)| shard.state.ledger().now()).max();
+            if let Some(log_time) = log_time.filter(|time| *time > Time(0)) {
+                site.clock.start_from(log_time, is_restored);
+            }
+            for (raft, log, shard) in groups {
+                site.run_group(raft, log, shard);
+            }
+            let (desk, peers) = (Arc::clone(&site.desk), Arc::clone(&site.peers));
+            runtime::spawn(beat::tend(desk, peers, site.going_down.subscribe()));
+            site.begin_scrub();
+            let calls = site.calls.lock().unwrap_or_else(PoisonError::into_inner).take();
+            if let Some(calls) = calls {
+                runtime::spawn(tenancy::run(Arc::clone(site), calls));
+            }
+            Operation::StartRunning.reached();
+            Ok(())
+        })
     }
 
     /// Makes a new cluster: for each shard whose first voter this node is, once all nodes of the configuration have
@@ -111,8 +113,8 @@ impl Node {
     ///
     /// # Errors
     /// When the node stops meanwhile.
-    pub async fn initialize(&self) -> Result<(), StopReason> {
-        self.0.initialize().await
+    pub fn initialize(&self) -> BoxFuture<'_, Result<(), StopReason>> {
+        Box::pin(async move { self.0.initialize().await })
     }
 }
 

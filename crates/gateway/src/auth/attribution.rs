@@ -1,16 +1,16 @@
 //! Attaches the caller's identity and reason to privileged requests.
 
+use access::Remote;
 use ledger::directory::{LEVEL_2, Name};
 use ledger::{Attribution, Command};
 use wire::audit_log::{actor, read_reason};
 use wire::convert::{Intent, Refusal};
 
 use super::Grant;
-use crate::incoming::Remote;
 
 impl Grant {
     /// Adds the call's reason header and the connection's certificate.
-    pub(crate) fn with_origin(
+    pub fn with_origin(
         mut self,
         reason: Option<&[u8]>,
         remote: Option<&Remote>,

@@ -2,10 +2,10 @@ use std::time::SystemTime;
 
 use std::collections::BTreeMap;
 
+use access::MacKey;
 use wire::proto::v1;
 
 use super::*;
-use crate::api_key::MacKey;
 
 /// A keyring of one key of each kind, and the keys.
 fn ring() -> (Access, watch::Sender<Arc<Keyring>>, BTreeMap<&'static str, ApiKey>) {

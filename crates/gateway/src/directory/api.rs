@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use access::ApiKey;
+use access::keyring::Scope;
 use ledger::TenantId;
 use ledger::directory::Name;
 use tonic::{Request, Response, Status};
@@ -13,22 +15,22 @@ use wire::proto::v1;
 use wire::proto::v1::directory_server::Directory;
 use wire::status;
 
-use crate::api_key::ApiKey;
+use crate::api::Api;
 use crate::auth::Grant;
 use crate::call::Caller;
 use crate::deadline;
 use crate::directory::Follower;
-use crate::grpc::Api;
-use crate::keyring::Scope;
 
 /// How often a call that waits for the shards asks the meta group: about one round trip to them.
 const SHARDS_POLL: Duration = Duration::from_millis(20);
 
 /// The state behind the directory services.
 #[derive(Clone, Debug)]
-pub(crate) struct DirectoryApi {
-    pub(crate) api: Arc<Api>,
-    pub(crate) is_demo: bool,
+pub struct DirectoryApi {
+    /// The other services' state.
+    pub api: Arc<Api>,
+    /// Whether the gateway belongs to the demo.
+    pub is_demo: bool,
 }
 
 impl Api {
@@ -108,7 +110,7 @@ impl Api {
 
 impl DirectoryApi {
     fn grant<T>(&self, call: &Request<T>) -> Result<Grant, Status> {
-        let grant = self.api.access.grant_call(call).map_err(refused)?;
+        let grant = self.api.authenticate(call)?;
         grant.charge_one().map_err(status::rate_limited)?;
         Ok(grant)
     }

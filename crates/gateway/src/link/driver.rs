@@ -93,6 +93,7 @@ impl Driver {
             let node = stream.node;
             tracing::info!(shard, node, "the shard's leader is found");
             self.link.leader.send_replace(Some(node));
+            self.link.leader_found.notify_waiters();
             match self.ride(stream).await {
                 Leave::Broken => tracing::warn!(shard, node, "the stream to the leader broke"),
                 Leave::NotLeader => tracing::info!(shard, node, "the node does not lead any more"),

@@ -12,7 +12,7 @@ use wire::proto::v1;
 use wire::status;
 
 use super::{Reads, read};
-use crate::grpc::refused;
+use crate::api::refused;
 
 impl Reads {
     pub(crate) async fn charge(

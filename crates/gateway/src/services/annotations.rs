@@ -4,7 +4,7 @@ use tonic::{Request, Response, Status};
 use wire::proto::v1;
 use wire::proto::v1::annotations_server::Annotations;
 
-use crate::grpc::Api;
+use crate::api::Api;
 
 #[tonic::async_trait]
 impl Annotations for Api {

@@ -1,4 +1,4 @@
-//! The operator's door: the live audit, the reading of everything, and unclaimed money.
+//! The `Admin` service: the live audit, the reading of everything, and unclaimed money.
 //!
 //! The gateway begins a cut on one shard and then only reads: each shard's part, as it is finished. It decides nothing
 //! and keeps nothing; an audit that nobody waits for any more is let go by the shards themselves.
@@ -10,43 +10,30 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use ledger::{AccountId, CUT_MS_MAX, Command, Cut, Request as Asked, TenantId};
 use runtime::{Instant, sleep};
 use tonic::{Request, Response, Status};
-use wire::convert::{Intent, Refusal, audit, wanted_currency};
+use wire::convert::{Intent, audit, wanted_currency};
 use wire::proto::v1;
 use wire::proto::v1::admin_server::Admin;
 use wire::{Failure, status};
 
-use crate::auth::Access;
+use crate::api::{Api, refused};
 use crate::deadline;
-use crate::reads::{Reads, refused};
-use crate::router::Router;
 use crate::services::read_all::{Pieces, Walk};
-use crate::services::turn::Turns;
 
 /// How often unfinished parts are asked for: a cut takes some entries and letters.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 
-/// The door.
-#[derive(Debug)]
-pub(crate) struct AdminApi {
-    pub(crate) access: Access,
-    pub(crate) router: Arc<Router>,
-    pub(crate) reads: Arc<Reads>,
-    /// Whose turn it is to read everything: a shard keeps one whole cut, so two readers would take it from one another.
-    pub(crate) turns: Turns,
-}
-
 #[tonic::async_trait]
-impl Admin for AdminApi {
+impl Admin for Api {
     type ReadAllStream = Pieces;
 
     async fn audit(
         &self,
         call: Request<v1::AuditRequest>,
     ) -> Result<Response<v1::AuditResponse>, Status> {
-        self.check(&call)?;
+        self.check_operator(&call)?;
         let deadline = cut_deadline(deadline::of_call(call.metadata()));
-        let cut = self.begin(deadline, |books, cut| Command::Cut { books, cut }).await?;
-        let parts = self.gather(cut, deadline).await?;
+        let cut = self.begin_cut(deadline, |books, cut| Command::Cut { books, cut }).await?;
+        let parts = self.gather_cut(cut, deadline).await?;
         let found = audit(cut, &parts);
         if !found.discrepancies.is_empty() {
             tracing::error!(cut, found = found.discrepancies.len(), "the books do not add up");
@@ -58,14 +45,14 @@ impl Admin for AdminApi {
         &self,
         call: Request<v1::ReadAllRequest>,
     ) -> Result<Response<Pieces>, Status> {
-        self.check(&call)?;
+        self.check_operator(&call)?;
         let wanted = wanted_currency(call.get_ref()).map_err(refused)?;
         let deadline = deadline::of_call(call.metadata());
         let turn = self.turns.take(deadline).await;
         let turn = turn.ok_or_else(|| status::failure(Failure::DeadlinePassed, None))?;
         let until_cut = cut_deadline(deadline);
-        let cut = self.begin(until_cut, |books, cut| Command::WholeCut { books, cut }).await?;
-        let parts = self.gather(cut, until_cut).await?;
+        let cut = self.begin_cut(until_cut, |books, cut| Command::WholeCut { books, cut }).await?;
+        let parts = self.gather_cut(cut, until_cut).await?;
         let (reads, shards) = (Arc::clone(&self.reads), self.router.shards());
         let walk = Walk::new((reads, shards), (cut, parts), wanted, deadline);
         Ok(Response::new(walk.pieces(turn)))
@@ -75,7 +62,7 @@ impl Admin for AdminApi {
         &self,
         call: Request<v1::ListUnclaimedRequest>,
     ) -> Result<Response<v1::ListUnclaimedResponse>, Status> {
-        self.check(&call)?;
+        self.check_operator(&call)?;
         let deadline = deadline::of_call(call.metadata());
         self.reads.unclaimed(call.get_ref(), deadline).await.map(Response::new)
     }
@@ -84,10 +71,10 @@ impl Admin for AdminApi {
         &self,
         call: Request<v1::ReleaseUnclaimedRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let grant = self.access.grant_call(&call).map_err(refused)?;
+        let grant = self.authenticate(&call)?;
         grant.check_operates().map_err(refused)?;
         let intent = grant.attribute(grant.read(call.get_ref()).map_err(refused)?);
-        self.send(intent, deadline::of_call(call.metadata())).await.map(Response::new)
+        self.send(intent, deadline::of_call(call.metadata()).into()).await.map(Response::new)
     }
 }
 
@@ -97,15 +84,14 @@ fn cut_deadline(asked: Instant) -> Instant {
     longest.map_or(asked, |longest| asked.min(longest))
 }
 
-impl AdminApi {
+impl Api {
     /// Whether an operator asks.
-    fn check<T>(&self, call: &Request<T>) -> Result<(), Status> {
-        let grant = self.access.grant_call(call);
-        grant.and_then(|grant| grant.check_operates()).map_err(refused)
+    fn check_operator<T>(&self, call: &Request<T>) -> Result<(), Status> {
+        self.authenticate(call)?.check_operates().map_err(refused)
     }
 
     /// Begins a cut on the first shard. Its number is the time: greater than that of any cut before it.
-    async fn begin(
+    async fn begin_cut(
         &self,
         deadline: Instant,
         command: fn(AccountId, u64) -> Command,
@@ -119,18 +105,11 @@ impl AdminApi {
             command: command(books, cut),
         };
         let intent = Intent { request, made: None, payer: None };
-        self.send(intent, deadline).await.map(|_| cut)
-    }
-
-    async fn send(&self, intent: Intent, deadline: Instant) -> Result<v1::Posted, Status> {
-        let one = std::iter::once(Ok::<_, Refusal>(intent));
-        let finished = self.router.send(deadline, one).await;
-        let finished = finished.map_err(|_| status::failure(Failure::OutcomeUnknown, None))?;
-        finished.posted()
+        self.send(intent, deadline.into()).await.map(|_| cut)
     }
 
     /// Reads every shard's part, once it is finished.
-    async fn gather(&self, cut: u64, deadline: Instant) -> Result<BTreeMap<u16, Cut>, Status> {
+    async fn gather_cut(&self, cut: u64, deadline: Instant) -> Result<BTreeMap<u16, Cut>, Status> {
         let shards = self.router.shards();
         let mut parts = BTreeMap::new();
         while parts.len() < usize::from(shards.count()) {

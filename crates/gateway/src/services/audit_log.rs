@@ -15,9 +15,9 @@ use wire::proto::v1;
 use wire::proto::v1::audit_log_server::AuditLog;
 use wire::{Failure, audit_log, status};
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 use crate::reads::Reads;
 use crate::services::payments::is_rejected;
 
@@ -73,7 +73,7 @@ impl Api {
     }
 
     async fn auditor<T: Sync>(&self, call: &Request<T>) -> Result<(Grant, Caller), Status> {
-        let (grant, caller) = self.reader(call)?;
+        let (grant, caller) = self.authorize_read(call)?;
         grant.check_operates().map_err(refused)?;
         if !grant.is_audited() {
             self.follower.look(caller.deadline).await?;

@@ -20,14 +20,14 @@ use wire::proto::v1;
 use wire::proto::v1::bills_server::Bills;
 
 use super::bill_rows::Layout;
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 use crate::reads::Reads;
 use crate::{deadline, unread};
 
 /// The parts of a file, as they are written.
-pub(crate) type Parts = Pin<Box<dyn Stream<Item = Result<v1::BillPart, Status>> + Send>>;
+pub type Parts = Pin<Box<dyn Stream<Item = Result<v1::BillPart, Status>> + Send>>;
 
 /// Rows in one part. Escaped metadata can make a row 13 kB long, and a part must fit a message.
 const PART_ROWS_MAX: usize = 250;
@@ -142,7 +142,7 @@ impl Api {
     }
 
     /// Writes a file of a day that is over. `deadline` covers only the checks before the first part.
-    pub(crate) async fn bill(
+    pub async fn bill(
         &self,
         grant: &Grant,
         asked: &v1::DownloadBillRequest,
@@ -315,7 +315,7 @@ impl Bills for Api {
         &self,
         call: Request<v1::GetBalanceRequest>,
     ) -> Result<Response<v1::Balance>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let v1::GetBalanceRequest { account, at_time } = call.get_ref();
         let until =
             at_time.map(|at| moment("at_time", Some(&at))).transpose()?.map(|at| at.plus_ms(1));
@@ -326,7 +326,7 @@ impl Bills for Api {
         &self,
         call: Request<v1::GetSummaryRequest>,
     ) -> Result<Response<v1::Summary>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.summary(&grant, call.get_ref(), deadline).await.map(Response::new)
     }
 
@@ -334,7 +334,7 @@ impl Bills for Api {
         &self,
         call: Request<v1::DownloadBillRequest>,
     ) -> Result<Response<Parts>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let parts = self.bill(&grant, call.get_ref(), deadline).await?;
         Ok(Response::new(unread::limit(parts, Failure::DeadlinePassed)))
     }

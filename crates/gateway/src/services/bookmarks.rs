@@ -6,8 +6,8 @@ use wire::convert::{bookmark_id, timestamp};
 use wire::proto::v1;
 use wire::proto::v1::bookmarks_server::Bookmarks;
 
+use crate::api::{Api, refused};
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 
 #[tonic::async_trait]
 impl Bookmarks for Api {
@@ -22,7 +22,7 @@ impl Bookmarks for Api {
         &self,
         call: Request<v1::GetBookmarkRequest>,
     ) -> Result<Response<v1::GetBookmarkResponse>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let id = bookmark_id(grant.tenant, &call.get_ref().name).map_err(refused)?;
         let order = match self.reads.order(grant.behalf(), id, (false, deadline)).await {
             Ok((order, ..)) => Some(order),

@@ -12,7 +12,7 @@ use tonic::{Code, Status};
 use wire::convert::{self, Behalf, Intent, Refusal};
 use wire::proto::v1;
 
-use crate::grpc::{Api, refused};
+use crate::api::{Api, refused};
 use crate::reads::Reads;
 
 /// Merchants that a gateway remembers; with more it begins anew.

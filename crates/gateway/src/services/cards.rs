@@ -4,28 +4,20 @@
 //! bank judges it, and the ledger records the verdict under the caller's key. Each step is idempotent,
 //! so a retry continues wherever the first attempt stopped.
 
+use access::MacKey;
 use ledger::{Key, Rejection, codec};
 use products::customer::{BankVerdict, Body, CardAction, CheckId};
 use tonic::{Request, Response, Status};
+use wire::card_banks::{BankSaid, HolderCheck};
 use wire::convert::{self, CardCall, CardNumber, HolderSecret, Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::cards_server::Cards;
 use wire::status::Said;
 use wire::{Failure, status};
 
-use super::customers::{BankSaid, fingerprint, in_time};
-use crate::api_key::MacKey;
+use super::customers::{fingerprint, in_time, known_card};
+use crate::api::{Api, refused};
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
-
-/// What a bank is asked about a card's holder.
-#[derive(Clone, Debug)]
-pub enum HolderCheck {
-    /// Whether this is the name of the card's holder. If so, the bank sends the holder a code.
-    Name(CardNumber, HolderSecret),
-    /// Whether this is the code that it sent.
-    Code(HolderSecret),
-}
 
 /// A MAC of a request. Without the gateways' secret, the log's readers cannot test guesses against it.
 fn mac(secret: &MacKey, call: CardCall, purpose: &'static [u8], text: &str) -> [u8; 16] {
@@ -91,14 +83,14 @@ impl Cards for Api {
         &self,
         call: Request<v1::VerifyCardRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let (secret, asked) = (self.passwords()?.secret(), call.into_inner());
         let (new, name) =
             convert::card_to_verify(asked.clone(), grant.behalf(), &self.banks).map_err(refused)?;
         self.make_customer(&grant, (&asked.idempotency_key, &asked.account), &caller).await?;
         let (key, tenant, account, number) = (new.key, new.tenant, new.account, new.number.clone());
         let token = self.card_banks()?.token(new.bank.number, number.clone());
-        let token = in_time(token, caller.deadline).await.known("number")?;
+        let token = known_card(in_time(token, caller.deadline).await, "number")?;
         let card = new.card(token, Some(fingerprint(secret, tenant, &number)));
         let call = CardCall { key, tenant, account, card: card.id };
         let count = |id| CardAction::CheckName(card, id);
@@ -111,7 +103,7 @@ impl Cards for Api {
         &self,
         call: Request<v1::ConfirmCardRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let (call, code) =
             convert::card_to_confirm(call.get_ref(), grant.behalf()).map_err(refused)?;
         let count = |id| CardAction::CheckCode(call.card, id);
@@ -137,7 +129,7 @@ impl Cards for Api {
         &self,
         call: Request<v1::ShareCardReminderRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
         let intent = grant.read(asked).map_err(refused)?;
         let (owner, _) =

@@ -5,9 +5,9 @@ use wire::convert::{charge_by_number, new_charge, refund_id};
 use wire::proto::v1;
 use wire::proto::v1::charges_server::Charges;
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, method, refused};
 
 impl Api {
     /// Makes a charge.
@@ -29,7 +29,7 @@ impl Charges for Api {
         &self,
         call: Request<v1::CreateChargeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.create_charge(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -44,7 +44,7 @@ impl Charges for Api {
         &self,
         call: Request<v1::CollectChargeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.collect_charge(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -59,7 +59,7 @@ impl Charges for Api {
         &self,
         call: Request<v1::RefundChargeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.refund_charge(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -88,8 +88,8 @@ impl Charges for Api {
         &self,
         call: Request<v1::SubmitPayrollRequest>,
     ) -> Result<Response<v1::SubmitPayrollResponse>, Status> {
-        let grant = self.mover(&call)?;
-        let caller = self.caller(call.metadata(), method::<v1::SubmitPayrollRequest>);
+        let grant = self.authorize_batch(&call)?;
+        let caller = self.caller(&call);
         let outcomes = self.payroll(&grant, call.get_ref(), caller).await?;
         Ok(Response::new(v1::SubmitPayrollResponse { outcomes }))
     }
@@ -98,7 +98,7 @@ impl Charges for Api {
         &self,
         call: Request<v1::GetPendingBalanceRequest>,
     ) -> Result<Response<v1::PendingBalance>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.reads
             .pending_balance(grant.behalf(), call.get_ref(), deadline)
             .await
@@ -109,7 +109,7 @@ impl Charges for Api {
         &self,
         call: Request<v1::FindChargeRequest>,
     ) -> Result<Response<v1::Charge>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let id = charge_by_number(call.get_ref(), grant.behalf()).map_err(refused)?;
         let how = (call.get_ref().stale_ok, deadline);
         self.reads.charge_by_id(grant.behalf(), id, how).await.map(Response::new)
@@ -119,7 +119,7 @@ impl Charges for Api {
         &self,
         call: Request<v1::GetRefundRequest>,
     ) -> Result<Response<v1::Refund>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let id = refund_id("name", &call.get_ref().name).map_err(refused)?;
         self.reads.refund(grant.behalf(), id, deadline).await.map(Response::new)
     }
@@ -128,7 +128,7 @@ impl Charges for Api {
         &self,
         call: Request<v1::FindRefundRequest>,
     ) -> Result<Response<v1::Refund>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.reads.find_refund(grant.behalf(), call.get_ref(), deadline).await.map(Response::new)
     }
 
@@ -136,7 +136,7 @@ impl Charges for Api {
         &self,
         call: Request<v1::GetChargeRequest>,
     ) -> Result<Response<v1::Charge>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.reads.charge(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
     }
 }

@@ -16,9 +16,9 @@ use wire::proto::v1;
 use wire::proto::v1::clock_server::Clock;
 use wire::{Failure, status};
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::deadline;
-use crate::grpc::{Api, refused};
 
 /// How often the groups are asked whether they have caught up with an advance.
 const POLL_EVERY: Duration = Duration::from_millis(10);
@@ -108,7 +108,7 @@ impl Clock for Api {
         &self,
         call: Request<v1::GetClockRequest>,
     ) -> Result<Response<v1::ClockReading>, Status> {
-        let grant = self.access.grant_call(&call).map_err(refused)?;
+        let grant = self.authenticate(&call)?;
         grant.charge_one().map_err(status::rate_limited)?;
         self.read_clock(deadline::of_call(call.metadata())).await.map(Response::new)
     }
@@ -117,7 +117,7 @@ impl Clock for Api {
         &self,
         call: Request<v1::AdvanceClockRequest>,
     ) -> Result<Response<v1::ClockReading>, Status> {
-        let grant = self.access.grant_call(&call).map_err(refused)?;
+        let grant = self.authenticate(&call)?;
         grant.charge_one().map_err(status::rate_limited)?;
         let deadline = deadline::of_call(call.metadata());
         self.advance_test_clock(&grant, call.get_ref(), deadline).await.map(Response::new)

@@ -6,14 +6,14 @@ use wire::convert::{self, ClosureRequest};
 use wire::proto::v1;
 use wire::proto::v1::closures_server::Closures;
 
-use crate::grpc::{Api, refused};
+use crate::api::{Api, refused};
 
 impl Api {
     async fn change_closure(
         &self,
         call: Request<impl ClosureRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let mut call = call.into_inner().read(grant.behalf()).map_err(refused)?;
         let is_privileged = match &mut call.action {
             Action::ForceClose | Action::Cancel | Action::Dismiss => {
@@ -90,7 +90,7 @@ impl Closures for Api {
         &self,
         call: Request<v1::GetClosureRequest>,
     ) -> Result<Response<v1::Closure>, Status> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let (behalf, how) = (grant.behalf(), (false, caller.deadline));
         let account =
             convert::named_account("account", &call.get_ref().account, behalf).map_err(refused)?;

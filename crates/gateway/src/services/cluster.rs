@@ -22,10 +22,9 @@ use wire::proto::v1::cluster_server::Cluster;
 use wire::status::{self, Said};
 use wire::{Failure, Obstacle};
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::deadline;
-use crate::grpc::{Api, refused};
-use crate::meter::Meter;
 use crate::nodes::Nodes;
 
 /// How long a node may take to report its status before it counts as down.
@@ -36,10 +35,11 @@ type Statuses = BTreeMap<u64, NodeStatus>;
 
 /// The state behind the cluster service.
 #[derive(Debug)]
-pub(crate) struct ClusterApi {
-    pub(crate) api: Arc<Api>,
-    pub(crate) nodes: Arc<Nodes>,
-    pub(crate) meter: Arc<Meter>,
+pub struct ClusterApi {
+    /// The other services' state.
+    pub api: Arc<Api>,
+    /// The connections to the nodes.
+    pub nodes: Arc<Nodes>,
 }
 
 #[tonic::async_trait]
@@ -48,14 +48,14 @@ impl Cluster for ClusterApi {
         &self,
         call: Request<v1::GetClusterRequest>,
     ) -> Result<Response<v1::ClusterStatus>, Status> {
-        let (_, deadline) = self.api.operator(&call)?;
+        let (_, deadline) = self.api.authorize_operator(&call)?;
         let statuses = self.statuses(deadline).await;
         let nodes = self.nodes.addresses().into_iter();
         let meta = self.api.router.shards().meta().into();
         Ok(Response::new(v1::ClusterStatus {
             nodes: nodes.map(|(id, address)| node(id, address, statuses.get(&id))).collect(),
             shards: (0..=meta).map(|number| shard(number, meta, &statuses)).collect(),
-            traffic: Some(self.meter.traffic()),
+            traffic: Some(self.api.router.meter().traffic()),
         }))
     }
 
@@ -63,7 +63,7 @@ impl Cluster for ClusterApi {
         &self,
         call: Request<v1::MoveLeaderRequest>,
     ) -> Result<Response<v1::ClusterChange>, Status> {
-        let (grant, deadline) = self.api.operator(&call)?;
+        let (grant, deadline) = self.api.authorize_operator(&call)?;
         let v1::MoveLeaderRequest { shard: number, node_id } = call.into_inner();
         let meta = self.api.router.shards().meta().into();
         if number > meta {
@@ -82,7 +82,7 @@ impl Cluster for ClusterApi {
         &self,
         call: Request<v1::DrainNodeRequest>,
     ) -> Result<Response<v1::ClusterChange>, Status> {
-        let operator = self.api.operator(&call)?;
+        let operator = self.api.authorize_operator(&call)?;
         self.set_drained(operator, call.into_inner().node_id, true).await
     }
 
@@ -90,7 +90,7 @@ impl Cluster for ClusterApi {
         &self,
         call: Request<v1::UndrainNodeRequest>,
     ) -> Result<Response<v1::ClusterChange>, Status> {
-        let operator = self.api.operator(&call)?;
+        let operator = self.api.authorize_operator(&call)?;
         self.set_drained(operator, call.into_inner().node_id, false).await
     }
 }

@@ -13,7 +13,7 @@ use wire::proto::v1::credit_server::Credit;
 use wire::status;
 
 use self::reads::Reader;
-use crate::grpc::{Api, check_batch, method, refused};
+use crate::api::{Api, check_batch, refused};
 use crate::session::read_all;
 
 type Reply<T> = Result<Response<T>, Status>;
@@ -21,7 +21,7 @@ type Reply<T> = Result<Response<T>, Status>;
 impl Api {
     /// Carries out a request that starts an activity of the line or plan with this name.
     async fn start_activity(&self, call: &Request<impl ToIntent>, name: &str) -> Reply<v1::Posted> {
-        let (grant, caller) = self.moving(call)?;
+        let (grant, caller) = self.authorize_write(call)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
         let line = LineId::within(name, grant.behalf()).map_err(refused)?;
         Ok(with_activity(self.carry_out(Ok(intent), caller).await?, &line))
@@ -39,7 +39,7 @@ impl Credit for Api {
         &self,
         call: Request<v1::OpenCreditLineRequest>,
     ) -> Reply<v1::Posted> {
-        let ((grant, caller), asked) = (self.moving(&call)?, call.get_ref());
+        let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
         let account = named_account("account", &asked.account, grant.behalf()).map_err(refused)?;
         let resource = LineId::new(account, &asked.product).to_string();
         Ok(Response::new(v1::Posted {
@@ -77,7 +77,7 @@ impl Credit for Api {
     }
 
     async fn pay_with_credit(&self, call: Request<v1::PayWithCreditRequest>) -> Reply<v1::Posted> {
-        let ((grant, caller), asked) = (self.moving(&call)?, call.get_ref());
+        let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
         let line = LineId::read(&asked.name, grant.behalf()).map_err(refused)?;
         let mut new = credit::new_purchase(asked, grant.behalf(), self.tariff).map_err(refused)?;
         new.order.pay = grant.allow(new.order.pay).map_err(refused)?;
@@ -150,8 +150,8 @@ impl Credit for Api {
         &self,
         call: Request<v1::SubmitCreditBatchRequest>,
     ) -> Reply<v1::SubmitCreditBatchResponse> {
-        let grant = self.mover(&call)?;
-        let caller = self.caller(call.metadata(), method::<v1::SubmitCreditBatchRequest>);
+        let grant = self.authorize_batch(&call)?;
+        let caller = self.caller(&call);
         let operations = call.into_inner().operations;
         check_batch(operations.len()).map_err(refused)?;
         let outcomes = self.carry_out_all(read_all(&grant, operations), caller).await?;
@@ -200,7 +200,7 @@ impl Credit for Api {
         &self,
         call: Request<v1::GetInstalmentQuoteRequest>,
     ) -> Reply<v1::InstalmentSchedule> {
-        let (_, caller) = self.reader(&call)?;
+        let (_, caller) = self.authorize_read(&call)?;
         let today = BusinessDate::at(self.now(caller.deadline).await?);
         credit::instalment_quote(call.get_ref(), today).map(Response::new).map_err(refused)
     }

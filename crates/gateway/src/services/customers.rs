@@ -1,13 +1,12 @@
 //! Customers and their cards at the gRPC door.
 
-use std::fmt::Debug;
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
-use ledger::{Currency, Key, OrderId, Rejection, TenantId};
-use products::customer::{BankVerdict, Bill, CheckId};
+use access::MacKey;
+use ledger::{Currency, Rejection, TenantId};
 use runtime::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
+use wire::card_banks::{BankSaid, CardBanks, CardBill};
 use wire::convert::{
     self, BoundCard, CardNumber, Refusal, ToIntent, customer_intent, named_account, named_card,
     new_card,
@@ -17,84 +16,19 @@ use wire::proto::v1::customers_server::Customers;
 use wire::status::Said;
 use wire::{Failure, status};
 
-use super::cards::HolderCheck;
-use crate::api_key::MacKey;
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 
-/// Asks banks about their cards, and hears what they say by themselves. Each is named by its number in the ledger.
-pub trait CardBanks: Debug + Send + Sync {
-    /// What a bank calls the card with a number. Nobody else is told the number, and nothing keeps it.
-    fn token(&self, bank: u16, number: CardNumber) -> BoxFuture<'static, BankSaid<String>>;
-
-    /// Has a bank check a holder's name or code. [`BankSaid::NotKnown`] means that it offers no such checks.
-    fn check_holder(
-        &self,
-        bank: u16,
-        reference: CheckId,
-        check: HolderCheck,
-    ) -> BoxFuture<'static, BankSaid<BankVerdict>>;
-
-    /// What a bank wants to be repaid for a card.
-    fn bill(&self, bank: u16, token: String) -> BoxFuture<'static, BankSaid<CardBill>>;
-
-    /// What a bank says by itself: [`BankSaid::NotKnown`] when it was somebody else, and nothing when that is of no consequence.
-    fn hear(&self, bank: u16, news: News<'_>) -> BankSaid<BankNews>;
-}
-
-/// A request that says it comes from a bank.
-#[derive(Clone, Copy, Debug)]
-pub struct News<'a> {
-    /// What it shows for that.
-    pub authorization: &'a str,
-    /// The path that it was sent to, with its query.
-    pub target: &'a str,
-    /// What it says.
-    pub body: &'a [u8],
-}
-
-/// What a bank has said by itself, for the order that it is about.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BankNews {
-    /// Which.
-    pub order: OrderId,
-    /// What to ask of it.
-    pub action: Vec<u8>,
-    /// Under which key: the same news have the same one.
-    pub key: Key,
-}
-
-/// What a bank wants to be repaid for a card.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CardBill {
-    /// How much, and until when.
-    pub bill: Bill,
-    /// In what.
-    pub currency: Currency,
-}
-
-/// What a bank has said about a card.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum BankSaid<T> {
-    /// This.
-    This(T),
-    /// It has no such card.
-    NotKnown,
-    /// Nothing, or nothing that can be understood.
-    Nothing,
-}
-
-impl<T> BankSaid<T> {
-    pub(super) fn known(self, field: &'static str) -> Result<T, Status> {
-        match self {
-            Self::This(said) => Ok(said),
-            Self::NotKnown => Err(refused(Refusal::field(
-                field,
-                "the bank does not recognize this card; check the card and the bank",
-            ))),
-            Self::Nothing => Err(status::failure(Failure::BankSilent, None)),
-        }
+/// The bank's answer about the card in `field`, or the error for the caller.
+pub(super) fn known_card<T>(answer: BankSaid<T>, field: &'static str) -> Result<T, Status> {
+    match answer {
+        BankSaid::This(answer) => Ok(answer),
+        BankSaid::NotKnown => Err(refused(Refusal::field(
+            field,
+            "the bank does not recognize this card; check the card and the bank",
+        ))),
+        BankSaid::Nothing => Err(status::failure(Failure::BankSilent, None)),
     }
 }
 
@@ -141,7 +75,8 @@ impl Api {
         let token = in_time(asked, caller.deadline).await;
         let secret = self.passwords.as_ref().map(|passwords| passwords.secret());
         let fingerprint = secret.map(|secret| fingerprint(secret, new.tenant, &new.number));
-        let BoundCard { make, bind } = new.bound(token.known("number")?, fingerprint, currency);
+        let BoundCard { make, bind } =
+            new.bound(known_card(token, "number")?, fingerprint, currency);
         be_known(self.carry_out(Ok(make), caller.deadline).await)?;
         self.carry_out(Ok(bind), caller).await
     }
@@ -200,7 +135,7 @@ impl Api {
         let card = self.reads.card(grant.behalf(), named, caller.deadline).await?;
         let asked = self.card_banks()?.bill(card.bank, card.token);
         let said = in_time(asked, caller.deadline).await;
-        let CardBill { bill, currency } = said.known("name")?;
+        let CardBill { bill, currency } = known_card(said, "name")?;
         let now = self.now(caller.deadline).await?;
         Ok(convert::bill(named, (bill, currency), &*self.reads.known(grant.behalf())?, now))
     }
@@ -209,7 +144,7 @@ impl Api {
 #[tonic::async_trait]
 impl Customers for Api {
     async fn pay(&self, call: Request<v1::PayRequest>) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.pay(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -217,7 +152,7 @@ impl Customers for Api {
         &self,
         call: Request<v1::CreatePaymentCodeRequest>,
     ) -> Result<Response<v1::PaymentCode>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.create_payment_code(&grant, call.get_ref(), caller.deadline).await.map(Response::new)
     }
 
@@ -225,7 +160,7 @@ impl Customers for Api {
         &self,
         call: Request<v1::BindCardRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.bind_card(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -268,7 +203,7 @@ impl Customers for Api {
         &self,
         call: Request<v1::SetCustomerLevelRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
         let about = (asked, asked.idempotency_key.as_str(), asked.account.as_str());
         self.change_customer(&grant, about, caller).await.map(Response::new)
@@ -278,7 +213,7 @@ impl Customers for Api {
         &self,
         call: Request<v1::SetCustomerIdentityRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
         let about = (asked, asked.idempotency_key.as_str(), asked.account.as_str());
         self.change_customer(&grant, about, caller).await.map(Response::new)
@@ -288,7 +223,7 @@ impl Customers for Api {
         &self,
         call: Request<v1::SetCustomerLimitRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
         let about = (asked, asked.idempotency_key.as_str(), asked.account.as_str());
         self.change_customer(&grant, about, caller).await.map(Response::new)
@@ -298,7 +233,7 @@ impl Customers for Api {
         &self,
         call: Request<v1::SetPasswordRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.set_password(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -306,7 +241,7 @@ impl Customers for Api {
         &self,
         call: Request<v1::CheckPasswordRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.check_password(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -314,7 +249,7 @@ impl Customers for Api {
         &self,
         call: Request<v1::GetCustomerRequest>,
     ) -> Result<Response<v1::Customer>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let asked = call.into_inner();
         let found = self.reads.customer(grant.behalf(), &asked, &self.banks, deadline).await?;
         Ok(Response::new(found))
@@ -324,7 +259,7 @@ impl Customers for Api {
         &self,
         call: Request<v1::GetCardRequest>,
     ) -> Result<Response<v1::Card>, Status> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let behalf = grant.behalf();
         let (account, card) = named_card("name", &call.get_ref().name, behalf).map_err(refused)?;
         let owner =
@@ -339,7 +274,7 @@ impl Customers for Api {
         &self,
         call: Request<v1::GetCardBillRequest>,
     ) -> Result<Response<v1::CardBill>, Status> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         self.card_bill(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 }

@@ -8,9 +8,9 @@ use wire::proto::v1;
 use wire::proto::v1::envelopes_server::Envelopes;
 use wire::{Failure, status};
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 
 impl Api {
     /// Makes an envelope, then pays it.
@@ -38,7 +38,7 @@ impl Envelopes for Api {
         &self,
         call: Request<v1::CreateEnvelopeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.create_envelope(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -53,7 +53,7 @@ impl Envelopes for Api {
         &self,
         call: Request<v1::GetEnvelopeRequest>,
     ) -> Result<Response<v1::Envelope>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.reads.envelope(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
     }
 }

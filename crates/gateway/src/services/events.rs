@@ -8,6 +8,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use access::{Callbacks, EndpointKeys};
 use futures::{Stream, StreamExt, stream};
 use ledger::{Currency, Order, Rejection, TenantId};
 use products::endpoint::Body;
@@ -21,10 +22,9 @@ use wire::proto::v1::events_server::Events;
 use wire::status::Said;
 use wire::{Failure, status};
 
+use crate::api::{Api, refused};
 use crate::auth::{Access, Grant};
 use crate::call::Caller;
-use crate::callbacks::{Callbacks, EndpointKeys};
-use crate::grpc::{Api, refused};
 use crate::reads::Reads;
 
 /// Callers that may watch at the same time, and those of one tenant: each asks a replica once a second at the least.
@@ -124,7 +124,7 @@ impl Watcher {
 
 impl Api {
     /// Tells an account's events as they happen.
-    pub(crate) async fn watch(
+    pub async fn watch(
         &self,
         grant: Grant,
         asked: v1::WatchEventsRequest,
@@ -150,7 +150,7 @@ impl Api {
             reads: Arc::clone(&self.reads),
             access: self.access.clone(),
             grant,
-            draining: self.draining.clone(),
+            draining: self.draining(),
             asked,
             ready: page.events.into(),
             pause: Duration::ZERO,
@@ -255,7 +255,7 @@ impl Events for Api {
         &self,
         call: Request<v1::ListEventsRequest>,
     ) -> Result<Response<v1::ListEventsResponse>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let (page, _) = self.reads.events(grant.behalf(), &call.into_inner(), deadline).await?;
         Ok(Response::new(page))
     }
@@ -264,7 +264,7 @@ impl Events for Api {
         &self,
         call: Request<v1::WatchEventsRequest>,
     ) -> Result<Response<Told>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.watch(grant, call.into_inner(), deadline).await.map(Response::new)
     }
 
@@ -272,7 +272,7 @@ impl Events for Api {
         &self,
         call: Request<v1::SetEndpointRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.set_endpoint(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -301,7 +301,7 @@ impl Events for Api {
         &self,
         call: Request<v1::GetEndpointRequest>,
     ) -> Result<Response<v1::Endpoint>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let v1::GetEndpointRequest { account, stale_ok } = call.into_inner();
         let found = self.reads.endpoint(grant.behalf(), (&account, stale_ok), deadline).await?;
         Ok(Response::new(shown(&grant, &found)))
@@ -311,7 +311,7 @@ impl Events for Api {
         &self,
         call: Request<v1::GetEndpointSecretRequest>,
     ) -> Result<Response<v1::EndpointSecret>, Status> {
-        let (grant, Caller { deadline, .. }) = self.moving(&call)?;
+        let (grant, Caller { deadline, .. }) = self.authorize_write(&call)?;
         self.endpoint_secret(&grant, &call.get_ref().account, deadline).await.map(Response::new)
     }
 }

@@ -10,7 +10,7 @@ use wire::convert::{Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::faults_server::Faults;
 
-use crate::grpc::{Api, refused};
+use crate::api::{Api, refused};
 
 /// The requests a second that a rush may aim for: from one envelope a round to what a laptop can show.
 const RATES: RangeInclusive<u32> = 100..=20_000;
@@ -35,15 +35,16 @@ pub trait FaultInjector: fmt::Debug + Send + Sync {
 
 /// The state behind the faults service.
 #[derive(Debug)]
-pub(crate) struct FaultsApi {
-    pub(crate) api: Arc<Api>,
+pub struct FaultsApi {
+    /// The other services' state.
+    pub api: Arc<Api>,
     /// Only the demo has one.
-    pub(crate) injector: Option<Arc<dyn FaultInjector>>,
+    pub injector: Option<Arc<dyn FaultInjector>>,
 }
 
 impl FaultsApi {
     fn injector<T>(&self, call: &Request<T>) -> Result<&dyn FaultInjector, Status> {
-        self.api.operator(call)?;
+        self.api.authorize_operator(call)?;
         self.injector.as_deref().ok_or_else(|| refused(Refusal::DemoOnly))
     }
 }

@@ -21,9 +21,9 @@ use wire::proto::v1::feed_server::Feed;
 use wire::{Failure, status};
 
 use super::events::Place;
+use crate::api::{Api, refused};
 use crate::auth::{Access, Grant};
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 use crate::reads::Reads;
 
 /// Events that one poll reads from all shards together. This bounds a stream's memory.
@@ -124,7 +124,7 @@ impl Reader {
 
 impl Api {
     /// Opens the feed. It fails unless every shard can be read now.
-    pub(crate) async fn feed(
+    pub async fn feed(
         &self,
         grant: Grant,
         request: &v1::WatchFeedRequest,
@@ -140,7 +140,7 @@ impl Api {
             reads: Arc::clone(&self.reads),
             access: self.access.clone(),
             grant,
-            draining: self.draining.clone(),
+            draining: self.draining(),
             shards,
             types,
             cursor,
@@ -167,7 +167,7 @@ impl Feed for Api {
         &self,
         call: Request<v1::WatchFeedRequest>,
     ) -> Result<Response<Items>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.feed(grant, call.get_ref(), deadline).await.map(Response::new)
     }
 
@@ -175,7 +175,7 @@ impl Feed for Api {
         &self,
         call: Request<v1::SetTenantEndpointRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.tenant_endpoint(&grant, &caller).set(call.get_ref()).await.map(Response::new)
     }
 
@@ -183,7 +183,8 @@ impl Feed for Api {
         &self,
         call: Request<v1::StopTenantEndpointRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let ((grant, caller), key) = (self.moving(&call)?, &call.get_ref().idempotency_key);
+        let ((grant, caller), key) =
+            (self.authorize_write(&call)?, &call.get_ref().idempotency_key);
         self.tenant_endpoint(&grant, &caller).stop(key).await.map(Response::new)
     }
 
@@ -191,7 +192,8 @@ impl Feed for Api {
         &self,
         call: Request<v1::RotateTenantEndpointSecretRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let ((grant, caller), key) = (self.moving(&call)?, &call.get_ref().idempotency_key);
+        let ((grant, caller), key) =
+            (self.authorize_write(&call)?, &call.get_ref().idempotency_key);
         self.tenant_endpoint(&grant, &caller).rotate(key).await.map(Response::new)
     }
 
@@ -199,7 +201,7 @@ impl Feed for Api {
         &self,
         call: Request<v1::ReplayTenantEventsRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.tenant_endpoint(&grant, &caller).replay(call.get_ref()).await.map(Response::new)
     }
 
@@ -207,7 +209,7 @@ impl Feed for Api {
         &self,
         call: Request<v1::GetTenantEndpointRequest>,
     ) -> Result<Response<v1::TenantEndpoint>, Status> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         self.tenant_endpoint(&grant, &caller).read().await.map(Response::new)
     }
 
@@ -215,7 +217,7 @@ impl Feed for Api {
         &self,
         call: Request<v1::GetTenantEndpointSecretRequest>,
     ) -> Result<Response<v1::EndpointSecret>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.tenant_endpoint(&grant, &caller).secret().await.map(Response::new)
     }
 }

@@ -5,15 +5,15 @@ use wire::lists::{ListRequest, Page};
 use wire::proto::v1;
 use wire::proto::v1::lists_server::Lists;
 
+use crate::api::Api;
 use crate::call::Caller;
-use crate::grpc::Api;
 
 impl Api {
     pub(super) async fn list_page<R: ListRequest>(
         &self,
         call: Request<R>,
     ) -> Result<Page<R::Row>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.reads.list(grant.behalf(), call.get_ref(), deadline).await
     }
 }

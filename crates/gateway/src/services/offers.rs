@@ -5,9 +5,9 @@ use wire::convert::new_offer;
 use wire::proto::v1;
 use wire::proto::v1::offers_server::Offers;
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 
 impl Api {
     /// Makes an offer, then pays it.
@@ -31,7 +31,7 @@ impl Offers for Api {
         &self,
         call: Request<v1::CreateOfferRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.create_offer(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -53,7 +53,7 @@ impl Offers for Api {
         &self,
         call: Request<v1::GetOfferRequest>,
     ) -> Result<Response<v1::Offer>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.reads.offer(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
     }
 }

@@ -12,8 +12,8 @@ use wire::proto::v1::onboarding_server::Onboarding;
 use wire::status;
 
 use super::payments::is_rejected;
+use crate::api::{Api, refused};
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -44,12 +44,12 @@ impl Api {
     }
 
     async fn onboard_as_tenant(&self, call: Request<impl ToIntent>) -> Reply<v1::Posted> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.change_service(grant.read(call.get_ref()).map_err(refused)?, caller).await
     }
 
     async fn onboard_as_operator(&self, call: Request<impl ToIntent>) -> Reply<v1::Posted> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         grant.check_operates().map_err(refused)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
         self.change_service(grant.attribute(intent), caller).await
@@ -119,13 +119,13 @@ impl Onboarding for Api {
     }
 
     async fn get_service(&self, call: Request<v1::GetServiceRequest>) -> Reply<v1::Service> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let id = named_service("name", &call.get_ref().name).map_err(refused)?;
         self.show_service(grant.behalf(), id, caller.deadline).await
     }
 
     async fn find_service(&self, call: Request<v1::FindServiceRequest>) -> Reply<v1::Service> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let id = convert::service_by_code(call.get_ref(), grant.behalf()).map_err(refused)?;
         self.show_service(grant.behalf(), id, caller.deadline).await
     }
@@ -134,7 +134,7 @@ impl Onboarding for Api {
         &self,
         call: Request<v1::ListServicesRequest>,
     ) -> Reply<v1::ListServicesResponse> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let page = self.reads.list(grant.behalf(), call.get_ref(), caller.deadline).await?;
         let (services, next_page_token) = (page.rows, page.next_page_token);
         Ok(Response::new(v1::ListServicesResponse { services, next_page_token }))
@@ -144,7 +144,7 @@ impl Onboarding for Api {
         &self,
         call: Request<v1::ListAbnormalOrdersRequest>,
     ) -> Reply<v1::ListAbnormalOrdersResponse> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let asked = call.get_ref();
         let id = named_service("service", &asked.service).map_err(refused)?;
         // This read also checks the tenant, which a scan of child records does not.

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use access::MacKey;
 use argon2::{Algorithm, Argon2, Params, Version};
 use ledger::{AccountId, Rejection, TenantId};
 use products::customer::{Action, Proof};
@@ -14,10 +15,9 @@ use wire::convert::{
 use wire::proto::v1;
 use wire::{Failure, status};
 
-use crate::api_key::MacKey;
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 use crate::pool::TenantPool;
 use crate::services::payments::is_rejected;
 

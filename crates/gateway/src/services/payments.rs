@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use access::MacKey;
 use ledger::directory::is_name;
-use ledger::{AccountId, Rejection, TenantId, Time};
+use ledger::{AccountId, Plant, Rejection, TenantId, Time};
 use runtime::Instant;
 use tonic::Status;
 use wire::catalogue::Kind;
@@ -15,10 +16,9 @@ use wire::proto::v1;
 use wire::status::Said;
 use wire::{Failure, status};
 
-use crate::api_key::MacKey;
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 
 /// For how long a payment code is good.
 const CODE_GOOD_MS: u64 = 60_000;
@@ -35,7 +35,13 @@ const PRODUCT: &str = ".";
 pub(crate) struct PaymentCodes<'a>(pub(crate) &'a MacKey);
 
 impl PaymentCodes<'_> {
-    fn write(&self, tenant: TenantId, payer: AccountId, until: Time, product: &str) -> String {
+    pub(crate) fn write(
+        &self,
+        tenant: TenantId,
+        payer: AccountId,
+        until: Time,
+        product: &str,
+    ) -> String {
         let seal = self.seal(tenant, payer, until, product);
         let dot = if product.is_empty() { "" } else { PRODUCT };
         format!("{CODE}{PAYERS}{:032x}{:012x}{seal:032x}{dot}{product}", payer.to_u128(), until.0)
@@ -150,7 +156,7 @@ impl Api {
         self.know_payer(grant, (&asked.idempotency_key, new.payer), &caller).await?;
         let (paid, close) = self.charge_and_pay(("merchant_account", new.order), caller).await?;
         let code = is_rejected(&paid);
-        if code.is_some() {
+        if code.is_some() && !Plant::LeaveChargeOpen.is_on() {
             self.close_unpaid(close).await?;
         }
         // The code is the payment's key: it has paid for something else.

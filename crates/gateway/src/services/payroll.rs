@@ -7,9 +7,9 @@ use wire::convert::{Intent, Refusal, invalid, new_payroll};
 use wire::proto::v1;
 use wire::{Failure, status};
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 use crate::router::Halt;
 
 /// Outcomes that are asked for at a time: the longest payroll takes 128 rounds.

@@ -20,7 +20,8 @@ use wire::proto::v1::ReadAllResponse;
 use wire::proto::v1::read_all_response::Piece;
 use wire::{Failure, Obstacle, status};
 
-use crate::reads::{Reads, read, refused, sixteen};
+use crate::api::refused;
+use crate::reads::{Reads, read, sixteen};
 use crate::services::turn::Turn;
 
 /// What the caller gets.

@@ -13,9 +13,9 @@ use wire::convert::{self, FundedRefund, FundingStep, Intent, NewRefund, RefundId
 use wire::proto::v1;
 use wire::{Failure, Reply, status};
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 use crate::reads::{Reads, read};
 
 impl Api {

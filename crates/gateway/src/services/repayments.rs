@@ -12,9 +12,9 @@ use wire::proto::v1;
 use wire::proto::v1::repayments_server::Repayments;
 use wire::{Failure, status};
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 use crate::services::payments::is_rejected;
 
 impl Api {
@@ -158,7 +158,7 @@ impl Repayments for Api {
         &self,
         call: Request<v1::CreateRepaymentRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.create_repayment(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -180,7 +180,7 @@ impl Repayments for Api {
         &self,
         call: Request<v1::ResolveRepaymentRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.resolve_repayment(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -188,7 +188,7 @@ impl Repayments for Api {
         &self,
         call: Request<v1::WriteDownPaymentRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.write_down_payment(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -196,7 +196,7 @@ impl Repayments for Api {
         &self,
         call: Request<v1::CorrectRepaymentRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.correct_repayment(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -204,7 +204,7 @@ impl Repayments for Api {
         &self,
         call: Request<v1::ClearSuspenseRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.clear_suspense(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -212,7 +212,7 @@ impl Repayments for Api {
         &self,
         call: Request<v1::ListSuspenseRequest>,
     ) -> Result<Response<v1::ListSuspenseResponse>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.suspense(&grant, call.get_ref(), deadline).await.map(Response::new)
     }
 
@@ -220,7 +220,7 @@ impl Repayments for Api {
         &self,
         call: Request<v1::SettleBankDayRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         self.settle_bank_day(&grant, call.get_ref(), caller).await.map(Response::new)
     }
 
@@ -228,7 +228,7 @@ impl Repayments for Api {
         &self,
         call: Request<v1::ListRepaymentsRequest>,
     ) -> Result<Response<v1::ListRepaymentsResponse>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let page = self.reads.repayments(grant.behalf(), call.get_ref(), &self.banks, deadline);
         page.await.map(Response::new)
     }
@@ -237,7 +237,7 @@ impl Repayments for Api {
         &self,
         call: Request<v1::GetRepaymentRequest>,
     ) -> Result<Response<v1::Repayment>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.reader(&call)?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let asked = call.into_inner();
         let found = self.reads.repayment(grant.behalf(), &asked, &self.banks, deadline).await?;
         Ok(Response::new(found))

@@ -16,8 +16,8 @@ use wire::proto::v1::outcome::Result as Outcome;
 use wire::proto::v1::scores_server::Scores;
 use wire::{Failure, status};
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::grpc::{Api, method, refused};
 use crate::services::passwords::no_record_as;
 use crate::services::payments::is_rejected;
 use crate::session::read_all;
@@ -33,7 +33,7 @@ type Posted = Result<Response<v1::Posted>, Status>;
 #[tonic::async_trait]
 impl Scores for Api {
     async fn open_score(&self, call: Request<v1::OpenScoreRequest>) -> Posted {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let (asked, deadline) = (call.get_ref(), caller.deadline);
         let today = BusinessDate::at(self.now(deadline).await?);
         let opened = self.carry_out(grant.read(&NewScore { asked, today }), caller).await;
@@ -47,8 +47,8 @@ impl Scores for Api {
         &self,
         call: Request<v1::BatchOpenScoresRequest>,
     ) -> Result<Response<v1::BatchOpenScoresResponse>, Status> {
-        let grant = self.mover(&call)?;
-        let caller = self.caller(call.metadata(), method::<v1::BatchOpenScoresRequest>);
+        let grant = self.authorize_batch(&call)?;
+        let caller = self.caller(&call);
         let (requests, deadline) = (&call.get_ref().requests, caller.deadline);
         if !(1..=BATCH_ACCOUNTS_MAX).contains(&requests.len()) {
             let why =
@@ -71,7 +71,7 @@ impl Scores for Api {
         &self,
         call: Request<v1::GetScoreRequest>,
     ) -> Result<Response<v1::Score>, Status> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let account = &call.get_ref().account;
         let (_, body) = self.reads.score(grant.behalf(), account, caller.deadline).await?;
         let now = self.now(caller.deadline).await?;
@@ -83,7 +83,7 @@ impl Scores for Api {
         &self,
         call: Request<v1::ListScoreChangesRequest>,
     ) -> Result<Response<v1::ListScoreChangesResponse>, Status> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let page = self.reads.score_changes(grant.behalf(), call.get_ref(), caller.deadline);
         page.await.map(Response::new)
     }
@@ -115,7 +115,7 @@ impl Scores for Api {
 
 impl Api {
     async fn change_score<T: ToIntent>(&self, call: Request<T>) -> Posted {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let intent = grant.read(call.get_ref()).map(|intent| grant.attribute(intent));
         no_record_as(Rejection::ScoreNotOpened, self.carry_out(intent, caller).await)
             .map(Response::new)

@@ -11,7 +11,7 @@ use wire::proto::v1;
 use wire::proto::v1::security_server::Security;
 use wire::{Failure, convert, status};
 
-use crate::grpc::{Api, refused};
+use crate::api::{Api, refused};
 
 /// Risk decisions in a status: one screen.
 const RISK_DECISIONS_MAX: u16 = 20;
@@ -40,7 +40,7 @@ impl Security for Api {
         &self,
         call: Request<v1::GetSecurityStatusRequest>,
     ) -> Result<Response<v1::SecurityStatus>, Status> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let (behalf, deadline) = (grant.behalf(), caller.deadline);
         let id =
             convert::named_account("account", &call.get_ref().account, behalf).map_err(refused)?;

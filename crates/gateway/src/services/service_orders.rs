@@ -12,9 +12,9 @@ use wire::proto::v1::service_orders_server::ServiceOrders;
 use wire::status;
 
 use super::passwords::no_record_as;
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 
 type Answer<T> = Result<Response<T>, Status>;
 
@@ -141,7 +141,7 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::CreateServiceOrderRequest>,
     ) -> Answer<v1::Posted> {
-        let ((grant, caller), asked) = (self.moving(&call)?, call.get_ref());
+        let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
         let service = self.ordered_service(&grant, &asked.service, &caller).await?;
         let (make, terms) =
             convert::new_service_order(asked, grant.behalf(), service.known(), self.tariff)
@@ -154,7 +154,7 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::ConfirmServiceOrderRequest>,
     ) -> Answer<v1::Posted> {
-        let ((grant, caller), asked) = (self.moving(&call)?, call.into_inner());
+        let ((grant, caller), asked) = (self.authorize_write(&call)?, call.into_inner());
         let intent = grant.read(&asked).map_err(refused)?;
         let v1::ConfirmServiceOrderRequest {
             idempotency_key,
@@ -212,7 +212,7 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::PayServiceOrderRequest>,
     ) -> Answer<v1::Posted> {
-        let ((grant, caller), asked) = (self.moving(&call)?, call.into_inner());
+        let ((grant, caller), asked) = (self.authorize_write(&call)?, call.into_inner());
         let intent = grant.read(&asked).map_err(refused)?;
         let v1::PayServiceOrderRequest { idempotency_key, name, password, .. } = asked;
         if !password.is_empty() {
@@ -234,7 +234,7 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::GetServiceOrderRequest>,
     ) -> Answer<v1::ServiceOrder> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let id = convert::service_order_id("name", &call.get_ref().name).map_err(refused)?;
         self.service_order(&grant, id, &caller).await.map(Response::new)
     }
@@ -243,7 +243,7 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::FindServiceOrderRequest>,
     ) -> Answer<v1::ServiceOrder> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let id =
             convert::service_order_by_number(call.get_ref(), grant.behalf()).map_err(refused)?;
         self.service_order(&grant, id, &caller).await.map(Response::new)
@@ -261,7 +261,7 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::AuthorizeServiceRequest>,
     ) -> Answer<v1::Posted> {
-        let ((grant, caller), asked) = (self.moving(&call)?, call.into_inner());
+        let ((grant, caller), asked) = (self.authorize_write(&call)?, call.into_inner());
         let service = self.ordered_service(&grant, &asked.service, &caller).await?;
         let intent =
             convert::authorize_service(&asked, grant.behalf(), service.known()).map_err(refused)?;
@@ -285,7 +285,7 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::GetServiceAuthorizationRequest>,
     ) -> Answer<v1::ServiceAuthorization> {
-        let ((grant, caller), asked) = (self.reader(&call)?, call.get_ref());
+        let ((grant, caller), asked) = (self.authorize_read(&call)?, call.get_ref());
         let customer = named_account("account", &asked.account, grant.behalf()).map_err(refused)?;
         let KnownService { id: service, merchant, .. } =
             self.ordered_service(&grant, &asked.service, &caller).await?.known();
@@ -312,7 +312,7 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::SetFundingOrderRequest>,
     ) -> Answer<v1::Posted> {
-        let ((grant, caller), asked) = (self.moving(&call)?, call.into_inner());
+        let ((grant, caller), asked) = (self.authorize_write(&call)?, call.into_inner());
         let intent = grant.read(&asked).map_err(refused)?;
         let v1::SetFundingOrderRequest { idempotency_key, account, password, .. } = asked;
         let check = v1::CheckPasswordRequest { idempotency_key, account, password };
@@ -323,7 +323,7 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::GetFundingOrderRequest>,
     ) -> Answer<v1::FundingOrder> {
-        let ((grant, caller), name) = (self.reader(&call)?, &call.get_ref().account);
+        let ((grant, caller), name) = (self.authorize_read(&call)?, &call.get_ref().account);
         let account = named_account("account", name, grant.behalf()).map_err(refused)?;
         let id = convert::customer_of(grant.tenant, account);
         let body = if let Some((record, _)) = self.order_if_any(&grant, id, &caller).await? {

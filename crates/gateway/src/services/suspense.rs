@@ -14,8 +14,8 @@ use wire::convert::{
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::grpc::{Api, refused};
 
 const OPERATOR: TenantId = TenantId(0);
 

@@ -11,9 +11,9 @@ use wire::proto::v1;
 use wire::status::Said;
 
 use super::events::hide_path;
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 
 /// One call on a tenant's endpoint.
 pub(super) struct TenantEndpoint<'a> {

@@ -4,7 +4,7 @@ use tonic::{Request, Response, Status};
 use wire::proto::v1;
 use wire::proto::v1::transfers_server::Transfers;
 
-use crate::grpc::Api;
+use crate::api::Api;
 
 #[tonic::async_trait]
 impl Transfers for Api {
@@ -12,7 +12,7 @@ impl Transfers for Api {
         &self,
         call: Request<v1::GetTransferRequest>,
     ) -> Result<Response<v1::TransferDetails>, Status> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let transfers = self.reads.transfers(grant.tenant, caller.deadline);
         transfers.get(&call.get_ref().name).await.map(Response::new)
     }
@@ -21,7 +21,7 @@ impl Transfers for Api {
         &self,
         call: Request<v1::ListTransfersRequest>,
     ) -> Result<Response<v1::ListTransfersResponse>, Status> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let transfers = self.reads.transfers(grant.tenant, caller.deadline);
         transfers.list(grant.behalf(), call.get_ref()).await.map(Response::new)
     }

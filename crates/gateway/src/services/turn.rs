@@ -25,7 +25,7 @@ impl Turns {
     pub(crate) async fn take(&self, deadline: Instant) -> Option<Turn> {
         let permit = timeout_at(deadline, Arc::clone(&self.0).acquire_owned()).await.ok()?.ok()?;
         let (turn, over) = oneshot::channel();
-        tokio::spawn(async move {
+        runtime::spawn(async move {
             // Over or too late, the next one is let in.
             drop(timeout_at(deadline, over).await);
             drop(permit);

@@ -10,7 +10,7 @@ use wire::proto::v1;
 use wire::proto::v1::wallets_server::Wallets;
 use wire::{Failure, status};
 
-use crate::grpc::{Api, refused};
+use crate::api::{Api, refused};
 use crate::services::passwords::no_record_as;
 
 #[tonic::async_trait]
@@ -19,7 +19,7 @@ impl Wallets for Api {
         &self,
         call: Request<v1::ProtectWalletRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         // Without passwords the wallet could neither pay nor be unprotected.
         self.passwords()?;
         let asked = call.get_ref();
@@ -31,7 +31,7 @@ impl Wallets for Api {
         &self,
         call: Request<v1::UnprotectWalletRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let shown = convert::unprotect_wallet(call.get_ref(), grant.behalf()).map_err(refused)?;
         let action = |proof| Action::Wallet(WalletAction::Unprotect(proof));
         self.ask_with_password(shown, action, caller).await.map(Response::new)
@@ -41,7 +41,7 @@ impl Wallets for Api {
         &self,
         call: Request<v1::CreateAuthorizationRequest>,
     ) -> Result<Response<v1::Authorization>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let new =
             NewAuthorization::read(call.get_ref(), grant.behalf(), &self.banks).map_err(refused)?;
         if new.pays_unbound_card() && grant.check_operates().is_err() {
@@ -69,7 +69,7 @@ impl Wallets for Api {
         &self,
         call: Request<v1::CreateStandingAuthorizationRequest>,
     ) -> Result<Response<v1::StandingAuthorization>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let new = NewStanding::read(call.get_ref(), grant.behalf()).map_err(refused)?;
         let action = |proof| Action::Wallet(new.action(proof));
         let posted =
@@ -89,7 +89,7 @@ impl Wallets for Api {
         &self,
         call: Request<v1::GetProtectionRequest>,
     ) -> Result<Response<v1::Protection>, Status> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         let (behalf, how) = (grant.behalf(), (false, caller.deadline));
         let id =
             convert::named_account("account", &call.get_ref().account, behalf).map_err(refused)?;
@@ -110,7 +110,7 @@ impl Wallets for Api {
         &self,
         call: Request<v1::SetWalletDefaultsRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.moving(&call)?;
+        let (grant, caller) = self.authorize_write(&call)?;
         let deadline = caller.deadline;
         let posted = self.change_directory(grant.read(call.get_ref()), caller).await?;
         self.await_shards(&Name::ProtectedByDefault(grant.behalf().tenant), deadline).await?;
@@ -121,7 +121,7 @@ impl Wallets for Api {
         &self,
         call: Request<v1::GetWalletDefaultsRequest>,
     ) -> Result<Response<v1::WalletDefaults>, Status> {
-        let (grant, caller) = self.reader(&call)?;
+        let (grant, caller) = self.authorize_read(&call)?;
         self.follower.look(caller.deadline).await?;
         let is_protected = self.follower.known().protects_by_default(grant.behalf().tenant);
         Ok(Response::new(v1::WalletDefaults { is_protected }))

@@ -27,7 +27,7 @@ pub(super) fn run(
                 () = until(&mut is_ending, true) => Ok(()),
             }
         };
-        actix::System::new().block_on(node::serve(plan, Supervisor::none(), asked))?;
+        node::serve(plan, Supervisor::none(), Box::pin(asked))?;
         app::block_on(async {
             for (_, listener) in share(&ports)? {
                 tokio::spawn(refuse(listener));

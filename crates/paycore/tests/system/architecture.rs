@@ -13,91 +13,41 @@ fn short(package: &str) -> &str {
 }
 
 /// Each crate, and the workspace crates it may use.
-const ALLOWED: &[(&str, &[&str])] = &[
-    ("ledger", &[]),
-    ("products", &["ledger"]),
-    ("books", &["ledger", "products"]),
-    ("group-commit", &[]),
-    ("wire", &["ledger", "products"]),
-    ("transcode", &["ledger", "wire"]),
-    ("runtime", &[]),
-    ("storage", &[]),
-    ("consensus", &["ledger", "runtime", "storage"]),
-    ("shard", &["books", "consensus", "group-commit", "ledger", "products", "runtime", "wire"]),
-    ("client", &["ledger", "runtime", "wire"]),
-    (ALIAS, &["client"]),
-    ("gateway", &["books", "ledger", "products", "runtime", "transcode", "wire"]),
-    ("app", &["client", "gateway", "ledger", "products", "runtime", "wire"]),
-    ("bank", &["app", "client", "gateway", "ledger", "products", "runtime", "wire"]),
-    (
-        "server",
-        &[
-            "app",
-            "bank",
-            "consensus",
-            "gateway",
-            "ledger",
-            "products",
-            "shard",
-            "transcode",
-            "wire",
-        ],
-    ),
-    ("import", &["app", "client", "ledger", "wire"]),
-    ("wechatpay", &["app", "client", "products", "wire"]),
-    ("sandbox", &["app", "client", "gateway", "loadtest", "wire"]),
+const ALLOWED: &[(&str, &str)] = &[
+    ("ledger", ""),
+    ("products", "ledger"),
+    ("books", "ledger products"),
+    ("group-commit", ""),
+    ("wire", "ledger products"),
+    ("transcode", "ledger wire"),
+    ("runtime", ""),
+    ("storage", ""),
+    ("consensus", "ledger runtime storage"),
+    ("shard", "books consensus group-commit ledger products runtime wire"),
+    ("client", "ledger runtime wire"),
+    (ALIAS, "client"),
+    ("access", "ledger wire"),
+    ("gateway", "access books ledger products runtime transcode wire"),
+    ("ingress", "access gateway ledger products runtime transcode wire"),
+    ("app", "access client ledger products runtime wire"),
+    ("spreadsheet", "app ledger"),
+    ("bank", "app client ledger products runtime spreadsheet wire"),
+    ("server", "access app bank consensus gateway ingress ledger products shard transcode wire"),
+    ("import", "app client ledger spreadsheet wire"),
+    ("wechatpay", "app client products wire"),
+    ("sandbox", "access app client loadtest wire"),
     (
         "cli",
-        &[
-            "app",
-            "bank",
-            "books",
-            "client",
-            "consensus",
-            "gateway",
-            "import",
-            "ledger",
-            "products",
-            "storage",
-            "transcode",
-            "wire",
-        ],
+        "access app bank books client consensus import ledger products spreadsheet storage transcode wire",
     ),
-    ("loadtest", &["app", "bank", "client", "ledger", "products", "wire"]),
+    ("loadtest", "app bank client ledger products wire"),
     (
         "paycore",
-        &[
-            "app",
-            "bank",
-            "cli",
-            "client",
-            "consensus",
-            "gateway",
-            "ledger",
-            "loadtest",
-            "runtime",
-            "sandbox",
-            "server",
-            "wechatpay",
-            "wire",
-        ],
+        "access app bank cli client consensus gateway ledger loadtest runtime sandbox server wechatpay wire",
     ),
-    (
-        "sim",
-        &[
-            "client",
-            "consensus",
-            "gateway",
-            "ledger",
-            "products",
-            "runtime",
-            "shard",
-            "storage",
-            "wire",
-        ],
-    ),
-    ("jepsen-tests", &["client"]),
-    ("micro", &["ledger", "wire"]),
+    ("sim", "access client consensus gateway ledger products runtime shard storage wire"),
+    ("jepsen-tests", "client"),
+    ("micro", "ledger wire"),
 ];
 
 /// What each of these may never pull in, however indirectly: the ledger does no IO (A1), group commit is a leaf.
@@ -108,10 +58,12 @@ const ABSENT: &[(&str, &[&str])] = &[
     ("group-commit", &["tokio", "ledger"]),
     ("storage", &["ledger", "openraft", "tokio"]),
     ("consensus", &["products", "wire"]),
-    ("loadtest", &["consensus", "server", "cli"]),
-    ("cli", &["server", "shard"]),
+    ("loadtest", &["consensus", "server", "cli", "gateway"]),
+    // An edit to a gateway service must not rebuild the CLI.
+    ("cli", &["server", "shard", "gateway"]),
     ("runtime", &["openraft-rt", "openraft-rt-sim"]),
-    ("gateway", &["shard", "consensus", "actix", "openraft", "sled"]),
+    ("gateway", &["actix-web"]),
+    ("ingress", &["shard", "consensus", "actix", "openraft", "sled"]),
     ("client", &["gateway", "shard", "consensus", "openraft", "sled"]),
 ];
 
@@ -121,7 +73,8 @@ fn crates_depend_in_one_direction() {
         MetadataCommand::new().exec().expect("cargo metadata runs where cargo test does");
     let members: BTreeSet<&str> =
         metadata.workspace_packages().iter().map(|package| short(&package.name)).collect();
-    let allowed: BTreeMap<&str, &[&str]> = ALLOWED.iter().copied().collect();
+    let allowed: BTreeMap<&str, Vec<&str>> =
+        ALLOWED.iter().map(|(name, uses)| (*name, uses.split(' ').collect())).collect();
     assert_eq!(members, allowed.keys().copied().collect(), "every crate has its line in the table");
     for package in metadata.workspace_packages() {
         let name = short(&package.name);

@@ -4,9 +4,9 @@ use std::convert::Infallible;
 use std::net::TcpListener;
 use std::time::Duration;
 
+use access::tls::Door;
+use access::{Connection, Port};
 use futures::StreamExt;
-use gateway::tls::Door;
-use gateway::{Connection, Port};
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};
 use hyper::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE, HeaderValue};
@@ -46,7 +46,7 @@ pub(super) async fn serve(listener: Option<TcpListener>, metrics: Metrics, pulse
             return std::future::pending().await;
         }
     };
-    let incoming = gateway::connections(listener, CONNECTIONS_MAX, Door::plaintext(), Port::Http);
+    let incoming = access::connections(listener, CONNECTIONS_MAX, Door::plaintext(), Port::Http);
     let mut incoming = Box::pin(incoming);
     while let Some(Ok(socket)) = incoming.next().await {
         let served = one(socket, metrics.clone(), pulse.clone());

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use access::{Callbacks, EndpointKeys};
 use futures::{StreamExt, stream};
-use gateway::{Callbacks, EndpointKeys};
 use ledger::directory::LEVEL_2;
 use ledger::{EventId, Order, OrderId, Time};
 use products::ExternalResult;

@@ -1,115 +1,154 @@
-//! Paying by merchants' printed codes and by payers' own, as a gateway does it: a charge is made for each payment, and the payer's record pays that.
+//! Payments by a merchant's printed code and by a payer's own, through the gateway's real services.
+//!
+//! The gateway creates a charge, pays it, and closes it if the payment is rejected. The clients check what a merchant relies on:
+//! the charge's state agrees with the answer, and a payer's code pays once, and only while it is valid.
 
 use futures::future::join_all;
-use ledger::{AccountId, AccountKind, Command, Currency, Outcome, Rejection, TenantId, Time};
+use gateway::simulated::payment_code;
+use ledger::{AccountId, AccountKind, Command, Currency, OrderId, Rejection, TenantId, Time};
 use products::customer::{self, Payment, Way};
-use products::{Rate, merchant};
 use runtime::simulated;
-use wire::convert::{
-    ChargeTariff, NewOrder, account_name, collected_charge, customer_of, given_up,
-};
+use wire::convert::{CODE, account_name, charge_name, collected_charge, customer_of, timestamp};
 use wire::proto::v1;
+use wire::proto::v1::ChargeState;
+use wire::proto::v1::charges_server::Charges;
+use wire::proto::v1::customers_server::Customers;
 
 use super::Client;
+use crate::gateways::{TARIFF, secret};
 use crate::session::Session;
 use crate::work::Work;
 
-/// One payment at the most, in minor units: half of what a day allows.
+/// The largest payment, in minor units: half of the daily limit.
 const PAYMENT_MAX: u64 = 25_000;
 
-/// For how long a payer's code is good at the least and at the most, in milliseconds: about as long as merchants take.
-const GOOD_MS: (u64, u64) = (300, 4_000);
+/// The shortest and longest validity of a payer's code, in milliseconds: about as long as merchants take.
+const VALID_MS: (u64, u64) = (300, 4_000);
 
 impl Client {
-    /// Somebody pays several merchants at once, and often more than he may. One charge in ten is not there, and the money comes back.
+    /// A customer pays several merchants at once, often beyond the limit.
     pub(super) async fn pay_by_static_code(&mut self) {
-        if self.session.is_sdk() {
+        if !self.session.has_gateways() {
             return;
         }
         let payer = self.account();
-        let order = customer_of(TenantId(0), payer);
-        let _known = self.make(order, customer::Terms { account: payer }.encode()).await;
-        let mut requests = Vec::new();
-        for _ in 0..self.session.chance.between(1, 4) {
-            let (merchant, amount) = (self.other_than(payer), self.amount(PAYMENT_MAX));
-            let charge = self.order(AccountKind::Charge, merchant.bucket(self.asked.into()).slot());
-            if !self.session.chance.happens(100) {
-                let (fee, share_cap) = (Rate::ZERO, Rate::ZERO);
-                let terms = merchant::Terms { merchant, amount, fee, share_cap }.encode();
-                let _remembered = self.make(charge, terms).await;
+        let payments = (0..self.session.chance.between(1, 4)).map(|_| {
+            let request = v1::PayRequest {
+                idempotency_key: format!("scan {}", self.fresh_number()),
+                payer_account: account_name(payer),
+                payee: format!("{CODE}{}", account_name(self.other_than(payer))),
+                amount: Some(self.money(PAYMENT_MAX)),
+                ..v1::PayRequest::default()
+            };
+            let mut session = self.session.clone();
+            async move {
+                if let Ok(posted) =
+                    session.call(request, |api, call| Customers::pay(api, call)).await
+                {
+                    check_charge(&mut session, posted.resource, true).await;
+                }
             }
-            let (payee, currency) = (charge.payee(), Currency::CNY);
-            let (way, is_confirmed, from, until) = (Way::StaticCode, false, None, None);
-            let payment = Payment { payee, amount, currency, way, is_confirmed, from, until };
-            let action = customer::Action::Pay(payment).encode();
-            requests.push(self.request(Command::Act { order, action }));
+        });
+        join_all(payments.collect::<Vec<_>>()).await;
+        if !self.session.is_sdk() && self.session.chance.happens(250) {
+            self.pay_missing_charge(payer).await;
         }
-        self.session.ask_or_give_up(requests).await;
     }
 
-    /// Somebody shows his code, and several merchants read it. It pays one of them, unless it is too old by then.
+    /// Pays a charge that does not exist, so the money comes back and must not count against the limit.
+    async fn pay_missing_charge(&mut self, payer: AccountId) {
+        let slot = self.other_than(payer).slot();
+        let payment = Payment {
+            payee: self.order(AccountKind::Charge, slot).payee(),
+            amount: self.amount(PAYMENT_MAX),
+            currency: Currency::CNY,
+            way: Way::StaticCode,
+            is_confirmed: false,
+            from: None,
+            until: None,
+        };
+        let action = customer::Action::Pay(payment).encode();
+        let request = self.request(Command::Act { order: customer_of(TenantId(0), payer), action });
+        self.session.ask_or_give_up(vec![request]).await;
+    }
+
+    /// Several merchants scan one payer's code. It pays one of them, unless it has expired by then.
     pub(super) async fn collect_by_code(&mut self) {
-        if self.session.is_sdk() {
+        if !self.session.has_gateways() {
             return;
         }
         let payer = self.account();
-        let order = customer_of(TenantId(0), payer);
-        let _known = self.make(order, customer::Terms { account: payer }.encode()).await;
         let shards = self.session.cluster.plan.shards;
         let shard = shards.shard(payer.slot());
-        let good_ms = self.session.chance.between(GOOD_MS.0, GOOD_MS.1);
-        let until = self.oracle().floor(shard).time.plus_ms(good_ms);
+        let valid_ms = self.session.chance.between(VALID_MS.0, VALID_MS.1);
+        let until = self.oracle().floor(shard).time.plus_ms(valid_ms);
         simulated::sleep(self.session.chance.time(0, 1_000)).await;
 
-        let merchants = self.session.chance.between(2, 4);
-        let orders: Vec<NewOrder> = (0..merchants).map(|_| self.read_code(payer, until)).collect();
-        let collecting = orders.iter().map(|order| collect(self.session.clone(), order));
-        for (order, outcome) in orders.iter().zip(join_all(collecting).await) {
-            let how = match outcome {
+        let scans = (0..self.session.chance.between(2, 4)).map(|_| {
+            let (request, charge) = self.scan(payer, until);
+            let mut session = self.session.clone();
+            async move {
+                let answer =
+                    session.call(request, |api, call| Charges::collect_charge(api, call)).await;
+                check_charge(&mut session, charge_name(charge.into()), answer.is_ok()).await;
+                (charge, answer)
+            }
+        });
+        let answers = join_all(scans.collect::<Vec<_>>()).await;
+        let paid = answers.iter().filter(|(_, answer)| answer.is_ok()).count();
+        self.expect(paid <= 1, || format!("I6: one code of {payer:?} paid {paid} merchants"));
+        for (charge, answer) in answers {
+            let how = match answer {
                 Ok(posted) => {
-                    // What another shard has a part in has its outcome later than its effect.
-                    let charge = order.make.as_ref().map(|make| make.request.command.subject());
-                    let is_at_home =
-                        charge.map(|id| shards.shard(ledger::Slot::of(id))) == Some(shard);
-                    self.expect(!is_at_home || posted.at < until, || {
-                        format!("I12: a code of {payer:?} was good until {until:?}, and {posted:?}")
-                    });
+                    // A cross-shard payment is posted later than its debit.
+                    let is_local = shards.shard(charge.slot()) == shard;
+                    let (at, end) = (posted.post_time.unwrap_or_default(), timestamp(until));
+                    self.expect(
+                        !is_local || (at.seconds, at.nanos) < (end.seconds, end.nanos),
+                        || format!("I12: a code of {payer:?} expired at {end}, and paid at {at}"),
+                    );
                     "paid"
                 }
-                Err(Rejection::KeyReused) => "used",
-                Err(Rejection::CodeExpired) => "expired",
-                Err(_) => "refused",
+                Err(code) if code != Rejection::CodeExpired.code() => "refused",
+                Err(_) if paid > 0 => "used",
+                Err(_) => "expired",
             };
             self.oracle().ended(Work::PaymentCode, how);
         }
     }
 
-    /// What a gateway makes of it when some merchant has read a code.
-    fn read_code(&mut self, payer: AccountId, until: Time) -> NewOrder {
-        let minor = self.amount(PAYMENT_MAX / 5).minor();
-        let units_minor = i64::try_from(minor).expect("it is little");
-        let asked = v1::CollectChargeRequest {
+    /// A merchant's request for a scanned code, and the charge that it will create.
+    fn scan(&mut self, payer: AccountId, until: Time) -> (v1::CollectChargeRequest, OrderId) {
+        let request = v1::CollectChargeRequest {
             idempotency_key: format!("till {}", self.fresh_number()),
             merchant_account: account_name(self.other_than(payer)),
-            amount: Some(v1::Money { currency_code: "CNY".to_owned(), units_minor }),
+            amount: Some(self.money(PAYMENT_MAX / 5)),
+            payment_code: payment_code(&secret(), payer, until),
             ..v1::CollectChargeRequest::default()
         };
-        let tariff = ChargeTariff { fee: Rate::ZERO, share_cap: Rate::ZERO };
-        let new = collected_charge(&asked, TenantId(0), tariff, (payer, until));
-        new.expect("nothing is wrong with it").order
+        let payment = collected_charge(&request, TenantId(0), TARIFF, (payer, until));
+        let create = payment.ok().and_then(|payment| payment.order.make).expect("a valid request");
+        (request, OrderId::from_u128(create.request.command.subject()))
+    }
+
+    fn money(&mut self, most: u64) -> v1::Money {
+        let units_minor = i64::try_from(self.amount(most).minor()).expect("a small amount");
+        v1::Money { currency_code: "CNY".to_owned(), units_minor }
     }
 }
 
-/// Makes a charge, pays it, and closes it if that is refused.
-async fn collect(mut session: Session, order: &NewOrder) -> Outcome {
-    if let Some(make) = &order.make {
-        session.ask(make.request.clone()).await?;
+/// After a final answer, a charge is paid if the answer said so, and otherwise cannot be paid any more.
+async fn check_charge(session: &mut Session, name: String, is_paid: bool) {
+    let request = v1::GetChargeRequest { name: name.clone(), stale_ok: false };
+    let charge = session.call(request, |api, call| Charges::get_charge(api, call)).await;
+    match (is_paid, charge.map(|charge| charge.state())) {
+        (true, Ok(ChargeState::Paid | ChargeState::Settled))
+        | (false, Ok(ChargeState::Closed) | Err(_)) => {}
+        (_, state) => {
+            let answer = if is_paid { "posted" } else { "rejected" };
+            session
+                .oracle
+                .accuses(format!("I12: the payment was {answer}, but {name} is {state:?}"));
+        }
     }
-    let paid = session.ask(order.pay.request.clone()).await;
-    if let Some(close) = given_up(order).filter(|_| paid.is_err())
-        && let Err(why) = session.ask(close.request).await
-    {
-        session.oracle.accuses(format!("I12: a code was told {paid:?}, and its charge {why:?}"));
-    }
-    paid
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gateway::tls::Identity;
+use access::tls::Identity;
 use tokio::sync::watch;
 
 use super::Files;

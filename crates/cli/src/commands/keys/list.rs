@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use gateway::keyring::Scope;
+use access::keyring::Scope;
 use jiff::Timestamp;
 use serde::Serialize;
 

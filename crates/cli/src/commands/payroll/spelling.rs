@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use app::exit::Failure;
-use app::table::{plain, shown};
 use import::history::{History, Outcome, all, hex};
 use sha2::{Digest, Sha256};
+use spreadsheet::{plain, shown};
 use wire::convert::payroll_key;
 
 use super::Batch;

@@ -13,7 +13,8 @@ use wire::status;
 use wire::transfers::{LegState, TransferIndex, TransferQuestion, read_rows};
 
 use super::TransferReader;
-use crate::reads::{read, refused};
+use crate::api::refused;
+use crate::reads::read;
 
 /// Statement lines in one read of the search for an earlier leg.
 const LOOK_BACK: u16 = 256;

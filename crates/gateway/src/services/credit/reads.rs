@@ -15,9 +15,9 @@ use wire::lists::{Page, Pager};
 use wire::proto::v1;
 use wire::status;
 
+use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::grpc::{Api, refused};
 use crate::reads::read;
 
 /// A bill has two records, so this is a century of bills.
@@ -37,7 +37,7 @@ pub(super) struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     pub(super) fn new<T>(api: &'a Api, call: &Request<T>) -> Result<Self, Status> {
-        api.reader(call).map(|(grant, caller)| Self { api, grant, caller })
+        api.authorize_read(call).map(|(grant, caller)| Self { api, grant, caller })
     }
 
     pub(super) fn behalf(&self) -> Behalf<'_> {

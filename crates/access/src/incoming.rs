@@ -1,0 +1,87 @@
+//! Accepts connections for every port of a gateway or a node.
+//!
+//! A full port keeps accepting: `table` closes a connection to make room, so peers that stall cannot lock others out. `slot` has
+//! the time limits, and `connection` is the byte stream that reports its progress to its slot.
+
+mod connection;
+mod slot;
+mod table;
+
+use std::io;
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::BoxStream;
+use tokio::net::{TcpListener, TcpStream};
+
+use crate::tls::Door;
+use table::Table;
+
+pub(crate) use connection::Carrier;
+pub use connection::{Connection, Shown};
+pub use table::Remote;
+
+/// The pause after a failed accept, so that a process without free descriptors does not spin.
+const REFUSED_PAUSE: Duration = Duration::from_millis(50);
+
+/// What a listener serves. This decides its ALPN protocol and its time limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Port {
+    /// A gateway's gRPC API.
+    Grpc,
+    /// HTTP/1.1: a gateway's HTTP API, or an admin port.
+    Http,
+    /// A node's gRPC port, for peers, gateways and operators.
+    Node,
+}
+
+/// The accepted connections, of which at most `connections_max` stay open. TLS handshakes run concurrently and count towards
+/// that limit.
+///
+/// # Panics
+/// Outside a tokio runtime.
+pub fn connections(
+    listener: TcpListener,
+    connections_max: usize,
+    door: Door,
+    port: Port,
+) -> BoxStream<'static, io::Result<Connection>> {
+    let table = Table::start(port, connections_max);
+    let accepted = futures::stream::unfold((listener, table), |(listener, table)| async move {
+        let stream = accept(&listener).await;
+        Some(((stream, table.admit().await), (listener, table)))
+    });
+    let handshakes = accepted.map(move |(stream, mut entry)| {
+        let door = door.clone();
+        async move {
+            let (stream, shown) = tokio::select! {
+                passed = door.let_in(stream, port) => passed?,
+                () = entry.slot().closed() => return None,
+            };
+            entry.remote.shown = shown;
+            Some(Ok(Connection::new(stream, entry, port)))
+        }
+    });
+    // One more than the table holds, so that a table full of handshakes still accepts and evicts.
+    handshakes
+        .buffer_unordered(connections_max.saturating_add(1))
+        .filter_map(std::future::ready)
+        .boxed()
+}
+
+/// The next connection; a refused accept is tried again.
+async fn accept(listener: &TcpListener) -> TcpStream {
+    loop {
+        match listener.accept().await {
+            // A client that hung up already is found out by the first read.
+            Ok((stream, _)) => {
+                let _ = stream.set_nodelay(true);
+                return stream;
+            }
+            Err(error) => {
+                tracing::warn!(%error, "a connection could not be accepted");
+                tokio::time::sleep(REFUSED_PAUSE).await;
+            }
+        }
+    }
+}

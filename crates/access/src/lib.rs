@@ -1,0 +1,16 @@
+//! Who may connect and call: TLS, the admission of connections, API keys with their rate limits, and webhook keys.
+//!
+//! Nodes, gateways and the CLI share this crate, so it knows nothing of routing or of the API's methods.
+
+mod api_key;
+mod callbacks;
+mod incoming;
+pub mod keyring;
+mod rate;
+pub mod tls;
+
+pub use api_key::{ApiKey, KeyMac, MacKey};
+pub use callbacks::{Callbacks, EndpointKeys, is_private};
+pub use incoming::{Connection, Port, Remote, Shown, connections};
+pub use keyring::Keyring;
+pub use rate::Bucket;

@@ -1,0 +1,118 @@
+//! The first step of every method: authenticate the call, check its scope, and count it against the rate limit.
+//!
+//! The work is done on a call's [`Head`], so it is compiled once and not for each request type.
+
+use std::sync::Arc;
+
+use runtime::Instant;
+use tonic::metadata::MetadataMap;
+use tonic::{Extensions, Request, Status};
+use wire::audit_log::REASON;
+use wire::status;
+
+use crate::api::{Api, refused};
+use crate::auth::{AUTHORIZATION, Grant, TENANT};
+use crate::call::Caller;
+use crate::deadline;
+use crate::outer::Outer;
+use crate::risk::PROOF;
+use crate::trace::About;
+
+/// A call without its message.
+#[derive(Clone, Copy)]
+struct Head<'a> {
+    api: &'a Api,
+    metadata: &'a MetadataMap,
+    extensions: &'a Extensions,
+    message_type: &'static str,
+}
+
+impl Api {
+    /// Authenticates a call, and checks nothing else.
+    pub(crate) fn authenticate<T>(&self, call: &Request<T>) -> Result<Grant, Status> {
+        self.head(call).authenticate()
+    }
+
+    /// Authenticates a read, and counts it against the rate limit.
+    pub(crate) fn authorize_read<T>(&self, call: &Request<T>) -> Result<(Grant, Caller), Status> {
+        self.head(call).read()
+    }
+
+    /// Authenticates a write, checks its scope, and counts it against the rate limit.
+    pub(crate) fn authorize_write<T>(&self, call: &Request<T>) -> Result<(Grant, Caller), Status> {
+        self.head(call).write()
+    }
+
+    /// Authenticates a call with many writes, and checks its scope. The method counts them against the rate limit.
+    pub(crate) fn authorize_batch<T>(&self, call: &Request<T>) -> Result<Grant, Status> {
+        self.head(call).writer()
+    }
+
+    /// Admits only an operator, and gives the call's deadline.
+    pub(crate) fn authorize_operator<T>(
+        &self,
+        call: &Request<T>,
+    ) -> Result<(Grant, Instant), Status> {
+        self.head(call).operate()
+    }
+
+    /// The deadline, trace and proof of an authenticated call. No other call is traced.
+    pub(crate) fn caller<T>(&self, call: &Request<T>) -> Caller {
+        self.head(call).caller()
+    }
+
+    fn head<'a, T>(&'a self, call: &'a Request<T>) -> Head<'a> {
+        let (metadata, extensions) = (call.metadata(), call.extensions());
+        Head { api: self, metadata, extensions, message_type: std::any::type_name::<T>() }
+    }
+}
+
+impl Head<'_> {
+    fn authenticate(self) -> Result<Grant, Status> {
+        let header = |name| self.metadata.get(name).map(|value| value.as_bytes());
+        let grant =
+            self.api.access.grant(header(AUTHORIZATION), header(TENANT)).map_err(refused)?;
+        grant.with_origin(header(REASON), self.extensions.get()).map_err(refused)
+    }
+
+    fn writer(self) -> Result<Grant, Status> {
+        let grant = self.authenticate()?;
+        grant.check_moves().map_err(refused)?;
+        Ok(grant)
+    }
+
+    fn read(self) -> Result<(Grant, Caller), Status> {
+        self.count(self.authenticate()?)
+    }
+
+    fn write(self) -> Result<(Grant, Caller), Status> {
+        self.count(self.writer()?)
+    }
+
+    fn operate(self) -> Result<(Grant, Instant), Status> {
+        let (grant, caller) = self.read()?;
+        grant.check_operates().map_err(refused)?;
+        Ok((grant, caller.deadline))
+    }
+
+    fn count(self, grant: Grant) -> Result<(Grant, Caller), Status> {
+        grant.charge_one().map_err(status::rate_limited)?;
+        Ok((grant, self.caller()))
+    }
+
+    fn caller(self) -> Caller {
+        let header = |name: &str| self.metadata.get(name).and_then(|value| value.to_str().ok());
+        let trace = match Outer::current() {
+            Some(outer) => outer.trace,
+            None => self.api.router.sampling().begin(header, || About::rpc(self.method())),
+        };
+        let proof = header(PROOF).map(Arc::from);
+        Caller { deadline: deadline::of_call(self.metadata), trace, proof }
+    }
+
+    /// The full name of the method that takes the call's message.
+    fn method(self) -> String {
+        let message = self.message_type.rsplit("::").next().unwrap_or_default();
+        transcode::method_taking(message).unwrap_or_else(|| message.to_owned())
+    }
+}

@@ -1,0 +1,167 @@
+//! The state behind the public services, and the steps by which they submit requests.
+
+use std::sync::Arc;
+
+use access::Callbacks;
+use ledger::Command;
+use tokio::sync::watch;
+use tonic::{Request, Response, Status};
+use wire::card_banks::CardBanks;
+use wire::convert::{Banks, ChargeTariff, Intent, NewOrder, Refusal, ToIntent};
+use wire::limits::BATCH_REQUESTS_MAX;
+use wire::proto::v1;
+use wire::{Failure, status};
+
+use crate::auth::Access;
+use crate::call::Caller;
+use crate::directory::Follower;
+use crate::reads::Reads;
+use crate::risk::RiskDesk;
+use crate::router::{Halt, Router};
+use crate::services::buckets::Merchants;
+use crate::services::events::Watchers;
+use crate::services::passwords::Passwords;
+use crate::services::turn::Turns;
+
+/// The state behind the public services. Each service is implemented on it.
+#[derive(Debug)]
+pub struct Api {
+    /// Authenticates callers.
+    pub access: Access,
+    /// Sends requests to the shards.
+    pub router: Arc<Router>,
+    /// Reads from the shards.
+    pub reads: Arc<Reads>,
+    pub(crate) follower: Arc<Follower>,
+    pub(crate) draining: watch::Sender<bool>,
+    /// The banks whose cards can be repaid.
+    pub banks: Banks,
+    /// Who asks those banks about cards, if anybody here does.
+    pub card_banks: Option<Arc<dyn CardBanks>>,
+    /// What merchants agree to.
+    pub(crate) tariff: ChargeTariff,
+    /// What events are signed with that are sent to endpoints; they are sent nowhere, when absent.
+    pub(crate) callbacks: Option<Callbacks>,
+    /// Makes proofs of payment passwords; nobody has one, when absent.
+    pub(crate) passwords: Option<Passwords>,
+    /// Who judges payments before they are made, if anybody does.
+    pub(crate) risk: Option<RiskDesk>,
+    /// Whether the cluster has a test clock.
+    pub(crate) has_test_clock: bool,
+    /// Who watches events.
+    pub(crate) watchers: Arc<Watchers>,
+    /// Who has buckets, as far as anybody has charged here.
+    pub(crate) merchants: Merchants,
+    /// Serializes the readers of everything: a shard keeps one whole cut, so two would take it from each other.
+    pub(crate) turns: Turns,
+}
+
+impl Api {
+    /// Carries out the one request of a call.
+    pub(crate) async fn one<T: ToIntent>(
+        &self,
+        call: Request<T>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        self.carry_out(grant.read(call.get_ref()), caller).await.map(Response::new)
+    }
+
+    /// Carries one request out.
+    pub async fn carry_out(
+        &self,
+        intent: Result<Intent, Refusal>,
+        caller: impl Into<Caller>,
+    ) -> Result<v1::Posted, Status> {
+        let (mut intent, caller) = (intent.map_err(refused)?, caller.into());
+        if let Some(transfer) = intent.unresolved_reversal() {
+            let key = intent.request.scoped_key();
+            // Boxed, so that other calls do not carry its state.
+            let payee =
+                Box::pin(self.reads.transfers(key.tenant, caller.deadline).payee(key, transfer));
+            intent.resolve_reversal(payee.await?);
+        }
+        let intent = self.judged(intent, &caller).await?;
+        self.send(intent, caller).await
+    }
+
+    /// What is left of a request once its payments are judged.
+    pub(crate) async fn judged(&self, intent: Intent, caller: &Caller) -> Result<Intent, Status> {
+        let Some(risk) = &self.risk else { return Ok(intent) };
+        let about = (caller.proof.as_ref(), caller.deadline);
+        // On the heap: every call would be as large as this, and be copied so, whether or not there is an engine.
+        let judged = Box::pin(risk.judge(vec![Ok(intent)], about)).await.pop();
+        judged.unwrap_or(Err(Halt::Failed(Failure::RiskHeld))).map_err(Status::from)
+    }
+
+    /// Sends a request to its shard without asking the risk engine.
+    pub async fn send(&self, intent: Intent, caller: Caller) -> Result<v1::Posted, Status> {
+        let finished = self.router.send(caller, std::iter::once(Ok::<_, Refusal>(intent)));
+        finished.await.map_err(|_| unknown())?.posted()
+    }
+
+    /// Makes an order, then pays it. Whatever ends it between the two, a repetition goes on where it ended; what nobody pays is over
+    /// after a while, and has cost nothing. Nothing is made whose payment is not allowed yet.
+    pub(crate) async fn make_and_pay(
+        &self,
+        NewOrder { make, pay }: NewOrder,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        let pay = self.judged(pay, &caller).await?;
+        let is_denied = matches!(pay.request.command, Command::Deny { .. });
+        if let Some(make) = make.filter(|_| !is_denied) {
+            self.send(make, caller.deadline.into()).await?;
+        }
+        self.send(pay, caller).await
+    }
+
+    /// Carries many requests out, each by itself.
+    pub async fn carry_out_all(
+        &self,
+        requests: impl ExactSizeIterator<Item = Result<Intent, impl Into<Halt>>>,
+        caller: impl Into<Caller>,
+    ) -> Result<Vec<v1::Outcome>, Status> {
+        let caller = caller.into();
+        let mut requests: Vec<_> = requests.map(|read| read.map_err(Into::into)).collect();
+        self.reads.resolve_reversals(&mut requests, caller.deadline).await;
+        if let Some(risk) = &self.risk {
+            requests = risk.judge(requests, (caller.proof.as_ref(), caller.deadline)).await;
+        }
+        let finished = self.router.send(caller, requests.into_iter());
+        Ok(finished.await.map_err(|_| unknown())?.outcomes())
+    }
+
+    /// Turns true when the gateway starts to drain.
+    pub(crate) fn draining(&self) -> watch::Receiver<bool> {
+        self.draining.subscribe()
+    }
+
+    /// Ends when the gateway starts to drain, or is gone.
+    pub fn until_draining(&self) -> impl Future<Output = ()> + use<> {
+        let mut draining = self.draining();
+        async move { drop(draining.wait_for(|draining| *draining).await) }
+    }
+
+    /// Refuses new requests, and tells streams to answer what is in flight and end.
+    pub fn drain(&self) {
+        self.router.drain();
+        self.draining.send_replace(true);
+    }
+}
+
+/// The gRPC status of an invalid or forbidden request.
+pub fn refused(refusal: Refusal) -> Status {
+    status::refusal(&refusal)
+}
+
+/// The gateway stopped before it heard.
+fn unknown() -> Status {
+    status::failure(Failure::OutcomeUnknown, None)
+}
+
+/// Whether so many requests may come at once.
+pub fn check_batch(requests: usize) -> Result<(), Refusal> {
+    match requests {
+        1..=BATCH_REQUESTS_MAX => Ok(()),
+        _ => Err(Refusal::BatchTooLarge(requests)),
+    }
+}

@@ -1,0 +1,35 @@
+//! The HTTP request on which a method runs.
+//!
+//! Three things were decided when that request arrived, and must not be decided again: its deadline, its trace, and its
+//! count against the rate limit. They reach the method in a task-local, which no remote caller can set.
+
+use std::sync::Arc;
+
+use runtime::Instant;
+
+use crate::trace::Traced;
+
+tokio::task_local! {
+    static OUTER: Outer;
+}
+
+/// The HTTP request for which a method runs.
+#[derive(Clone, Debug)]
+pub struct Outer {
+    /// When its caller stops waiting.
+    pub deadline: Instant,
+    /// Its trace, if it is sampled.
+    pub trace: Option<Arc<Traced>>,
+}
+
+impl Outer {
+    /// `None` in a call that came over gRPC.
+    pub(crate) fn current() -> Option<Self> {
+        OUTER.try_with(Self::clone).ok()
+    }
+
+    /// Runs a method for this request.
+    pub fn scope<F: Future>(self, method: F) -> impl Future<Output = F::Output> {
+        OUTER.scope(self, method)
+    }
+}

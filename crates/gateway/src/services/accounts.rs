@@ -1,0 +1,149 @@
+//! The `Payments` service: accounts, transfers, holds, batches and sessions.
+
+use std::sync::Arc;
+
+use tonic::{Request, Response, Status, Streaming};
+use wire::Failure;
+use wire::proto::gateway::payments_server::Payments;
+use wire::proto::v1;
+use wire::session::Frame;
+
+use crate::api::{Api, check_batch, refused};
+use crate::call::Caller;
+use crate::risk::PROOF;
+use crate::session::{self, Answers, read_all};
+use crate::unread;
+
+#[tonic::async_trait]
+impl Payments for Api {
+    type SessionStream = Answers;
+
+    async fn open_account(
+        &self,
+        call: Request<v1::OpenAccountRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn freeze_account(
+        &self,
+        call: Request<v1::FreezeAccountRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn unfreeze_account(
+        &self,
+        call: Request<v1::UnfreezeAccountRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn close_account(
+        &self,
+        call: Request<v1::CloseAccountRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn transfer(
+        &self,
+        call: Request<v1::TransferRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn multi_transfer(
+        &self,
+        call: Request<v1::MultiTransferRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn reverse_transfer(
+        &self,
+        call: Request<v1::ReverseTransferRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn place_hold(
+        &self,
+        call: Request<v1::PlaceHoldRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn post_hold(
+        &self,
+        call: Request<v1::PostHoldRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn void_hold(
+        &self,
+        call: Request<v1::VoidHoldRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.one(call).await
+    }
+
+    async fn submit_batch(
+        &self,
+        call: Request<v1::SubmitBatchRequest>,
+    ) -> Result<Response<v1::SubmitBatchResponse>, Status> {
+        let grant = self.authorize_batch(&call)?;
+        let caller = self.caller(&call);
+        let requests = call.into_inner().requests;
+        check_batch(requests.len()).map_err(refused)?;
+        let outcomes = self.carry_out_all(read_all(&grant, requests), caller).await?;
+        Ok(Response::new(v1::SubmitBatchResponse { outcomes }))
+    }
+
+    async fn session(&self, call: Request<Streaming<Frame>>) -> Result<Response<Answers>, Status> {
+        let grant = self.authorize_batch(&call)?;
+        let proof = call.metadata().get(PROOF).and_then(|said| said.to_str().ok()).map(Arc::from);
+        let answers = session::open(self, grant, proof, call.into_inner(), self.draining());
+        Ok(Response::new(unread::limit(answers, Failure::OutcomeUnknown)))
+    }
+
+    async fn get_account(
+        &self,
+        call: Request<v1::GetAccountRequest>,
+    ) -> Result<Response<v1::Account>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        self.reads.account(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+    }
+
+    async fn get_hold(
+        &self,
+        call: Request<v1::GetHoldRequest>,
+    ) -> Result<Response<v1::Hold>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        self.reads.hold(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+    }
+
+    async fn list_postings(
+        &self,
+        call: Request<v1::ListPostingsRequest>,
+    ) -> Result<Response<v1::ListPostingsResponse>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        self.reads.statement(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+    }
+
+    async fn batch_list_postings(
+        &self,
+        call: Request<v1::BatchListPostingsRequest>,
+    ) -> Result<Response<v1::BatchListPostingsResponse>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        self.reads.statements(&grant, &call.into_inner(), deadline).await.map(Response::new)
+    }
+
+    async fn lookup_outcome(
+        &self,
+        call: Request<v1::LookupOutcomeRequest>,
+    ) -> Result<Response<v1::Outcome>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        self.reads.outcome(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+    }
+}

@@ -1,0 +1,64 @@
+//! Which gRPC service takes a call. Nearly all calls are payments, and those go past the general router: it matches patterns, and keeps
+//! what it matched with each call.
+
+use std::convert::Infallible;
+use std::task::{Context, Poll};
+
+use access::Remote;
+use futures::future::{BoxFuture, Either, ready};
+use gateway::{AUTHORIZATION, Access, Api, TENANT, refused};
+use tonic::body::Body;
+use tonic::codegen::Service;
+use tonic::codegen::http::{Request, Response};
+use tonic::service::Routes;
+use wire::convert::Refusal;
+use wire::proto::gateway::payments_server::{PaymentsServer, SERVICE_NAME};
+
+type FutureOf<S> = <S as Service<Request<Body>>>::Future;
+
+/// All services of a gateway.
+#[derive(Clone, Debug)]
+pub(crate) struct Services {
+    pub(crate) payments: PaymentsServer<Api>,
+    pub(crate) others: Routes,
+    pub(crate) access: Access,
+}
+
+impl Services {
+    /// Assigns an anonymous connection to its caller's tenant. Until then calls are refused by their headers, so a peer without a
+    /// key cannot make the API buffer its messages. Health and reflection need no key.
+    fn identify(&self, call: &Request<Body>) -> Result<(), Refusal> {
+        if let Some(remote) = call.extensions().get::<Remote>()
+            && remote.is_anonymous()
+            && call.uri().path().starts_with("/paycore.")
+        {
+            let header = |name: &str| call.headers().get(name).map(|value| value.as_bytes());
+            remote.assign(self.access.grant(header(AUTHORIZATION), header(TENANT))?.tenant);
+        }
+        Ok(())
+    }
+}
+
+impl Service<Request<Body>> for Services {
+    type Response = Response<Body>;
+    type Error = Infallible;
+    type Future = Either<
+        FutureOf<PaymentsServer<Api>>,
+        BoxFuture<'static, Result<Response<Body>, Infallible>>,
+    >;
+
+    /// As both of its parts, it is always ready.
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, call: Request<Body>) -> Self::Future {
+        if let Err(refusal) = self.identify(&call) {
+            Either::Right(Box::pin(ready(Ok(refused(refusal).into_http()))))
+        } else if call.uri().path().split('/').nth(1) == Some(SERVICE_NAME) {
+            Either::Left(self.payments.call(call))
+        } else {
+            Either::Right(Box::pin(self.others.call(call)))
+        }
+    }
+}

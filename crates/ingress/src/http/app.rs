@@ -1,0 +1,118 @@
+//! The route table: the derived routes, and the few with handlers of their own.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use actix_web::body::BoxBody;
+use actix_web::dev::{ServiceFactory, ServiceRequest, ServiceResponse};
+use actix_web::middleware::from_fn;
+use actix_web::web::{self, Data, ServiceConfig};
+use actix_web::{App, Error, HttpResponse, Resource, Route, guard};
+use gateway::Api;
+use transcode::Verb;
+use wire::convert::Refusal;
+
+use super::around::around;
+use super::batch::Batches;
+use super::problem::Problem;
+use super::trace::Scheme;
+use super::{
+    aliases, banks, batch, bills, clock, console, derived, events, feed, openapi, pages, payroll,
+    transfers,
+};
+use crate::dispatch::Services;
+
+/// The application.
+pub(super) fn app(
+    api: Arc<Api>,
+    services: Services,
+    scheme: Scheme,
+) -> App<
+    impl ServiceFactory<
+        ServiceRequest,
+        Config = (),
+        Response = ServiceResponse<BoxBody>,
+        Error = Error,
+        InitError = (),
+    >,
+> {
+    App::new()
+        .app_data(Data::new(api))
+        .app_data(Data::new(Batches::default()))
+        .app_data(Data::new(scheme))
+        .app_data(Data::new(services))
+        .wrap(from_fn(around))
+        .configure(resources)
+        // Last, because it takes everything else below `/docs`.
+        .service(openapi::browser())
+        .default_service(web::to(not_found))
+}
+
+fn resources(config: &mut ServiceConfig) {
+    let derived =
+        transcode::routes().iter().map(|route| (route.verb, route.path(), handler(route)));
+    let mut paths: BTreeMap<_, BTreeMap<Verb, Route>> = BTreeMap::new();
+    for (verb, path, handler) in derived.chain(handwritten()) {
+        // Paths are tried in turn: transfers first, and a literal segment before a parameter.
+        let rank = (path != "/v1/transfers", path.matches('{').count());
+        let other = paths.entry((rank, path)).or_default().insert(verb, handler);
+        assert!(other.is_none(), "two methods have the route {verb:?} {path}");
+    }
+    for ((_, path), handlers) in paths {
+        config.service(resource(path, handlers));
+    }
+}
+
+fn handler(route: &'static transcode::Route) -> Route {
+    match route.method.full_name().trim_start_matches("paycore.v1.") {
+        "Payments.Transfer" => web::to(transfers::transfer),
+        "Payments.MultiTransfer" => web::to(transfers::multi_transfer),
+        "Charges.SubmitPayroll" => {
+            web::to(move |call, room, body| payroll::submit(route, call, room, body))
+        }
+        "Events.ListEvents" => web::to(move |call, body| events::list(route, call, body)),
+        "Clock.AdvanceClock" => web::to(move |call, body| clock::advance(route, call, body)),
+        _ => web::to(move |call, body| derived::serve(route, call, body)),
+    }
+}
+
+/// The routes whose shape is not that of a unary method.
+fn handwritten() -> [(Verb, &'static str, Route); 12] {
+    [
+        (Verb::Post, "/v1/batches", web::to(batch::submit)),
+        (Verb::Post, "/v1/aliases", web::to(aliases::create_alias)),
+        (Verb::Post, "/v1/banks/{id}:notify", web::to(banks::notify)),
+        (Verb::Get, "/v1/accounts/{id}/bills/{date}", web::to(bills::describe)),
+        (Verb::Get, "/v1/accounts/{id}/bills/{date}/csv", web::to(bills::download)),
+        (Verb::Get, "/v1/feed", web::to(feed::watch)),
+        (Verb::Get, "/openapi.json", web::to(openapi::document)),
+        (Verb::Get, "/docs/errors", web::to(pages::errors)),
+        (Verb::Get, "/docs/errors/{id}", web::to(pages::error)),
+        (Verb::Get, "/docs", web::to(pages::to_browser)),
+        (Verb::Get, "/", web::to(console::file)),
+        (Verb::Get, "/console/{id}", web::to(console::file)),
+    ]
+}
+
+/// A path, which answers other methods with 405 and `Allow`.
+fn resource(path: &str, handlers: BTreeMap<Verb, Route>) -> Resource {
+    let allow = match (handlers.contains_key(&Verb::Get), handlers.contains_key(&Verb::Post)) {
+        (true, true) => "GET, HEAD, POST",
+        (true, false) => "GET, HEAD",
+        (false, _) => "POST",
+    };
+    // No id has a colon, so a suffix such as `:pay` is never taken for a part of one.
+    let mut resource = web::resource(path.replace('}', ":[^/:]+}"));
+    for (verb, handler) in handlers {
+        resource = resource.route(match verb {
+            Verb::Get => handler.guard(guard::Any(guard::Get()).or(guard::Head())),
+            Verb::Post => handler.guard(guard::Post()),
+        });
+    }
+    let refuse = move || async move { Err::<HttpResponse, _>(Problem::method_not_allowed(allow)) };
+    resource.default_service(web::to(refuse))
+}
+
+async fn not_found() -> Result<HttpResponse, Problem> {
+    Err(Refusal::RouteNotFound.into())
+}

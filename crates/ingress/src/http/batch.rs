@@ -1,0 +1,260 @@
+//! Batches: many requests at once, each by itself, one outcome for each, in order.
+//!
+//! A request of a batch says in its body what a single call says by its header, its path and its body: `idempotency_key`,
+//! `name` where the path would have an id, and the single call's body under the name of the method.
+
+use std::collections::BTreeMap;
+use std::future::{Ready, ready};
+use std::sync::Arc;
+
+use actix_web::dev::Payload;
+use actix_web::web::Data;
+use actix_web::{FromRequest, HttpRequest, HttpResponse};
+use futures::{StreamExt, stream};
+use gateway::{Api, Halt, TenantPermit, TenantPool, check_batch};
+use serde::{Deserialize, Serialize};
+use transcode::strict::{Bounded, object};
+use utoipa::ToSchema;
+use wire::Failure;
+use wire::convert::{Refusal, invalid};
+use wire::limits::{BATCH_REQUESTS_MAX, MESSAGE_BYTES_MAX};
+use wire::proto::v1;
+use wire::proto::v1::request::Command;
+use wire::status::Said;
+
+use super::amounts::AmountError;
+use super::extract::{Body, Call, Document, grant_of};
+use super::outcome::{Answer, Outcome};
+use super::place::{Place, pointer};
+use super::problem::Problem;
+use super::requests::{
+    AcceptOffer, ClaimEnvelope, CloseAccount, FreezeAccount, Member, MultiTransfer, OpenAccount,
+    PlaceHold, PostHold, ReturnOffer, ReverseTransfer, Transfer, UnfreezeAccount, VoidHold,
+};
+
+/// Batches and payrolls in progress at once. One tenant gets half: as many full ones as the budget of requests holds.
+const BATCHES_MAX: usize = 32;
+
+/// How many holds one batch reads at once to check currencies, so that it cannot fill a shard's queue of reads.
+const READS_MAX: usize = 32;
+
+/// A batch of independent requests.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, expecting = "an object")]
+pub(super) struct Batch {
+    /// 1 to 8,192 requests, at most 4 MiB in total.
+    #[serde(default)]
+    #[schema(required = true, value_type = Vec<Item>, min_items = 1, max_items = 8192)]
+    requests: Bounded<Item, BATCH_REQUESTS_MAX>,
+}
+
+impl Document for Batch {
+    const BYTES_MAX: usize = MESSAGE_BYTES_MAX;
+}
+
+/// One request in a batch: an idempotency key, exactly one operation, and `name` if that operation's own route has an
+/// id in its path.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, expecting = "an object")]
+#[schema(as = Request)]
+pub(super) struct Item {
+    /// Idempotency key.
+    #[serde(default)]
+    #[schema(required = true, min_length = 1, max_length = 255)]
+    idempotency_key: String,
+    /// The account, hold, transfer, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`, `envelopes/env_…`,
+    /// `offers/off_…`, or the bare id.
+    #[serde(default)]
+    name: String,
+    /// The body of `POST /v1/accounts`.
+    #[serde(default, deserialize_with = "object")]
+    open_account: Option<OpenAccount>,
+    /// The body of `POST /v1/accounts/{id}:freeze`.
+    #[serde(default, deserialize_with = "object")]
+    freeze_account: Option<FreezeAccount>,
+    /// The body of `POST /v1/accounts/{id}:unfreeze`.
+    #[serde(default, deserialize_with = "object")]
+    unfreeze_account: Option<UnfreezeAccount>,
+    /// The body of `POST /v1/accounts/{id}:close`.
+    #[serde(default, deserialize_with = "object")]
+    close_account: Option<CloseAccount>,
+    /// The body of `POST /v1/transfers`.
+    #[serde(default, deserialize_with = "object")]
+    transfer: Option<Transfer>,
+    /// The body of `POST /v1/multi-transfers`.
+    #[serde(default, deserialize_with = "object")]
+    multi_transfer: Option<MultiTransfer>,
+    /// The body of `POST /v1/transfers/{id}:reverse`.
+    #[serde(default, deserialize_with = "object")]
+    reverse_transfer: Option<ReverseTransfer>,
+    /// The body of `POST /v1/holds`.
+    #[serde(default, deserialize_with = "object")]
+    place_hold: Option<PlaceHold>,
+    /// The body of `POST /v1/holds/{id}:post`.
+    #[serde(default, deserialize_with = "object")]
+    post_hold: Option<PostHold>,
+    /// The body of `POST /v1/holds/{id}:void`.
+    #[serde(default, deserialize_with = "object")]
+    void_hold: Option<VoidHold>,
+    /// The body of `POST /v1/envelopes/{id}:claim`.
+    #[serde(default, deserialize_with = "object")]
+    claim_envelope: Option<ClaimEnvelope>,
+    /// The body of `POST /v1/offers/{id}:accept`.
+    #[serde(default, deserialize_with = "object")]
+    accept_offer: Option<AcceptOffer>,
+    /// The body of `POST /v1/offers/{id}:return`.
+    #[serde(default, deserialize_with = "object")]
+    return_offer: Option<ReturnOffer>,
+}
+
+impl Item {
+    const fn has_amounts(&self) -> bool {
+        self.multi_transfer.is_some() || self.post_hold.is_some()
+    }
+
+    async fn resolve_amounts(&mut self, call: &Call) -> Result<(), Halt> {
+        let resolved = match (&mut self.multi_transfer, &mut self.post_hold) {
+            (Some(body), None) => call.resolve_amounts(body, "").await,
+            (None, Some(body)) => call.resolve_amounts(body, &self.name).await,
+            // An item with two operations is refused later.
+            (Some(_), Some(_)) | (None, None) => Ok(()),
+        };
+        resolved.map_err(|error| match error {
+            AmountError::Invalid(refusal) => Halt::Refused(refusal),
+            AmountError::Unread(status) => match Said::read(&status).failure() {
+                Some(failure) => Halt::Failed(failure),
+                None => {
+                    let why = invalid::text(
+                        &self.name,
+                        "is not a known hold",
+                        "one placed before this batch",
+                    );
+                    Halt::Refused(Refusal::field("name", why))
+                }
+            },
+        })
+    }
+
+    /// The method that it asks for and the message that it becomes; without exactly one method, neither.
+    fn message(self) -> (&'static str, Result<v1::Request, Refusal>) {
+        let Self { idempotency_key: key, name, .. } = self;
+        let is_named = !name.is_empty();
+        let mut found: Vec<(&'static str, Command)> = Vec::new();
+        macro_rules! find {
+            ($($method:ident)*) => {$(
+                if let Some(body) = self.$method {
+                    found.push((stringify!($method), body.command(key.clone(), name.clone())));
+                }
+            )*};
+        }
+        find! { open_account transfer multi_transfer place_hold }
+        if is_named && let Some((method, _)) = found.first() {
+            return (method, Err(Refusal::field("name", "is not used by this operation; omit it")));
+        }
+        find! { freeze_account unfreeze_account close_account reverse_transfer post_hold void_hold }
+        find! { claim_envelope accept_offer return_offer }
+        match (found.pop(), found.is_empty()) {
+            (Some((method, command)), true) => (method, Ok(v1::Request { command: Some(command) })),
+            (_, _) => ("", Ok(v1::Request { command: None })),
+        }
+    }
+}
+
+/// Resolves the amounts of the first `admitted` items, and returns the failures by index.
+async fn resolve_amounts(
+    call: &Call,
+    items: &mut [Item],
+    admitted: usize,
+) -> BTreeMap<usize, Halt> {
+    let items = items.iter_mut().take(admitted).enumerate().filter(|(_, item)| item.has_amounts());
+    let checks = items.map(|(index, item)| async move {
+        item.resolve_amounts(call).await.err().map(|halt| (index, halt))
+    });
+    stream::iter(checks).buffer_unordered(READS_MAX).filter_map(ready).collect().await
+}
+
+/// Where a field of a request stands in the batch.
+fn place(at: usize, method: &str, field: &str) -> Place {
+    Place::Body(match field {
+        "idempotency_key" | "name" => format!("/requests/{at}/{field}"),
+        // Not exactly one method.
+        "command" => format!("/requests/{at}"),
+        other => format!("/requests/{at}/{method}{}", pointer(other)),
+    })
+}
+
+/// The outcomes of a batch.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct Outcomes {
+    /// One outcome per request, in request order.
+    pub(super) outcomes: Vec<Outcome>,
+}
+
+/// The batches that may be under way at once.
+#[derive(Debug)]
+pub(super) struct Batches(TenantPool);
+
+impl Default for Batches {
+    fn default() -> Self {
+        Self(TenantPool::new(BATCHES_MAX, BATCHES_MAX / 2))
+    }
+}
+
+/// Room for one batch, taken before its body is read: a body of 4 MiB takes several times that once it is.
+#[derive(Debug)]
+pub(super) struct Room(TenantPermit);
+
+impl FromRequest for Room {
+    type Error = Problem;
+    type Future = Ready<Result<Self, Problem>>;
+
+    fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
+        ready(take_room(request))
+    }
+}
+
+fn take_room(request: &HttpRequest) -> Result<Room, Problem> {
+    let api = request.app_data::<Data<Arc<Api>>>().expect("the app is made with it");
+    let batches = request.app_data::<Data<Batches>>().expect("the app is made with it");
+    let grant = grant_of(request, api)?;
+    grant.check_moves()?;
+    Ok(Room(batches.get_ref().0.try_acquire(grant.tenant).ok_or(Failure::Overloaded)?))
+}
+
+/// Submit a batch
+///
+/// The requests are independent; the batch is not atomic. They usually run in order, but this is not guaranteed: wait
+/// for an outcome before sending a request that depends on it. The status is 200 even if requests are rejected, so
+/// check each outcome. If the JSON does not match the schema, the whole batch is refused and nothing is applied.
+#[utoipa::path(
+    post, path = "/v1/batches", tag = "Batches",
+    request_body = Batch,
+    responses((status = 200, description = "One outcome for each request, in order", body = Outcomes)),
+)]
+pub(super) async fn submit(call: Call, room: Room, body: Body<Batch>) -> Answer {
+    let Bounded { mut kept, count } = body.0.requests;
+    check_batch(count).map_err(Problem::from)?;
+    call.moves()?;
+    let mut methods = Vec::with_capacity(count);
+    let admitted = call.grant.charge(count);
+    let mut unresolved = resolve_amounts(&call, &mut kept, admitted).await;
+    let intents = kept.into_iter().enumerate().map(|(place, item)| {
+        let (method, message) = item.message();
+        methods.push(method);
+        if place >= admitted {
+            return Err(Halt::Failed(Failure::RateLimited));
+        }
+        if let Some(halt) = unresolved.remove(&place).filter(|_| !method.is_empty()) {
+            return Err(halt);
+        }
+        message.and_then(|message| call.grant.read(&message)).map_err(Halt::Refused)
+    });
+    let outcomes = call.api.carry_out_all(intents, call.caller()).await?;
+    let shown =
+        outcomes.into_iter().zip(methods).enumerate().map(|(at, (outcome, method))| {
+            Outcome::shown(outcome, |field| place(at, method, field))
+        });
+    let answer = HttpResponse::Ok().json(Outcomes { outcomes: shown.collect() });
+    drop(room.0);
+    Ok(answer)
+}

@@ -1,0 +1,143 @@
+//! Serves a derived route: reads the request, calls the gRPC method in process, and writes its response.
+
+use access::Remote;
+use actix_web::HttpResponse;
+use actix_web::http::header::{CACHE_CONTROL, LINK};
+use actix_web::web::{BytesMut, Data, Payload};
+use bytes::Bytes;
+use gateway::Outer;
+use prost::Message;
+use tonic::Status;
+use tonic::codegen::http::Request;
+use transcode::{Decoded, DynamicMessage, Json, Route, Verb, currency_of, query};
+use wire::convert::Refusal;
+
+use super::extract::{Call, json_body};
+use super::key::IdempotencyKey;
+use super::outcome::Answer;
+use super::problem::{Problem, REPLAYED_HEADER};
+use crate::dispatch::Services;
+
+/// The handler of every route that has none of its own.
+pub(super) async fn serve(route: &'static Route, call: Call, payload: Payload) -> Answer {
+    let request = call.admit(route, payload).await?;
+    call.answer(route, &request).await
+}
+
+/// A reflected message as its generated type.
+pub(super) fn typed<T: Message + Default>(message: &DynamicMessage) -> Result<T, Problem> {
+    message.transcode_to().map_err(|why| undecodable(&why))
+}
+
+pub(super) fn undecodable(why: &prost::DecodeError) -> Problem {
+    Status::internal(why.to_string()).into()
+}
+
+impl Call {
+    /// Reads the request, counts it against the rate limit, and checks the currencies of its amounts.
+    pub(super) async fn admit(&self, route: &Route, payload: Payload) -> Result<Decoded, Problem> {
+        let key = route.takes_key().then(|| IdempotencyKey::of(&self.request)).transpose()?;
+        let body = match route.verb {
+            Verb::Get => BytesMut::new(),
+            Verb::Post => {
+                json_body(
+                    &self.request,
+                    payload.into_inner(),
+                    route.body_bytes_max(),
+                    self.deadline,
+                )
+                .await?
+            }
+        };
+        let path: Vec<_> = self.request.match_info().iter().map(|(_, value)| value).collect();
+        let request =
+            route.decode(&path, self.request.query_string(), key.map(|key| key.0), &body)?;
+        self.charge()?;
+        if let Some(first) = request.amounts.first() {
+            let currency =
+                self.currency(route, &request.message, &path).await?.ok_or_else(|| {
+                    let why = "has no currency to be checked against; send `units_minor` instead";
+                    Refusal::field(format!("{}/amount", first.parent), why)
+                })?;
+            request.amounts.iter().try_for_each(|amount| amount.check(&currency))?;
+        }
+        Ok(request)
+    }
+
+    /// The request's own currency, or that of the first resource in its path. A resource's currency never changes, so reading
+    /// it before the write leaves no race.
+    async fn currency(
+        &self,
+        route: &Route,
+        request: &DynamicMessage,
+        path: &[&str],
+    ) -> Result<Option<String>, Problem> {
+        match (currency_of(request), route.path().split('/').nth(2), path.first()) {
+            (own, Some(collection), Some(id)) if own.as_ref().is_none_or(String::is_empty) => {
+                let resource = self.read_resource(&format!("{collection}/{id}")).await?;
+                Ok(resource.and_then(|(_, resource)| currency_of(&resource.0)))
+            }
+            (own, _, _) => Ok(own),
+        }
+    }
+
+    /// Calls the method and writes its response.
+    pub(super) async fn answer(&self, route: &Route, request: &Decoded) -> Answer {
+        let body = self.invoke(route, request).await?;
+        if route.method.output().name() == "Posted" {
+            return self.respond(typed(&body.0)?, route.may_create()).await;
+        }
+        let mut response =
+            if route.creates() { HttpResponse::Created() } else { HttpResponse::Ok() };
+        if let Some(cursor) = body.next_page().filter(|_| route.verb == Verb::Get) {
+            let query = query::with_cursor(self.request.query_string(), &cursor);
+            response
+                .insert_header((LINK, format!("<{}?{query}>; rel=\"next\"", self.request.path())));
+        }
+        if body.0.has_field_by_name("replayed") {
+            response.insert_header((REPLAYED_HEADER, "true"));
+        }
+        if route.returns_secret() {
+            response.insert_header((CACHE_CONTROL, "no-store"));
+        }
+        Ok(response.json(body))
+    }
+
+    /// Reads a resource by name, and gives its type too. `None` if no route reads it.
+    pub(super) async fn read_resource(
+        &self,
+        name: &str,
+    ) -> Result<Option<(String, Json)>, Problem> {
+        let Some((route, path)) = Route::reading(name) else { return Ok(None) };
+        let resource = self.invoke(route, &route.decode(&path, "", None, &[])?).await?;
+        Ok(route.resource_type().map(|kind| (kind, resource)))
+    }
+
+    /// Calls a route's method. An invalid field is reported where the caller sent it.
+    pub(super) async fn invoke(&self, route: &Route, request: &Decoded) -> Result<Json, Problem> {
+        let method = &route.method;
+        let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
+        let bytes = self.grpc(&path, &request.message).await.map_err(|status| {
+            Problem::from(status).relocated(|field, why| route.locate(field, why, &request.amounts))
+        })?;
+        DynamicMessage::decode(method.output(), bytes).map(Json).map_err(|why| undecodable(&why))
+    }
+
+    /// Calls a method with the request's headers as metadata, except for those that say how a body is transported.
+    pub(super) async fn grpc(&self, path: &str, message: &impl Message) -> Result<Bytes, Status> {
+        let mut request = Request::post(path);
+        for (name, value) in self.request.headers() {
+            if !["grpc-", "content-"].iter().any(|prefix| name.as_str().starts_with(prefix)) {
+                request = request.header(name.as_str(), value.as_bytes());
+            }
+        }
+        if let Some(remote) = self.request.conn_data::<Remote>() {
+            request = request.extension(remote.clone());
+        }
+        let request = request.body(message).map_err(|why| Status::internal(why.to_string()))?;
+        let services =
+            self.request.app_data::<Data<Services>>().expect("the app is made with them");
+        let outer = Outer { deadline: self.deadline, trace: self.trace.clone() };
+        services.get_ref().clone().call_in_process(outer, request).await
+    }
+}

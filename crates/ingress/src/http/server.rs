@@ -1,0 +1,93 @@
+//! Connections: accepted, counted, served, and let go when the gateway drains.
+
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use access::tls::Door;
+use access::{Connection, Port, connections};
+use actix_http::{HttpService, Protocol};
+use actix_service::{IntoServiceFactory, Service, ServiceFactory, ServiceFactoryExt, map_config};
+use actix_web::dev::AppConfig;
+use futures::{Stream, StreamExt};
+use gateway::Api;
+use tokio::net::TcpListener;
+use tokio::task::{JoinSet, LocalSet};
+
+use super::app::app;
+use super::trace::Scheme;
+use crate::dispatch::Services;
+
+/// How long a connection may be silent between two requests: past what load balancers keep theirs, so that they close
+/// first.
+const KEEP_ALIVE: Duration = Duration::from_secs(75);
+
+/// How long the head of a request may take to arrive; its body may take as long as the request's deadline.
+const HEAD_MAX: Duration = Duration::from_secs(10);
+
+/// How long a client may take to close a connection that is over.
+const CLOSE_MAX: Duration = Duration::from_secs(5);
+
+/// Serves HTTP on a listener, behind the same door as gRPC, until the gateway drains and what is under way is answered;
+/// without one, returns at once.
+pub(crate) async fn serve(
+    listener: Option<(TcpListener, Door)>,
+    api: Arc<Api>,
+    services: Services,
+    connections_max: usize,
+) {
+    if let Some((listener, door)) = listener {
+        let scheme = Scheme(if door.is_tls() { "https" } else { "http" });
+        let incoming = connections(listener, connections_max, door, Port::Http);
+        LocalSet::new().run_until(accept_all(incoming, api, services, scheme)).await;
+    }
+}
+
+async fn accept_all(
+    incoming: impl Stream<Item = io::Result<Connection>>,
+    api: Arc<Api>,
+    services: Services,
+    scheme: Scheme,
+) {
+    let app = app(Arc::clone(&api), services, scheme)
+        .into_factory()
+        .map_err(|why: actix_web::Error| why.error_response());
+    let signal = Arc::clone(&api);
+    // Left without a drain signal, an idle connection would stay open for as long as it is kept alive. The signal is
+    // what actix-web's own server gives; it is not in the documentation, and the tests of draining would miss it.
+    let service = HttpService::build()
+        .keep_alive(KEEP_ALIVE)
+        .client_request_timeout(HEAD_MAX)
+        .client_disconnect_timeout(CLOSE_MAX)
+        .on_connect_ext(|connection: &Connection, data| {
+            data.insert(connection.remote());
+        })
+        .graceful_shutdown_signal(move || signal.until_draining())
+        .finish(map_config(app, |()| AppConfig::default()))
+        .new_service(());
+    let Ok(service) = service.await else {
+        return tracing::error!("the HTTP door could not be made");
+    };
+    let service = Rc::new(service);
+    let mut open = JoinSet::new();
+    let mut incoming = Box::pin(incoming);
+    loop {
+        tokio::select! {
+            next = incoming.next() => {
+                let Some(Ok(stream)) = next else { break };
+                let service = Rc::clone(&service);
+                open.spawn_local(async move {
+                    if let Err(why) = service.call((stream, Protocol::Http1, None)).await {
+                        tracing::debug!(%why, "a connection broke off");
+                    }
+                });
+            }
+            Some(_) = open.join_next(), if !open.is_empty() => {}
+            () = api.until_draining() => break,
+        }
+    }
+    drop(incoming);
+    // Every connection hears of it by itself; the gateway bounds how long this takes.
+    while open.join_next().await.is_some() {}
+}

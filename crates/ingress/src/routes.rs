@@ -1,0 +1,85 @@
+//! The gRPC services that a gateway offers.
+
+use std::sync::Arc;
+
+use gateway::{Api, ClusterApi, DirectoryApi, FaultInjector, FaultsApi, Nodes};
+use tonic::service::Routes;
+use wire::limits::MESSAGE_BYTES_MAX;
+use wire::proto::DESCRIPTORS;
+use wire::proto::gateway::payments_server::PaymentsServer;
+use wire::proto::v1::admin_server::AdminServer;
+use wire::proto::v1::annotations_server::AnnotationsServer;
+use wire::proto::v1::audit_log_server::AuditLogServer;
+use wire::proto::v1::bills_server::BillsServer;
+use wire::proto::v1::bookmarks_server::BookmarksServer;
+use wire::proto::v1::cards_server::CardsServer;
+use wire::proto::v1::charges_server::ChargesServer;
+use wire::proto::v1::clock_server::ClockServer;
+use wire::proto::v1::closures_server::ClosuresServer;
+use wire::proto::v1::cluster_server::ClusterServer;
+use wire::proto::v1::credit_server::CreditServer;
+use wire::proto::v1::customers_server::CustomersServer;
+use wire::proto::v1::directory_server::DirectoryServer;
+use wire::proto::v1::envelopes_server::EnvelopesServer;
+use wire::proto::v1::events_server::EventsServer;
+use wire::proto::v1::faults_server::FaultsServer;
+use wire::proto::v1::feed_server::FeedServer;
+use wire::proto::v1::lists_server::ListsServer;
+use wire::proto::v1::offers_server::OffersServer;
+use wire::proto::v1::onboarding_server::OnboardingServer;
+use wire::proto::v1::repayments_server::RepaymentsServer;
+use wire::proto::v1::scores_server::ScoresServer;
+use wire::proto::v1::security_server::SecurityServer;
+use wire::proto::v1::service_orders_server::ServiceOrdersServer;
+use wire::proto::v1::transfers_server::TransfersServer;
+use wire::proto::v1::wallets_server::WalletsServer;
+
+pub(crate) fn payments(api: &Arc<Api>) -> PaymentsServer<Api> {
+    PaymentsServer::from_arc(Arc::clone(api))
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX)
+}
+
+/// Every service except payments and health.
+pub(crate) fn others(
+    api: &Arc<Api>,
+    nodes: Arc<Nodes>,
+    injector: Option<Arc<dyn FaultInjector>>,
+) -> Result<Routes, tonic_reflection::server::Error> {
+    let api = || Arc::clone(api);
+    let directory = DirectoryApi { api: api(), is_demo: injector.is_some() };
+    Ok(Routes::new(EnvelopesServer::from_arc(api()))
+        .add_service(OnboardingServer::from_arc(api()))
+        .add_service(OffersServer::from_arc(api()))
+        .add_service(TransfersServer::from_arc(api()))
+        .add_service(RepaymentsServer::from_arc(api()))
+        .add_service(ChargesServer::from_arc(api()))
+        .add_service(CreditServer::from_arc(api()))
+        .add_service(CustomersServer::from_arc(api()))
+        .add_service(CardsServer::from_arc(api()))
+        .add_service(SecurityServer::from_arc(api()))
+        .add_service(ClosuresServer::from_arc(api()))
+        .add_service(ServiceOrdersServer::from_arc(api()))
+        .add_service(ScoresServer::from_arc(api()))
+        .add_service(WalletsServer::from_arc(api()))
+        .add_service(EventsServer::from_arc(api()))
+        .add_service(FeedServer::from_arc(api()))
+        .add_service(AnnotationsServer::from_arc(api()))
+        .add_service(AuditLogServer::from_arc(api()))
+        .add_service(BillsServer::from_arc(api()))
+        .add_service(ListsServer::from_arc(api()))
+        .add_service(ClockServer::from_arc(api()))
+        .add_service(BookmarksServer::from_arc(api()))
+        .add_service(DirectoryServer::new(directory).max_encoding_message_size(MESSAGE_BYTES_MAX))
+        .add_service(AdminServer::from_arc(api()).max_encoding_message_size(MESSAGE_BYTES_MAX))
+        .add_service(ClusterServer::new(ClusterApi { api: api(), nodes }))
+        .add_service(FaultsServer::new(FaultsApi { api: api(), injector }))
+        .add_service(reflection().build_v1()?)
+        .add_service(reflection().build_v1alpha()?))
+}
+
+fn reflection() -> tonic_reflection::server::Builder<'static> {
+    tonic_reflection::server::Builder::configure()
+        .register_encoded_file_descriptor_set(DESCRIPTORS)
+        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
+}

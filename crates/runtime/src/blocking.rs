@@ -1,0 +1,14 @@
+//! Runs a command or a server on the calling thread.
+
+use std::io;
+use std::pin::Pin;
+
+/// Runs a future to its end on a new single-threaded tokio runtime, also in a simulated build. The future's type is erased, so
+/// the scheduler is compiled once, and with this crate's optimisation.
+///
+/// # Errors
+/// When the runtime cannot start, usually for lack of file descriptors.
+pub fn block_on(future: Pin<&mut dyn Future<Output = ()>>) -> io::Result<()> {
+    tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(future);
+    Ok(())
+}

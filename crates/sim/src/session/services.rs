@@ -1,0 +1,68 @@
+//! Calls of a gateway's real gRPC services, repeated until the answer is final.
+
+use futures::future::BoxFuture;
+use gateway::Api;
+use runtime::simulated;
+use tonic::{Request, Response, Status};
+use wire::catalogue::Kind;
+use wire::status::Said;
+
+use super::{GRACE, PATIENCE_MS, Session, WITHIN_MS_MIN};
+
+/// A unary method of a service.
+type Method<Q, A> = fn(&Api, Request<Q>) -> BoxFuture<'_, Result<Response<A>, Status>>;
+
+impl Session {
+    /// Whether the run has gateways to call.
+    pub(crate) fn has_gateways(&self) -> bool {
+        !self.gateways.ids().is_empty()
+    }
+
+    /// Calls a method at any gateway, and retries failures. An error is the code of a rejection.
+    pub(crate) async fn call<Q: Clone + Send + Sync, A: Send>(
+        &mut self,
+        message: Q,
+        method: Method<Q, A>,
+    ) -> Result<A, &'static str> {
+        loop {
+            match self.call_once(message.clone(), method).await {
+                Some(Ok(answer)) => return Ok(answer.into_inner()),
+                Some(Err(status)) => match Said::read(&status) {
+                    Said::Coded { entry, .. } if entry.kind == Kind::Rejection => {
+                        return Err(entry.code);
+                    }
+                    error => match error.failure() {
+                        Some(failure) => self.take(failure),
+                        None => self
+                            .oracle
+                            .accuses(format!("a valid call was refused: {}", status.message())),
+                    },
+                },
+                None => {}
+            }
+            let pause = self.chance.time(10, 200);
+            simulated::sleep(pause).await;
+        }
+    }
+
+    /// `None` if no answer came in time. The method is then dropped wherever it is, as when a caller hangs up.
+    async fn call_once<Q: Send, A: Send>(
+        &mut self,
+        message: Q,
+        method: Method<Q, A>,
+    ) -> Option<Result<Response<A>, Status>> {
+        let id = self.chance.pick(&self.gateways.ids())?;
+        let within = self.chance.time(WITHIN_MS_MIN, PATIENCE_MS.into());
+        let mut request = Request::new(message);
+        request.set_timeout(within);
+        let ((there, back), gateways) = (self.ways(id), &self.gateways);
+        let call = async {
+            simulated::sleep(there?).await;
+            let (life, api) = gateways.services(id)?;
+            let answer = life.live(method(&api, request)).await;
+            simulated::sleep(back?).await;
+            Some(answer)
+        };
+        simulated::timeout(within.saturating_add(GRACE), call).await.flatten()
+    }
+}

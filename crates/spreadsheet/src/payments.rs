@@ -1,0 +1,341 @@
+//! A table of payments, in two passes. The first finds the decimal mark and the last row; the second reads the amounts.
+
+use std::ops::ControlFlow;
+
+use app::exit::Failure;
+use ledger::{Amount, Currency};
+use rust_decimal::Decimal;
+
+use crate::amount::{AmountReader, Readings, is_digits};
+use crate::bad_row::{BadRow, ColumnName, shown};
+use crate::options::{DecimalMark, Delimiter, TotalsRow};
+use crate::reader::{Format, NAME_THE_ENCODING, Table};
+use crate::record::{EXACT_DIGITS_MAX, Record, is_scientific};
+use crate::totals::{Largest, is_label, mentions_a_total, names_a_total};
+
+/// Where a table has its payments.
+#[derive(Clone, Debug)]
+pub struct PaymentColumns {
+    /// The column of amounts.
+    pub amount: ColumnName,
+    /// The columns that name accounts or rows. A payment has all of them filled.
+    pub names: Vec<ColumnName>,
+    /// The currency of all amounts.
+    pub currency: Currency,
+    /// Whether the caller would notice a totals row that was taken for a payment, as by checking the sum.
+    pub is_sum_checked: bool,
+    /// Whether the caller pays the good rows of a file that has bad ones.
+    pub skips_bad_rows: bool,
+}
+
+/// The amount of a row.
+#[derive(Clone, Copy, Debug)]
+pub struct Payment {
+    /// The amount.
+    pub amount: Amount,
+    /// How many decimals it was written with.
+    pub decimals: u32,
+}
+
+impl Table<'_> {
+    /// Reads every row but a totals row, and returns a description of what was detected. The totals row is checked last, so
+    /// pay nothing before this returns.
+    ///
+    /// # Errors
+    /// When the file is ambiguous or its totals row is wrong, and as `visit` fails.
+    pub fn payments(
+        &self,
+        columns: &PaymentColumns,
+        mut visit: impl FnMut(&Record, Result<Payment, BadRow>) -> Result<(), Failure>,
+    ) -> Result<String, Failure> {
+        let survey = Survey::of(self, columns)?;
+        let mut detected = self.to_string();
+        if self.header_row() > 0 {
+            detected.push_str(&format!(", header in row {}", self.header_row()));
+        }
+        if let Some(mark) = survey.mark {
+            detected.push_str(&format!(", decimal {}", mark.name()));
+        }
+        let mut above = Above { rows: 0, sum: Some(Decimal::ZERO), filled_min: usize::MAX };
+        let may_have_totals = self.options.totals_row != Some(TotalsRow::No);
+        // `group` is the sum since the last subtotal.
+        let (mut largest, mut group, mut group_rows) = (Largest::default(), Decimal::ZERO, 0_u64);
+        self.rows(|record| {
+            if record.row == survey.last_row && survey.is_totals_row(&record, &above)? {
+                detected.push_str(&format!(", totals in row {}", record.row));
+                largest = Largest::default();
+                return Ok(());
+            }
+            let value = survey.value(&record);
+            above.rows = above.rows.saturating_add(1);
+            above.filled_min = above.filled_min.min(record.filled());
+            above.sum = above.sum.and_then(|sum| sum.checked_add(*value.as_ref().ok()?));
+            let number = value.as_ref().ok().copied();
+            let is_group_sum = may_have_totals && group_rows > 1 && number == Some(group);
+            let mentioned =
+                || survey.label_cells(&record).find(|cell| is_group_sum && mentions_a_total(cell));
+            if let Some(label) = survey.label(&record).or_else(mentioned) {
+                (above.sum, group, group_rows) = (None, Decimal::ZERO, 0);
+                return visit(&record, Err(BadRow::Subtotal(shown(label))));
+            }
+            group = group.saturating_add(number.unwrap_or_default());
+            group_rows = group_rows.saturating_add(1);
+            let payment = survey.payment(&record, value);
+            largest.observe(&record, number, payment.is_ok());
+            visit(&record, payment)
+        })?;
+        if may_have_totals
+            && !columns.is_sum_checked
+            && let Some((row, cause)) = largest.suspect(columns.skips_bad_rows)
+        {
+            return Err(self.source.error_at(
+                row,
+                cause,
+                "remove the row, or use --totals-row no to pay it",
+            ));
+        }
+        Ok(detected)
+    }
+}
+
+/// The rows read so far.
+struct Above {
+    rows: u64,
+    /// `None` after an amount that cannot be read. That row is reported instead of a wrong total.
+    sum: Option<Decimal>,
+    filled_min: usize,
+}
+
+/// What the first pass found.
+struct Survey<'a> {
+    table: &'a Table<'a>,
+    columns: &'a PaymentColumns,
+    amounts: AmountReader,
+    mark: Option<DecimalMark>,
+    /// Fields of the narrowest row that reaches the amount.
+    fields_min: usize,
+    last_row: u64,
+}
+
+impl<'a> Survey<'a> {
+    fn of(table: &'a Table<'a>, columns: &'a PaymentColumns) -> Result<Self, Failure> {
+        let amounts = AmountReader::new(columns.currency);
+        let mut survey = Self {
+            table,
+            columns,
+            amounts,
+            mark: table.options.decimal,
+            fields_min: usize::MAX,
+            last_row: 0,
+        };
+        let (mut has_point, mut has_comma, mut ambiguous) = (false, false, None);
+        table.format.read(table.source, &mut |record| {
+            if record.row <= table.header_row() {
+                return survey.check_title_row(&record).map(ControlFlow::Continue);
+            }
+            survey.last_row = record.row;
+            if record.cells.len() >= columns.amount.number {
+                survey.fields_min = survey.fields_min.min(record.cells.len());
+            }
+            // In a row with shifted fields, the amount's column holds something else.
+            if survey.check_fields(&record).is_err() {
+                return Ok(ControlFlow::Continue(()));
+            }
+            let Readings { point, comma } = survey.readings(&record);
+            survey.check_encoding(&record, point.or(comma).is_some())?;
+            match (point, comma) {
+                (Some(_), None) => has_point = true,
+                (None, Some(_)) => has_comma = true,
+                // In a currency with three decimals, `1.234` is the plain form.
+                (Some(point), Some(_))
+                    if (1..=columns.currency.exponent()).contains(&point.scale()) => {}
+                (Some(point), Some(comma)) if point != comma && ambiguous.is_none() => {
+                    ambiguous = Some(survey.ambiguity(&record, point, comma));
+                }
+                _ => {}
+            }
+            Ok(ControlFlow::Continue(()))
+        })?;
+        if let Some(failure) = ambiguous.filter(|_| survey.mark.is_none() && has_point == has_comma)
+        {
+            return Err(failure);
+        }
+        let seen =
+            has_point.then_some(DecimalMark::Point).or(has_comma.then_some(DecimalMark::Comma));
+        survey.mark = survey.mark.or(seen);
+        Ok(survey)
+    }
+
+    fn ambiguity(&self, record: &Record, point: Decimal, comma: Decimal) -> Failure {
+        let column = &self.columns.amount;
+        let found = shown(record.cell(column.index()));
+        let cause = format!(
+            "{column} is `{found}`, which is ambiguous, and no other amount decides the decimal mark"
+        );
+        let remedy =
+            format!("use --decimal point to read {point}, or --decimal comma to read {comma}");
+        self.table.source.error_at(record.row, cause, remedy)
+    }
+
+    /// Sorting can move the header below payments, which must not be skipped as titles.
+    fn check_title_row(&self, record: &Record) -> Result<(), Failure> {
+        let Readings { point, comma } = self.readings(record);
+        let header = self.table.header_row();
+        if record.row < header && point.or(comma).is_some() && self.is_complete(record) {
+            let cause =
+                format!("this looks like a payment, but it is above the header in row {header}");
+            return Err(self.table.source.error_at(
+                record.row,
+                cause,
+                "move the header up, or remove the row",
+            ));
+        }
+        Ok(())
+    }
+
+    /// An uncertain encoding matters only in the cells that decide a payment.
+    fn check_encoding(&self, record: &Record, has_amount: bool) -> Result<(), Failure> {
+        if self.table.is_encoding_certain || self.label(record).is_some() {
+            return Ok(());
+        }
+        let mut used =
+            self.columns.names.iter().chain((!has_amount).then_some(&self.columns.amount));
+        let Some(column) = used.find(|column| !record.cell(column.index()).is_ascii()) else {
+            return Ok(());
+        };
+        let found = shown(record.cell(column.index()));
+        let cause = format!("the encoding cannot be determined, so {column} may not be `{found}`");
+        Err(self.table.source.error_at(record.row, cause, NAME_THE_ENCODING))
+    }
+
+    fn readings(&self, record: &Record) -> Readings {
+        let readings = self.amounts.read(record.cell(self.columns.amount.index()));
+        let is_number = record.is_number(&self.columns.amount);
+        if is_number { Readings { comma: readings.point, ..readings } } else { readings }
+    }
+
+    fn value(&self, record: &Record) -> Result<Decimal, BadRow> {
+        self.check_fields(record)?;
+        let text = record.text(&self.columns.amount)?;
+        let Readings { point, comma } = self.readings(record);
+        let mark = self.mark.unwrap_or(DecimalMark::Point);
+        let value = if mark == DecimalMark::Point { point } else { comma };
+        value.ok_or_else(|| {
+            let (column, found) = (self.columns.amount.clone(), shown(text));
+            match point.or(comma) {
+                Some(_) => BadRow::OtherMark { column, found, mark: mark.name() },
+                None if is_scientific(text) => BadRow::Rounded { column, found },
+                None => BadRow::NoAmount { column, found, currency: self.columns.currency.code() },
+            }
+        })
+    }
+
+    /// A delimiter inside an unquoted value shifts the fields, so that `1,234.50` would pay 1.
+    fn check_fields(&self, record: &Record) -> Result<(), BadRow> {
+        record.fault.clone().map_or(Ok(()), Err)?;
+        let Format::Text(dialect) = self.table.format else { return Ok(()) };
+        let (titles, found) = (self.table.titles(), record.cells.len());
+        let is_wider = found > self.fields_min;
+        // Some exports end every row with a delimiter.
+        let mut extra = record.cells.iter().skip(titles.len());
+        if !titles.is_empty() && extra.any(|cell| is_wider || !cell.is_empty()) {
+            return Err(BadRow::ExtraFields { found, titles: titles.len() });
+        }
+        let column = &self.columns.amount;
+        let (amount, next) = (record.cell(column.index()), record.cell(column.number));
+        let is_used = self.columns.names.iter().any(|name| name.index() == column.number);
+        if dialect.delimiter != Delimiter::Comma
+            || amount.is_empty()
+            || !next.starts_with(|c: char| c.is_ascii_digit())
+        {
+            return Ok(());
+        }
+        let joined = format!("{amount},{next}");
+        let Readings { point, comma } = self.amounts.read(&joined);
+        let is_unexplained = match titles.get(column.number) {
+            Some(title) => title.is_empty() || found > titles.len(),
+            None => !is_used && !is_digits(next),
+        };
+        if (point.is_some() || comma.is_some() && next.len() <= 2) && (is_wider || is_unexplained) {
+            return Err(BadRow::SplitAmount { column: column.clone(), found: shown(&joined) });
+        }
+        Ok(())
+    }
+
+    fn payment(&self, record: &Record, value: Result<Decimal, BadRow>) -> Result<Payment, BadRow> {
+        let value = value?;
+        self.columns.names.iter().try_for_each(|column| record.check_name(column))?;
+        let (column, currency) = (|| self.columns.amount.clone(), self.columns.currency);
+        let (decimals, allowed) = (value.scale(), currency.exponent());
+        if value.is_zero() {
+            return Err(BadRow::Zero(column()));
+        }
+        if value.is_sign_negative() {
+            return Err(BadRow::Negative(column()));
+        }
+        if value.normalize().scale() > allowed {
+            return Err(BadRow::Decimals { column: column(), found: decimals, allowed });
+        }
+        let amount =
+            Amount::from_decimal(value, currency).map_err(|_| BadRow::TooLarge(column()))?;
+        Ok(Payment { amount, decimals })
+    }
+
+    fn is_complete(&self, record: &Record) -> bool {
+        self.columns.names.iter().all(|column| !record.cell(column.index()).is_empty())
+    }
+
+    /// The word that marks the row as a total, in its first filled cell or in place of a name.
+    fn label<'r>(&self, record: &'r Record) -> Option<&'r str> {
+        if self.table.options.totals_row == Some(TotalsRow::No) {
+            return None;
+        }
+        let names = self.columns.names.len();
+        let mut cells = self.label_cells(record).enumerate();
+        cells.find_map(|(index, cell)| {
+            if index < names { names_a_total(cell) } else { is_label(cell) }.then_some(cell)
+        })
+    }
+
+    /// The row's names, and then its first filled cell.
+    fn label_cells<'r>(&self, record: &'r Record) -> impl Iterator<Item = &'r str> {
+        let first = record.cells.iter().map(String::as_str).find(|cell| !cell.is_empty());
+        self.columns.names.iter().map(|column| record.cell(column.index())).chain(first)
+    }
+
+    /// Decides whether the last row is a total, and checks it if so.
+    fn is_totals_row(&self, record: &Record, above: &Above) -> Result<bool, Failure> {
+        let Ok(mut value) = self.value(record) else { return Ok(false) };
+        if record.is_number(&self.columns.amount) {
+            // SUM() leaves binary noise beyond the digits that a spreadsheet shows. This value is compared, never paid.
+            value = value.round_sf(EXACT_DIGITS_MAX).unwrap_or(value).normalize();
+        }
+        let (source, is_sum) = (self.table.source, above.sum == Some(value));
+        let is_labelled = self.label(record).is_some();
+        let is_total = match self.table.options.totals_row {
+            Some(answer) => answer == TotalsRow::Yes,
+            None if self.is_complete(record) => {
+                // Among very few rows, a sum such as 1 + 2 = 3 is likely to be chance.
+                let stands_out =
+                    above.rows > 2 || above.rows > 1 && record.filled() < above.filled_min;
+                if is_labelled || is_sum && stands_out && !self.columns.is_sum_checked {
+                    let cause =
+                        if is_sum { "the sum of the others" } else { "labelled as a total" };
+                    let cause =
+                        format!("the last row is {cause}, but it is filled in like a payment");
+                    let remedy =
+                        "use --totals-row yes to leave it out, or --totals-row no to pay it";
+                    return Err(source.error_at(record.row, cause, remedy));
+                }
+                false
+            }
+            None => is_labelled || record.filled() == 1 || is_sum && above.rows > 2,
+        };
+        if let Some(sum) = above.sum.filter(|_| is_total && !is_sum) {
+            let cause =
+                format!("the totals row says {value}, but the rows above it add up to {sum}");
+            return Err(source.error_at(record.row, cause, "correct the amounts or the total"));
+        }
+        Ok(is_total)
+    }
+}

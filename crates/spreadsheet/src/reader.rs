@@ -1,0 +1,258 @@
+//! Finds out how a table is written: each possible delimiter or sheet is tried on the first rows.
+
+use std::fmt;
+use std::io::BufRead;
+use std::ops::ControlFlow;
+
+use app::config::nearest;
+use app::exit::Failure;
+use app::input::{HEAD_BYTES, unicode_form};
+use clap::ValueEnum;
+use encoding_rs::Encoding;
+
+use crate::bad_row::{ColumnName, shown};
+use crate::delimited::{self, Dialect};
+use crate::options::{Delimiter, Layout, Options};
+use crate::record::{Record, Visitor, fold};
+use crate::source::Source;
+use crate::{encoding, workbook};
+
+/// Rows that are searched for the header, not counting blank ones.
+const SAMPLE_ROWS: usize = 100;
+
+pub(crate) const NAME_THE_ENCODING: &str =
+    "name it with --encoding: gb18030 for Chinese Excel, windows-1252 for Western Excel, or utf-8";
+
+/// A table whose format is known. It displays as what was detected.
+#[derive(Debug)]
+pub struct Table<'a> {
+    pub(crate) source: &'a Source<'a>,
+    pub(crate) options: &'a Options,
+    pub(crate) format: Format,
+    pub(crate) is_encoding_certain: bool,
+    header: Option<Record>,
+}
+
+#[derive(Debug)]
+pub(crate) enum Format {
+    Text(Dialect),
+    Sheet(String),
+}
+
+impl Format {
+    pub(crate) fn read(&self, source: &Source<'_>, visit: Visitor<'_>) -> Result<(), Failure> {
+        match self {
+            Self::Text(dialect) => delimited::read(source, *dialect, visit),
+            Self::Sheet(name) => workbook::read(source, name, visit),
+        }
+    }
+
+    pub(crate) fn has_delimiter(&self, delimiter: Delimiter) -> bool {
+        matches!(self, Self::Text(dialect) if dialect.delimiter == delimiter)
+    }
+}
+
+/// How well a format fits the expected layout.
+struct Fit {
+    format: Format,
+    /// The first of the rows that are most like the header.
+    header: Option<Record>,
+    /// Titles found, or else rows that are wide enough.
+    score: usize,
+}
+
+impl Fit {
+    fn of(source: &Source<'_>, format: Format, layout: &Layout) -> Result<Self, Failure> {
+        let mut rows = Vec::new();
+        format.read(source, &mut |record| {
+            rows.push(record);
+            Ok(if rows.len() < SAMPLE_ROWS {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            })
+        })?;
+        if layout.titles.is_empty() {
+            let is_wide = |row: &&Record| row.cells.len() >= layout.columns_min && row.filled() > 1;
+            let wide = rows.iter().filter(is_wide).count();
+            // A sheet is not preferred for being longer.
+            let score = if matches!(format, Format::Sheet(_)) { wide.min(1) } else { wide };
+            // Below a header that is too short, the first wide row is a payment. Titles have no digits.
+            let is_text =
+                |row: &&Record| !row.cells.concat().contains(|c: char| c.is_ascii_digit());
+            let header = rows.iter().find(is_wide).filter(is_text).or(rows.first()).cloned();
+            return Ok(Self { format, header, score });
+        }
+        let found =
+            |row: &Record| layout.titles.iter().filter(|title| has_title(row, title)).count();
+        let header = rows.into_iter().rev().max_by_key(found);
+        Ok(Self { format, score: header.as_ref().map_or(0, found), header })
+    }
+}
+
+fn has_title(row: &Record, title: &str) -> bool {
+    let title = fold(title);
+    row.cells.iter().any(|cell| fold(cell) == title)
+}
+
+impl<'a> Table<'a> {
+    /// Detects the format and finds the header. [`Self::column`] says whether the header has a title.
+    ///
+    /// # Errors
+    /// When the file is not a table, or can be read in two ways.
+    pub fn open(
+        source: &'a Source<'a>,
+        options: &'a Options,
+        layout: &Layout,
+    ) -> Result<Self, Failure> {
+        let (formats, is_encoding_certain) = formats(source, options, layout)?;
+        let fits = formats.into_iter().map(|format| Fit::of(source, format, layout));
+        let mut fits = fits.collect::<Result<Vec<_>, _>>()?;
+        let best = fits.iter().map(|fit| fit.score).max().unwrap_or(0);
+        fits.retain(|fit| fit.score == best);
+        if let Some(usual) = fits.iter().position(|fit| fit.format.has_delimiter(layout.delimiter))
+        {
+            fits.swap(0, usual);
+        } else if fits.len() > 1 && best >= layout.titles.len().max(1) {
+            return Err(undecided(source, &fits));
+        }
+        let fit = fits.into_iter().find(|fit| fit.header.is_some() || !layout.has_header);
+        let Some(Fit { format, header, .. }) = fit else {
+            return Err(
+                source.error("the file is empty", "it needs a header and a row for each payment")
+            );
+        };
+        let header = header.filter(|_| layout.has_header);
+        Ok(Self { source, options, format, is_encoding_certain, header })
+    }
+
+    /// The titles of the columns. Empty for a table without a header.
+    pub fn titles(&self) -> &[String] {
+        self.header.as_ref().map_or(&[], |header| &header.cells)
+    }
+
+    /// The column with this title. Case matters only if several titles differ in nothing else.
+    ///
+    /// # Errors
+    /// When there is no such column, or more than one.
+    pub fn column(&self, title: &str) -> Result<ColumnName, Failure> {
+        let (titles, folded) = (self.titles(), fold(title));
+        let is_exact = titles.iter().any(|cell| cell == title);
+        let matches = |cell: &str| if is_exact { cell == title } else { fold(cell) == folded };
+        let mut found = titles.iter().zip(1..).filter(|(cell, _)| matches(cell));
+        let mut cause = match (found.next(), found.next()) {
+            (Some((_, number)), None) => {
+                return Ok(ColumnName { number, name: Some(title.to_owned()) });
+            }
+            (Some(_), Some(_)) => format!("there are two columns with the title `{title}`"),
+            (None, _) => format!("no column has the title `{title}`"),
+        };
+        let others = titles.iter().map(String::as_str).filter(|cell| !matches(cell));
+        if let Some(near) = nearest(title, others) {
+            cause.push_str(&format!("; did you mean `{}`?", shown(near)));
+        }
+        let listed: Vec<_> =
+            titles.iter().take(12).map(|cell| format!("`{}`", shown(cell))).collect();
+        let remedy = format!(
+            "the row has {} ({self}); correct the title, or set --encoding, --delimiter or --sheet",
+            listed.join(", ")
+        );
+        Err(self.source.error_at(self.header_row(), cause, remedy))
+    }
+
+    /// Checks that a title does not fit two columns.
+    ///
+    /// # Errors
+    /// When the header has it in two spellings, such as `amount` and `Amount`.
+    pub fn check_title(&self, title: &str) -> Result<(), Failure> {
+        let alike = self.titles().iter().zip(1..).filter(|(cell, _)| fold(cell) == fold(title));
+        let mut alike = alike.map(|(cell, number)| ColumnName { number, name: Some(cell.clone()) });
+        let (Some(first), Some(second)) = (alike.next(), alike.next()) else { return Ok(()) };
+        let cause = format!("both {first} and {second} could be `{title}`");
+        Err(self.source.error_at(
+            self.header_row(),
+            cause,
+            "rename or remove the column that is not meant",
+        ))
+    }
+
+    /// Reads every row below the header that is not blank.
+    ///
+    /// # Errors
+    /// When the file cannot be read, and as `visit` fails.
+    pub fn rows(
+        &self,
+        mut visit: impl FnMut(Record) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        self.format.read(self.source, &mut |record| {
+            if record.row > self.header_row() {
+                visit(record)?;
+            }
+            Ok(ControlFlow::Continue(()))
+        })
+    }
+
+    /// The header's row number, or 0 without a header.
+    pub(crate) fn header_row(&self) -> u64 {
+        self.header.as_ref().map_or(0, |header| header.row)
+    }
+}
+
+impl fmt::Display for Table<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.format {
+            Format::Text(Dialect { encoding, delimiter, .. }) => {
+                write!(f, "{}, {}-separated", encoding.name().to_uppercase(), delimiter.name())
+            }
+            Format::Sheet(name) => write!(f, "workbook, sheet `{}`", shown(name)),
+        }
+    }
+}
+
+fn undecided(source: &Source<'_>, fits: &[Fit]) -> Failure {
+    let flag = |fit: &Fit| match &fit.format {
+        Format::Text(dialect) => format!("--delimiter {}", dialect.delimiter.name()),
+        Format::Sheet(name) => format!("--sheet '{}'", shown(name)),
+    };
+    let flags: Vec<_> = fits.iter().map(flag).collect();
+    source.error(
+        "more than one sheet or delimiter gives the expected columns",
+        format!("choose {}", flags.join(" or ")),
+    )
+}
+
+/// The formats that the file may have, and whether its encoding is certain.
+fn formats(
+    source: &Source<'_>,
+    options: &Options,
+    layout: &Layout,
+) -> Result<(Vec<Format>, bool), Failure> {
+    let failed = |why| Failure::io(source, &why);
+    let head: Vec<u8> =
+        source.stream()?.fill_buf().map_err(failed)?.iter().copied().take(HEAD_BYTES).collect();
+    if head.starts_with(b"\xd0\xcf\x11\xe0") {
+        let cause = "this is an old .xls workbook, or one with a password";
+        return Err(source.error(cause, "save it as .xlsx or CSV, without a password"));
+    }
+    if head.starts_with(b"PK\x03\x04") {
+        let mut sheets = workbook::sheets(source)?;
+        if let Some(wanted) = &options.sheet {
+            let remedy = format!("its sheets are: {}", sheets.join(", "));
+            sheets.retain(|name| fold(name) == fold(wanted));
+            if sheets.is_empty() {
+                return Err(source.error(format!("there is no sheet `{wanted}`"), remedy));
+            }
+        }
+        return Ok((sheets.into_iter().map(Format::Sheet).collect(), true));
+    }
+    let marked = Encoding::for_bom(&head).map(|(encoding, _)| encoding);
+    let (encoding, is_certain) = match marked.or(options.encoding).or_else(|| unicode_form(&head)) {
+        Some(encoding) => (encoding, true),
+        None => encoding::detect(source.stream()?).map_err(failed)?,
+    };
+    let named = options.delimiter.or(delimited::declared(source, encoding)?);
+    let delimiters = if named.is_some() { named.as_slice() } else { Delimiter::value_variants() };
+    let has_quotes = layout.has_quotes;
+    let text = |&delimiter: &Delimiter| Format::Text(Dialect { encoding, delimiter, has_quotes });
+    Ok((delimiters.iter().map(text).collect(), is_certain))
+}

@@ -1,0 +1,80 @@
+//! What a gateway exchanges with the banks that issue cards. The `bank` crate implements it, and neither depends on the other.
+
+use std::fmt::Debug;
+
+use futures::future::BoxFuture;
+use ledger::{Currency, Key, OrderId};
+use products::customer::{BankVerdict, Bill, CheckId};
+
+use crate::convert::{CardNumber, HolderSecret};
+
+/// Asks banks about their cards, and reads their callbacks. A bank is named by its number in the ledger.
+pub trait CardBanks: Debug + Send + Sync {
+    /// The bank's token for a card number. The number goes nowhere else, and is not stored.
+    fn token(&self, bank: u16, number: CardNumber) -> BoxFuture<'static, BankSaid<String>>;
+
+    /// Has a bank check a holder's name or code. [`BankSaid::NotKnown`] means that it offers no such checks.
+    fn check_holder(
+        &self,
+        bank: u16,
+        reference: CheckId,
+        check: HolderCheck,
+    ) -> BoxFuture<'static, BankSaid<BankVerdict>>;
+
+    /// A card's current bill.
+    fn bill(&self, bank: u16, token: String) -> BoxFuture<'static, BankSaid<CardBill>>;
+
+    /// Reads a callback: [`BankSaid::NotKnown`] if it is not from the bank, and [`BankSaid::Nothing`] if it changes no order.
+    fn hear(&self, bank: u16, news: News<'_>) -> BankSaid<BankNews>;
+}
+
+/// What a bank is asked about a card's holder.
+#[derive(Clone, Debug)]
+pub enum HolderCheck {
+    /// Whether this is the name of the card's holder. If so, the bank sends the holder a code.
+    Name(CardNumber, HolderSecret),
+    /// Whether this is the code that it sent.
+    Code(HolderSecret),
+}
+
+/// An HTTP request that claims to come from a bank.
+#[derive(Clone, Copy, Debug)]
+pub struct News<'a> {
+    /// Its `Authorization` header.
+    pub authorization: &'a str,
+    /// Its path and query.
+    pub target: &'a str,
+    /// Its body.
+    pub body: &'a [u8],
+}
+
+/// A verified callback, as an action on an order.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BankNews {
+    /// The order.
+    pub order: OrderId,
+    /// The encoded action.
+    pub action: Vec<u8>,
+    /// The idempotency key, which is the same for a repeated callback.
+    pub key: Key,
+}
+
+/// A card's bill at its bank.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CardBill {
+    /// The amounts and the due date.
+    pub bill: Bill,
+    /// Their currency.
+    pub currency: Currency,
+}
+
+/// A bank's answer about a card.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum BankSaid<T> {
+    /// The answer.
+    This(T),
+    /// The bank has no such card.
+    NotKnown,
+    /// The bank did not answer, or its answer was unreadable.
+    Nothing,
+}

@@ -1,0 +1,106 @@
+//! Unary gRPC calls on encoded bytes.
+//!
+//! tonic's framing, limits and trailers are generic in the message types, so they would be compiled once for each method, in each
+//! crate that calls or serves it. The build script routes the public package's unary methods through this module. tonic then
+//! sees one message type, at the price of one copy. The gateway's `Payments` server and the cluster's own calls keep their types.
+
+use bytes::{Buf, BufMut, Bytes};
+use futures::future::{BoxFuture, ready};
+use prost::encoding::{DecodeContext, WireType};
+use prost::{DecodeError, Message};
+use tonic::server::UnaryService;
+use tonic::{Request, Response, Status};
+
+/// Any message, encoded.
+#[derive(Debug, Default)]
+pub(crate) struct Encoded(Bytes);
+
+impl Encoded {
+    fn of(message: &impl Message) -> Self {
+        Self(message.encode_to_vec().into())
+    }
+
+    /// Fails as tonic's own decoder does.
+    fn read<T: Message + Default>(&self) -> Result<T, Status> {
+        T::decode(&*self.0).map_err(|why| Status::internal(why.to_string()))
+    }
+}
+
+impl Message for Encoded {
+    fn encode_raw(&self, buffer: &mut impl BufMut) {
+        buffer.put_slice(&self.0);
+    }
+
+    fn encoded_len(&self) -> usize {
+        self.0.len()
+    }
+
+    fn merge(&mut self, mut buffer: impl Buf) -> Result<(), DecodeError> {
+        self.0 = buffer.copy_to_bytes(buffer.remaining());
+        Ok(())
+    }
+
+    fn merge_field(
+        &mut self,
+        _: u32,
+        _: WireType,
+        _: &mut impl Buf,
+        _: DecodeContext,
+    ) -> Result<(), DecodeError> {
+        unreachable!("`merge` takes the whole message, and no message has this type as a field")
+    }
+
+    fn clear(&mut self) {
+        self.0.clear();
+    }
+}
+
+type Reply = Result<Response<Encoded>, Status>;
+
+/// Encodes a client's request.
+pub(crate) fn request(request: Request<impl Message>) -> Request<Encoded> {
+    request.map(|message| Encoded::of(&message))
+}
+
+/// Decodes the response for a client.
+pub(crate) fn response<T: Message + Default>(reply: Reply) -> Result<Response<T>, Status> {
+    let (metadata, encoded, extensions) = reply?.into_parts();
+    Ok(Response::from_parts(metadata, encoded.read()?, extensions))
+}
+
+/// A server's method.
+pub(crate) struct Method(Box<dyn FnMut(Request<Encoded>) -> BoxFuture<'static, Reply> + Send>);
+
+impl Method {
+    pub(crate) fn of<T, S>(mut method: S) -> Self
+    where
+        T: Message + Default,
+        S: UnaryService<T, Response: Message, Future: Send + 'static> + Send + 'static,
+    {
+        Self(Box::new(move |request| {
+            let (metadata, extensions, encoded) = request.into_parts();
+            match encoded.read() {
+                Ok(message) => {
+                    encode_reply(method.call(Request::from_parts(metadata, extensions, message)))
+                }
+                Err(status) => Box::pin(ready(Err(status))),
+            }
+        }))
+    }
+}
+
+/// Methods with the same response type share one instance of this.
+fn encode_reply<T: Message>(
+    reply: impl Future<Output = Result<Response<T>, Status>> + Send + 'static,
+) -> BoxFuture<'static, Reply> {
+    Box::pin(async { Ok(reply.await?.map(|message| Encoded::of(&message))) })
+}
+
+impl UnaryService<Encoded> for Method {
+    type Response = Encoded;
+    type Future = BoxFuture<'static, Reply>;
+
+    fn call(&mut self, request: Request<Encoded>) -> Self::Future {
+        self.0(request)
+    }
+}
