@@ -10,7 +10,7 @@
 
 pub(crate) mod bucket_freezes;
 pub(crate) mod channels;
-mod deliver;
+pub(crate) mod deliver;
 pub(crate) mod dispatch;
 mod outbox;
 mod waiting;
