@@ -4,24 +4,23 @@
 //! due first?* The records it names are brought up to log time. *What does the command do?* Everything is checked,
 //! then everything is changed; a "no" changes nothing (but how often somebody has guessed) and is remembered like a "yes".
 
-use crate::batch::{Batch, Command, Request};
-use crate::channels::Message;
-use crate::cold::{ColdName, KeptOutcome};
-use crate::commands::Dispatch;
-use crate::cuts::Extent;
+use crate::accounts::hold::{HoldChange, HoldState};
+use crate::accounts::protection::Approval;
+use crate::collections::index::Place;
+use crate::cross_shard::channels::Message;
+use crate::cross_shard::dispatch::Dispatch;
 use crate::directory::LevelUnknown;
-use crate::event::Numbering;
-use crate::fetched::Fetched;
-use crate::hold::{HoldChange, HoldState};
-use crate::id::{AccountId, HoldId, OrderId, Time};
-use crate::index::Place;
-use crate::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
+use crate::history::cold::{ColdName, KeptOutcome};
+use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
-use crate::outcome::{Answer, Decided, Posted, Said};
+use crate::model::batch::{Batch, Command, Request};
+use crate::model::id::{AccountId, HoldId, OrderId, Time};
+use crate::model::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
+use crate::model::outcome::{Answer, Decided, Posted, Said};
+use crate::model::rejection::Rejection;
+use crate::orders::product::Input;
 use crate::plant::Plant;
-use crate::product::Input;
-use crate::protection::Approval;
-use crate::rejection::Rejection;
+use crate::snapshot::cuts::Extent;
 
 /// Due records that one batch touches although nobody asked for them: a bounded piece of work beside the requests.
 pub const TIMERS_PER_BATCH_MAX: usize = 256;
@@ -61,8 +60,6 @@ impl Ledger {
             "records left memory between fetch and apply"
         );
         self.index = index;
-        self.numbering = Numbering::default();
-        self.children_written = 0;
         let wake_budget = self.wake_budget(batch);
         // A stamp is a proposal: a new leader may stamp below an entry it has not applied yet (A7).
         self.now = self.now.max(batch.at());
@@ -72,9 +69,9 @@ impl Ledger {
         }
         self.retention.passes(self.now, index);
         let funding = self.funding_due();
-        self.pass_day();
+        self.roll_day();
         self.cuts.pass(self.now);
-        self.pass_image();
+        self.expire_cut_image();
         self.begin_blocks();
         let filed = self.wake_orders(batch, wake_budget, fetched);
         let round = self.mailbox.begin_round();
@@ -93,7 +90,7 @@ impl Ledger {
         let settled = self.settle_due(batch.requests().len(), round, fetched);
         let steps = batch.requests().len().saturating_add(settled.into());
         let settled = settled.saturating_add(self.sleep_orders(steps, &filed));
-        self.tell_due();
+        self.send_due_heartbeat();
         self.answer_peers();
         self.answer_meta();
         self.post_funding(&funding);
@@ -101,23 +98,8 @@ impl Ledger {
         if let Err(violation) = self.audit_controls() {
             panic!("entry {index}: {violation}");
         }
-        let finals = std::mem::take(&mut self.finals);
-        let shares = std::mem::take(&mut self.shares);
-        let errands = std::mem::take(&mut self.errands);
-        let reported = std::mem::take(&mut self.reported);
         let sent_to = self.channels.take_sent_to();
-        let child_bytes = std::mem::take(&mut self.child_bytes);
-        Ok(Decided {
-            answers,
-            finals,
-            sent_to,
-            shares,
-            settled,
-            child_bytes,
-            errands,
-            reported,
-            failed_step: self.failed_step.take(),
-        })
+        Ok(std::mem::take(&mut self.output).into_decided(answers, sent_to, settled))
     }
 
     /// Calls `ask` for every record that the batch names and memory lacks. The caller looks them up in the volumes and
@@ -261,7 +243,7 @@ impl Ledger {
                 if let (Command::Act { order, action }, Ok(_)) =
                     (request.command.bare(), &kept.outcome)
                 {
-                    self.say_share_again(position, (*order, action), fetched);
+                    self.replay_share(position, (*order, action), fetched);
                 }
                 Said::Now(Answer { outcome: kept.outcome, replayed: true })
             }
@@ -347,7 +329,8 @@ impl Ledger {
             Command::Close { account } => self.close(*tenant, *account)?,
             Command::SetMetadata { .. } => self.set_metadata(position, request, fetched)?,
             Command::Transfer { debit, credit, amount, currency } => {
-                let leg = crate::batch::Leg { debit: *debit, credit: *credit, amount: *amount };
+                let leg =
+                    crate::model::batch::Leg { debit: *debit, credit: *credit, amount: *amount };
                 return self.transfer(position, (*tenant, None, Approval::Needed), *currency, leg);
             }
             Command::MultiTransfer { initiator, currency, legs } => {
@@ -369,7 +352,7 @@ impl Ledger {
                 return self.make_order((position, *tenant), order, (terms, chance), fetched);
             }
             Command::Act { order, action } => {
-                return self.ask_order(position, *tenant, (*order, action), fetched);
+                return self.run_action(position, *tenant, (*order, action), fetched);
             }
             Command::Backfill { .. } => return Err(Rejection::InvalidCommand),
             Command::Audit { entry, .. } => self.write_audit_entry(*tenant, entry)?,

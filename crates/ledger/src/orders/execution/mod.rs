@@ -1,0 +1,17 @@
+//! How the ledger runs orders.
+//!
+//! A trigger comes from a command (`calls`), a transfer (`paid`), another order (`messages`) or a deadline (`due`). `run` gets the
+//! product's step, validates it and carries it out, with `post` for its journal and `made` for an
+//! order that it creates.
+
+mod calls;
+mod due;
+mod financing;
+mod made;
+mod messages;
+mod paid;
+mod post;
+mod run;
+
+pub(crate) use due::timer_budget;
+pub use financing::{FinancedPayment, Financing};
