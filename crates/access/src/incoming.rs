@@ -14,7 +14,7 @@ use futures::StreamExt;
 use futures::stream::BoxStream;
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::tls::Door;
+use crate::tls::Acceptor;
 use table::Table;
 
 pub(crate) use connection::Carrier;
@@ -43,7 +43,7 @@ pub enum Port {
 pub fn connections(
     listener: TcpListener,
     connections_max: usize,
-    door: Door,
+    acceptor: Acceptor,
     port: Port,
 ) -> BoxStream<'static, io::Result<Connection>> {
     let table = Table::start(port, connections_max);
@@ -52,10 +52,10 @@ pub fn connections(
         Some(((stream, table.admit().await), (listener, table)))
     });
     let handshakes = accepted.map(move |(stream, mut entry)| {
-        let door = door.clone();
+        let acceptor = acceptor.clone();
         async move {
             let (stream, shown) = tokio::select! {
-                passed = door.let_in(stream, port) => passed?,
+                passed = acceptor.accept(stream, port) => passed?,
                 () = entry.slot().closed() => return None,
             };
             entry.remote.shown = shown;

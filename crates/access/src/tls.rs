@@ -12,7 +12,7 @@
 //! Certificates are replaced while a process runs: [`Identity`]s come through a channel, a new connection is made and judged
 //! by the one that stands in it then, and the connections that are there go on.
 //!
-//! A [`Door`] also stands for one without TLS, which lets everybody in. Whoever is turned away is turned away before he
+//! A [`Acceptor`] also stands for one without TLS, which lets everybody in. Whoever is turned away is turned away before he
 //! has sent anything, and a line in the log says why.
 
 use std::sync::{Arc, Mutex};
@@ -69,9 +69,9 @@ pub fn node_name(node: u64, cluster: &str) -> String {
     format!("node-{node}.{cluster}.paycore")
 }
 
-/// Who may pass a door.
+/// Which client certificates a listener requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Guests {
+pub enum ClientAuth {
     /// Nodes and gateways of the cluster.
     Members,
     /// Who has a certificate of the cluster, whatever it is for.
@@ -136,22 +136,23 @@ impl Identity {
     /// # Errors
     /// When one of the texts is not what it should be.
     pub fn check(&self) -> Result<(), TlsError> {
-        self.rule(Guests::Members)?;
-        self.rule(Guests::Everybody).map(drop)
+        self.rule(ClientAuth::Members)?;
+        self.rule(ClientAuth::Everybody).map(drop)
     }
 
-    fn rule(&self, guests: Guests) -> Result<Rule, TlsError> {
+    fn rule(&self, client_auth: ClientAuth) -> Result<Rule, TlsError> {
         let provider = Arc::new(ring::default_provider());
-        let (chain, key, names) = match self.public.as_ref().filter(|_| guests != Guests::Members) {
-            Some((chain, key)) => (chain, key, ("public_cert", "public_key")),
-            None => (&self.certificate, &self.key, ("cert", "key")),
-        };
+        let (chain, key, names) =
+            match self.public.as_ref().filter(|_| client_auth != ClientAuth::Members) {
+                Some((chain, key)) => (chain, key, ("public_cert", "public_key")),
+                None => (&self.certificate, &self.key, ("cert", "key")),
+            };
         let chain = certificates(chain, names.0)?;
         let key = PrivateKeyDer::from_pem_slice(key)
             .map_err(|why| TlsError::Pem { what: names.1, why })?;
         let config = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()?
-            .with_client_cert_verifier(self.verifier(guests, provider)?)
+            .with_client_cert_verifier(self.verifier(client_auth, provider)?)
             .with_single_cert(chain, key)
             .map_err(|why| TlsError::Pair { cert: names.0, key: names.1, why })?;
         let acceptor = |protocols: &[&str]| {
@@ -160,12 +161,12 @@ impl Identity {
             TlsAcceptor::from(Arc::new(config))
         };
         let (http1, http2) = (acceptor(&["http/1.1", "http/1.0"]), acceptor(&["h2"]));
-        Ok(Rule { http1, http2, guests, cluster: self.cluster.clone() })
+        Ok(Rule { http1, http2, client_auth, cluster: self.cluster.clone() })
     }
 
     fn verifier(
         &self,
-        guests: Guests,
+        client_auth: ClientAuth,
         provider: Arc<CryptoProvider>,
     ) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
         let mut roots = RootCertStore::empty();
@@ -173,9 +174,9 @@ impl Identity {
             roots.add(root)?;
         }
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider);
-        let verifier = match guests {
-            Guests::Members | Guests::Certified => verifier,
-            Guests::Everybody => verifier.allow_unauthenticated(),
+        let verifier = match client_auth {
+            ClientAuth::Members | ClientAuth::Certified => verifier,
+            ClientAuth::Everybody => verifier.allow_unauthenticated(),
         };
         Ok(verifier.build()?)
     }
@@ -219,16 +220,16 @@ pub enum TlsError {
     Authority(#[from] VerifierBuilderError),
 }
 
-/// Where connections come in.
+/// Accepts connections, with or without a TLS handshake.
 #[derive(Clone, Debug, Default)]
-pub struct Door {
+pub struct Acceptor {
     keeper: Option<Arc<Keeper>>,
 }
 
 /// Makes a new rule when there is a new identity.
 struct Keeper {
     identity: watch::Receiver<Arc<Identity>>,
-    guests: Guests,
+    client_auth: ClientAuth,
     /// The rule that stands, and the identity that it was made of.
     made: Mutex<(Arc<Identity>, Arc<Rule>)>,
 }
@@ -238,9 +239,9 @@ impl Keeper {
         let now = Arc::clone(&self.identity.borrow());
         let mut made = self.made.lock().expect("nothing panics while it holds the rule");
         if !Arc::ptr_eq(&made.0, &now) {
-            match now.rule(self.guests) {
+            match now.rule(self.client_auth) {
                 Ok(rule) => made.1 = Arc::new(rule),
-                Err(why) => tracing::error!(%why, "a door cannot show the new certificates"),
+                Err(why) => tracing::error!(%why, "a listener cannot use the new certificates"),
             }
             made.0 = now;
         }
@@ -251,17 +252,17 @@ impl Keeper {
 struct Rule {
     http1: TlsAcceptor,
     http2: TlsAcceptor,
-    guests: Guests,
+    client_auth: ClientAuth,
     cluster: String,
 }
 
 impl std::fmt::Debug for Keeper {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Keeper").field("guests", &self.guests).finish_non_exhaustive()
+        f.debug_struct("Keeper").field("guests", &self.client_auth).finish_non_exhaustive()
     }
 }
 
-impl Door {
+impl Acceptor {
     /// A door without TLS: for loopback, and for networks that let nobody else in.
     #[must_use]
     pub const fn plaintext() -> Self {
@@ -273,10 +274,13 @@ impl Door {
     /// # Errors
     /// When no connection can be made with the identity that it has now. Of a later one that is said in the log, and the
     /// door stays as it was.
-    pub fn of(identity: watch::Receiver<Arc<Identity>>, guests: Guests) -> Result<Self, TlsError> {
+    pub fn of(
+        identity: watch::Receiver<Arc<Identity>>,
+        client_auth: ClientAuth,
+    ) -> Result<Self, TlsError> {
         let now = Arc::clone(&identity.borrow());
-        let rule = Arc::new(now.rule(guests)?);
-        let keeper = Keeper { identity, guests, made: Mutex::new((now, rule)) };
+        let rule = Arc::new(now.rule(client_auth)?);
+        let keeper = Keeper { identity, client_auth, made: Mutex::new((now, rule)) };
         Ok(Self { keeper: Some(Arc::new(keeper)) })
     }
 
@@ -287,7 +291,7 @@ impl Door {
     }
 
     /// A connection, once it has shown that it may pass.
-    pub(crate) async fn let_in(&self, stream: TcpStream, port: Port) -> Option<(Carrier, Shown)> {
+    pub(crate) async fn accept(&self, stream: TcpStream, port: Port) -> Option<(Carrier, Shown)> {
         let Some(keeper) = &self.keeper else {
             return Some((Carrier::Plain(stream), Shown::default()));
         };
@@ -310,10 +314,10 @@ impl Door {
         };
         let leaf = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
         let role = leaf.and_then(|leaf| role_of(leaf, &rule.cluster));
-        let may_pass = match rule.guests {
-            Guests::Members => matches!(role, Some(Role::Node | Role::Gateway)),
-            Guests::Certified => role.is_some(),
-            Guests::Everybody => true,
+        let may_pass = match rule.client_auth {
+            ClientAuth::Members => matches!(role, Some(Role::Node | Role::Gateway)),
+            ClientAuth::Certified => role.is_some(),
+            ClientAuth::Everybody => true,
         };
         if !may_pass {
             let cluster = &rule.cluster;

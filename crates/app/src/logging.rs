@@ -10,6 +10,7 @@ use crate::exit::Failure;
 
 /// Log targets of earlier releases, and the targets that their events have now.
 const MOVED_TARGETS: &[(&str, &str)] = &[
+    ("consensus::desk", "consensus::responder"),
     ("consensus::log", "storage::log"),
     ("consensus::store", "storage::store"),
     ("gateway::gateway", "ingress::server"),

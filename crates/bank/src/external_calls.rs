@@ -9,7 +9,7 @@ use products::BusinessDate;
 use products::ExternalResult;
 use products::bank::{Fate, Word};
 use products::customer::{self, Card, bills};
-use products::repayment::{Action, Bank, Errand, errand};
+use products::repayment::{Action, Bank, BankCall, errand};
 use wire::card_banks::BankSaid;
 use wire::convert::key;
 
@@ -97,7 +97,7 @@ impl Banks {
     }
 }
 
-async fn ask(bank: &BankClient, errand: &Errand, tenant: TenantId) -> Vec<Word> {
+async fn ask(bank: &BankClient, errand: &BankCall, tenant: TenantId) -> Vec<Word> {
     let reference = reference(errand.reference, errand.side);
     let is_open = errand.payment.fate() == Fate::Open;
     let said = if is_open {
@@ -126,7 +126,7 @@ async fn ask(bank: &BankClient, errand: &Errand, tenant: TenantId) -> Vec<Word> 
 }
 
 /// What the bank's files say about a payment: they are those of the days on which it may have been made, and whole up to its cut-off.
-async fn look_up(bank: &BankClient, errand: &Errand, reference: &str) -> Option<Word> {
+async fn look_up(bank: &BankClient, errand: &BankCall, reference: &str) -> Option<Word> {
     let (first, cut_off) = (errand.payment.asked_at(), errand.payment.cut_off());
     let last = BusinessDate::at(Time(cut_off.0.saturating_sub(1)));
     let dates =
@@ -147,8 +147,8 @@ async fn look_up(bank: &BankClient, errand: &Errand, reference: &str) -> Option<
 }
 
 /// The same words about the same inquiry have the same key.
-fn heard(errand: &Errand, word: Word) -> Option<ExternalResult> {
-    let Errand { side, reference, payment, .. } = errand;
+fn heard(errand: &BankCall, word: Word) -> Option<ExternalResult> {
+    let BankCall { side, reference, payment, .. } = errand;
     let name = format!("errand {reference} {side:?} {} {word:?}", payment.inquiries());
     Some(ExternalResult { action: Action::Hear(*side, word).encode(), key: key(&name).ok()? })
 }

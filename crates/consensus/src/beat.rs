@@ -14,8 +14,8 @@ use tokio::sync::watch;
 
 use crate::clock::ClockAlarm;
 use crate::codec;
-use crate::desk::{Desk, Host};
 use crate::messages::{Beat, BeatAnswer};
+use crate::responder::{Host, Responder};
 use crate::runtime;
 use crate::transport::{Kind, Lane, Link, Message, Peers};
 use crate::witness::Promise;
@@ -30,27 +30,31 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) const NO_GROUP: u16 = u16::MAX;
 
 /// Beats to one peer until the node stops.
-pub(crate) async fn beat(desk: Arc<Desk>, link: Arc<Link>, mut stop: watch::Receiver<bool>) {
+pub(crate) async fn beat(
+    responder: Arc<Responder>,
+    link: Arc<Link>,
+    mut stop: watch::Receiver<bool>,
+) {
     while !*stop.borrow() {
-        let sent = desk.clock.reading();
+        let sent = responder.clock.reading();
         let beat = Beat {
             wall_ms: sent.wall_ms,
-            promises: desk.witness.all(),
-            digests: desk
+            promises: responder.witness.all(),
+            digests: responder
                 .hosts()
                 .iter()
                 .map(|host| (host.shard.number, host.shard.state.digests().newest()))
                 .collect(),
-            foreign: desk.foreign_to(link.peer),
-            nodes: desk.roster.nodes(),
+            foreign: responder.foreign_to(link.peer),
+            nodes: responder.roster.nodes(),
         };
         let question = Message::question(NO_GROUP, Kind::Beat, codec::encode(&beat));
         let answer = link.call(Lane::Control, question, ANSWER_TIMEOUT).await;
         match answer.map(|answer| codec::decode::<BeatAnswer>(&answer)) {
             Ok(Ok(answer)) => {
-                desk.clock.heard(link.peer, answer.wall_ms, sent);
+                responder.clock.heard(link.peer, answer.wall_ms, sent);
                 link.set_may_lead(answer.may_lead);
-                desk.heed(&answer.foreign);
+                responder.heed(&answer.foreign);
             }
             Ok(Err(error)) => {
                 tracing::error!(peer = link.peer, %error, "an answer that cannot be read");
@@ -62,19 +66,23 @@ pub(crate) async fn beat(desk: Arc<Desk>, link: Arc<Link>, mut stop: watch::Rece
 }
 
 /// Looks after this node's own groups in the same rhythm, until the node stops.
-pub(crate) async fn tend(desk: Arc<Desk>, peers: Arc<Peers>, mut stop: watch::Receiver<bool>) {
+pub(crate) async fn tend(
+    responder: Arc<Responder>,
+    peers: Arc<Peers>,
+    mut stop: watch::Receiver<bool>,
+) {
     let mut alarm_before = None;
     while !*stop.borrow() {
         if let Some(newest) =
-            desk.hosts().iter().filter_map(|host| host.shard.state.log_time()).max()
+            responder.hosts().iter().filter_map(|host| host.shard.state.log_time()).max()
         {
-            desk.clock.observe(newest);
+            responder.clock.observe(newest);
         }
         // Reading the clock is what settles it.
-        let _now = desk.clock.now();
-        let is_drained = *desk.is_drained.borrow();
-        let may_lead = desk.may_campaign();
-        let alarm = desk.clock.alarm();
+        let _now = responder.clock.now();
+        let is_drained = *responder.is_drained.borrow();
+        let may_lead = responder.may_campaign();
+        let alarm = responder.clock.alarm();
         let kind = alarm.as_ref().map(std::mem::discriminant);
         if std::mem::replace(&mut alarm_before, kind) != kind {
             match alarm {
@@ -83,8 +91,8 @@ pub(crate) async fn tend(desk: Arc<Desk>, peers: Arc<Peers>, mut stop: watch::Re
             }
         }
         let is_off = matches!(alarm, Some(ClockAlarm::Off { .. }));
-        for host in desk.hosts() {
-            note_acknowledgements(&desk, &host);
+        for host in responder.hosts() {
+            note_acknowledgements(&responder, &host);
             // A group in which nothing was ever committed is known to the node that makes it alone: if that one never
             // stood for election, nobody would. It hands over as soon as it leads.
             let is_unmade = host.raft.metrics().borrow_watched().last_applied.is_none();
@@ -92,7 +100,7 @@ pub(crate) async fn tend(desk: Arc<Desk>, peers: Arc<Peers>, mut stop: watch::Re
             // Who has heard no other clock does not stand for election; only a clock that is known to be wrong is a
             // reason to give up a lead.
             // Where nobody has room, whoever leads goes on, and refuses: then there are reads at least.
-            if is_drained || is_off || !desk.has_room() {
+            if is_drained || is_off || !responder.has_room() {
                 hand_over(&peers, &host).await;
             }
         }
@@ -109,7 +117,7 @@ async fn pause(stop: &mut watch::Receiver<bool>) {
 }
 
 /// A leader notes what its followers, and it itself, have acknowledged.
-fn note_acknowledgements(desk: &Desk, host: &Host) {
+fn note_acknowledgements(responder: &Responder, host: &Host) {
     let metrics = host.raft.metrics();
     // One value, so that the term is the one in which they acknowledged.
     let metrics = metrics.borrow_watched();
@@ -120,9 +128,9 @@ fn note_acknowledgements(desk: &Desk, host: &Host) {
     };
     let term = metrics.vote.leader_id.term;
     for (node, matched) in replication {
-        if let (Some(matched), Some(disk)) = (matched, desk.roster.disk_of(*node)) {
+        if let (Some(matched), Some(disk)) = (matched, responder.roster.disk_of(*node)) {
             let promise = Promise { disk, term, acked: Some((term, *matched)) };
-            desk.witness.note(host.shard.number, *node, &promise);
+            responder.witness.note(host.shard.number, *node, &promise);
         }
     }
 }

@@ -7,8 +7,8 @@
 use std::cmp::Ordering;
 
 use crate::codec::term;
-use crate::desk::Host;
 use crate::raft::{AppendEntriesRequest, LogId, Vote};
+use crate::responder::Host;
 use crate::stop::StopReason;
 use crate::transport::Refusal;
 

@@ -14,8 +14,8 @@ use futures::future::join_all;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::watch;
 
-use crate::desk::{Desk, Host};
 use crate::raft::{TransferRequest, Vote};
+use crate::responder::{Host, Responder};
 use crate::runtime;
 use crate::transport::Link;
 
@@ -29,13 +29,17 @@ const TURNS_MAX: usize = 25;
 const SPLIT_VOTE_TURNS: usize = 4;
 
 /// Replaces a peer as the leader of its groups whenever it begins to refuse connections.
-pub(crate) async fn watch_peer(desk: Arc<Desk>, link: Arc<Link>, mut stop: watch::Receiver<bool>) {
+pub(crate) async fn watch_peer(
+    responder: Arc<Responder>,
+    link: Arc<Link>,
+    mut stop: watch::Receiver<bool>,
+) {
     let mut is_refused = link.watch_refused();
     let watching = async {
         while is_refused.changed().await.is_ok() {
             if *is_refused.borrow_and_update() {
-                let hosts = desk.hosts();
-                join_all(hosts.iter().map(|host| replace(&desk, host, link.peer))).await;
+                let hosts = responder.hosts();
+                join_all(hosts.iter().map(|host| replace(&responder, host, link.peer))).await;
             }
         }
     };
@@ -47,7 +51,7 @@ pub(crate) async fn watch_peer(desk: Arc<Desk>, link: Arc<Link>, mut stop: watch
 }
 
 /// Campaigns in one group, if `gone` leads it.
-async fn replace(desk: &Desk, host: &Host, gone: u64) {
+async fn replace(responder: &Responder, host: &Host, gone: u64) {
     let old = vote(host);
     if !old.committed || old.leader_id.voted_for != gone {
         return;
@@ -70,7 +74,7 @@ async fn replace(desk: &Desk, host: &Host, gone: u64) {
         if now != seen {
             (seen, next_attempt) = (now, turn.saturating_add(SPLIT_VOTE_TURNS));
         }
-        if *candidate == desk.roster.node && turn >= next_attempt && desk.may_campaign() {
+        if *candidate == responder.roster.node && turn >= next_attempt && responder.may_campaign() {
             let with_pre_vote = true;
             let _stopped = host.raft.trigger().elect(with_pre_vote).await;
         }

@@ -9,8 +9,8 @@ use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::watch;
 
-use crate::desk::Host;
 use crate::failpoint::Operation;
+use crate::responder::Host;
 use crate::stop::StopReason;
 
 /// Who leads a group.

@@ -35,7 +35,6 @@ mod clock;
 mod codec;
 mod committed;
 mod config;
-mod desk;
 mod digest;
 mod events;
 mod failover;
@@ -62,6 +61,7 @@ mod rebuild;
 mod register;
 mod replica;
 mod reports;
+mod responder;
 mod roster;
 mod runtime;
 #[cfg(feature = "simulated")]

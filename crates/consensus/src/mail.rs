@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 
-use crate::desk::Desk;
+use crate::responder::Responder;
 use crate::runtime;
 use crate::transport::{CallError, Kind, Lane, Message, Peers};
 
@@ -19,7 +19,7 @@ pub type Mailbox = Arc<dyn Fn(u16, Bytes) -> BoxFuture<'static, Bytes> + Send + 
 /// Where letters go out.
 #[derive(Clone)]
 pub struct Mail {
-    desk: Arc<Desk>,
+    responder: Arc<Responder>,
     peers: Arc<Peers>,
 }
 
@@ -41,8 +41,8 @@ pub enum MailError {
 }
 
 impl Mail {
-    pub(crate) const fn new(desk: Arc<Desk>, peers: Arc<Peers>) -> Self {
-        Self { desk, peers }
+    pub(crate) const fn new(responder: Arc<Responder>, peers: Arc<Peers>) -> Self {
+        Self { responder, peers }
     }
 
     /// The node that this is.
@@ -70,7 +70,7 @@ impl Mail {
         within: Duration,
     ) -> Result<Bytes, MailError> {
         if to == self.node() {
-            let mailbox = self.desk.mailbox.get().ok_or(MailError::NotDelivered)?;
+            let mailbox = self.responder.mailbox.get().ok_or(MailError::NotDelivered)?;
             let answered = runtime::timeout(within, mailbox(shard, letter)).await;
             return answered.map_err(|_late| MailError::NoAnswer);
         }

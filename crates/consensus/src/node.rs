@@ -26,7 +26,6 @@ use tokio::sync::{Semaphore, mpsc, watch};
 
 use crate::clock::{ClockAlarm, ClusterClock};
 use crate::config::NodeConfig;
-use crate::desk::{Call, Desk};
 use crate::log_store::LogStore;
 use crate::machine::Shard;
 use crate::mail::{Mail, Mailbox};
@@ -34,6 +33,7 @@ use crate::offload::Offload;
 use crate::raft::DiskId;
 use crate::register::Register;
 use crate::replica::Replica;
+use crate::responder::{Call, Responder};
 use crate::roster::Roster;
 use crate::stop::{StopReason, StopSwitch};
 use crate::transport::proto::peer_server::PeerServer;
@@ -78,7 +78,7 @@ pub(crate) struct Site {
     log: Log,
     parts: Parts,
     register: Arc<Register>,
-    desk: Arc<Desk>,
+    responder: Arc<Responder>,
     peers: Arc<Peers>,
     roads: Roads,
     clock: Arc<ClusterClock>,
@@ -128,7 +128,7 @@ pub struct Vitals {
     log: Log,
     has_room: watch::Receiver<bool>,
     clock: Arc<ClusterClock>,
-    desk: Arc<Desk>,
+    responder: Arc<Responder>,
 }
 
 impl Vitals {
@@ -148,7 +148,7 @@ impl Vitals {
     /// nothing comes: the cluster is to be restored from a backup.
     #[must_use]
     pub fn rebuilding(&self) -> Option<(u16, bool)> {
-        self.desk.rebuilds.first()
+        self.responder.rebuilds.first()
     }
 
     /// Frames of the log written and synced since the node was opened, and their bytes.
@@ -198,13 +198,13 @@ impl Node {
     /// What peers talk to. Mount it before the node starts; [`crate::tune`] gives the server what it needs.
     #[must_use]
     pub fn peer_service(&self) -> PeerServer<PeerService> {
-        PeerService::new(Arc::clone(&self.0.desk), self.0.config.tls.is_some())
+        PeerService::new(Arc::clone(&self.0.responder), self.0.config.tls.is_some())
     }
 
     /// Where this node's shards send what they write to others.
     #[must_use]
     pub fn mail(&self) -> Mail {
-        Mail::new(Arc::clone(&self.0.desk), Arc::clone(&self.0.peers))
+        Mail::new(Arc::clone(&self.0.responder), Arc::clone(&self.0.peers))
     }
 
     /// Takes in letters from now on; before that, nobody here reads any.
@@ -212,7 +212,7 @@ impl Node {
     /// # Panics
     /// When somebody reads them already.
     pub fn read_mail(&self, mailbox: Mailbox) {
-        assert!(self.0.desk.mailbox.set(mailbox).is_ok(), "a node's mail has one reader");
+        assert!(self.0.responder.mailbox.set(mailbox).is_ok(), "a node's mail has one reader");
     }
 
     /// The cluster's clock.
@@ -229,7 +229,7 @@ impl Node {
             log: self.0.log.clone(),
             has_room: self.0.has_room.subscribe(),
             clock: Arc::clone(&self.0.clock),
-            desk: Arc::clone(&self.0.desk),
+            responder: Arc::clone(&self.0.responder),
         }
     }
 

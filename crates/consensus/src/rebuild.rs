@@ -18,9 +18,9 @@ use openraft::storage::RaftLogStorage;
 use tokio::sync::watch;
 
 use crate::codec;
-use crate::desk::{read, received};
 use crate::log_store::LogStore;
 use crate::machine::Shard;
+use crate::responder::{read, received};
 use crate::snapshot::{InstallRequest, Receiver};
 use crate::transport::{Kind, Refusal};
 

@@ -19,12 +19,12 @@ use tokio::sync::watch;
 use crate::backup::{Piece, StateImage};
 use crate::checkpoint::{Keeper, of_account};
 use crate::clock::ClusterClock;
-use crate::desk::Host;
 use crate::failpoint::{Moment, Traffic};
 use crate::leadership::Leadership;
 use crate::machine;
 use crate::raft::{BatchBytes, leader_of};
 use crate::reads::{ReadError, Reads};
+use crate::responder::Host;
 use crate::stop::StopReason;
 use storage::store::{Cold, StoreError};
 

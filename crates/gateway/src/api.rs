@@ -16,7 +16,7 @@ use crate::auth::Access;
 use crate::call::Caller;
 use crate::directory::Follower;
 use crate::reads::Reads;
-use crate::risk::RiskDesk;
+use crate::risk::RiskCheck;
 use crate::router::{Halt, Router};
 use crate::services::buckets::Merchants;
 use crate::services::events::Watchers;
@@ -45,7 +45,7 @@ pub struct Api {
     /// Makes proofs of payment passwords; nobody has one, when absent.
     pub(crate) passwords: Option<Passwords>,
     /// Who judges payments before they are made, if anybody does.
-    pub(crate) risk: Option<RiskDesk>,
+    pub(crate) risk: Option<RiskCheck>,
     /// Whether the cluster has a test clock.
     pub(crate) has_test_clock: bool,
     /// Who watches events.

@@ -15,7 +15,9 @@ use ledger::directory::LEVEL_2;
 use ledger::{Authority, Command, Directory, TenantId};
 use tokio::sync::watch;
 use wire::audit_log::Fingerprint;
-use wire::convert::{Behalf, CredentialFault, Forbidden, Intent, Refusal, ToIntent, invalid};
+use wire::convert::{
+    CredentialFault, Forbidden, Intent, Refusal, TenantContext, ToIntent, invalid,
+};
 
 use crate::keys::Keys;
 use crate::outer::Outer;
@@ -41,7 +43,7 @@ pub struct Access {
 /// What a caller may do.
 #[derive(Clone, Debug)]
 pub struct Grant {
-    /// On whose behalf the call is.
+    /// The tenant for which the call acts.
     pub tenant: TenantId,
     scopes: Scopes,
     /// The keyring that knew the API key, and its hash there.
@@ -152,11 +154,11 @@ fn read_tenant(header: &[u8]) -> Result<TenantId, Refusal> {
 }
 
 impl Grant {
-    /// On whose behalf the call is, and what his aliases stand for.
-    pub fn behalf(&self) -> Behalf<'_> {
+    /// The call's tenant, with its aliases.
+    pub fn context(&self) -> TenantContext<'_> {
         match &self.directory {
-            Some(directory) => Behalf::new(self.tenant, directory),
-            None => Behalf::before_directory(self.tenant),
+            Some(directory) => TenantContext::new(self.tenant, directory),
+            None => TenantContext::before_directory(self.tenant),
         }
     }
 
@@ -187,7 +189,7 @@ impl Grant {
     /// # Errors
     /// When it cannot be read, or the caller may not ask for it.
     pub fn read<T: ToIntent>(&self, wanted: &T) -> Result<Intent, Refusal> {
-        self.allow(wanted.to_intent(self.behalf())?)
+        self.allow(wanted.to_intent(self.context())?)
     }
 
     /// Counts one request against the tenant's rate; or says how long to wait. An HTTP request counts once, whatever

@@ -12,7 +12,7 @@ use wire::session::Outcomes;
 use wire::{Failure, Reply, status};
 
 use crate::budget::Permit;
-use crate::meter::{Door, Meter, Told};
+use crate::meter::{CallKind, Meter, Told};
 use crate::trace::Traced;
 
 /// Bytes of validation errors that one batch reports in full. Without a bound, a large batch of invalid requests would get a
@@ -62,10 +62,10 @@ pub(crate) enum Way {
 }
 
 impl Way {
-    const fn door(&self) -> Door {
+    const fn kind(&self) -> CallKind {
         match self {
-            Self::Once(_) => Door::Call,
-            Self::Session { .. } => Door::Session,
+            Self::Once(_) => CallKind::Call,
+            Self::Session { .. } => CallKind::Session,
         }
     }
 }
@@ -225,7 +225,7 @@ impl Call {
         let Some(End { made, permit, way, begun, meter }) = state.end.take() else { return };
         let places = std::mem::take(&mut state.places);
         drop(state);
-        meter.answered(way.door(), begun.elapsed(), places.iter().map(Place::told));
+        meter.answered(way.kind(), begun.elapsed(), places.iter().map(Place::told));
         let finished = |room| Finished { places, made, _held: (permit, room) };
         // A receiver that is gone has hung up, and nobody needs the answer.
         match way {

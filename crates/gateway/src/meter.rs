@@ -86,9 +86,9 @@ impl Told {
     }
 }
 
-/// By which door a call came.
+/// How a call arrived. The metric label is `door`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Door {
+pub(crate) enum CallKind {
     /// A call that waits for its answer.
     Call,
     /// A session's frame.
@@ -151,10 +151,15 @@ impl Meter {
     }
 
     /// A call was answered.
-    pub(crate) fn answered(&self, door: Door, took: Duration, told: impl Iterator<Item = Told>) {
-        match door {
-            Door::Call => self.call.record(took),
-            Door::Session => self.session.record(took),
+    pub(crate) fn answered(
+        &self,
+        kind: CallKind,
+        took: Duration,
+        told: impl Iterator<Item = Told>,
+    ) {
+        match kind {
+            CallKind::Call => self.call.record(took),
+            CallKind::Session => self.session.record(took),
         }
         let mut counts = [0_u64; 5];
         for told in told {

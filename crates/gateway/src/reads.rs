@@ -27,7 +27,7 @@ use runtime::{Instant, sleep, timeout, timeout_at};
 use tokio::sync::watch;
 use tonic::{Code, Status};
 use wire::convert::{
-    self, Annotations, Banks, Behalf, EventPage, Page, PageToken, Refusal, WantedPostings,
+    self, Annotations, Banks, EventPage, Page, PageToken, Refusal, TenantContext, WantedPostings,
 };
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
@@ -84,21 +84,21 @@ impl Reads {
     }
 
     /// The directory, for its tables. Fails until it has been read, so that no answer shows built-in tables for published ones.
-    pub(crate) fn known(&self, behalf: Behalf<'_>) -> Result<Arc<Directory>, Status> {
-        behalf.check_directory().map_err(refused)?;
+    pub(crate) fn known(&self, context: TenantContext<'_>) -> Result<Arc<Directory>, Status> {
+        context.check_directory().map_err(refused)?;
         Ok(Arc::clone(&self.known.borrow()))
     }
 
     pub(crate) async fn account(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::GetAccountRequest,
         deadline: Instant,
     ) -> Result<v1::Account, Status> {
-        let id = convert::named_account("name", &asked.name, behalf).map_err(refused)?;
+        let id = convert::named_account("name", &asked.name, context).map_err(refused)?;
         let how = (asked.stale_ok, deadline);
         let ((account, position), annotation) =
-            self.annotated_account((behalf.tenant, id), how).await?;
+            self.annotated_account((context.tenant, id), how).await?;
         let (memo, metadata) = convert::annotation_fields(&annotation);
         Ok(v1::Account { memo, metadata, ..convert::account(&account, position).map_err(refused)? })
     }
@@ -160,13 +160,13 @@ impl Reads {
     /// Reads a hold.
     pub async fn hold(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::GetHoldRequest,
         deadline: Instant,
     ) -> Result<v1::Hold, Status> {
         let id: HoldId = convert::hold_id("name", &asked.name).map_err(refused)?;
         let question =
-            Question::Hold(HoldQuestion { hold: sixteen(id.to_u128()), tenant: behalf.tenant.0 });
+            Question::Hold(HoldQuestion { hold: sixteen(id.to_u128()), tenant: context.tenant.0 });
         let ask = Ask { link: self.link(id.slot()), stale_ok: asked.stale_ok, question, deadline };
         let reply = self.ask(ask).await?;
         let position = convert::position(reply.index, Time(reply.time_ms));
@@ -183,64 +183,65 @@ impl Reads {
 
     pub(crate) async fn envelope(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::GetEnvelopeRequest,
         deadline: Instant,
     ) -> Result<v1::Envelope, Status> {
         let id = convert::envelope_id("name", &asked.name).map_err(refused)?.order();
         // Boxed, so that a shared view does not carry the state of a read.
         let read = async {
-            let reading = self.annotated_order(behalf, id, (asked.stale_ok, deadline));
+            let reading = self.annotated_order(context, id, (asked.stale_ok, deadline));
             let (found, annotation) = Box::pin(reading).await?;
             let (greeting, metadata) = convert::annotation_fields(&annotation);
             Ok(v1::Envelope { greeting, metadata, ..convert::envelope(&found.0, found.1, found.2) })
         };
         if asked.stale_ok {
-            return self.envelope_views.get((behalf.tenant, id), deadline, read).await;
+            return self.envelope_views.get((context.tenant, id), deadline, read).await;
         }
         read.await
     }
 
     pub(crate) async fn offer(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::GetOfferRequest,
         deadline: Instant,
     ) -> Result<v1::Offer, Status> {
         let id = convert::offer_id("name", &asked.name).map_err(refused)?.order();
-        let found = self.order(behalf, id, (asked.stale_ok, deadline)).await?;
+        let found = self.order(context, id, (asked.stale_ok, deadline)).await?;
         Ok(convert::offer(&found.0, found.1, found.2))
     }
 
     pub(crate) async fn repayment(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::GetRepaymentRequest,
         banks: &Banks,
         deadline: Instant,
     ) -> Result<v1::Repayment, Status> {
         let id = convert::repayment_id("name", &asked.name).map_err(refused)?.order();
-        let found = self.order(behalf, id, (asked.stale_ok, deadline)).await?;
-        Ok(convert::repayment((&found.0, found.1), found.2, (banks, &*self.known(behalf)?)))
+        let found = self.order(context, id, (asked.stale_ok, deadline)).await?;
+        Ok(convert::repayment((&found.0, found.1), found.2, (banks, &*self.known(context)?)))
     }
 
     pub(crate) async fn customer(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::GetCustomerRequest,
         banks: &Banks,
         deadline: Instant,
     ) -> Result<v1::Customer, Status> {
-        let account = convert::named_account("account", &asked.account, behalf).map_err(refused)?;
-        match self.customer_order(behalf, account, (asked.stale_ok, deadline)).await {
+        let account =
+            convert::named_account("account", &asked.account, context).map_err(refused)?;
+        match self.customer_order(context, account, (asked.stale_ok, deadline)).await {
             Ok((order, now, position)) => {
-                Ok(convert::customer((&order, now), position, (banks, &*self.known(behalf)?)))
+                Ok(convert::customer((&order, now), position, (banks, &*self.known(context)?)))
             }
             // Nobody has said anything of him yet; that the account is there is enough.
             Err(status) if status.code() == Code::NotFound => {
                 let name = asked.account.clone();
                 let asked = v1::GetAccountRequest { name, stale_ok: asked.stale_ok };
-                self.account(behalf, &asked, deadline).await.map(convert::new_customer)
+                self.account(context, &asked, deadline).await.map(convert::new_customer)
             }
             Err(status) => Err(status),
         }
@@ -249,11 +250,11 @@ impl Reads {
     /// Whether anything is known of an account's customer: if so, that is for ever.
     pub(crate) async fn has_customer(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         account: AccountId,
         deadline: Instant,
     ) -> Result<bool, Status> {
-        match self.customer_order(behalf, account, (true, deadline)).await {
+        match self.customer_order(context, account, (true, deadline)).await {
             Ok(_) => Ok(true),
             Err(status) if status.code() == Code::NotFound => Ok(false),
             Err(status) => Err(status),
@@ -262,21 +263,21 @@ impl Reads {
 
     async fn customer_order(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         account: AccountId,
         how: (bool, Instant),
     ) -> Result<(Order, Time, v1::Position), Status> {
-        self.order(behalf, convert::customer_of(behalf.tenant, account), how).await
+        self.order(context, convert::customer_of(context.tenant, account), how).await
     }
 
     /// A card that somebody has bound.
     pub(crate) async fn card(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         (account, card): (AccountId, CardId),
         deadline: Instant,
     ) -> Result<Card, Status> {
-        let found = match self.customer_order(behalf, account, (false, deadline)).await {
+        let found = match self.customer_order(context, account, (false, deadline)).await {
             Ok((order, ..)) => Body::of(&order).card(card).cloned(),
             // Nobody has bound anything to the account.
             Err(status) if status.code() == Code::NotFound => None,
@@ -288,23 +289,23 @@ impl Reads {
     /// An order, at which log time, and up to where that is true.
     pub(crate) async fn order(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         id: OrderId,
         how: (bool, Instant),
     ) -> Result<(Order, Time, v1::Position), Status> {
-        Ok(self.annotated_order(behalf, id, how).await?.0)
+        Ok(self.annotated_order(context, id, how).await?.0)
     }
 
     /// The same with its memo and metadata.
     pub(crate) async fn annotated_order(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         id: OrderId,
         (stale_ok, deadline): (bool, Instant),
     ) -> Result<((Order, Time, v1::Position), Annotation), Status> {
         let question = Question::Order(OrderQuestion {
             order: sixteen(id.to_u128()),
-            tenant: behalf.tenant.0,
+            tenant: context.tenant.0,
         });
         let reply =
             self.ask(Ask { link: self.link(id.slot()), stale_ok, question, deadline }).await?;
@@ -323,29 +324,29 @@ impl Reads {
     /// An account's endpoint.
     pub(crate) async fn endpoint(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         (account, stale_ok): (&str, bool),
         deadline: Instant,
     ) -> Result<(Order, v1::Position), Status> {
-        let account = convert::named_account("account", account, behalf).map_err(refused)?;
-        let id = convert::endpoint_of(behalf.tenant, account);
-        let (order, _, position) = self.order(behalf, id, (stale_ok, deadline)).await?;
+        let account = convert::named_account("account", account, context).map_err(refused)?;
+        let id = convert::endpoint_of(context.tenant, account);
+        let (order, _, position) = self.order(context, id, (stale_ok, deadline)).await?;
         Ok((order, position))
     }
 
     /// A page of an account's events, and how many were asked for.
     pub(crate) async fn events(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::ListEventsRequest,
         deadline: Instant,
     ) -> Result<(v1::ListEventsResponse, usize), Status> {
-        let account = convert::named_account("parent", &asked.parent, behalf).map_err(refused)?;
+        let account = convert::named_account("parent", &asked.parent, context).map_err(refused)?;
         let limit = convert::page_size(asked.page_size).map_err(refused)?;
         let after = convert::event_id("after", &asked.after).map_err(refused)?;
         let question = Question::Events(EventsQuestion {
             account: sixteen(account.to_u128()),
-            tenant: behalf.tenant.0,
+            tenant: context.tenant.0,
             after_index: after.place.index,
             after_number: after.place.number,
             after_shard: after.shard.into(),
@@ -400,11 +401,11 @@ impl Reads {
 
     pub(crate) async fn outcome(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::LookupOutcomeRequest,
         deadline: Instant,
     ) -> Result<v1::Outcome, Status> {
-        let scoped = convert::scoped_key(asked, behalf).map_err(refused)?;
+        let scoped = convert::scoped_key(asked, context).map_err(refused)?;
         Ok(convert::outcome(&self.final_reply(&scoped, deadline).await?, None))
     }
 
@@ -426,17 +427,17 @@ impl Reads {
 
     pub(crate) async fn postings(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::ListPostingsRequest,
         deadline: Instant,
     ) -> Result<v1::ListPostingsResponse, Status> {
-        let account = convert::named_account("parent", &asked.parent, behalf).map_err(refused)?;
+        let account = convert::named_account("parent", &asked.parent, context).map_err(refused)?;
         let limit = convert::page_size(asked.page_size).map_err(refused)?;
         let token = PageToken::read(&asked.page_token, account).map_err(refused)?;
         let wanted = WantedPostings::read(asked).map_err(refused)?;
         let question = Question::Statement(StatementQuestion {
             account: sixteen(account.to_u128()),
-            tenant: behalf.tenant.0,
+            tenant: context.tenant.0,
             before: token.cursor.into(),
             limit,
             until_ms: wanted.until.map_or(0, |until| until.0.max(1)),

@@ -280,14 +280,14 @@ fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
 
 /// The risk engine, who counts what it says, who knows what was done already, and who notes what waits.
 #[derive(Clone, Debug)]
-pub(crate) struct RiskDesk {
+pub(crate) struct RiskCheck {
     pub(crate) engine: Arc<dyn RiskEngine>,
     pub(crate) meter: Arc<Meter>,
     pub(crate) reads: Arc<Reads>,
     pub(crate) router: Arc<Router>,
 }
 
-impl RiskDesk {
+impl RiskCheck {
     /// What is left of requests once their payments are judged.
     pub(crate) async fn judge(
         &self,

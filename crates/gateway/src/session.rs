@@ -19,7 +19,7 @@ use crate::auth::{Access, Grant};
 use crate::call::{Caller, Finished, Way};
 use crate::deadline;
 use crate::reads::Reads;
-use crate::risk::RiskDesk;
+use crate::risk::RiskCheck;
 use crate::router::{Halt, Router};
 use crate::trace::{About, TRACEPARENT};
 
@@ -39,7 +39,7 @@ pub(crate) trait Frames:
 impl<S> Frames for S where S: Stream<Item = Result<Frame, Status>> + Send + Unpin + 'static {}
 
 /// Who judges a session's payments, and how their payer has proven who he is.
-type Judge = (RiskDesk, Option<Arc<str>>);
+type Judge = (RiskCheck, Option<Arc<str>>);
 
 type Told = mpsc::UnboundedSender<Result<(u64, Finished), Status>>;
 

@@ -19,7 +19,7 @@ use crate::keys::Keys;
 use crate::link::{self, Link};
 use crate::meter::{Meter, Standing, Vitals};
 use crate::reads::Reads;
-use crate::risk::{RiskDesk, RiskEngine};
+use crate::risk::{RiskCheck, RiskEngine};
 use crate::router::Router;
 use crate::services::buckets::Merchants;
 use crate::services::passwords::Passwords;
@@ -111,7 +111,7 @@ impl Setup {
         let draining = watch::Sender::new(false);
         spawn(publish(standing, links, draining.subscribe(), follower.is_read()).boxed());
         let keys = options.keys.map(|file| Keys::new(file, directory.clone()));
-        let risk = options.risk.map(|engine| RiskDesk {
+        let risk = options.risk.map(|engine| RiskCheck {
             engine,
             meter,
             reads: Arc::clone(&reads),

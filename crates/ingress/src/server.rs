@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use access::tls::{Door, Guests, Identity, TlsError};
+use access::tls::{Acceptor, ClientAuth, Identity, TlsError};
 use access::{Port, connections};
 use futures::FutureExt;
 use futures::future::{LocalBoxFuture, OptionFuture};
@@ -44,7 +44,7 @@ const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 #[derive(Debug)]
 pub struct Gateway {
     setup: Setup,
-    door: Door,
+    acceptor: Acceptor,
     identity: Option<watch::Receiver<Arc<Identity>>>,
     http: Option<TcpListener>,
     check: Option<ClusterCheck>,
@@ -75,7 +75,7 @@ impl Gateway {
         config.validate()?;
         Ok(Self {
             setup: Setup::new(config, options),
-            door: Door::plaintext(),
+            acceptor: Acceptor::plaintext(),
             identity: None,
             http: None,
             check: None,
@@ -115,9 +115,13 @@ impl Gateway {
     pub fn with_tls(
         self,
         identity: watch::Receiver<Arc<Identity>>,
-        callers: Guests,
+        callers: ClientAuth,
     ) -> Result<Self, TlsError> {
-        Ok(Self { door: Door::of(identity.clone(), callers)?, identity: Some(identity), ..self })
+        Ok(Self {
+            acceptor: Acceptor::of(identity.clone(), callers)?,
+            identity: Some(identity),
+            ..self
+        })
     }
 
     /// A live view of the gateway's load and readiness.
@@ -145,7 +149,7 @@ impl Gateway {
         listener: TcpListener,
         shutdown: LocalBoxFuture<'_, ()>,
     ) -> Result<(), ServeError> {
-        let Self { setup, door, identity, http, check, addresses, faults } = self;
+        let Self { setup, acceptor, identity, http, check, addresses, faults } = self;
         let limits = setup.config().limits;
         let mut tasks = JoinSet::new();
         let nodes = Arc::new(Nodes::new(&setup.config().topology, identity));
@@ -163,9 +167,9 @@ impl Gateway {
             others: routes::others(&api, Arc::clone(&nodes), faults)?.add_service(health).prepare(),
             access: api.access.clone(),
         };
-        let http = http.map(|listener| (listener, door.clone()));
+        let http = http.map(|listener| (listener, acceptor.clone()));
         let http = http::serve(http, Arc::clone(&api), services.clone(), limits.connections);
-        let incoming = connections(listener, limits.connections, door, Port::Grpc);
+        let incoming = connections(listener, limits.connections, acceptor, Port::Grpc);
         let grpc = Server::builder()
             .timeout(CALL_MAX)
             .max_concurrent_streams(limits.streams_per_connection)

@@ -347,9 +347,9 @@ impl Ledger {
             Command::WholeCut { books, cut } => self.cut(*tenant, *books, *cut, Extent::Whole)?,
             Command::StateCut { books, cut } => self.cut(*tenant, *books, *cut, Extent::State)?,
             Command::Direct { name, record, .. } => self.direct(*tenant, name, record, fetched)?,
-            Command::Make { order, currency, terms, chance } => {
+            Command::Make { order, currency, terms, seed } => {
                 let order = (*order, *currency);
-                return self.make_order((position, *tenant), order, (terms, chance), fetched);
+                return self.make_order((position, *tenant), order, (terms, seed), fetched);
             }
             Command::Act { order, action } => {
                 return self.run_action(position, *tenant, (*order, action), fetched);

@@ -39,7 +39,7 @@ use app::exit::Failure;
 use app::output::Screen;
 use bank::{self, Secret};
 use loadtest::bench::Workload;
-use server::gateway::Guests;
+use server::gateway::Authentication;
 use server::{Ports, Sockets, Supervisor, gateway as gateway_process, node as node_process};
 
 use self::faults::Faults;
@@ -307,10 +307,17 @@ fn start(
     let faults: Option<Arc<dyn gateway::FaultInjector>> = Some(Arc::<Faults>::clone(faults));
     let thread = name("gateway").spawn(move || {
         let Some(listeners) = topology.gateways.first().cloned() else { return Ok(()) };
-        let (guests, trace) = (Guests::ThisMachine, Trace::default());
+        let (authentication, trace) = (Authentication::ThisMachine, Trace::default());
         let files = None;
-        let plan =
-            gateway_process::Plan { topology, listeners, trace, sockets, guests, files, faults };
+        let plan = gateway_process::Plan {
+            topology,
+            listeners,
+            trace,
+            sockets,
+            authentication,
+            files,
+            faults,
+        };
         gateway_process::serve(plan, Supervisor::none(), Box::pin(asked))
     });
     threads.push(thread.map_err(|why| Failure::io("a thread", &why))?);

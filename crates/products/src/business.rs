@@ -5,7 +5,7 @@ use ledger::{
     OrderId, OrderKind, Payout, Posted, Posting, Product, Products, Report, SubKind, TransferId,
 };
 
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::service_order::ServiceOrders;
 use crate::service_order::authorization::Authorizations;
 use crate::{
@@ -52,15 +52,15 @@ impl EventRules for Business {
 
     fn done(&self, command: &Command, posted: Posted, order: Option<&Order>) -> Vec<Report> {
         let report = if let Command::Freeze { account, authority, .. } = *command {
-            Happened::AccountFrozen { authority }.to(account)
+            EventKind::AccountFrozen { authority }.to(account)
         } else if let Command::Unfreeze { account, authority } = *command {
-            Happened::AccountUnfrozen { authority }.to(account)
+            EventKind::AccountUnfrozen { authority }.to(account)
         } else if let Command::Open { account, .. } = *command {
-            Happened::AccountOpened.to(account)
+            EventKind::AccountOpened.to(account)
         } else if let Command::Close { account } = *command {
-            Happened::AccountClosed.to(account)
+            EventKind::AccountClosed.to(account)
         } else if let Command::SetMetadata { account } = *command {
-            Happened::AccountUpdated { request: posted.transfer }.to(account)
+            EventKind::AccountUpdated { request: posted.transfer }.to(account)
         } else {
             return risk::reports(command, posted, order);
         };
@@ -69,38 +69,38 @@ impl EventRules for Business {
 
     fn received(&self, order: OrderId, Payout { receiver, amount }: Payout) -> Option<Report> {
         if order.kind() == Some(AccountKind::Unclaimed) {
-            return Happened::UnclaimedPaid { amount }.to(receiver);
+            return EventKind::UnclaimedPaid { amount }.to(receiver);
         }
         let is_share = order.kind() == Some(AccountKind::Envelope);
-        if is_share { Happened::EnvelopeOpened { share: amount }.to(receiver) } else { None }
+        if is_share { EventKind::EnvelopeOpened { share: amount }.to(receiver) } else { None }
     }
 
     fn not_received(&self, order: OrderId, Payout { receiver, amount }: Payout) -> Option<Report> {
         // It is offered again each day, and he hears of it once.
         let is_again = order.kind() == Some(AccountKind::Unclaimed);
-        if is_again { None } else { Happened::UnclaimedKept { amount }.to(receiver) }
+        if is_again { None } else { EventKind::UnclaimedKept { amount }.to(receiver) }
     }
 
     fn held(&self, hold: &Hold, change: HoldChange, amount: Amount) -> Option<Report> {
-        Happened::Hold { hold: hold.id, change, amount }.to(hold.debit)
+        EventKind::Hold { hold: hold.id, change, amount }.to(hold.debit)
     }
 
     fn posted(&self, posting: &Posting, transfer: TransferId) -> Vec<u8> {
         let Posting { key, counter, amount, balance, kind, .. } = *posting;
         let is_credit = key.is_credit();
-        Happened::Posted { transfer, kind, is_credit, counter, amount, balance }.encode()
+        EventKind::Posted { transfer, kind, is_credit, counter, amount, balance }.encode()
     }
 
     // Only what was paid keeps anybody, so how the unpaid end does not matter.
     fn is_last(&self, what: &[u8]) -> bool {
         matches!(
-            Happened::read(what),
+            EventKind::read(what),
             Some(
-                Happened::EnvelopeEmptied { .. }
-                    | Happened::EnvelopeExpired { .. }
-                    | Happened::OfferAccepted { .. }
-                    | Happened::OfferReturned { .. }
-                    | Happened::OfferExpired { .. }
+                EventKind::EnvelopeEmptied { .. }
+                    | EventKind::EnvelopeExpired { .. }
+                    | EventKind::OfferAccepted { .. }
+                    | EventKind::OfferReturned { .. }
+                    | EventKind::OfferExpired { .. }
             )
         )
     }

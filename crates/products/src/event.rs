@@ -19,9 +19,9 @@ use crate::service::ServiceEvent;
 use crate::service_order::ServiceOrderEvent;
 use crate::versioned::Versioned;
 
-/// What has become of an order. Encoded: words are only ever added at the end.
+/// The kind of an event of an order, with its data. Encoded: variants are only ever added at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Happened {
+pub enum EventKind {
     /// Somebody has paid a charge.
     ChargePaid {
         /// Who.
@@ -300,7 +300,7 @@ pub enum Happened {
     },
 }
 
-impl Happened {
+impl EventKind {
     /// As an event carries it.
     pub(crate) fn encode(self) -> Vec<u8> {
         let mut what = Vec::with_capacity(32);
@@ -321,14 +321,14 @@ impl Happened {
     /// Reads what a report says; `None` when a newer release has written it.
     #[must_use]
     pub fn read(what: &[u8]) -> Option<Self> {
-        Self::read_whole(what).map(|(happened, ..)| happened)
+        Self::read_whole(what).map(|(event_kind, ..)| event_kind)
     }
 
     /// The same with a charge's order number, which may be empty, and its details.
     #[must_use]
     pub fn read_whole(what: &[u8]) -> Option<(Self, String, Versioned<EventDetails>)> {
-        let (happened, Appended((number, details))) = codec::get_hot(what).ok()?;
-        Some((happened, number, details))
+        let (event_kind, Appended((number, details))) = codec::get_hot(what).ok()?;
+        Some((event_kind, number, details))
     }
 
     /// The transfer of the refund that an event reports, if it reports one.

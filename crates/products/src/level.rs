@@ -10,7 +10,7 @@ use ledger::directory::{LEVEL_2, LEVEL_FIRST};
 use ledger::{Input, codec};
 
 use crate::appended::Appended;
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::{customer, endpoint, envelope, merchant, offer, repayment};
 
 /// Something encoded that exists from a feature level on.
@@ -32,7 +32,7 @@ pub(crate) fn of_input<Terms: Leveled, Action: Leveled>(input: Input<'_>) -> u32
 }
 
 pub(crate) fn of_event(event: &[u8]) -> u32 {
-    Happened::read(event).map_or(LEVEL_FIRST, |event| event.level())
+    EventKind::read(event).map_or(LEVEL_FIRST, |event| event.level())
 }
 
 impl Leveled for envelope::FullTerms {
@@ -170,7 +170,7 @@ impl Leveled for endpoint::Action {
     }
 }
 
-impl Leveled for Happened {
+impl Leveled for EventKind {
     fn level(&self) -> u32 {
         match self {
             Self::ChargePaid { .. }

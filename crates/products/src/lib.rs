@@ -38,7 +38,7 @@ mod versioned;
 pub use appended::Appended;
 pub use business::{Business, recipients};
 pub use calendar::{BusinessDate, Month};
-pub use event::Happened;
+pub use event::EventKind;
 pub use external::ExternalResult;
 pub use rate::{Fee, PPM, Rate, RateError};
 pub use refused::Refused;

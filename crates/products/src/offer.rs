@@ -18,7 +18,7 @@ use ledger::{
     Product, Rejection, Step, Time, Trigger, codec,
 };
 
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::level;
 
 /// How long an offer waits to be paid: 15 minutes in log time.
@@ -144,7 +144,7 @@ impl Product for Offers {
             }
             #[cfg(next_level)]
             Trigger::Due if now < Body::of(order).expires_at => Ok(reminder::send(Body::of(order))),
-            Trigger::Made { terms, chance: _ } => make(order, terms, present),
+            Trigger::Made { terms, seed: _ } => make(order, terms, present),
             Trigger::Paid { payer, amount, .. } => pay(Body::of(order), (payer, amount), now),
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
@@ -192,7 +192,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
         return Err(Rejection::SameAccount);
     }
     present.check_receiver(terms.receiver, order.tenant)?;
-    let event = Happened::OfferCreated { amount: terms.amount }.to(terms.sender);
+    let event = EventKind::OfferCreated { amount: terms.amount }.to(terms.sender);
     let body = Body { terms, state: State::Unpaid, expires_at: present.now.plus_ms(PAY_MS) };
     Ok(body.step().report(event))
 }
@@ -205,7 +205,7 @@ fn pay(body: Body, (payer, amount): (AccountId, Amount), now: Time) -> Result<St
         return Err(Rejection::OrderNotPayable);
     }
     let step = Body { state: State::Open, expires_at: now.plus_ms(OPEN_MS), ..body }.step();
-    Ok(step.report(Happened::OfferPaid { payer, amount }.to(receiver)))
+    Ok(step.report(EventKind::OfferPaid { payer, amount }.to(receiver)))
 }
 
 /// Whoever asks for what has been done already hears yes, and nothing more happens.
@@ -232,7 +232,7 @@ fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
             let body = Body { state: State::Accepted, ..body };
             let paid_at = Time(body.expires_at.0.saturating_sub(OPEN_MS));
             let payout = Movement::pay([Payout { receiver, amount }]).agreed_at(paid_at);
-            let accepted = Happened::OfferAccepted { amount }.to_both(receiver, sender);
+            let accepted = EventKind::OfferAccepted { amount }.to_both(receiver, sender);
             Ok(body.step().post(payout).report(accepted).end())
         }
         // It is due now, so the ledger asks at once what to do with the money.
@@ -248,10 +248,10 @@ fn end(body: Body, balance: u64) -> Step {
     let rest = Amount::from_minor(balance).ok();
     let pays = rest.map(|amount| Payout { receiver: sender, amount });
     let event = match body.state {
-        State::Open => Happened::OfferExpired { amount }.to_both(receiver, sender),
-        State::Returned => Happened::OfferReturned { amount }.to_both(receiver, sender),
+        State::Open => EventKind::OfferExpired { amount }.to_both(receiver, sender),
+        State::Returned => EventKind::OfferReturned { amount }.to_both(receiver, sender),
         // Its receiver has not heard of it.
-        State::Unpaid => Happened::OfferClosed { amount }.to(sender),
+        State::Unpaid => EventKind::OfferClosed { amount }.to(sender),
         State::Accepted => None,
     };
     let body = Body { state: State::Returned, ..body };

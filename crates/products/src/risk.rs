@@ -9,7 +9,7 @@ use ledger::{
 };
 
 use crate::customer::{self, Action, CardAction, CardId, NewPlan, Payment};
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::{merchant, service_order};
 
 /// What a verdict is about. Encoded: it only grows at the end (A10).
@@ -46,7 +46,7 @@ pub(crate) fn reports(command: &Command, posted: Posted, order: Option<&Order>) 
     } else {
         Vec::new()
     };
-    let report = |(payer, about)| Happened::RiskAllowed { about, is_default }.to(payer);
+    let report = |(payer, about)| EventKind::RiskAllowed { about, is_default }.to(payer);
     payers.into_iter().filter_map(report).collect()
 }
 
@@ -61,7 +61,7 @@ fn waits(deferred: &Deferred, paying: Option<&Order>) -> Option<Report> {
         Some(_) => return None,
     };
     let about = order.map_or(Judged::Request(key), Judged::Order);
-    Happened::RiskDeferred { about, deferral, amount }.to(hears)
+    EventKind::RiskDeferred { about, deferral, amount }.to(hears)
 }
 
 fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Judged)> {

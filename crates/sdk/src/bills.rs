@@ -87,7 +87,7 @@ impl Client {
         let request = v1::GetBalanceRequest { account, at_time };
         let found = self
             .read(request, |client, request| async move {
-                client.bills_door().get_balance(request).await
+                client.bills_api().get_balance(request).await
             })
             .await?;
         let balance = money(found.balance.as_ref());
@@ -111,7 +111,7 @@ impl Client {
         };
         let found = self
             .read(request, |client, request| async move {
-                client.bills_door().get_summary(request).await
+                client.bills_api().get_summary(request).await
             })
             .await?;
         Summary::read(&found).ok_or(Error::Unreadable("summary"))
@@ -134,7 +134,7 @@ impl Client {
         let (account, date) = (account_name(account), date.to_owned());
         let request = v1::DownloadBillRequest { account, date, kind: kind.into() };
         let request = crate::client::timed(request, self.timeout());
-        let parts = self.bills_door().download_bill(request).await;
+        let parts = self.bills_api().download_bill(request).await;
         let parts = parts.map_err(|status| Error::of_status(&status))?.into_inner();
         let read = |part: v1::BillPart| {
             let v1::BillPart { csv, rows, sha256 } = part;

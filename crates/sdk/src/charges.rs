@@ -343,17 +343,17 @@ impl Client {
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
     pub async fn send_charge(&self, request: &ChargeRequest) -> Result<Posted, Error> {
         self.insist(|left| {
-            let (mut door, wanted) = (self.charges_door(), request.wanted.clone());
+            let (mut api, wanted) = (self.charges_api(), request.wanted.clone());
             async move {
                 match wanted {
-                    Wanted::Create(message) => door.create_charge(timed(message, left)).await,
-                    Wanted::Pay(message) => door.pay_charge(timed(message, left)).await,
-                    Wanted::Close(message) => door.close_charge(timed(message, left)).await,
-                    Wanted::Refund(message) => door.refund_charge(timed(message, left)).await,
-                    Wanted::Share(message) => door.share_charge(timed(message, left)).await,
-                    Wanted::ReturnShare(message) => door.return_share(timed(message, left)).await,
-                    Wanted::Settle(message) => door.settle_charge(timed(message, left)).await,
-                    Wanted::Collect(message) => door.collect_charge(timed(message, left)).await,
+                    Wanted::Create(message) => api.create_charge(timed(message, left)).await,
+                    Wanted::Pay(message) => api.pay_charge(timed(message, left)).await,
+                    Wanted::Close(message) => api.close_charge(timed(message, left)).await,
+                    Wanted::Refund(message) => api.refund_charge(timed(message, left)).await,
+                    Wanted::Share(message) => api.share_charge(timed(message, left)).await,
+                    Wanted::ReturnShare(message) => api.return_share(timed(message, left)).await,
+                    Wanted::Settle(message) => api.settle_charge(timed(message, left)).await,
+                    Wanted::Collect(message) => api.collect_charge(timed(message, left)).await,
                 }
             }
         })
@@ -381,7 +381,7 @@ impl Client {
             v1::GetChargeRequest { name: charge_name(id), stale_ok: freshness.stale_ok() };
         let answer = self
             .read(request, |client, request| async move {
-                client.charges_door().get_charge(request).await
+                client.charges_api().get_charge(request).await
             })
             .await?;
         ChargeDetails::read(&answer).ok_or(Error::Unreadable("charge"))
@@ -404,7 +404,7 @@ impl Client {
         };
         let answer = self
             .read(request, |client, request| async move {
-                client.charges_door().find_charge(request).await
+                client.charges_api().find_charge(request).await
             })
             .await?;
         ChargeDetails::read(&answer).ok_or(Error::Unreadable("charge"))

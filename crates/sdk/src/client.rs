@@ -257,35 +257,35 @@ impl Client {
         AdminClient::new(self.transport()).max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
-    pub(crate) fn envelopes_door(&self) -> EnvelopesClient<Transport> {
+    pub(crate) fn envelopes_api(&self) -> EnvelopesClient<Transport> {
         EnvelopesClient::new(self.transport())
     }
 
-    pub(crate) fn offers_door(&self) -> OffersClient<Transport> {
+    pub(crate) fn offers_api(&self) -> OffersClient<Transport> {
         OffersClient::new(self.transport())
     }
 
-    pub(crate) fn repayments_door(&self) -> RepaymentsClient<Transport> {
+    pub(crate) fn repayments_api(&self) -> RepaymentsClient<Transport> {
         RepaymentsClient::new(self.transport())
     }
 
-    pub(crate) fn charges_door(&self) -> ChargesClient<Transport> {
+    pub(crate) fn charges_api(&self) -> ChargesClient<Transport> {
         ChargesClient::new(self.transport())
     }
 
-    pub(crate) fn customers_door(&self) -> CustomersClient<Transport> {
+    pub(crate) fn customers_api(&self) -> CustomersClient<Transport> {
         CustomersClient::new(self.transport())
     }
 
-    pub(crate) fn bills_door(&self) -> BillsClient<Transport> {
+    pub(crate) fn bills_api(&self) -> BillsClient<Transport> {
         BillsClient::new(self.transport())
     }
 
-    pub(crate) fn events_door(&self) -> EventsClient<Transport> {
+    pub(crate) fn events_api(&self) -> EventsClient<Transport> {
         EventsClient::new(self.transport())
     }
 
-    pub(crate) fn directory_door(&self) -> DirectoryClient<Transport> {
+    pub(crate) fn directory_api(&self) -> DirectoryClient<Transport> {
         DirectoryClient::new(self.transport()).max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
@@ -323,13 +323,13 @@ impl Client {
             Command::UnfreezeAccount(message) => inner.unfreeze_account(timed(message, left)).await,
             Command::CloseAccount(message) => inner.close_account(timed(message, left)).await,
             Command::ClaimEnvelope(message) => {
-                self.envelopes_door().claim_envelope(timed(message, left)).await
+                self.envelopes_api().claim_envelope(timed(message, left)).await
             }
             Command::AcceptOffer(message) => {
-                self.offers_door().accept_offer(timed(message, left)).await
+                self.offers_api().accept_offer(timed(message, left)).await
             }
             Command::ReturnOffer(message) => {
-                self.offers_door().return_offer(timed(message, left)).await
+                self.offers_api().return_offer(timed(message, left)).await
             }
         }
     }

@@ -436,8 +436,8 @@ impl Client {
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same card again.
     pub async fn bind_card(&self, new: &NewCard) -> Result<Posted, Error> {
         self.insist(|left| {
-            let (mut door, message) = (self.customers_door(), new.message.clone());
-            async move { door.bind_card(timed(message, left)).await }
+            let (mut api, message) = (self.customers_api(), new.message.clone());
+            async move { api.bind_card(timed(message, left)).await }
         })
         .await
     }
@@ -448,23 +448,23 @@ impl Client {
     /// As [`Self::bind_card`].
     pub async fn change_customer(&self, request: &CustomerRequest) -> Result<Posted, Error> {
         self.insist(|left| {
-            let (mut door, wanted) = (self.customers_door(), request.wanted.clone());
-            let mut repayments = self.repayments_door();
+            let (mut api, wanted) = (self.customers_api(), request.wanted.clone());
+            let mut repayments = self.repayments_api();
             async move {
                 match wanted {
                     Wanted::TopUp(message) => repayments.create_top_up(timed(message, left)).await,
                     Wanted::Withdraw(message) => {
                         repayments.create_withdrawal(timed(message, left)).await
                     }
-                    Wanted::Label(message) => door.label_card(timed(message, left)).await,
-                    Wanted::Unbind(message) => door.unbind_card(timed(message, left)).await,
-                    Wanted::Autopay(message) => door.set_autopay(timed(message, left)).await,
-                    Wanted::Remind(message) => door.set_card_reminder(timed(message, left)).await,
-                    Wanted::Stop(message) => door.stop_autopay(timed(message, left)).await,
-                    Wanted::Level(message) => door.set_customer_level(timed(message, left)).await,
-                    Wanted::Limit(message) => door.set_customer_limit(timed(message, left)).await,
+                    Wanted::Label(message) => api.label_card(timed(message, left)).await,
+                    Wanted::Unbind(message) => api.unbind_card(timed(message, left)).await,
+                    Wanted::Autopay(message) => api.set_autopay(timed(message, left)).await,
+                    Wanted::Remind(message) => api.set_card_reminder(timed(message, left)).await,
+                    Wanted::Stop(message) => api.stop_autopay(timed(message, left)).await,
+                    Wanted::Level(message) => api.set_customer_level(timed(message, left)).await,
+                    Wanted::Limit(message) => api.set_customer_limit(timed(message, left)).await,
                     Wanted::Identity(message) => {
-                        door.set_customer_identity(timed(message, left)).await
+                        api.set_customer_identity(timed(message, left)).await
                     }
                 }
             }
@@ -498,7 +498,7 @@ impl Client {
         let request = v1::GetCustomerRequest { account, stale_ok };
         let answer = self
             .read(request, |client, request| async move {
-                client.customers_door().get_customer(request).await
+                client.customers_api().get_customer(request).await
             })
             .await?;
         let cards = Cards::read(&answer.cards, answer.card_verification.as_ref());
@@ -514,7 +514,7 @@ impl Client {
         let request = v1::GetCardBillRequest { name: card_name(account, card) };
         let answer = self
             .read(request, |client, request| async move {
-                client.customers_door().get_card_bill(request).await
+                client.customers_api().get_card_bill(request).await
             })
             .await?;
         CardBill::read(&answer).ok_or(Error::Unreadable("bill"))

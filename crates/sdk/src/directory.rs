@@ -19,7 +19,7 @@ macro_rules! change {
         /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
         pub async fn $name(&self, request: $request) -> Result<Posted, Error> {
             let ask = |client: Self, request| async move {
-                client.directory_door().$name(request).await
+                client.directory_api().$name(request).await
             };
             Posted::read(&self.read(request, ask).await?)
         }
@@ -71,7 +71,7 @@ impl Client {
     /// create another.
     pub async fn create_api_key(&self, wanted: v1::ApiKey) -> Result<String, Error> {
         let request = v1::CreateApiKeyRequest { api_key: Some(wanted) };
-        let answer = self.directory_door().create_api_key(timed(request, self.timeout())).await;
+        let answer = self.directory_api().create_api_key(timed(request, self.timeout())).await;
         let answer = answer.map_err(|status| Error::of_status(&status))?;
         Ok(answer.into_inner().secret)
     }
@@ -83,7 +83,7 @@ impl Client {
     pub async fn alias(&self, alias: &str) -> Result<AccountId, Error> {
         let request = v1::GetAliasRequest { alias: alias.to_owned() };
         let ask =
-            |client: Self, request| async move { client.directory_door().get_alias(request).await };
+            |client: Self, request| async move { client.directory_api().get_alias(request).await };
         let answer = self.read(request, ask).await?;
         let account = wire::convert::account_id("account", &answer.account);
         account.map_err(|_| Error::Unreadable("alias"))
@@ -96,7 +96,7 @@ impl Client {
     /// [`Error::Refused`] with `TABLE_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn table(&self, request: v1::GetTableRequest) -> Result<v1::Table, Error> {
         let ask =
-            |client: Self, request| async move { client.directory_door().get_table(request).await };
+            |client: Self, request| async move { client.directory_api().get_table(request).await };
         self.read(request, ask).await
     }
 
@@ -106,7 +106,7 @@ impl Client {
     /// An [`Error`] if the call is refused or fails.
     pub async fn directory(&self) -> Result<v1::GetDirectoryResponse, Error> {
         let ask = |client: Self, request| async move {
-            client.directory_door().get_directory(request).await
+            client.directory_api().get_directory(request).await
         };
         self.read(v1::GetDirectoryRequest {}, ask).await
     }

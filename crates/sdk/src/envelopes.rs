@@ -198,8 +198,8 @@ impl Client {
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same envelope again.
     pub async fn send_envelope(&self, new: &NewEnvelope) -> Result<Posted, Error> {
         self.insist(|left| {
-            let (mut door, message) = (self.envelopes_door(), new.message.clone());
-            async move { door.create_envelope(timed(message, left)).await }
+            let (mut api, message) = (self.envelopes_api(), new.message.clone());
+            async move { api.create_envelope(timed(message, left)).await }
         })
         .await
     }
@@ -225,7 +225,7 @@ impl Client {
         let request = v1::GetEnvelopeRequest { name, stale_ok: freshness.stale_ok() };
         let answer = self
             .read(request, |client, request| async move {
-                client.envelopes_door().get_envelope(request).await
+                client.envelopes_api().get_envelope(request).await
             })
             .await?;
         let envelope = Envelope::read(&answer).ok_or(Error::Unreadable("envelope"))?;

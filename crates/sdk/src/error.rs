@@ -228,7 +228,7 @@ mod tests {
 
     /// A status and an outcome of a batch say the same thing.
     #[test]
-    fn both_doors_say_the_same() {
+    fn both_apis_say_the_same() {
         for failure in Failure::ALL {
             let one = Error::of_status(&status::failure(failure, None));
             assert_eq!(one.is_unknown(), failure.is_unknown(), "{failure:?}");

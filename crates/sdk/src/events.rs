@@ -325,15 +325,15 @@ impl Client {
     /// A rejection or a failure. After [`Error::Unknown`], send the same request again.
     pub async fn change_endpoint(&self, request: &EndpointRequest) -> Result<Posted, Error> {
         self.insist(|left| {
-            let (mut door, wanted) = (self.events_door(), request.wanted.clone());
+            let (mut api, wanted) = (self.events_api(), request.wanted.clone());
             async move {
                 match wanted {
-                    Wanted::Set(message) => door.set_endpoint(timed(message, left)).await,
-                    Wanted::Stop(message) => door.stop_endpoint(timed(message, left)).await,
+                    Wanted::Set(message) => api.set_endpoint(timed(message, left)).await,
+                    Wanted::Stop(message) => api.stop_endpoint(timed(message, left)).await,
                     Wanted::Rotate(message) => {
-                        door.rotate_endpoint_secret(timed(message, left)).await
+                        api.rotate_endpoint_secret(timed(message, left)).await
                     }
-                    Wanted::Replay(message) => door.replay_events(timed(message, left)).await,
+                    Wanted::Replay(message) => api.replay_events(timed(message, left)).await,
                 }
             }
         })
@@ -385,7 +385,7 @@ impl Client {
             v1::ListEventsRequest { parent, after, page_size, stale_ok: false, without_postings };
         let page = self
             .read(request, |client, request| async move {
-                client.events_door().list_events(request).await
+                client.events_api().list_events(request).await
             })
             .await?;
         page.events.into_iter().map(Event::read_annotated).collect()
@@ -415,7 +415,7 @@ impl Client {
     ) -> Result<impl Stream<Item = Result<Annotated<Event>, Error>> + Send + use<>, Error> {
         let (parent, after) = (account_name(account), named(after));
         let request = v1::WatchEventsRequest { parent, after, without_postings: false };
-        let told = self.events_door().watch_events(request).await;
+        let told = self.events_api().watch_events(request).await;
         let told = told.map_err(|status| Error::of_status(&status))?.into_inner();
         let failed = |status: Status| Error::of_status(&status);
         Ok(told.map_err(failed).and_then(|event| std::future::ready(Event::read_annotated(event))))
@@ -446,7 +446,7 @@ impl Client {
         let request = v1::GetEndpointRequest { account, stale_ok };
         let answer = self
             .read(request, |client, request| async move {
-                client.events_door().get_endpoint(request).await
+                client.events_api().get_endpoint(request).await
             })
             .await?;
         EndpointDetails::read(&answer).ok_or(Error::Unreadable("endpoint"))
@@ -460,7 +460,7 @@ impl Client {
         let request = v1::GetEndpointSecretRequest { account: account_name(account) };
         let answer = self
             .read(request, |client, request| async move {
-                client.events_door().get_endpoint_secret(request).await
+                client.events_api().get_endpoint_secret(request).await
             })
             .await?;
         let v1::EndpointSecret { signing_secrets: signing, sealing_keys: sealing } = answer;

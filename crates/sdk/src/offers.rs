@@ -111,8 +111,8 @@ impl Client {
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same offer again.
     pub async fn send_offer(&self, new: &NewOffer) -> Result<Posted, Error> {
         self.insist(|left| {
-            let (mut door, message) = (self.offers_door(), new.message.clone());
-            async move { door.create_offer(timed(message, left)).await }
+            let (mut api, message) = (self.offers_api(), new.message.clone());
+            async move { api.create_offer(timed(message, left)).await }
         })
         .await
     }
@@ -123,9 +123,9 @@ impl Client {
     /// [`Error::Rejected`] with `ORDER_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn offer(&self, id: OfferId, freshness: Freshness) -> Result<Offer, Error> {
         let request = v1::GetOfferRequest { name: offer_name(id), stale_ok: freshness.stale_ok() };
-        let answer = self
-            .read(request, |client, request| async move {
-                client.offers_door().get_offer(request).await
+        let answer =
+            self.read(request, |client, request| async move {
+                client.offers_api().get_offer(request).await
             })
             .await?;
         Offer::read(&answer).ok_or(Error::Unreadable("offer"))

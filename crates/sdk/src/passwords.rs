@@ -81,11 +81,11 @@ impl Client {
     /// call fails.
     pub async fn ask_password(&self, request: &PasswordRequest) -> Result<Posted, Error> {
         self.insist(|left| {
-            let (mut door, wanted) = (self.customers_door(), request.wanted.clone());
+            let (mut api, wanted) = (self.customers_api(), request.wanted.clone());
             async move {
                 match wanted {
-                    Wanted::Set(message) => door.set_password(timed(message, left)).await,
-                    Wanted::Check(message) => door.check_password(timed(message, left)).await,
+                    Wanted::Set(message) => api.set_password(timed(message, left)).await,
+                    Wanted::Check(message) => api.check_password(timed(message, left)).await,
                 }
             }
         })

@@ -70,8 +70,8 @@ impl Client {
     /// again.
     pub async fn pay(&self, new: &NewPayment) -> Result<Posted, Error> {
         self.insist(|left| {
-            let (mut door, message) = (self.customers_door(), new.message.clone());
-            async move { door.pay(timed(message, left)).await }
+            let (mut api, message) = (self.customers_api(), new.message.clone());
+            async move { api.pay(timed(message, left)).await }
         })
         .await
     }
@@ -99,7 +99,7 @@ impl Client {
         };
         let made = self
             .read(request, |client, request| async move {
-                client.customers_door().create_payment_code(request).await
+                client.customers_api().create_payment_code(request).await
             })
             .await?;
         let expires_at = time(made.expire_time.as_ref()).ok_or(Error::Unreadable("code"))?;

@@ -66,10 +66,10 @@ impl Client {
             return vec![Err(refused); count.max(1)];
         }
         let attempt = |places: &[usize], left: Duration| {
-            let (mut door, message) = (self.charges_door(), payroll.part(places));
+            let (mut api, message) = (self.charges_api(), payroll.part(places));
             async move {
                 let count = message.rows.len();
-                let answer = door.submit_payroll(timed(message, left)).await;
+                let answer = api.submit_payroll(timed(message, left)).await;
                 each_of(count, answer.map(|answer| answer.into_inner().outcomes))
             }
         };

@@ -115,7 +115,7 @@ impl Client {
         let request = v1::GetRefundRequest { name: refund_name(id) };
         let answer = self
             .read(request, |client, request| async move {
-                client.charges_door().get_refund(request).await
+                client.charges_api().get_refund(request).await
             })
             .await?;
         Refund::read(&answer).ok_or(Error::Unreadable("refund"))
@@ -136,7 +136,7 @@ impl Client {
         };
         let answer = self
             .read(request, |client, request| async move {
-                client.charges_door().find_refund(request).await
+                client.charges_api().find_refund(request).await
             })
             .await?;
         Refund::read(&answer).ok_or(Error::Unreadable("refund"))

@@ -235,8 +235,8 @@ impl Client {
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same repayment again.
     pub async fn send_repayment(&self, new: &NewRepayment) -> Result<Posted, Error> {
         self.insist(|left| {
-            let (mut door, message) = (self.repayments_door(), new.message.clone());
-            async move { door.create_repayment(timed(message, left)).await }
+            let (mut api, message) = (self.repayments_api(), new.message.clone());
+            async move { api.create_repayment(timed(message, left)).await }
         })
         .await
     }
@@ -261,8 +261,8 @@ impl Client {
             is_funding,
         };
         self.insist(|left| {
-            let (mut door, message) = (self.repayments_door(), message.clone());
-            async move { door.resolve_repayment(timed(message, left)).await }
+            let (mut api, message) = (self.repayments_api(), message.clone());
+            async move { api.resolve_repayment(timed(message, left)).await }
         })
         .await
     }
@@ -286,8 +286,8 @@ impl Client {
             is_funding,
         };
         self.insist(|left| {
-            let (mut door, message) = (self.repayments_door(), message.clone());
-            async move { door.write_down_payment(timed(message, left)).await }
+            let (mut api, message) = (self.repayments_api(), message.clone());
+            async move { api.write_down_payment(timed(message, left)).await }
         })
         .await
     }
@@ -312,8 +312,8 @@ impl Client {
             is_funding,
         };
         self.insist(|left| {
-            let (mut door, message) = (self.repayments_door(), message.clone());
-            async move { door.settle_bank_day(timed(message, left)).await }
+            let (mut api, message) = (self.repayments_api(), message.clone());
+            async move { api.settle_bank_day(timed(message, left)).await }
         })
         .await
     }
@@ -338,8 +338,8 @@ impl Client {
             listed_minor,
         };
         self.insist(|left| {
-            let (mut door, message) = (self.repayments_door(), message.clone());
-            async move { door.correct_repayment(timed(message, left)).await }
+            let (mut api, message) = (self.repayments_api(), message.clone());
+            async move { api.correct_repayment(timed(message, left)).await }
         })
         .await
     }
@@ -364,8 +364,8 @@ impl Client {
             is_collected,
         };
         self.insist(|left| {
-            let (mut door, message) = (self.repayments_door(), message.clone());
-            async move { door.clear_suspense(timed(message, left)).await }
+            let (mut api, message) = (self.repayments_api(), message.clone());
+            async move { api.clear_suspense(timed(message, left)).await }
         })
         .await
     }
@@ -389,7 +389,7 @@ impl Client {
         };
         let page = self
             .read(request, |client, request| async move {
-                client.repayments_door().list_repayments(request).await
+                client.repayments_api().list_repayments(request).await
             })
             .await?;
         let repayments = page.repayments.iter().map(Repayment::read).collect::<Option<_>>();
@@ -412,7 +412,7 @@ impl Client {
         let request = v1::GetRepaymentRequest { name, stale_ok };
         let answer = self
             .read(request, |client, request| async move {
-                client.repayments_door().get_repayment(request).await
+                client.repayments_api().get_repayment(request).await
             })
             .await?;
         Repayment::read(&answer).ok_or(Error::Unreadable("repayment"))

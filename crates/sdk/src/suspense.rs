@@ -47,7 +47,7 @@ impl Client {
             let currency_code = currency.code().to_owned();
             let request = v1::ListSuspenseRequest { currency_code, page_size: 0, page_token };
             let ask = |client: Self, request| async move {
-                client.repayments_door().list_suspense(request).await
+                client.repayments_api().list_suspense(request).await
             };
             let page = self.read(request, ask).await?;
             for case in page.cases {

@@ -78,8 +78,8 @@ impl Client {
             credit_account: account_name(credit),
         };
         self.insist(|left| {
-            let (mut door, message) = (self.admin(), message.clone());
-            async move { door.release_unclaimed(timed(message, left)).await }
+            let (mut api, message) = (self.admin(), message.clone());
+            async move { api.release_unclaimed(timed(message, left)).await }
         })
         .await
     }

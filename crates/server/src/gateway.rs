@@ -63,16 +63,16 @@ pub struct Plan {
     /// What of it is open already.
     pub sockets: Sockets,
     /// Whom it lets in.
-    pub guests: Guests,
+    pub authentication: Authentication,
     /// What it shows, and whom it trusts; `None` for plaintext.
     pub files: Option<Files>,
     /// What serves the fault routes; `None` outside the demo.
     pub faults: Option<Arc<dyn FaultInjector>>,
 }
 
-/// Whom a gateway lets in.
+/// How a gateway authenticates its callers.
 #[derive(Clone, Debug)]
-pub enum Guests {
+pub enum Authentication {
     /// Who has a key of this file.
     Keys(PathBuf),
     /// Everybody on this machine, as the operator.
@@ -95,10 +95,10 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
                 args.number
             ))
         })?;
-    let guests = match (&args.keys, args.open) {
-        (Some(file), _) => Guests::Keys(file.clone()),
-        (None, true) => Guests::Everybody,
-        (None, false) => Guests::ThisMachine,
+    let authentication = match (&args.keys, args.open) {
+        (Some(file), _) => Authentication::Keys(file.clone()),
+        (None, true) => Authentication::Everybody,
+        (None, false) => Authentication::ThisMachine,
     };
     let process = format!("gateway-{}", args.number);
     let files = app::config::tls::files(&topology, &process, args.plaintext)?;
@@ -107,7 +107,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let admin = args.admin.clone().or_else(|| spec.and_then(|spec| spec.admin.clone()));
     let (listeners, trace) = (GatewaySpec { grpc, http, admin }, settings.trace.clone());
     let sockets = Sockets::default();
-    let plan = Plan { topology, listeners, trace, sockets, guests, files, faults: None };
+    let plan = Plan { topology, listeners, trace, sockets, authentication, files, faults: None };
     serve(plan, Supervisor::of_environment(), Box::pin(app::signals::asked_to_stop()))
 }
 
@@ -141,7 +141,7 @@ async fn serve_until(
     supervisor: Supervisor,
     mut asked: StopSignal<'_>,
 ) -> Result<(), Failure> {
-    let Plan { topology, listeners, trace, sockets, guests, files, faults } = plan;
+    let Plan { topology, listeners, trace, sockets, authentication, files, faults } = plan;
     // The first look begins to listen: who is told that the door is open may ask to close it at once.
     if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
         return asked;
@@ -155,16 +155,16 @@ async fn serve_until(
     };
     let metrics = Metrics::new(&[("cluster", topology.name.clone()), ("role", "gateway".into())])?;
     let places = gateway::Topology::everywhere(topology.shards(), &topology.peers());
-    let keys = match guests {
-        Guests::Keys(file) => Some(crate::keys::follow(&file)?),
-        Guests::ThisMachine => {
+    let keys = match authentication {
+        Authentication::Keys(file) => Some(crate::keys::follow(&file)?),
+        Authentication::ThisMachine => {
             let is_open = |listener: &&TcpListener| !is_private(listener);
             if let Some(listener) = std::iter::once(&listener).chain(&web).find(is_open) {
                 return Err(too_open(listener));
             }
             None
         }
-        Guests::Everybody => None,
+        Authentication::Everybody => None,
     };
     let meter = Arc::new(Meter::new(&*metrics.recorder()));
     let sampling =

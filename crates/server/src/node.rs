@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use access::Shown;
-use access::tls::{Door, Guests, Identity, Role};
+use access::tls::{Acceptor, ClientAuth, Identity, Role};
 use consensus::failpoint::Operation;
 use consensus::{
     Certified, CheckpointOptions, Node, NodeConfig, OpenError, PeerTls, Replica, ReplicaStatus,
@@ -180,16 +180,16 @@ impl Plan {
     }
 
     /// Where it lets peers and gateways in, and how it dials its peers.
-    fn tls(&self) -> Result<(Door, Option<PeerTls>), Failure> {
-        let Some(files) = &self.files else { return Ok((Door::plaintext(), None)) };
+    fn tls(&self) -> Result<(Acceptor, Option<PeerTls>), Failure> {
+        let Some(files) = &self.files else { return Ok((Acceptor::plaintext(), None)) };
         let identity = files.clone().follow()?;
-        let door = Door::of(identity.clone(), Guests::Members);
-        let door = door.map_err(|why| Failure::config(why.to_string()))?;
+        let acceptor = Acceptor::of(identity.clone(), ClientAuth::Members);
+        let acceptor = acceptor.map_err(|why| Failure::config(why.to_string()))?;
         let peers = PeerTls::new(move |node| {
             let now: Arc<Identity> = Arc::clone(&identity.borrow());
             now.dialler_to(node)
         });
-        Ok((door, Some(peers)))
+        Ok((acceptor, Some(peers)))
     }
 }
 
@@ -256,9 +256,9 @@ async fn serve_until(
     let listener = plan.ports.sockets.listen(address).await.map_err(|why| {
         Failure::io(format!("node {}: cannot listen on {address}", plan.id), &why)
     })?;
-    let (door, tls) = plan.tls()?;
+    let (acceptor, tls) = plan.tls()?;
     let external_calls = crate::external_calls::external_calls(&plan.topology)?;
-    let alone = NodesOnly { with_tls: door.is_tls() };
+    let alone = NodesOnly { with_tls: acceptor.is_tls() };
     let metrics = Metrics::new(&plan.about())?;
     let life = Arc::new(Lifecycle::default());
     crate::damage::recall(&plan.data, &life);
@@ -283,7 +283,7 @@ async fn serve_until(
         .add_service(InterceptedService::new(node.peer_service(), alone))
         .add_service(shard_server(plan.id, handles.clone(), node.addresses()))
         .add_service(InterceptedService::new(operations, show_certificate));
-    let connections = connections(listener, door, plan.partition.clone());
+    let connections = connections(listener, acceptor, plan.partition.clone());
     let serving = tokio::spawn(server.serve_with_incoming_shutdown(connections, async {
         let _ = stopped.await;
     }));
@@ -317,10 +317,10 @@ async fn serve_until(
 
 fn connections(
     listener: tokio::net::TcpListener,
-    door: Door,
+    acceptor: Acceptor,
     partition: Option<Partition>,
 ) -> impl futures::Stream<Item = std::io::Result<Breakable>> {
-    access::connections(listener, CONNECTIONS_MAX, door, access::Port::Node)
+    access::connections(listener, CONNECTIONS_MAX, acceptor, access::Port::Node)
         .map_ok(move |connection| Breakable::new(connection, partition.as_ref()))
 }
 
@@ -329,7 +329,7 @@ async fn asked_anywhere(
     asked: impl Future<Output = Result<(), Failure>>,
     mut to_end: watch::Receiver<bool>,
 ) -> Result<(), Failure> {
-    let at_the_door = async {
+    let by_operator = async {
         if to_end.wait_for(|to_end| *to_end).await.is_err() {
             // It is not ended at that door.
             std::future::pending::<()>().await;
@@ -337,7 +337,7 @@ async fn asked_anywhere(
     };
     tokio::select! {
         asked = asked => asked,
-        () = at_the_door => Ok(()),
+        () = by_operator => Ok(()),
     }
 }
 
@@ -409,17 +409,17 @@ impl ReplicaWatcher {
 
     fn open_and_close(&self, kept: &BTreeMap<u16, Arc<Replica>>) {
         self.handles.send_modify(|handles| {
-            handles.retain(|_, door| {
-                let is_same = |kept: &Arc<Replica>| Arc::ptr_eq(kept, &door.replica);
-                kept.get(&door.replica.shard()).is_some_and(is_same)
+            handles.retain(|_, handle| {
+                let is_same = |kept: &Arc<Replica>| Arc::ptr_eq(kept, &handle.replica);
+                kept.get(&handle.replica.shard()).is_some_and(is_same)
             });
             for replica in kept.values() {
-                handles.entry(replica.shard().into()).or_insert_with(|| self.door(replica));
+                handles.entry(replica.shard().into()).or_insert_with(|| self.handle(replica));
             }
         });
     }
 
-    fn door(&self, replica: &Arc<Replica>) -> ShardHandle {
+    fn handle(&self, replica: &Arc<Replica>) -> ShardHandle {
         let place = (self.shards, replica.shard());
         let meter = shard::Meter::new(self.metrics.recorder());
         let depth = meter.depth().clone();
@@ -442,12 +442,12 @@ fn stopped(reason: &StopReason) -> Failure {
 /// Takes nothing new, and lets another node lead, so that nobody has to wait for an election.
 async fn hand_over(node: &Node, handles: &watch::Receiver<BTreeMap<u32, ShardHandle>>) {
     let handles = handles.borrow().clone();
-    for door in handles.values() {
-        door.actor.do_send(Drain);
+    for handle in handles.values() {
+        handle.actor.do_send(Drain);
     }
     let handing_over = async {
-        for door in handles.values() {
-            bequeath(&door.replica).await;
+        for handle in handles.values() {
+            bequeath(&handle.replica).await;
         }
     };
     if tokio::time::timeout(HAND_OVER_MAX, handing_over).await.is_err() {

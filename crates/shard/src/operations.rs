@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 use wire::convert::{Refusal, invalid};
-use wire::proto::cluster::cluster_server::{Cluster as ClusterDoor, ClusterServer};
+use wire::proto::cluster::cluster_server::{Cluster as ClusterRpc, ClusterServer};
 use wire::proto::cluster::{
     AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHashes,
     GetNodeRequest, Leader, ListDayHashesRequest, MemberState, NodeStatus, PeerState,
@@ -100,7 +100,7 @@ pub fn cluster_server(
     replication: u32,
     registrar: Registrar,
     settings: Arc<dyn SettingsRecord>,
-) -> ClusterServer<impl ClusterDoor> {
+) -> ClusterServer<impl ClusterRpc> {
     let addresses = node.addresses();
     let readers = Arc::new(Semaphore::new(STATE_READERS_MAX));
     let recorder = Recorder::new(registrar.shards.clone(), registrar.transport.clone());
@@ -119,7 +119,7 @@ pub fn cluster_server(
 }
 
 #[tonic::async_trait]
-impl ClusterDoor for Operations {
+impl ClusterRpc for Operations {
     type ReadStateStream = ReceiverStream<Result<StatePiece, Status>>;
 
     async fn get_node(&self, _: Request<GetNodeRequest>) -> Result<Response<NodeStatus>, Status> {

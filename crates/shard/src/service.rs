@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 use wire::Failure;
-use wire::proto::cluster::shard_server::{Shard as ShardDoor, ShardServer};
+use wire::proto::cluster::shard_server::{Shard as ShardRpc, ShardServer};
 use wire::proto::cluster::{Frame, FrameAnswer, Leader, ReadReply, ReadRequest};
 
 use crate::actor::{Addresses, Begin, End, Execute, Shard};
@@ -52,14 +52,14 @@ pub fn shard_server(
     node_id: u64,
     shards: Shards,
     addresses: Addresses,
-) -> ShardServer<impl ShardDoor> {
+) -> ShardServer<impl ShardRpc> {
     ShardServer::new(ShardService { node_id, shards, addresses, sessions: AtomicU64::new(0) })
         .max_decoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
         .max_encoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
 }
 
 #[tonic::async_trait]
-impl ShardDoor for ShardService {
+impl ShardRpc for ShardService {
     type SessionStream = ReceiverStream<Result<FrameAnswer, Status>>;
 
     async fn session(

@@ -10,11 +10,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use ledger::{AccountId, Order, OrderId, Time};
 use products::ExternalResult;
 use products::bank::Word;
-use products::repayment::{self, Action, Body, Errand, errand};
+use products::repayment::{self, Action, BankCall, Body, errand};
 use runtime::simulated;
 
-use crate::chance::Chance;
 use crate::machine::Calendar;
+use crate::rng::Rng;
 
 pub(crate) use files::Surprise;
 
@@ -44,7 +44,7 @@ pub(crate) struct Bank(Arc<Mutex<State>>);
 
 #[derive(Debug)]
 struct State {
-    chance: Chance,
+    rng: Rng,
     calendar: Calendar,
     payments: BTreeMap<(OrderId, Flow), Payment>,
     announced: Vec<OrderId>,
@@ -97,9 +97,9 @@ const PAYING: &str = "pays_";
 
 impl Bank {
     pub(crate) fn new(seed: u64, calendar: Calendar) -> Self {
-        let (chance, payments) = (Chance::of(seed, "bank"), BTreeMap::new());
+        let (rng, payments) = (Rng::of(seed, "bank"), BTreeMap::new());
         let (announced, surprises, days) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
-        Self(Arc::new(Mutex::new(State { chance, calendar, payments, announced, surprises, days })))
+        Self(Arc::new(Mutex::new(State { rng, calendar, payments, announced, surprises, days })))
     }
 
     /// When what falls due in the run does.
@@ -194,12 +194,12 @@ impl Bank {
     }
 
     /// What it says, after a while; `None` when it says nothing.
-    async fn answer(self, errand: Errand) -> Vec<Word> {
+    async fn answer(self, errand: BankCall) -> Vec<Word> {
         let is_polite = errand.payment.inquiries() >= POLITE_FROM;
         let (pause, is_unheard, is_untold) = {
-            let chance = &mut self.lock().chance;
-            let errs = |parts, chance: &mut Chance| !is_polite && chance.happens(parts);
-            (chance.time(0, ANSWER_MS), errs(UNHEARD, chance), errs(UNTOLD, chance))
+            let rng = &mut self.lock().rng;
+            let errs = |parts, rng: &mut Rng| !is_polite && rng.happens(parts);
+            (rng.time(0, ANSWER_MS), errs(UNHEARD, rng), errs(UNTOLD, rng))
         };
         simulated::sleep(pause).await;
         if is_unheard {
@@ -216,7 +216,7 @@ impl Bank {
 
 impl State {
     /// Makes a payment that may still be made, or says what became of it.
-    fn act(&mut self, errand: &Errand) -> Vec<Word> {
+    fn act(&mut self, errand: &BankCall) -> Vec<Word> {
         let (now, until) = (self.calendar.honest_ms(), errand.payment.cut_off().0);
         let flow = match errand.side {
             repayment::Bank::Payers => Flow::FromCard,
@@ -226,8 +226,8 @@ impl State {
             Some(payment) => payment.decision,
             None if until <= now => return vec![Word::NotFound, Word::NotInFile],
             None => {
-                let is_declined = self.chance.happens(DECLINED);
-                let later = now.saturating_add(self.chance.below(LATER_MS));
+                let is_declined = self.rng.happens(DECLINED);
+                let later = now.saturating_add(self.rng.below(LATER_MS));
                 let decision = (!is_declined).then_some(later.min(until.saturating_sub(1)));
                 let (card, minor) = (errand.card.clone(), errand.amount.minor());
                 self.payments.insert((errand.reference, flow), Payment { card, minor, decision });

@@ -79,7 +79,7 @@ impl Client {
     /// Works until a time has passed.
     pub(crate) async fn work(&mut self, until: Duration) {
         while simulated::elapsed() < until {
-            match Work::pick(&self.draw.work, &mut self.session.chance) {
+            match Work::pick(&self.draw.work, &mut self.session.rng) {
                 Work::Transfer => self.transfer().await,
                 Work::Credit => self.borrow().await,
                 Work::Hot => self.pay_one().await,
@@ -121,7 +121,7 @@ impl Client {
                 Work::ServiceOrder => self.service_orders().await,
                 Work::Appeal => self.appeal_against_freeze().await,
             }
-            let pause = self.session.chance.time(0, 250);
+            let pause = self.session.rng.time(0, 250);
             simulated::sleep(pause).await;
         }
     }
@@ -181,7 +181,7 @@ impl Client {
 
     /// The same with a key whose maker's clock is ahead, by as much as it may be.
     fn request_from_ahead(&mut self, command: Command) -> Request {
-        let ahead = self.session.chance.below(KEY_AHEAD_MS);
+        let ahead = self.session.rng.below(KEY_AHEAD_MS);
         self.timed(command, ahead)
     }
 
@@ -204,13 +204,13 @@ impl Client {
     }
 
     fn account(&mut self) -> AccountId {
-        self.session.chance.pick(&self.accounts).expect("there are accounts")
+        self.session.rng.pick(&self.accounts).expect("there are accounts")
     }
 
     fn other_than(&mut self, one: AccountId) -> AccountId {
         let others: Vec<AccountId> =
             self.accounts.iter().copied().filter(|other| *other != one).collect();
-        self.session.chance.pick(&others).expect("there are others")
+        self.session.rng.pick(&others).expect("there are others")
     }
 
     /// Another account of the same slot.
@@ -218,32 +218,32 @@ impl Client {
         let others = self.accounts.iter().copied();
         let others: Vec<AccountId> =
             others.filter(|other| *other != of && other.slot() == of.slot()).collect();
-        self.session.chance.pick(&others).expect("slots are shared")
+        self.session.rng.pick(&others).expect("slots are shared")
     }
 
     /// A payment; one in twenty asks for more than there can be.
     fn leg(&mut self) -> Leg {
         let debit = self.account();
         let credit = self.other_than(debit);
-        let is_much = self.session.chance.happens(50);
+        let is_much = self.session.rng.happens(50);
         let most = if is_much { OPENING.saturating_mul(20) } else { OPENING / 10 };
         Leg { debit, credit, amount: self.amount(most) }
     }
 
     fn amount(&mut self, most: u64) -> Amount {
-        Amount::from_minor(self.session.chance.between(1, most)).expect("at least one")
+        Amount::from_minor(self.session.rng.between(1, most)).expect("at least one")
     }
 
     /// One transfer; one in twenty is to an account that was never opened.
     fn payment(&mut self) -> Request {
         let leg = self.leg();
-        let credit = if self.session.chance.happens(50) {
+        let credit = if self.session.rng.happens(50) {
             accounts::nobody(leg.credit.slot())
         } else {
             leg.credit
         };
         let command = accounts::transfer(Leg { credit, ..leg });
-        if self.session.chance.happens(300) {
+        if self.session.rng.happens(300) {
             self.request_from_ahead(command)
         } else {
             self.request(command)
@@ -251,9 +251,9 @@ impl Client {
     }
 
     async fn transfer(&mut self) {
-        let count = self.session.chance.between(1, 5);
+        let count = self.session.rng.between(1, 5);
         let requests: Vec<Request> = (0..count).map(|_| self.payment()).collect();
-        if self.session.chance.happens(100) {
+        if self.session.rng.happens(100) {
             let mut twin = self.session.clone();
             let both = join(self.session.ask_all(requests.clone()), twin.ask_all(requests));
             let _same = both.await;
@@ -267,7 +267,7 @@ impl Client {
         let hot = self.accounts.first().copied().expect("there are accounts");
         let other = self.other_than(hot);
         let amount = self.amount(OPENING / 20);
-        let pays = self.session.chance.happens(200);
+        let pays = self.session.rng.happens(200);
         let (debit, credit) = if pays { (hot, other) } else { (other, hot) };
         let request = self.request(accounts::transfer(Leg { debit, credit, amount }));
         self.session.ask_or_give_up(vec![request]).await;
@@ -276,7 +276,7 @@ impl Client {
     async fn storm(&mut self) {
         let leg = self.leg();
         let first = self.request(accounts::transfer(leg));
-        let copies = self.session.chance.between(3, 6);
+        let copies = self.session.rng.between(3, 6);
         let requests: Vec<Request> =
             (0..copies).map(|_| self.perhaps_changed(&first, leg)).collect();
         self.all_at_once(requests).await;
@@ -293,10 +293,10 @@ impl Client {
 
     /// The same request; or, one time in ten, one with another amount or payee under the same key.
     fn perhaps_changed(&mut self, first: &Request, leg: Leg) -> Request {
-        if !self.session.chance.happens(100) {
+        if !self.session.rng.happens(100) {
             return first.clone();
         }
-        let changed = if self.session.chance.happens(500) {
+        let changed = if self.session.rng.happens(500) {
             let more = leg.amount.minor().saturating_add(1);
             Leg { amount: Amount::from_minor(more).expect("little more"), ..leg }
         } else {
@@ -307,33 +307,33 @@ impl Client {
 
     async fn hold(&mut self) {
         let leg = self.leg();
-        let is_short = self.session.chance.happens(400);
+        let is_short = self.session.rng.happens(400);
         // Of a hold within one shard, its outcome says when it was posted.
         let leg = if is_short { Leg { credit: self.neighbour(leg.debit), ..leg } } else { leg };
-        let timeout_ms = if is_short { self.session.chance.between(300, 2_500) } else { 3_600_000 };
+        let timeout_ms = if is_short { self.session.rng.between(300, 2_500) } else { 3_600_000 };
         let number = self.session.number.saturating_mul(HOLDS_MAX).saturating_add(self.asked);
         let placed = self.request(accounts::hold(leg, number, timeout_ms));
         let Command::Hold { hold, .. } = placed.command else { return };
         if self.session.ask(placed).await.is_err() {
             return;
         }
-        if is_short && self.session.chance.happens(500) {
+        if is_short && self.session.rng.happens(500) {
             // The answer took a while: so it is about to expire then, or just has.
-            let about = timeout_ms.saturating_sub(self.session.chance.below(25));
+            let about = timeout_ms.saturating_sub(self.session.rng.below(25));
             simulated::sleep(Duration::from_millis(about)).await;
         } else {
-            let pause = self.session.chance.time(0, 800);
+            let pause = self.session.rng.time(0, 800);
             simulated::sleep(pause).await;
         }
         let part = self.amount(leg.amount.minor());
-        match self.session.chance.below(6) {
+        match self.session.rng.below(6) {
             // It expires, or stays.
             0 => {}
             1 => self.ask(Command::Void { hold }).await,
             2 => self.ask(post(hold, None, true)).await,
             3 => {
                 self.ask(post(hold, Some(part), false)).await;
-                let (rest, releases) = (self.amount(OPENING), self.session.chance.happens(500));
+                let (rest, releases) = (self.amount(OPENING), self.session.rng.happens(500));
                 self.ask(post(hold, Some(rest), releases)).await;
             }
             4 => {
@@ -361,8 +361,8 @@ impl Client {
         let payers: Vec<AccountId> =
             self.accounts.iter().copied().filter(|account| account.slot() == slot).collect();
         let mut legs = vec![first];
-        for _ in 0..self.session.chance.between(1, 4) {
-            let debit = self.session.chance.pick(&payers).expect("the first one's payer");
+        for _ in 0..self.session.rng.between(1, 4) {
+            let debit = self.session.rng.pick(&payers).expect("the first one's payer");
             let credit = self.other_than(debit);
             legs.push(Leg { debit, credit, amount: self.amount(OPENING / 20) });
         }
@@ -374,7 +374,7 @@ impl Client {
     async fn reverse(&mut self) {
         let posted = self.oracle().posted(UNDONE_OF);
         let places: Vec<usize> = (0..posted.len()).collect();
-        let drawn = self.session.chance.pick(&places).and_then(|at| posted.get(at));
+        let drawn = self.session.rng.pick(&places).and_then(|at| posted.get(at));
         let Some((command, posted)) = drawn else { return };
         let credit = match command {
             Command::Transfer { credit, .. } => Some(*credit),
@@ -407,7 +407,7 @@ impl Client {
         };
         let Some(credit) = credit else { return };
         let undo = self.request(accounts::reverse(credit, posted.transfer));
-        if self.session.chance.happens(200) {
+        if self.session.rng.happens(200) {
             let again = self.request(accounts::reverse(credit, posted.transfer));
             let mut other = self.session.clone();
             let _one_of_both = join(self.session.ask(undo), other.ask(again)).await;
@@ -418,7 +418,7 @@ impl Client {
 
     /// Reads an account, or what became of a request.
     async fn read(&mut self) {
-        if self.session.chance.happens(600) {
+        if self.session.rng.happens(600) {
             self.read_account().await;
         } else {
             self.read_outcome().await;
@@ -453,7 +453,7 @@ impl Client {
 
     /// An outcome that was told once is there for whoever asks.
     async fn read_outcome(&mut self) {
-        let drawn = self.session.chance.draw();
+        let drawn = self.session.rng.draw();
         let Some((request, outcome)) = self.oracle().known(drawn) else { return };
         let Some(told) = self.what_became_of(&request).await else { return };
         match told {

@@ -8,14 +8,14 @@ use consensus::{OpenError, Replica};
 use ledger::Shards;
 
 use crate::bank::Bank;
-use crate::chance::Chance;
 use crate::draw::Draw;
-use crate::driver::Door;
+use crate::driver::Inbox;
 use crate::host::{Host, Plan};
+use crate::leader_terms::LeaderTerms;
 use crate::machine::{Machine, Watchmaker};
 use crate::outside::Outside;
 use crate::receiver::Receiver;
-use crate::reigns::Reigns;
+use crate::rng::Rng;
 use crate::trace::Trace;
 use crate::weather::Sky;
 use crate::wires::Wires;
@@ -44,16 +44,17 @@ struct Place {
 impl Cluster {
     /// Machines on which nothing runs yet.
     pub(crate) fn new(seed: u64, draw: &Draw, trace: Trace) -> Self {
-        let sky = Sky::new(Chance::of(seed, "weather"), trace.clone());
+        let sky = Sky::new(Rng::of(seed, "weather"), trace.clone());
         let network = SimNetwork::new(Arc::new(sky.clone()));
         let shards = Shards::new(draw.shards).expect("a cluster may have so many");
         let (nodes, replicas) = (draw.nodes, draw.replicas);
         let calendar = draw.calendar();
         let outside = Outside { bank: Bank::new(seed, calendar), receiver: Receiver::new(seed) };
-        let reigns = Reigns::default();
-        let plan = Plan { nodes, replicas, shards, network, trace, reigns, outside, calendar };
+        let leader_terms = LeaderTerms::default();
+        let plan =
+            Plan { nodes, replicas, shards, network, trace, leader_terms, outside, calendar };
         let (watchmaker, places) = (Watchmaker::default(), Arc::default());
-        let wires = Wires::new(Chance::of(seed, "wires"));
+        let wires = Wires::new(Rng::of(seed, "wires"));
         let cluster = Self { plan, sky, watchmaker, wires, seed, places };
         for id in 1..=nodes {
             cluster.add(id);
@@ -63,7 +64,7 @@ impl Cluster {
 
     fn add(&self, id: u64) {
         let machine =
-            Machine::new(Chance::of(self.seed, &format!("machine {id}")), self.plan.calendar);
+            Machine::new(Rng::of(self.seed, &format!("machine {id}")), self.plan.calendar);
         self.watchmaker.knows(&machine.clocks);
         let place = Place { machine: Some(machine), host: None, is_gone: false };
         self.places().insert(id, place);
@@ -89,8 +90,8 @@ impl Cluster {
     }
 
     /// A shard's way in on a node.
-    pub(crate) fn door(&self, id: u64, shard: u16) -> Option<Door> {
-        self.host(id)?.door(shard)
+    pub(crate) fn inbox(&self, id: u64, shard: u16) -> Option<Inbox> {
+        self.host(id)?.inbox(shard)
     }
 
     /// All replicas of a shard that run now, by node.

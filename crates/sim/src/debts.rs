@@ -18,7 +18,7 @@ pub(crate) fn default(record: OrderId, minor: u64, (number, slot): (u64, Slot)) 
     let mut terms = Vec::new();
     codec::put_hot(&(record, minor), &mut terms);
     let order = OrderId::of_kind(KIND, u128::from(number) << 80, slot);
-    Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] }
+    Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] }
 }
 
 struct Debts;

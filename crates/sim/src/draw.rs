@@ -8,10 +8,10 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::chance::Chance;
 use crate::faults::{Fault, Part};
 use crate::machine::Calendar;
 use crate::nights;
+use crate::rng::Rng;
 use crate::work::Work;
 
 /// One seed in so many has all kinds of harm and all kinds of work.
@@ -67,35 +67,35 @@ impl Draw {
     /// What a seed draws.
     #[must_use]
     pub fn of(seed: u64) -> Self {
-        let mut chance = Chance::of(seed, "draw");
-        let (mut apart, mut later) = (Chance::of(seed, "gateways"), Chance::of(seed, "sessions"));
+        let mut rng = Rng::of(seed, "draw");
+        let (mut apart, mut later) = (Rng::of(seed, "gateways"), Rng::of(seed, "sessions"));
         // Small clusters are drawn oftener: they cost less, and a fault is a larger part of them.
-        let nodes = chance.pick(&[3, 3, 3, 4, 4, 5, 5, 6, 7]).unwrap_or(3);
-        let shards = chance.pick(&[2, 2, 2, 3, 3, 4, 5, 8]).unwrap_or(2);
-        let replicas = if nodes >= 5 && chance.happens(250) { 5 } else { 3 };
-        let has_all = chance.below(ALL_EVERY) == 0;
-        let share = chance.between(250, 750);
-        let some_of = |part, chance: &mut Chance| -> BTreeSet<Fault> {
+        let nodes = rng.pick(&[3, 3, 3, 4, 4, 5, 5, 6, 7]).unwrap_or(3);
+        let shards = rng.pick(&[2, 2, 2, 3, 3, 4, 5, 8]).unwrap_or(2);
+        let replicas = if nodes >= 5 && rng.happens(250) { 5 } else { 3 };
+        let has_all = rng.below(ALL_EVERY) == 0;
+        let share = rng.between(250, 750);
+        let some_of = |part, rng: &mut Rng| -> BTreeSet<Fault> {
             let all = faults_of(part).into_iter();
-            all.filter(|_| has_all || chance.happens(share)).collect()
+            all.filter(|_| has_all || rng.happens(share)).collect()
         };
-        let mut faults = some_of(Part::First, &mut chance);
+        let mut faults = some_of(Part::First, &mut rng);
         while faults.len() < FAULTS_MIN {
-            faults.extend(chance.pick(&faults_of(Part::First)));
+            faults.extend(rng.pick(&faults_of(Part::First)));
         }
         faults.extend(some_of(Part::Gateways, &mut apart));
         faults.extend(some_of(Part::Sessions, &mut later));
-        faults.extend(some_of(Part::Links, &mut Chance::of(seed, "links")));
+        faults.extend(some_of(Part::Links, &mut Rng::of(seed, "links")));
         let mut work: BTreeMap<Work, u64> = BTreeMap::new();
-        let mut products = Chance::of(seed, "products");
+        let mut products = Rng::of(seed, "products");
         for kind in Work::ALL.into_iter().filter(|kind| seed > FIRST_SEEDS || !kind.is_later()) {
-            let chance = if kind.draws_apart() { &mut products } else { &mut chance };
-            let is_on = has_all || kind == Work::Transfer || chance.happens(600);
-            work.insert(kind, if is_on { chance.between(1, 6) } else { 0 });
+            let rng = if kind.draws_apart() { &mut products } else { &mut rng };
+            let is_on = has_all || kind == Work::Transfer || rng.happens(600);
+            work.insert(kind, if is_on { rng.between(1, 6) } else { 0 });
         }
         let has_credit = seed > FIRST_SEEDS && seed.is_multiple_of(CREDIT_EVERY);
         separate_credit(&mut work, has_credit);
-        let clients = chance.between(20, 40);
+        let clients = rng.between(20, 40);
         // A group costs as much as it has replicas: large clusters are looked at for a shorter time.
         let cost =
             u64::from(shards).saturating_add(1).saturating_mul(replicas).saturating_add(nodes);

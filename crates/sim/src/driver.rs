@@ -9,7 +9,7 @@ use shard::{Done, SessionId, ShardRuntime, Work};
 use tokio::sync::{mpsc, oneshot, watch};
 use wire::proto::cluster::{Frame, FrameAnswer};
 
-use crate::reigns::Reigns;
+use crate::leader_terms::LeaderTerms;
 use crate::trace::Trace;
 
 /// As often as the actor.
@@ -33,26 +33,26 @@ pub(crate) enum Ask {
 }
 
 /// A shard's way in.
-pub(crate) type Door = mpsc::Sender<Ask>;
+pub(crate) type Inbox = mpsc::Sender<Ask>;
 
 /// Begins to drive an office within the life that is running now.
 pub(crate) fn drive(
     shard_runtime: ShardRuntime,
     leadership: watch::Receiver<Leadership>,
     place: (u64, u16),
-    (trace, reigns): (Trace, Reigns),
-) -> Door {
-    let (door, asks) = mpsc::channel(ASKS_MAX);
+    (trace, leader_terms): (Trace, LeaderTerms),
+) -> Inbox {
+    let (inbox, asks) = mpsc::channel(ASKS_MAX);
     let (ends, ended) = mpsc::unbounded_channel();
-    let driver = Driver { shard_runtime, ends, place, trace, reigns };
+    let driver = Driver { shard_runtime, ends, place, trace, leader_terms };
     simulated::spawn(driver.run(leadership, asks, ended));
-    let ticking = door.clone();
+    let ticking = inbox.clone();
     simulated::spawn(async move {
         while ticking.send(Ask::Tick).await.is_ok() {
             simulated::sleep(TICK).await;
         }
     });
-    door
+    inbox
 }
 
 struct Driver {
@@ -61,7 +61,7 @@ struct Driver {
     ends: mpsc::UnboundedSender<Done>,
     place: (u64, u16),
     trace: Trace,
-    reigns: Reigns,
+    leader_terms: LeaderTerms,
 }
 
 impl Driver {
@@ -98,7 +98,7 @@ impl Driver {
         if leadership.leads {
             let ((node, shard), term) = (self.place, leadership.term);
             self.trace.note(format_args!("node {node} leads shard {shard} in term {term}"));
-            self.reigns.begin(shard, term, node);
+            self.leader_terms.begin(shard, term, node);
         }
         let works = self.shard_runtime.led_by(leadership);
         self.begin(works);

@@ -23,12 +23,12 @@ use wire::proto::cluster::{Frame, Leader, ReadReply, ReadRequest};
 use wire::proto::v1::SessionRequest;
 use wire::{Failure, Reply, status};
 
-use crate::chance::Chance;
 use crate::cluster::Cluster;
 use crate::draw::Draw;
 use crate::host::address;
 use crate::lines::{ClientEnd, GatewayEnd, LINE_MAX, Lines, Said};
 use crate::oracle::Oracle;
+use crate::rng::Rng;
 use crate::session::NOBODY;
 use crate::wires::answers;
 
@@ -75,18 +75,18 @@ impl Gateways {
     /// As many as were drawn, with bounds so small that they are reached. None of them runs.
     pub(crate) fn new(seed: u64, draw: &Draw, cluster: Cluster, oracle: Oracle) -> Self {
         let place = |number: u64| {
-            let mut chance = Chance::of(seed, &format!("gateway {number}"));
-            let requests = usize::try_from(chance.between(6, 40)).unwrap_or(6);
+            let mut rng = Rng::of(seed, &format!("gateway {number}"));
+            let requests = usize::try_from(rng.between(6, 40)).unwrap_or(6);
             let limits = Limits {
                 requests_in_flight: requests,
                 bytes_in_flight: requests.saturating_mul(REQUEST_BYTES),
-                frames_in_flight: usize::try_from(chance.between(1, 4)).unwrap_or(1),
+                frames_in_flight: usize::try_from(rng.between(1, 4)).unwrap_or(1),
                 ..Limits::default()
             };
             (FIRST.saturating_add(number), Place { limits, running: None })
         };
         let places = (1..=draw.gateways).map(place).collect();
-        let lines = Lines::new(Chance::of(seed, "lines"));
+        let lines = Lines::new(Rng::of(seed, "lines"));
         Self { lines, cluster, oracle, places: Arc::new(Mutex::new(places)) }
     }
 

@@ -12,10 +12,10 @@ use runtime::simulated::{self, Life};
 use shard::{Outbound, ShardRuntime, ShardTransport};
 use tokio::sync::oneshot;
 
-use crate::driver::{Ask, Door, drive};
+use crate::driver::{Ask, Inbox, drive};
+use crate::leader_terms::LeaderTerms;
 use crate::machine::{Calendar, Machine, data_dir};
 use crate::outside::Outside;
-use crate::reigns::Reigns;
 use crate::trace::Trace;
 
 /// Small sizes, so that segments, checkpoints and purges come often.
@@ -23,14 +23,14 @@ pub(crate) const SEGMENT_BYTES: u64 = 64 << 10;
 const CHECKPOINT_BYTES: u64 = 24 << 10;
 const LOG_HELD_BYTES: u64 = 256 << 10;
 
-/// The doors of a node's shards.
-type Doors = Arc<Mutex<BTreeMap<u16, Door>>>;
+/// The inboxes of a node's shards.
+type Inboxes = Arc<Mutex<BTreeMap<u16, Inbox>>>;
 
 /// One life of a node.
 pub(crate) struct Host {
     pub(crate) life: Life,
     pub(crate) node: Arc<Node>,
-    doors: Doors,
+    inboxes: Inboxes,
 }
 
 /// What all nodes of a cluster have in common.
@@ -43,7 +43,7 @@ pub(crate) struct Plan {
     pub(crate) shards: Shards,
     pub(crate) network: SimNetwork,
     pub(crate) trace: Trace,
-    pub(crate) reigns: Reigns,
+    pub(crate) leader_terms: LeaderTerms,
     /// Whose cards are repaid.
     pub(crate) outside: Outside,
     pub(crate) calendar: Calendar,
@@ -88,17 +88,17 @@ impl Host {
             let config = plan.config(id, peers);
             let ground = machine.ground(&config, &plan.network)?;
             let node = Arc::new(Node::open_on(config, ground).await?);
-            let doors = Doors::default();
-            simulated::spawn(live(plan.clone(), Arc::clone(&node), Arc::clone(&doors)));
-            Ok::<_, OpenError>((node, doors))
+            let inboxes = Inboxes::default();
+            simulated::spawn(live(plan.clone(), Arc::clone(&node), Arc::clone(&inboxes)));
+            Ok::<_, OpenError>((node, inboxes))
         };
-        let (node, doors) = life.live(opening).await?;
-        Ok(Self { life, node, doors })
+        let (node, inboxes) = life.live(opening).await?;
+        Ok(Self { life, node, inboxes })
     }
 
     /// A shard's way in, if the node keeps it.
-    pub(crate) fn door(&self, shard: u16) -> Option<Door> {
-        self.doors.lock().unwrap_or_else(PoisonError::into_inner).get(&shard).cloned()
+    pub(crate) fn inbox(&self, shard: u16) -> Option<Inbox> {
+        self.inboxes.lock().unwrap_or_else(PoisonError::into_inner).get(&shard).cloned()
     }
 
     /// Why the node has stopped by itself, if it has.
@@ -115,28 +115,28 @@ impl Host {
 }
 
 /// What the binary does with a node.
-async fn live(plan: Plan, node: Arc<Node>, doors: Doors) {
+async fn live(plan: Plan, node: Arc<Node>, inboxes: Inboxes) {
     if node.start().await.is_err() {
         // It says why.
         return;
     }
-    node.read_mail(mailbox(&doors));
+    node.read_mail(mailbox(&inboxes));
     let (keeper, its) = (plan.clone(), Arc::clone(&node));
-    simulated::spawn(async move { keep_doors(&keeper, &its, &doors).await });
+    simulated::spawn(async move { keep_inboxes(&keeper, &its, &inboxes).await });
     let _stopped = node.initialize().await;
 }
 
 /// Opens the doors of each replica that comes, and closes those of each that goes.
-async fn keep_doors(plan: &Plan, node: &Arc<Node>, doors: &Doors) {
+async fn keep_inboxes(plan: &Plan, node: &Arc<Node>, inboxes: &Inboxes) {
     let rounds = shard::Rounds::default();
     let mut replicas = node.watch_replicas();
     loop {
         let kept = Arc::clone(&replicas.borrow_and_update());
         {
-            let mut doors = doors.lock().unwrap_or_else(PoisonError::into_inner);
-            doors.retain(|shard, _| kept.contains_key(shard));
+            let mut inboxes = inboxes.lock().unwrap_or_else(PoisonError::into_inner);
+            inboxes.retain(|shard, _| kept.contains_key(shard));
             for (shard, replica) in kept.iter() {
-                doors.entry(*shard).or_insert_with(|| door(plan, node, replica, &rounds));
+                inboxes.entry(*shard).or_insert_with(|| inbox(plan, node, replica, &rounds));
             }
         }
         if replicas.changed().await.is_err() {
@@ -145,7 +145,7 @@ async fn keep_doors(plan: &Plan, node: &Arc<Node>, doors: &Doors) {
     }
 }
 
-fn door(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>, rounds: &shard::Rounds) -> Door {
+fn inbox(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>, rounds: &shard::Rounds) -> Inbox {
     let keeper = Arc::clone(node);
     let believes = move |shard| {
         let leader = keeper.replica(shard).and_then(|replica| replica.leadership().borrow().leader);
@@ -160,19 +160,19 @@ fn door(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>, rounds: &shard::R
     };
     let place = (plan.shards, replica.shard());
     let office = ShardRuntime::new(Arc::clone(replica), place, ways, shard::Meter::default());
-    let witness = (plan.trace.clone(), plan.reigns.clone());
+    let witness = (plan.trace.clone(), plan.leader_terms.clone());
     drive(office, replica.leadership(), (node.id(), replica.shard()), witness)
 }
 
 /// Reads the node's mail: hands each letter to its shard.
-fn mailbox(doors: &Doors) -> Mailbox {
-    let doors = Arc::clone(doors);
+fn mailbox(inboxes: &Inboxes) -> Mailbox {
+    let inboxes = Arc::clone(inboxes);
     Arc::new(move |shard, letter| {
-        let door = doors.lock().unwrap_or_else(PoisonError::into_inner).get(&shard).cloned();
+        let inbox = inboxes.lock().unwrap_or_else(PoisonError::into_inner).get(&shard).cloned();
         async move {
-            let Some(door) = door else { return shard::nobody_leads() };
+            let Some(inbox) = inbox else { return shard::nobody_leads() };
             let (writer, answer) = oneshot::channel();
-            let sent = door.send(Ask::CrossShardBatch(letter, writer)).await;
+            let sent = inbox.send(Ask::CrossShardBatch(letter, writer)).await;
             let answered = if sent.is_ok() { answer.await.ok() } else { None };
             answered.unwrap_or_else(shard::nobody_leads)
         }

@@ -28,7 +28,6 @@
 
 mod accounts;
 mod bank;
-mod chance;
 mod client;
 mod cluster;
 mod credit;
@@ -40,6 +39,7 @@ mod faults;
 mod gateways;
 mod host;
 mod invariants;
+mod leader_terms;
 mod lines;
 mod machine;
 mod nemesis;
@@ -48,8 +48,8 @@ mod operator;
 mod oracle;
 mod outside;
 mod receiver;
-mod reigns;
 mod report;
+mod rng;
 mod run;
 mod sdk;
 mod session;

@@ -13,8 +13,8 @@ use tokio::sync::{Notify, mpsc};
 use tonic::Status;
 use wire::proto::v1::{SessionRequest, SessionResponse};
 
-use crate::chance::Chance;
 use crate::cluster::Cluster;
+use crate::rng::Rng;
 use crate::session::NOBODY;
 use crate::wires::{AIR_ARRIVES, AIR_LATE_MS, PING_EVERY, SILENCE_MAX};
 
@@ -29,7 +29,7 @@ pub(crate) type Said = Result<SessionResponse, Status>;
 pub(crate) struct Lines(Arc<Mutex<State>>);
 
 struct State {
-    chance: Chance,
+    rng: Rng,
     opened: u64,
     open: BTreeMap<u64, Open>,
 }
@@ -58,8 +58,8 @@ pub(crate) struct ClientEnd {
 
 impl Lines {
     /// None yet.
-    pub(crate) fn new(chance: Chance) -> Self {
-        Self(Arc::new(Mutex::new(State { chance, opened: 0, open: BTreeMap::new() })))
+    pub(crate) fn new(rng: Rng) -> Self {
+        Self(Arc::new(Mutex::new(State { rng, opened: 0, open: BTreeMap::new() })))
     }
 
     /// How many lead to a gateway.
@@ -76,9 +76,9 @@ impl Lines {
     }
 
     /// Breaks about half of all lines. Says how many frames were sent on them whose answers nobody will hear.
-    pub(crate) fn break_some(&self, chance: &mut Chance) -> u64 {
+    pub(crate) fn break_some(&self, rng: &mut Rng) -> u64 {
         let state = self.lock();
-        let broken = state.open.values().filter(|_| chance.happens(500));
+        let broken = state.open.values().filter(|_| rng.happens(500));
         broken
             .map(|line| {
                 line.breaks.notify_one();
@@ -134,8 +134,8 @@ impl Line {
         self.note("ends");
         outgoing.close();
         let late = {
-            let chance = &mut self.lines.lock().chance;
-            chance.happens(AIR_ARRIVES).then(|| chance.time(0, AIR_LATE_MS))
+            let rng = &mut self.lines.lock().rng;
+            rng.happens(AIR_ARRIVES).then(|| rng.time(0, AIR_LATE_MS))
         };
         let Some(late) = late else { return };
         simulated::sleep(late).await;

@@ -13,8 +13,8 @@ use storage::log::{DiskId, LogError, LogWriter, Options, SimDisk, Wal, WriterOpt
 use storage::store::{Fault, FileStore, Lost, SimFiles};
 use tokio::sync::{Notify, watch};
 
-use crate::chance::Chance;
 use crate::nights;
+use crate::rng::Rng;
 
 /// Where every machine keeps its node's data.
 pub(crate) fn data_dir() -> PathBuf {
@@ -70,13 +70,11 @@ struct ClockState {
 }
 
 impl Clocks {
-    fn new(chance: &mut Chance, calendar: Calendar) -> Self {
+    fn new(rng: &mut Rng, calendar: Calendar) -> Self {
         let state = ClockState {
             calendar,
-            ahead_ms: chance.below(400),
-            fast_ppm: AtomicI64::new(
-                i64::try_from(chance.below(400)).unwrap_or(0).wrapping_sub(200),
-            ),
+            ahead_ms: rng.below(400),
+            fast_ppm: AtomicI64::new(i64::try_from(rng.below(400)).unwrap_or(0).wrapping_sub(200)),
             jumped_ms: AtomicI64::new(0),
         };
         Self(Arc::new(state))
@@ -127,7 +125,7 @@ pub(crate) struct Machine {
     pub(crate) was_cut: bool,
     /// How many frames it had then.
     pub(crate) frames: u64,
-    chance: Chance,
+    rng: Rng,
 }
 
 /// A machine's disks as they were at some moment.
@@ -148,11 +146,11 @@ impl DiskCopy {
 
 impl Machine {
     /// A new one.
-    pub(crate) fn new(mut chance: Chance, calendar: Calendar) -> Self {
-        let clocks = Clocks::new(&mut chance, calendar);
-        let (log, files) = (SimDisk::new(chance.draw()), SimFiles::default());
+    pub(crate) fn new(mut rng: Rng, calendar: Calendar) -> Self {
+        let clocks = Clocks::new(&mut rng, calendar);
+        let (log, files) = (SimDisk::new(rng.draw()), SimFiles::default());
         let (has_room, slow_ms) = (watch::Sender::new(true), Arc::default());
-        Self { log, files, clocks, has_room, slow_ms, was_cut: false, frames: 0, chance }
+        Self { log, files, clocks, has_room, slow_ms, was_cut: false, frames: 0, rng }
     }
 
     /// What a node stands on here. Writing and syncing the log takes a time of the machine's own, within the life that is
@@ -162,7 +160,7 @@ impl Machine {
         config: &NodeConfig,
         network: &SimNetwork,
     ) -> Result<Ground, OpenError> {
-        let birth = [self.chance.draw().to_le_bytes(), self.chance.draw().to_le_bytes()].concat();
+        let birth = [self.rng.draw().to_le_bytes(), self.rng.draw().to_le_bytes()].concat();
         let birth = birth.try_into().expect("twice eight bytes");
         let (wal, recovered) = Wal::open(self.log.clone(), config.log, birth)?;
         self.was_cut = recovered.cut.is_some() || recovered.is_new;
@@ -173,15 +171,15 @@ impl Machine {
             Some(Box::new(move || tell.notify_one()));
         let (log, mut writer) =
             LogWriter::inline(wal, WriterOptions { on_work, ..WriterOptions::default() });
-        let mut chance = Chance::of(self.chance.draw(), "disk");
+        let mut rng = Rng::of(self.rng.draw(), "disk");
         let slow_ms = Arc::clone(&self.slow_ms);
         simulated::spawn(async move {
             loop {
                 work.notified().await;
                 while writer.has_work() {
-                    let usual = if chance.happens(10) { 60 } else { 3 };
+                    let usual = if rng.happens(10) { 60 } else { 3 };
                     let slow = slow_ms.load(Ordering::Relaxed).max(usual);
-                    simulated::sleep(chance.time(0, slow)).await;
+                    simulated::sleep(rng.time(0, slow)).await;
                     writer.drain();
                 }
             }
@@ -201,9 +199,9 @@ impl Machine {
 
     /// Lets the power go at one of the next operations of its disks.
     pub(crate) fn fail_soon(&mut self) {
-        let soon = self.log.operations().saturating_add(self.chance.below(6));
+        let soon = self.log.operations().saturating_add(self.rng.below(6));
         self.log.power_off_at(soon);
-        let soon = usize::try_from(self.chance.below(24)).unwrap_or(0);
+        let soon = usize::try_from(self.rng.below(24)).unwrap_or(0);
         self.files.set_fault(self.files.ops().saturating_add(soon), Fault::PowerCut);
     }
 
@@ -214,7 +212,7 @@ impl Machine {
 
     /// Lets one of the next operations fail on the checkpoints' disk.
     pub(crate) fn fail_files(&mut self) {
-        let soon = usize::try_from(self.chance.below(24)).unwrap_or(0);
+        let soon = usize::try_from(self.rng.below(24)).unwrap_or(0);
         self.files.set_fault(self.files.ops().saturating_add(soon), Fault::Once);
     }
 
@@ -237,13 +235,13 @@ impl Machine {
     pub(crate) fn crash(&mut self, with_power: bool) -> usize {
         let before = size(&self.log);
         if with_power {
-            let keep = self.chance.pick(&Keep::ALL).unwrap_or(Keep::Nothing);
+            let keep = self.rng.pick(&Keep::ALL).unwrap_or(Keep::Nothing);
             self.log = self.log.power_on(keep);
-            let lost = match self.chance.below(4) {
+            let lost = match self.rng.below(4) {
                 0 => Lost::All,
                 1 => Lost::Halves,
                 2 => Lost::Nothing,
-                _ => Lost::Some(self.chance.draw()),
+                _ => Lost::Some(self.rng.draw()),
             };
             self.files = self.files.after_power_cut(lost);
         } else {
@@ -257,7 +255,7 @@ impl Machine {
     /// A copy of its disks.
     pub(crate) fn copy(&mut self) -> DiskCopy {
         let files = self.files.fork();
-        DiskCopy { log: self.log.fork(self.chance.draw()).reopened(), files }
+        DiskCopy { log: self.log.fork(self.rng.draw()).reopened(), files }
     }
 
     /// Puts a copy in the place of its disks, of which no process has hold.
@@ -267,7 +265,7 @@ impl Machine {
 
     /// Puts empty disks in the place of its own.
     pub(crate) fn lose_disks(&mut self) {
-        (self.log, self.files) = (SimDisk::new(self.chance.draw()), SimFiles::default());
+        (self.log, self.files) = (SimDisk::new(self.rng.draw()), SimFiles::default());
     }
 
     /// How many frames its log has, were it opened now. No process has hold of it.
@@ -280,12 +278,12 @@ impl Machine {
     pub(crate) fn flip_log(&mut self) -> Option<String> {
         let files = self.log.files();
         let names: Vec<&String> = files.keys().collect();
-        let name = (*self.chance.pick(&names)?).clone();
+        let name = (*self.rng.pick(&names)?).clone();
         let bytes = files.get(&name)?;
         let said: Vec<usize> =
             bytes.iter().enumerate().filter(|(_, byte)| **byte != 0).map(|(at, _)| at).collect();
-        let at = self.chance.pick(&said)?;
-        let bit = u32::try_from(self.chance.below(8)).unwrap_or(0);
+        let at = self.rng.pick(&said)?;
+        let bit = u32::try_from(self.rng.below(8)).unwrap_or(0);
         self.log.flip(&name, at, 1_u8.wrapping_shl(bit)).then_some(name)
     }
 
@@ -296,8 +294,8 @@ impl Machine {
             .iter()
             .filter(|(path, bytes)| !bytes.is_empty() && path.components().count() > SHARD_DEPTH);
         let paths: Vec<&PathBuf> = of_shards.map(|(path, _)| path).collect();
-        let path = (*self.chance.pick(&paths)?).clone();
-        self.files.flip(&path, usize::try_from(self.chance.below(1 << 20)).unwrap_or(0));
+        let path = (*self.rng.pick(&paths)?).clone();
+        self.files.flip(&path, usize::try_from(self.rng.below(1 << 20)).unwrap_or(0));
         Some(path)
     }
 }

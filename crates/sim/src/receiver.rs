@@ -10,7 +10,7 @@ use products::endpoint::{Action, Attempt, Body};
 use runtime::simulated;
 use wire::proto::v1::Event;
 
-use crate::chance::Chance;
+use crate::rng::Rng;
 
 /// Of a thousand rounds, so many are never sent, and of so many the ledger does not hear.
 const UNSENT: u64 = 50;
@@ -29,15 +29,15 @@ pub(crate) struct Receiver(Arc<Mutex<State>>);
 
 #[derive(Debug)]
 struct State {
-    chance: Chance,
+    rng: Rng,
     taken: BTreeMap<OrderId, BTreeSet<EventPlace>>,
     rounds: u64,
 }
 
 impl Receiver {
     pub(crate) fn new(seed: u64) -> Self {
-        let (chance, taken) = (Chance::of(seed, "receiver"), BTreeMap::new());
-        Self(Arc::new(Mutex::new(State { chance, taken, rounds: 0 })))
+        let (rng, taken) = (Rng::of(seed, "receiver"), BTreeMap::new());
+        Self(Arc::new(Mutex::new(State { rng, taken, rounds: 0 })))
     }
 
     /// What he has taken of an endpoint's events.
@@ -55,8 +55,8 @@ impl Receiver {
             return Vec::new();
         }
         let (pause, is_unsent) = {
-            let chance = &mut self.lock().chance;
-            (chance.time(0, ROUND_MS), chance.happens(UNSENT))
+            let rng = &mut self.lock().rng;
+            (rng.time(0, ROUND_MS), rng.happens(UNSENT))
         };
         simulated::sleep(pause).await;
         if is_unsent { Vec::new() } else { self.lock().take(order, &events) }
@@ -70,8 +70,7 @@ impl Receiver {
 impl State {
     fn take(&mut self, order: &Order, events: &[(EventId, Event)]) -> Vec<ExternalResult> {
         let attempts = events.iter().map(|(event, _)| {
-            let (is_refused, is_silent) =
-                (self.chance.happens(REFUSED), self.chance.happens(UNANSWERED));
+            let (is_refused, is_silent) = (self.rng.happens(REFUSED), self.rng.happens(UNANSWERED));
             if !is_refused {
                 self.taken.entry(order.id).or_default().insert(event.place);
             }
@@ -84,7 +83,7 @@ impl State {
         });
         let attempts = attempts.collect();
         self.rounds = self.rounds.saturating_add(1);
-        if self.chance.happens(UNHEARD) {
+        if self.rng.happens(UNHEARD) {
             return Vec::new();
         }
         // Nobody has used this key.

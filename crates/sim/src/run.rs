@@ -114,7 +114,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         in_sessions: oracle.in_sessions(),
         given_up: oracle.given_up(),
         reads: u64::try_from(oracle.sights().len()).unwrap_or(u64::MAX),
-        leader_changes: cluster.plan.reigns.changes(),
+        leader_changes: cluster.plan.leader_terms.changes(),
         bites: bites.counts(),
         ends: effects.into_iter().flat_map(|effects| effects.ends).chain(oracle.ends()).collect(),
         trace,

@@ -12,10 +12,10 @@ use tonic::Status;
 use wire::proto::v1::SessionRequest;
 use wire::{Failure, Reply};
 
-use crate::chance::Chance;
 use crate::gateways::Gateways;
 use crate::lines::Said;
 use crate::oracle::Oracle;
+use crate::rng::Rng;
 use crate::wires::answers;
 
 /// How long a client's frames may take at the least and at the most, in milliseconds: past the sum of what a line that
@@ -36,14 +36,14 @@ pub(crate) struct Sdk {
 impl Sdk {
     /// Begins one through these gateways.
     pub(crate) fn new(
-        mut chance: Chance,
+        mut rng: Rng,
         (gateways, oracle): (Gateways, Oracle),
         through: Vec<u64>,
     ) -> Self {
         let (least, most) = TIMEOUT_MS;
         // Whole milliseconds, as the wire has them.
-        let timeout = Duration::from_millis(chance.between(least, most));
-        let session = client::Session::over(Switch { chance, gateways, through }, timeout);
+        let timeout = Duration::from_millis(rng.between(least, most));
+        let session = client::Session::over(Switch { rng, gateways, through }, timeout);
         Self { session, timeout, oracle }
     }
 
@@ -67,7 +67,7 @@ impl Sdk {
 
 /// Leads each of a client's lines to some gateway.
 struct Switch {
-    chance: Chance,
+    rng: Rng,
     gateways: Gateways,
     through: Vec<u64>,
 }
@@ -79,7 +79,7 @@ impl Dial for Switch {
         &mut self,
         frames: mpsc::Receiver<SessionRequest>,
     ) -> Result<Self::Answers, Status> {
-        let gateway = self.chance.pick(&self.through).unwrap_or(0);
+        let gateway = self.rng.pick(&self.through).unwrap_or(0);
         let line = self.gateways.open_line(gateway, frames).await;
         line.map(answers).ok_or_else(|| Status::unavailable("nobody takes it"))
     }

@@ -23,12 +23,12 @@ use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{Frame, FrameAnswer, Leader, ReadReply, ReadRequest};
 use wire::{Failure, Reply};
 
-use crate::chance::Chance;
 use crate::cluster::Cluster;
 use crate::driver::Ask;
 use crate::gateways::Gateways;
 use crate::invariants::is_ahead;
 use crate::oracle::Oracle;
+use crate::rng::Rng;
 use crate::sdk::Sdk;
 
 /// How long a client waits for an answer before it asks again.
@@ -61,7 +61,7 @@ pub(crate) struct Session {
     pub(crate) number: u64,
     pub(crate) cluster: Cluster,
     pub(crate) oracle: Oracle,
-    pub(crate) chance: Chance,
+    pub(crate) rng: Rng,
     gateways: Gateways,
     way: Way,
     /// Whether it ever lets go of what was certainly not done.
@@ -120,13 +120,13 @@ impl Session {
         streams: Arc<AtomicU64>,
         (through, sessions): (&[u64], u64),
     ) -> Self {
-        let chance = Chance::of(seed, &format!("client {number}"));
-        let is_direct = Chance::of(seed, &format!("way of client {number}")).happens(DIRECT);
+        let rng = Rng::of(seed, &format!("client {number}"));
+        let is_direct = Rng::of(seed, &format!("way of client {number}")).happens(DIRECT);
         let gives_up = !through.is_empty();
         let way = if through.is_empty() {
             Way::Nodes
         } else if number < sessions {
-            let its = Chance::of(seed, &format!("session of client {number}"));
+            let its = Rng::of(seed, &format!("session of client {number}"));
             Way::Session(Sdk::new(its, (gateways.clone(), oracle.clone()), through.to_vec()))
         } else if is_direct {
             Way::Nodes
@@ -134,7 +134,7 @@ impl Session {
             Way::Calls(through.to_vec())
         };
         let believes = BTreeMap::new();
-        Self { number, cluster, oracle, chance, gateways, way, gives_up, streams, believes }
+        Self { number, cluster, oracle, rng, gateways, way, gives_up, streams, believes }
     }
 
     /// Whether its keys have to be text that says them.
@@ -182,7 +182,7 @@ impl Session {
                     Word::Outcome(outcome) => asked.outcome = Some(outcome),
                     Word::Perhaps => asked.perhaps = true,
                     Word::NotDone if may_give_up && !asked.perhaps => {
-                        asked.is_given_up = self.chance.happens(GIVES_UP);
+                        asked.is_given_up = self.rng.happens(GIVES_UP);
                     }
                     Word::NotDone => {}
                 }
@@ -191,7 +191,7 @@ impl Session {
                 }
             }
             if asked.iter().any(Asked::is_open) {
-                let pause = self.chance.time(10, 200);
+                let pause = self.rng.time(10, 200);
                 simulated::sleep(pause).await;
             }
         }
@@ -203,8 +203,8 @@ impl Session {
         through: &[u64],
         open: &[(usize, &Request)],
     ) -> Vec<(usize, Word)> {
-        let id = self.chance.pick(through).unwrap_or(0);
-        let within = self.chance.time(WITHIN_MS_MIN, PATIENCE_MS.into());
+        let id = self.rng.pick(through).unwrap_or(0);
+        let within = self.rng.time(WITHIN_MS_MIN, PATIENCE_MS.into());
         let (there, back) = self.ways(id);
         let requests = open.iter().map(|(_, request)| (*request).clone()).collect();
         let gateways = &self.gateways;
@@ -225,7 +225,7 @@ impl Session {
 
     /// Leaves everything to the SDK, in one frame or several.
     async fn ask_session(&mut self, sdk: &Sdk, open: &[(usize, &Request)]) -> Vec<(usize, Word)> {
-        let size = if self.chance.happens(FRAME_EACH) { 1 } else { open.len() };
+        let size = if self.rng.happens(FRAME_EACH) { 1 } else { open.len() };
         let frames = open.chunks(size).map(|frame| frame.iter().map(|(_, request)| *request));
         let replies = sdk.send(frames.map(Iterator::collect)).await;
         let hear = |((place, request), reply): (&(usize, &Request), Reply)| {
@@ -351,7 +351,7 @@ impl Session {
 
     /// Somebody else leads: whoever was named, or anybody.
     fn doubt(&mut self, shard: u16, named: Option<Leader>) {
-        let anybody = self.chance.pick(&self.cluster.ids()).unwrap_or(1);
+        let anybody = self.rng.pick(&self.cluster.ids()).unwrap_or(1);
         self.believes.insert(shard, named.map_or(anybody, |leader| leader.node_id));
     }
 
@@ -376,20 +376,20 @@ impl Session {
 
     async fn exchange(&self, frame: Frame, (node, shard): (u64, u16)) -> Option<FrameAnswer> {
         let stream = SessionId(self.streams.fetch_add(1, Ordering::Relaxed));
-        let door = self.cluster.door(node, shard)?;
+        let inbox = self.cluster.inbox(node, shard)?;
         let (out, mut answers) = mpsc::channel(1);
         let (there, back) = self.ways(node);
         let asking = async {
             simulated::sleep(there?).await;
-            door.send(Ask::Begin(stream, out)).await.ok()?;
-            door.send(Ask::Frame(stream, frame)).await.ok()?;
+            inbox.send(Ask::Begin(stream, out)).await.ok()?;
+            inbox.send(Ask::Frame(stream, frame)).await.ok()?;
             let answer = answers.recv().await?;
             simulated::sleep(back?).await;
             Some(answer)
         };
         let answer = simulated::timeout(Duration::from_millis(PATIENCE_MS.into()), asking).await;
         // A door that is gone has no streams any more.
-        let _gone = door.try_send(Ask::End(stream));
+        let _gone = inbox.try_send(Ask::End(stream));
         answer.flatten()
     }
 
@@ -408,7 +408,7 @@ impl Session {
                 return Some(reply);
             }
             self.doubt(shard, None);
-            let pause = self.chance.time(10, 200);
+            let pause = self.rng.time(10, 200);
             simulated::sleep(pause).await;
         }
         None

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use consensus::simulated::{Passage, Weather};
 
-use crate::chance::Chance;
+use crate::rng::Rng;
 use crate::trace::Trace;
 
 /// How bad the weather is. Shares are of a thousand messages.
@@ -34,7 +34,7 @@ pub(crate) struct Bites {
 pub(crate) struct Sky(Arc<Mutex<State>>, Trace);
 
 struct State {
-    chance: Chance,
+    rng: Rng,
     season: Season,
     /// Ways that carry nothing: from whom to whom.
     cut: BTreeSet<(u64, u64)>,
@@ -45,12 +45,9 @@ struct State {
 
 impl Sky {
     /// Good weather.
-    pub(crate) fn new(chance: Chance, trace: Trace) -> Self {
+    pub(crate) fn new(rng: Rng, trace: Trace) -> Self {
         let (season, cut, bites) = (Season::default(), BTreeSet::new(), Bites::default());
-        Self(
-            Arc::new(Mutex::new(State { chance, season, cut, slow: BTreeMap::new(), bites })),
-            trace,
-        )
+        Self(Arc::new(Mutex::new(State { rng, season, cut, slow: BTreeMap::new(), bites })), trace)
     }
 
     /// From now on.
@@ -96,24 +93,24 @@ impl State {
             return Passage { copies: vec![*delay], overtakes: false };
         }
         let Season { lost, doubled, overtaking, late_ms } = self.season;
-        if self.chance.happens(lost) {
+        if self.rng.happens(lost) {
             self.bites.lost = self.bites.lost.saturating_add(1);
             return Passage::default();
         }
         let mut copies = vec![self.delay(late_ms)];
-        if self.chance.happens(doubled) {
+        if self.rng.happens(doubled) {
             self.bites.doubled = self.bites.doubled.saturating_add(1);
             copies.push(self.delay(late_ms));
         }
-        let overtakes = self.chance.happens(overtaking);
+        let overtakes = self.rng.happens(overtaking);
         self.bites.overtaken = self.bites.overtaken.saturating_add(u64::from(overtakes));
         Passage { copies, overtakes }
     }
 
     /// A fifth of a millisecond at the least; most take little more, some as long as it gets.
     fn delay(&mut self, late_ms: u64) -> Duration {
-        let usual = Duration::from_micros(self.chance.between(200, 1_200));
-        usual.saturating_add(self.chance.time(0, late_ms))
+        let usual = Duration::from_micros(self.rng.between(200, 1_200));
+        usual.saturating_add(self.rng.time(0, late_ms))
     }
 }
 

@@ -19,10 +19,10 @@ use tokio::sync::{Notify, mpsc};
 use tonic::Status;
 use wire::proto::cluster::{Frame, FrameAnswer};
 
-use crate::chance::Chance;
 use crate::cluster::Cluster;
-use crate::driver::{Ask, Door};
+use crate::driver::{Ask, Inbox};
 use crate::host::Host;
+use crate::rng::Rng;
 
 /// How long until what was lost is sent again: each time longer. After the last the stream breaks.
 const AGAIN_AFTER_MS: [u64; 3] = [200, 400, 800];
@@ -54,7 +54,7 @@ struct Shared {
 }
 
 struct State {
-    chance: Chance,
+    rng: Rng,
     opened: u64,
     /// The streams that are open: their gateway, their node, and how each is broken.
     open: BTreeMap<u64, (u64, u64, Arc<Notify>)>,
@@ -68,8 +68,8 @@ pub(crate) struct Ends {
 
 impl Wires {
     /// None yet.
-    pub(crate) fn new(chance: Chance) -> Self {
-        let state = State { chance, opened: 0, open: BTreeMap::new() };
+    pub(crate) fn new(rng: Rng) -> Self {
+        let state = State { rng, opened: 0, open: BTreeMap::new() };
         Self(Arc::new(Shared { life: Life::default(), state: Mutex::new(state) }))
     }
 
@@ -117,7 +117,7 @@ impl Wires {
                 return Some(());
             }
             simulated::sleep(Duration::from_millis(again_after)).await;
-            if self.lock().chance.happens(LOSS_BREAKS) {
+            if self.lock().rng.happens(LOSS_BREAKS) {
                 return None;
             }
         }
@@ -139,7 +139,7 @@ struct Wire {
     way: (u64, u64),
     number: u64,
     /// The doors of the shards that it has spoken to.
-    begun: BTreeMap<u32, Door>,
+    begun: BTreeMap<u32, Inbox>,
 }
 
 impl Wire {
@@ -169,8 +169,8 @@ impl Wire {
             .note(format_args!("gateway {gateway}: stream {number} to node {node} ends"));
         outgoing.close();
         let late = {
-            let chance = &mut self.wires.lock().chance;
-            chance.happens(AIR_ARRIVES).then(|| chance.time(0, AIR_LATE_MS))
+            let rng = &mut self.wires.lock().rng;
+            rng.happens(AIR_ARRIVES).then(|| rng.time(0, AIR_LATE_MS))
         };
         if let Some(late) = late {
             simulated::sleep(late).await;
@@ -178,9 +178,9 @@ impl Wire {
                 self.hand_on(frame, &out).await;
             }
         }
-        for door in self.begun.values() {
+        for inbox in self.begun.values() {
             // A door that is gone has no streams any more.
-            let _gone = door.try_send(Ask::End(self.session()));
+            let _gone = inbox.try_send(Ask::End(self.session()));
         }
     }
 
@@ -250,16 +250,16 @@ impl Wire {
     async fn hand_on(&mut self, frame: Frame, out: &mpsc::Sender<FrameAnswer>) -> bool {
         let host = self.cluster.host(self.way.1).filter(|host| Arc::ptr_eq(host, &self.host));
         let shard = frame.shard;
-        let door = u16::try_from(shard).ok().and_then(|shard| host?.door(shard));
-        let Some(door) = door else { return false };
+        let inbox = u16::try_from(shard).ok().and_then(|shard| host?.inbox(shard));
+        let Some(inbox) = inbox else { return false };
         let session = self.session();
-        if self.begun.get(&shard).is_none_or(|begun| !begun.same_channel(&door)) {
-            if door.send(Ask::Begin(session, out.clone())).await.is_err() {
+        if self.begun.get(&shard).is_none_or(|begun| !begun.same_channel(&inbox)) {
+            if inbox.send(Ask::Begin(session, out.clone())).await.is_err() {
                 return false;
             }
-            self.begun.insert(shard, door.clone());
+            self.begun.insert(shard, inbox.clone());
         }
-        door.send(Ask::Frame(session, frame)).await.is_ok()
+        inbox.send(Ask::Frame(session, frame)).await.is_ok()
     }
 
     /// A number that no stream of a client has.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::chance::Chance;
+use crate::rng::Rng;
 
 /// A kind of work. A run draws how much of each is done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -198,8 +198,8 @@ impl Work {
     }
 
     /// One kind, each as often as it weighs.
-    pub(crate) fn pick(weights: &BTreeMap<Self, u64>, chance: &mut Chance) -> Self {
-        let mut left = chance.below(weights.values().sum::<u64>().max(1));
+    pub(crate) fn pick(weights: &BTreeMap<Self, u64>, rng: &mut Rng) -> Self {
+        let mut left = rng.below(weights.values().sum::<u64>().max(1));
         for (kind, weight) in weights {
             match left.checked_sub(*weight) {
                 Some(rest) => left = rest,

@@ -24,7 +24,7 @@ enum Kind {
 
 /// What was asked of a charge under one key.
 #[derive(Clone, Copy, Debug)]
-struct Deed<'a> {
+struct Operation<'a> {
     kind: Kind,
     id: &'a str,
     /// Who pays, if it is a payment; who is paid, if it is a share.
@@ -42,31 +42,36 @@ struct Story<'a> {
     /// Whom it pays, and how much.
     made: Option<(&'a str, i64)>,
     /// What was done, or perhaps was.
-    deeds: Vec<Deed<'a>>,
+    operations: Vec<Operation<'a>>,
     /// What was refused, and with which code.
-    refused: Vec<(Deed<'a>, &'a str)>,
+    refused: Vec<(Operation<'a>, &'a str)>,
     /// Readings.
     seen: Vec<(&'a Op, &'a ChargeSeen)>,
 }
 
 impl<'a> Story<'a> {
     /// What was done for certain.
-    fn done(&self, kind: Kind) -> impl Iterator<Item = &Deed<'a>> {
-        self.deeds.iter().filter(move |deed| deed.kind == kind && deed.ended != u64::MAX)
+    fn done(&self, kind: Kind) -> impl Iterator<Item = &Operation<'a>> {
+        self.operations
+            .iter()
+            .filter(move |operation| operation.kind == kind && operation.ended != u64::MAX)
     }
 
     /// What may have been done before a moment.
-    fn possible(&self, kind: Kind, before: u64) -> impl Iterator<Item = &Deed<'a>> {
-        self.deeds.iter().filter(move |deed| deed.kind == kind && deed.began < before)
+    fn possible(&self, kind: Kind, before: u64) -> impl Iterator<Item = &Operation<'a>> {
+        self.operations
+            .iter()
+            .filter(move |operation| operation.kind == kind && operation.began < before)
     }
 
     /// How much others have of it at the least when something begins, and at the most when it has ended.
     fn shared(&self, whose: Option<&str>, (began, ended): (u64, u64)) -> (i64, i64) {
-        let sum = |deeds: &mut dyn Iterator<Item = &Deed<'a>>| {
-            let its = deeds.filter(|deed| whose.is_none_or(|whose| deed.payer == whose));
-            its.map(|deed| deed.amount).fold(0, i64::saturating_add)
+        let sum = |operations: &mut dyn Iterator<Item = &Operation<'a>>| {
+            let its =
+                operations.filter(|operation| whose.is_none_or(|whose| operation.payer == whose));
+            its.map(|operation| operation.amount).fold(0, i64::saturating_add)
         };
-        let certain = |kind| sum(&mut self.done(kind).filter(|deed| deed.ended < began));
+        let certain = |kind| sum(&mut self.done(kind).filter(|operation| operation.ended < began));
         let possible = |kind| sum(&mut self.possible(kind, ended));
         let least = certain(Kind::Share).saturating_sub(possible(Kind::ReturnShare));
         let most = possible(Kind::Share).saturating_sub(certain(Kind::ReturnShare));
@@ -75,7 +80,7 @@ impl<'a> Story<'a> {
 
     /// Whether that was done for certain before a moment.
     fn was_done(&self, kind: Kind, before: u64) -> bool {
-        self.done(kind).any(|deed| deed.ended < before)
+        self.done(kind).any(|operation| operation.ended < before)
     }
 }
 
@@ -97,9 +102,12 @@ pub(super) fn check(history: &History) -> Verdict {
             continue;
         };
         adds_up(charge, (story, made.1), &mut verdict);
-        for (deed, code) in &story.refused {
-            verdict.expect(has_reason((story, made.1), (deed, code)), || {
-                format!("{charge}: {} was refused for no reason: {code}: {deed:?}", deed.id)
+        for (operation, code) in &story.refused {
+            verdict.expect(has_reason((story, made.1), (operation, code)), || {
+                format!(
+                    "{charge}: {} was refused for no reason: {code}: {operation:?}",
+                    operation.id
+                )
             });
         }
         for (op, seen) in &story.seen {
@@ -161,20 +169,20 @@ fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'
         | Call::ReadAll => return,
     };
     let began = calls.iter().map(|op| op.began).min().unwrap_or(0);
-    let deed = |ended| Deed { kind, id, payer, amount, began, ended };
+    let operation = |ended| Operation { kind, id, payer, amount, began, ended };
     let story = stories.entry(charge).or_default();
     let done = calls.iter().filter(|op| op.done().is_some()).map(|op| op.ended).min();
     let refused = calls.iter().filter_map(|op| Some((op.ended, op.rejection()?))).min();
-    story.deeds.extend(done.map(deed));
-    story.refused.extend(refused.map(|(ended, code)| (deed(ended), code)));
+    story.operations.extend(done.map(operation));
+    story.refused.extend(refused.map(|(ended, code)| (operation(ended), code)));
     if done.is_none() && refused.is_none() && calls.iter().any(|op| op.end == End::Info) {
-        story.deeds.push(deed(u64::MAX));
+        story.operations.push(operation(u64::MAX));
     }
 }
 
 /// What was acknowledged is possible together.
 fn adds_up(charge: &str, (story, asked): (&Story<'_>, i64), verdict: &mut Verdict) {
-    let pays: Vec<&Deed<'_>> = story.done(Kind::Pay).collect();
+    let pays: Vec<&Operation<'_>> = story.done(Kind::Pay).collect();
     verdict.expect(pays.len() <= 1 && pays.iter().all(|pay| pay.amount == asked), || {
         format!("{charge}: {asked} was to be paid once, and these have paid: {pays:?}")
     });
@@ -195,29 +203,33 @@ fn adds_up(charge: &str, (story, asked): (&Story<'_>, i64), verdict: &mut Verdic
 }
 
 /// Whether something may have been done that explains a no.
-fn has_reason((story, asked): (&Story<'_>, i64), (deed, code): (&Deed<'_>, &str)) -> bool {
-    let may = |kind| story.possible(kind, deed.ended).next().is_some();
-    match (deed.kind, code) {
+fn has_reason(
+    (story, asked): (&Story<'_>, i64),
+    (operation, code): (&Operation<'_>, &str),
+) -> bool {
+    let may = |kind| story.possible(kind, operation.ended).next().is_some();
+    match (operation.kind, code) {
         (Kind::Pay, "order_not_payable" | "returned") => {
-            deed.amount != asked || may(Kind::Pay) || may(Kind::Close)
+            operation.amount != asked || may(Kind::Pay) || may(Kind::Close)
         }
         (Kind::Close, "charge_paid") => may(Kind::Pay),
         (Kind::Refund | Kind::Share | Kind::Settle, "charge_unpaid") => {
-            !story.was_done(Kind::Pay, deed.began)
+            !story.was_done(Kind::Pay, operation.began)
         }
         (Kind::Share, "share_cap_exceeded") => {
-            let (_, others) = story.shared(None, (deed.began, deed.ended));
-            let all = others.saturating_add(deed.amount);
-            let refunds = story.possible(Kind::Refund, deed.ended).map(|refund| refund.amount);
+            let (_, others) = story.shared(None, (operation.began, operation.ended));
+            let all = others.saturating_add(operation.amount);
+            let refunds = story.possible(Kind::Refund, operation.ended).map(|refund| refund.amount);
             all > cap(asked)
                 || refunds.fold(all, i64::saturating_add) > asked.saturating_sub(fee(asked))
         }
         (Kind::ReturnShare, "order_not_payable" | "returned") => {
-            story.shared(Some(deed.payer), (deed.began, deed.ended)).0 < deed.amount
+            story.shared(Some(operation.payer), (operation.began, operation.ended)).0
+                < operation.amount
         }
         (Kind::Refund, "refund_exceeded") => {
-            let others = story.possible(Kind::Refund, deed.ended).map(|refund| refund.amount);
-            others.fold(deed.amount, i64::saturating_add) > asked
+            let others = story.possible(Kind::Refund, operation.ended).map(|refund| refund.amount);
+            others.fold(operation.amount, i64::saturating_add) > asked
         }
         // Once he was settled with, a merchant pays refunds himself.
         (Kind::Share | Kind::Settle, "sharing_finished") => may(Kind::Settle),
@@ -277,7 +289,7 @@ fn one(
             format!("line {index}: {seen:?} was paid by somebody else, or by nobody")
         });
 
-    let sum = |amount: i64, refund: &Deed<'_>| amount.saturating_add(refund.amount);
+    let sum = |amount: i64, refund: &Operation<'_>| amount.saturating_add(refund.amount);
     let told = story.done(Kind::Refund).filter(|refund| refund.ended < op.began).fold(0, sum);
     let most = story.possible(Kind::Refund, op.ended).fold(0, sum);
     verdict.expect((told..=most).contains(&seen.refunded), || {

@@ -16,7 +16,7 @@ enum Kind {
 
 /// What was asked of an offer under one key.
 #[derive(Clone, Copy, Debug)]
-struct Deed<'a> {
+struct Operation<'a> {
     kind: Kind,
     /// For whom, if it was accepted.
     user: &'a str,
@@ -33,20 +33,20 @@ struct Story<'a> {
     made: Option<(&'a str, &'a str, i64)>,
     /// Whether somebody was told that it can be accepted.
     is_open: bool,
-    deeds: Vec<Deed<'a>>,
-    refused: Vec<(Deed<'a>, &'a str)>,
+    operations: Vec<Operation<'a>>,
+    refused: Vec<(Operation<'a>, &'a str)>,
     seen: Vec<(&'a Op, &'a OfferSeen)>,
 }
 
 impl Story<'_> {
     /// Whether that may have been done before a moment.
     fn may(&self, kind: Kind, before: u64) -> bool {
-        self.deeds.iter().any(|deed| deed.kind == kind && deed.began < before)
+        self.operations.iter().any(|operation| operation.kind == kind && operation.began < before)
     }
 
     /// Whether that was done for certain before a moment.
     fn was(&self, kind: Kind, before: u64) -> bool {
-        self.deeds.iter().any(|deed| deed.kind == kind && deed.ended < before)
+        self.operations.iter().any(|operation| operation.kind == kind && operation.ended < before)
     }
 }
 
@@ -91,13 +91,13 @@ fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'
         return;
     };
     let began = calls.iter().map(|op| op.began).min().unwrap_or(0);
-    let deed = |ended| Deed { kind, user, began, ended };
+    let operation = |ended| Operation { kind, user, began, ended };
     let story = stories.entry(offer).or_default();
     let refused = calls.iter().filter_map(|op| Some((op.ended, op.rejection()?))).min();
-    story.deeds.extend(done.map(deed));
-    story.refused.extend(refused.map(|(ended, code)| (deed(ended), code)));
+    story.operations.extend(done.map(operation));
+    story.refused.extend(refused.map(|(ended, code)| (operation(ended), code)));
     if done.is_none() && refused.is_none() && calls.iter().any(|op| op.end == End::Info) {
-        story.deeds.push(deed(u64::MAX));
+        story.operations.push(operation(u64::MAX));
     }
 }
 
@@ -111,18 +111,20 @@ fn one(offer: &str, story: &Story<'_>, verdict: &mut Verdict) {
     verdict.expect(!(has(Kind::Accept) && has(Kind::Return)), || {
         format!("{offer}: its receiver was told that he has it, and its sender, too")
     });
-    let accepted = story.deeds.iter().filter(|deed| deed.kind == Kind::Accept);
-    for deed in accepted.filter(|deed| deed.ended != u64::MAX) {
-        verdict.expect(deed.user == receiver, || format!("{offer}: {deed:?}, and not {receiver}"));
+    let accepted = story.operations.iter().filter(|operation| operation.kind == Kind::Accept);
+    for operation in accepted.filter(|operation| operation.ended != u64::MAX) {
+        verdict.expect(operation.user == receiver, || {
+            format!("{offer}: {operation:?}, and not {receiver}")
+        });
     }
-    for (deed, code) in &story.refused {
-        let other = if deed.kind == Kind::Accept { Kind::Return } else { Kind::Accept };
+    for (operation, code) in &story.refused {
+        let other = if operation.kind == Kind::Accept { Kind::Return } else { Kind::Accept };
         let has_reason = match *code {
-            "offer_for_another" => deed.kind == Kind::Accept && deed.user != receiver,
-            "offer_ended" => story.may(other, deed.ended),
+            "offer_for_another" => operation.kind == Kind::Accept && operation.user != receiver,
+            "offer_ended" => story.may(other, operation.ended),
             _ => false,
         };
-        verdict.expect(has_reason, || format!("{offer}: {code} for no reason: {deed:?}"));
+        verdict.expect(has_reason, || format!("{offer}: {code} for no reason: {operation:?}"));
     }
 }
 

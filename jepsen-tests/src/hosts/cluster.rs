@@ -490,9 +490,9 @@ fn on_loopback(roles: &[Role]) -> anyhow::Result<Places> {
         let address = socket.local_addr()?;
         match role {
             Role::Node(_) => {
-                let door = TcpListener::bind("127.0.0.1:0")?;
-                addresses.insert(*role, door.local_addr()?.to_string());
-                proxies.stand_before(*role, door, address)?;
+                let listener = TcpListener::bind("127.0.0.1:0")?;
+                addresses.insert(*role, listener.local_addr()?.to_string());
+                proxies.stand_before(*role, listener, address)?;
                 behind.insert(*role, address);
             }
             Role::Gateway(_) | Role::Bank => {

@@ -49,16 +49,16 @@ impl Proxies {
     pub(crate) fn stand_before(
         &self,
         node: Role,
-        door: std::net::TcpListener,
+        listener: std::net::TcpListener,
         behind: SocketAddr,
     ) -> anyhow::Result<()> {
-        door.set_nonblocking(true)?;
-        let door = TcpListener::from_std(door)?;
+        listener.set_nonblocking(true)?;
+        let listener = TcpListener::from_std(listener)?;
         let shared = Arc::clone(&self.shared);
         tokio::spawn(async move {
             // A socket that can take nobody now may later.
             loop {
-                if let Ok((caller, from)) = door.accept().await {
+                if let Ok((caller, from)) = listener.accept().await {
                     tokio::spawn(Arc::clone(&shared).pass_on(caller, from, (node, behind)));
                 }
             }
@@ -95,8 +95,8 @@ impl Shared {
         from: SocketAddr,
         (node, behind): (Role, SocketAddr),
     ) {
-        let door = caller.local_addr().map_or(0, |door| door.port());
-        let who = self.who((from.port(), door));
+        let port = caller.local_addr().map_or(0, |address| address.port());
+        let who = self.who((from.port(), port));
         if let Some(who) = who {
             // Whoever begins while he is cut off waits like everybody else.
             self.until_whole((who, node), 0).await;
@@ -201,12 +201,12 @@ mod tests {
     #[tokio::test]
     async fn a_cut_holds_back_one_direction_until_it_is_healed() {
         let behind = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let door = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = door.local_addr().unwrap();
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
         let proxies = Proxies::new();
         let (one, other) = (Role::Gateway(1), Role::Node(1));
         proxies.know(one, std::process::id());
-        proxies.stand_before(other, door, behind.local_addr().unwrap()).unwrap();
+        proxies.stand_before(other, listener, behind.local_addr().unwrap()).unwrap();
         let mut caller = TcpStream::connect(address).await.unwrap();
         let (mut callee, _) = behind.accept().await.unwrap();
         let mut byte = [0_u8];

@@ -20,7 +20,7 @@ mod follow;
 
 use std::path::{Path, PathBuf};
 
-use access::tls::{Guests, Identity};
+use access::tls::{ClientAuth, Identity};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -91,10 +91,10 @@ impl Tls {
     }
 
     /// Who may pass a gateway's public door.
-    pub const fn callers(&self) -> Guests {
+    pub const fn callers(&self) -> ClientAuth {
         match self.clients {
-            Clients::Optional => Guests::Everybody,
-            Clients::Required => Guests::Certified,
+            Clients::Optional => ClientAuth::Everybody,
+            Clients::Required => ClientAuth::Certified,
         }
     }
 

@@ -400,12 +400,12 @@ impl Topology {
     /// Every address, and whose it is.
     fn addresses(&self) -> impl Iterator<Item = (String, &str)> {
         let nodes = self.nodes.iter().flat_map(|node| {
-            let of = |door: &str| format!("node {}'s `{door}`", node.id);
+            let of = |listener: &str| format!("node {}'s `{listener}`", node.id);
             let admin = node.admin.as_deref().map(|admin| (of("admin"), admin));
             [(of("grpc"), node.grpc.as_str())].into_iter().chain(admin)
         });
         let gateways = self.gateways.iter().zip(1_usize..).flat_map(|(gateway, number)| {
-            let of = |door: &str| format!("gateway {number}'s `{door}`");
+            let of = |listener: &str| format!("gateway {number}'s `{listener}`");
             let http = gateway.http.as_deref().map(|http| (of("http"), http));
             let admin = gateway.admin.as_deref().map(|admin| (of("admin"), admin));
             [(of("grpc"), gateway.grpc.as_str())].into_iter().chain(http).chain(admin)

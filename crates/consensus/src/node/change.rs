@@ -19,9 +19,9 @@ use openraft::error::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, ServerState};
 
 use super::{Node, Site};
-use crate::desk::Host;
 use crate::failpoint::Operation;
 use crate::raft::{DiskId, Member};
+use crate::responder::Host;
 use crate::roster::TurnedAway;
 use crate::runtime;
 use crate::transport::Lane;
@@ -142,7 +142,7 @@ impl Node {
     ) -> BoxFuture<'_, Result<Changed, ChangeError>> {
         Box::pin(async move {
             let site = Arc::clone(&self.0);
-            let host = site.desk.host(shard).ok_or(ChangeError::NotLeader { leader: None })?;
+            let host = site.responder.host(shard).ok_or(ChangeError::NotLeader { leader: None })?;
             // Take the turn here and not in the task: tasks start in any order, so a later call could overtake this one.
             let turn =
                 Arc::clone(&host.change).try_lock_owned().map_err(|_| ChangeError::UnderWay)?;

@@ -43,13 +43,13 @@ impl Node {
     /// Whether nothing may be led from here, for whatever reason.
     #[must_use]
     pub fn is_drained(&self) -> bool {
-        *self.0.desk.is_drained.borrow()
+        *self.0.responder.is_drained.borrow()
     }
 
     /// Whether the node is drained for a restart.
     #[must_use]
     pub fn is_restarting(&self) -> bool {
-        *self.0.desk.is_restarting.borrow()
+        *self.0.responder.is_restarting.borrow()
     }
 
     /// Drains the node by an operator's wish; or ends that, and whatever else it is drained for. Says whether anything was
@@ -97,7 +97,7 @@ impl Site {
     ) -> Result<bool, DrainError> {
         // Who is drained already, and asks again because no answer came, takes nobody's leader away.
         if drains
-            && !*self.desk.is_drained.borrow()
+            && !*self.responder.is_drained.borrow()
             && let Some(shard) = self.without_heir()
         {
             return Err(DrainError::NoHeir(shard));
@@ -125,13 +125,13 @@ impl Site {
     }
 
     fn obey(&self, marks: Marks) {
-        self.desk.is_restarting.send_replace(marks.for_restart);
-        self.desk.is_drained.send_replace(marks.by_wish || marks.for_restart);
+        self.responder.is_restarting.send_replace(marks.for_restart);
+        self.responder.is_drained.send_replace(marks.by_wish || marks.for_restart);
     }
 
     /// A shard that this node leads and that nobody else may lead.
     fn without_heir(&self) -> Option<u16> {
-        let hosts = self.desk.hosts();
+        let hosts = self.responder.hosts();
         let alone = hosts.iter().find(|host| {
             let metrics = host.raft.metrics();
             let metrics = metrics.borrow_watched();

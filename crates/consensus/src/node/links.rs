@@ -61,11 +61,11 @@ fn begin(site: &Site, peer: u64) -> watch::Sender<bool> {
         runtime::spawn(site.roads.keep_up((Arc::clone(&link), lane), roster, stop.subscribe()));
     }
     runtime::spawn(failover::watch_peer(
-        Arc::clone(&site.desk),
+        Arc::clone(&site.responder),
         Arc::clone(&link),
         stop.subscribe(),
     ));
-    runtime::spawn(beat::beat(Arc::clone(&site.desk), link, stop.subscribe()));
+    runtime::spawn(beat::beat(Arc::clone(&site.responder), link, stop.subscribe()));
     stop
 }
 

@@ -13,12 +13,12 @@ use super::{Node, OpenError, Site, Turns};
 use crate::checkpoint::{self, Mark};
 use crate::clock::{Clock, ClusterClock, SystemClocks, TimeSource};
 use crate::config::NodeConfig;
-use crate::desk::Desk;
 use crate::log_store::LogStore;
 use crate::machine::Shard;
 use crate::offload::Offload;
 use crate::placement::voters;
 use crate::register::Register;
+use crate::responder::Responder;
 use crate::roster::{Known, Roster};
 use crate::state::State;
 use crate::stop::{StopReason, StopSwitch};
@@ -113,7 +113,7 @@ impl Node {
             let clock = ClusterClock::new(clocks, Clock::new(roster.members().len()));
             let clock = Arc::new(clock.with_test_clock(config.test_clock));
             let (witness, going_down) = (Arc::new(Witness::default()), watch::Sender::new(false));
-            let (desk, calls) = Desk::new(
+            let (responder, calls) = Responder::new(
                 Arc::clone(&roster),
                 Arc::clone(&witness),
                 Arc::clone(&clock),
@@ -124,16 +124,16 @@ impl Node {
                     roster.record(*group, &mark.meta.last_membership);
                 }
                 if !log.is_pristine() || shard.state.mark().is_some() {
-                    desk.trace(*group);
+                    responder.trace(*group);
                 }
             }
             let left = config.shards.groups().filter(|group| roster.has_left(*group));
-            left.for_each(|group| desk.trace(group));
-            let desk = Arc::new(desk);
-            roads.lead_to(&desk);
+            left.for_each(|group| responder.trace(group));
+            let responder = Arc::new(responder);
+            roads.lead_to(&responder);
             Ok(Self(Arc::new(Site {
                 peers: Arc::new(Peers::new(roster, witness, offload)),
-                desk,
+                responder,
                 roads,
                 config,
                 log,

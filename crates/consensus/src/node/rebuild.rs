@@ -42,7 +42,7 @@ impl Site {
         let (site, rebuild) = (Arc::clone(self), Arc::new(rebuild));
         let (shard, from) = (rebuild.shard.number, rebuild.from);
         tracing::error!(shard, from, "the state is lost: a peer is asked for it");
-        self.desk.rebuilds.begin(Arc::clone(&rebuild));
+        self.responder.rebuilds.begin(Arc::clone(&rebuild));
         runtime::spawn(async move {
             // When it fails the node stops, and has said why.
             let _stopped = site.rebuild(&rebuild).await;
@@ -66,7 +66,7 @@ impl Site {
             tracing::info!(shard = group, index = mark.index, "the state is here again");
         }
         self.enter(log, shard).await?;
-        self.desk.rebuilds.end(group);
+        self.responder.rebuilds.end(group);
         Ok(())
     }
 
@@ -140,7 +140,7 @@ impl Site {
 
     /// Sends a peer that has lost its state the newest checkpoint of a group.
     pub(super) async fn send_state(&self, group: u16, to: u64) {
-        let Some(host) = self.desk.host(group) else { return };
+        let Some(host) = self.responder.host(group) else { return };
         let Some(mark) = host.shard.state.mark() else { return };
         let Some(vote) = host.log.vote().ok().flatten() else { return };
         let link = self.peers.link(to);

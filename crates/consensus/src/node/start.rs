@@ -15,7 +15,6 @@ use crate::beat::{self, NO_GROUP};
 use crate::checkpoint::Keeper;
 use crate::codec;
 use crate::config::NodeConfig;
-use crate::desk::Host;
 use crate::failpoint::Operation;
 use crate::leadership::{self, Leadership};
 use crate::log_store::LogStore;
@@ -28,6 +27,7 @@ use crate::raft::{Member, Raft};
 use crate::reads::Reads;
 use crate::rebuild::Rebuild;
 use crate::replica::Replica;
+use crate::responder::Host;
 use crate::runtime;
 use crate::space::{self, Room};
 use crate::spill::Spiller;
@@ -91,8 +91,8 @@ impl Node {
             for (raft, log, shard) in groups {
                 site.run_group(raft, log, shard);
             }
-            let (desk, peers) = (Arc::clone(&site.desk), Arc::clone(&site.peers));
-            runtime::spawn(beat::tend(desk, peers, site.going_down.subscribe()));
+            let (responder, peers) = (Arc::clone(&site.responder), Arc::clone(&site.peers));
+            runtime::spawn(beat::tend(responder, peers, site.going_down.subscribe()));
             site.begin_scrub();
             let calls = site.calls.lock().unwrap_or_else(PoisonError::into_inner).take();
             if let Some(calls) = calls {
@@ -236,7 +236,7 @@ impl Site {
 
         let group = shard.number;
         let host = Arc::new(Host::new(raft.clone(), shard.clone(), log.clone()));
-        self.desk.open(Arc::clone(&host));
+        self.responder.open(Arc::clone(&host));
         let (shown, leadership) = watch::channel(Leadership::default());
         runtime::spawn(leadership::follow(Arc::clone(&host), shown, host.ends.subscribe()));
         let keeper = Arc::new(Keeper {
@@ -268,7 +268,7 @@ impl Site {
         if self.peers.roster.is_settled() {
             return Ok(());
         }
-        let traces = self.desk.traces();
+        let traces = self.responder.traces();
         let is_ours = |group: &u16| {
             let first = voters(*group, &self.config).first().copied();
             first == Some(self.config.node_id) && !traces.contains(group)
@@ -318,7 +318,7 @@ impl Site {
     }
 
     async fn make(&self, group: u16, members: BTreeMap<u64, Member>) -> Result<(), StopReason> {
-        let Some(host) = self.desk.host(group) else { return Ok(()) };
+        let Some(host) = self.responder.host(group) else { return Ok(()) };
         tracing::info!(group, nodes = ?members.keys().collect::<Vec<_>>(), "making a new group");
         match host.raft.initialize(members).await {
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),

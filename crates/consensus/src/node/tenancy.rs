@@ -19,13 +19,13 @@ use tokio::sync::mpsc;
 use super::OpenError;
 use super::Site;
 use super::open::open_shard;
-use crate::desk::Call;
 use crate::failpoint::Operation;
 use crate::log_store::LogStore;
 use crate::machine::Shard;
 use crate::messages::Foreign;
 use crate::rebuild::Rebuild;
 use crate::replica::Replica;
+use crate::responder::Call;
 use crate::runtime;
 use crate::stop::StopReason;
 
@@ -64,7 +64,7 @@ pub(super) async fn run(site: Arc<Site>, mut calls: mpsc::Receiver<Call>) {
 impl Site {
     /// Runs a group that a leader has sent something of.
     async fn join(self: &Arc<Self>, group: u16) -> Result<(), StopReason> {
-        if self.desk.host(group).is_some() || self.desk.rebuilds.get(group).is_some() {
+        if self.responder.host(group).is_some() || self.responder.rebuilds.get(group).is_some() {
             return Ok(());
         }
         Operation::JoinCalled.reached();
@@ -141,12 +141,12 @@ impl Site {
             return Ok(());
         }
         Operation::LeaveCovered.reached();
-        self.desk.trace(group);
+        self.responder.trace(group);
         self.peers.roster.set_left(group, true);
         self.keep_roster().await?;
         Operation::LeaveKept.reached();
 
-        self.desk.close(group);
+        self.responder.close(group);
         self.change_replicas(|replicas| {
             replicas.remove(&group);
         });

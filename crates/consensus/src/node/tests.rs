@@ -162,12 +162,12 @@ async fn a_leader_whose_checkpoints_are_behind_takes_no_more() {
     replica.read_index().await.unwrap();
 
     // It will not catch up by waiting: others may have the room that it lacks.
-    let (desk, state) = (&cluster.nodes[&1].node.0.desk, &replica.host.shard.state);
-    assert!(desk.has_room());
+    let (responder, state) = (&cluster.nodes[&1].node.0.responder, &replica.host.shard.state);
+    assert!(responder.has_room());
     state.set_lacks_room(true);
     let refused = replica.propose(bytes.clone()).await.unwrap_err();
     assert!(matches!(refused, ProposeError::NotProposed { why: Refused::DiskFull, .. }));
-    assert!(!desk.has_room(), "it should not lead");
+    assert!(!responder.has_room(), "it should not lead");
     state.set_lacks_room(false);
     replica.checkpoint().await.unwrap();
     replica.propose(bytes).await.unwrap();

@@ -13,8 +13,8 @@ use tokio_stream::wrappers::ReceiverStream;
 
 use super::{Message, Refusal};
 use crate::codec;
-use crate::desk::{Desk, Host};
 use crate::messages::{AppendAnswer, AppendRequest};
+use crate::responder::{Host, Responder};
 use crate::runtime;
 
 /// Requests of one session that may be under way; the sender keeps to the same number.
@@ -33,14 +33,14 @@ impl Sessions {
     /// Hands a request to its session, beginning one if its number is new.
     pub(super) async fn take(
         &mut self,
-        desk: &Arc<Desk>,
+        responder: &Arc<Responder>,
         question: Message,
         answers: &mpsc::Sender<Message>,
     ) {
         let (group, request) = (question.group, question.request);
         let refuse = |refusal| Message::answer(group, request, Err(refusal));
         let decoded = AppendRequest::decode(&question.head, question.bodies);
-        let host = u16::try_from(group).ok().and_then(|group| desk.host(group));
+        let host = u16::try_from(group).ok().and_then(|group| responder.host(group));
         let (decoded, host) = match (decoded, host) {
             (Ok(decoded), Some(host)) => (decoded, host),
             (Err(error), _) => {
@@ -49,7 +49,7 @@ impl Sessions {
                 return;
             }
             (_, None) => {
-                desk.wanted_by_leader(group);
+                responder.wanted_by_leader(group);
                 let _gone = answers.send(refuse(Refusal::NotRunning)).await;
                 return;
             }

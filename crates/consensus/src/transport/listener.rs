@@ -9,7 +9,7 @@ use tokio::sync::{Semaphore, mpsc, watch};
 
 use super::lanes::Sessions;
 use super::{Kind, Lane, Message, Refusal};
-use crate::desk::{Asker, Desk};
+use crate::responder::{Asker, Responder};
 use crate::runtime;
 
 /// Questions of one lane that are worked on at a time. Past it the lane is read no further, and its sender's queue
@@ -18,7 +18,7 @@ const CONCURRENT_MAX: usize = 512;
 
 /// The listening end of one lane.
 pub(super) struct Listener {
-    desk: Arc<Desk>,
+    responder: Arc<Responder>,
     asker: Asker,
     lane: Lane,
     sessions: Sessions,
@@ -39,17 +39,17 @@ impl Listener {
     /// Somebody who was greeted, on one of his lanes. Answers go to `answers`, which ends when the listener is dropped and
     /// nothing is worked on any more.
     pub(super) fn new(
-        desk: Arc<Desk>,
+        responder: Arc<Responder>,
         (asker, lane): (Asker, Lane),
         answers: mpsc::Sender<Message>,
     ) -> Self {
         let (sessions, room) = (Sessions::default(), Arc::new(Semaphore::new(CONCURRENT_MAX)));
-        Self { desk, asker, lane, sessions, room, answers }
+        Self { responder, asker, lane, sessions, room, answers }
     }
 
     /// Turns true when the node goes down: the lane ends then.
     pub(super) fn going_down(&self) -> watch::Receiver<bool> {
-        self.desk.going_down.clone()
+        self.responder.going_down.clone()
     }
 
     /// Waits until nobody wants to hear the answers any more.
@@ -60,24 +60,24 @@ impl Listener {
     /// Takes questions in, waiting only for room to work on them. `false`: the lane is to be cut.
     pub(super) async fn hear(&mut self, questions: Vec<Message>) -> bool {
         let Asker { node, disk } = self.asker;
-        if !self.desk.roster.is_welcome(node, disk) {
+        if !self.responder.roster.is_welcome(node, disk) {
             tracing::error!(node, "a node's data directory is not the one recorded");
             return false;
         }
         for question in questions {
             // Before anything is answered: what the answer makes the leader do, its peers have to know of.
             if !question.acked.is_empty() {
-                self.desk.hear_acked(self.asker, question.group, &question.acked);
+                self.responder.hear_acked(self.asker, question.group, &question.acked);
             }
             if Kind::from_number(question.kind) == Some(Kind::Append) {
-                self.sessions.take(&self.desk, question, &self.answers).await;
+                self.sessions.take(&self.responder, question, &self.answers).await;
                 continue;
             }
             let Ok(turn) = Arc::clone(&self.room).acquire_owned().await else { return false };
-            let (desk, answers) = (Arc::clone(&self.desk), self.answers.clone());
+            let (responder, answers) = (Arc::clone(&self.responder), self.answers.clone());
             let asker = self.asker;
             runtime::spawn(async move {
-                answer(&desk, asker, question, &answers).await;
+                answer(&responder, asker, question, &answers).await;
                 drop(turn);
             });
         }
@@ -85,11 +85,16 @@ impl Listener {
     }
 }
 
-async fn answer(desk: &Desk, asker: Asker, question: Message, answers: &mpsc::Sender<Message>) {
+async fn answer(
+    responder: &Responder,
+    asker: Asker,
+    question: Message,
+    answers: &mpsc::Sender<Message>,
+) {
     let (group, request) = (question.group, question.request);
     let answer = match (Kind::from_number(question.kind), u16::try_from(group)) {
         (Some(kind), Ok(group)) => {
-            desk.answer(asker, group, kind, (question.head, question.bodies)).await
+            responder.answer(asker, group, kind, (question.head, question.bodies)).await
         }
         (None, _) | (_, Err(_)) => Err(Refusal::Unreadable),
     };

@@ -9,13 +9,13 @@ use tokio::sync::watch;
 
 use super::dial::{Way, dial};
 use super::{Lane, Link};
-use crate::desk::Desk;
+use crate::responder::Responder;
 use crate::roster::Roster;
 
 /// A network between nodes.
 pub(crate) trait Network: Send + Sync {
     /// Says where questions to this node go: to its desk, from now on.
-    fn lead_to(&self, desk: &Arc<Desk>);
+    fn lead_to(&self, responder: &Arc<Responder>);
 
     /// Keeps one lane up until `stop` changes or its sender goes: greets the peer, puts the lane into service with
     /// [`Link::connect`], carries, takes it out of service when it breaks, and begins again after a pause.
@@ -50,8 +50,8 @@ impl Roads {
         Self(network)
     }
 
-    pub(crate) fn lead_to(&self, desk: &Arc<Desk>) {
-        self.0.lead_to(desk);
+    pub(crate) fn lead_to(&self, responder: &Arc<Responder>) {
+        self.0.lead_to(responder);
     }
 
     pub(crate) fn keep_up(
@@ -69,7 +69,7 @@ struct Grpc {
 }
 
 impl Network for Grpc {
-    fn lead_to(&self, _desk: &Arc<Desk>) {
+    fn lead_to(&self, _responder: &Arc<Responder>) {
         // The service is mounted by whoever has the server.
     }
 

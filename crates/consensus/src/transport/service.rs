@@ -16,7 +16,7 @@ use super::{
     FRAME_BYTES, Lane, PARCEL_READ_BYTES_MAX, PROBE_SELDOM, Parcel, QUEUE_MESSAGES_MAX,
     WINDOW_BYTES, parcels,
 };
-use crate::desk::{Asker, Desk};
+use crate::responder::{Asker, Responder};
 use crate::roster::TurnedAway;
 use crate::runtime;
 
@@ -29,14 +29,15 @@ pub(super) const OTHER_CERTIFICATE: Code = Code::Unauthenticated;
 /// Where peers' lanes end. Mount it on the node's gRPC server.
 #[derive(Clone, Debug)]
 pub struct PeerService {
-    desk: Arc<Desk>,
+    responder: Arc<Responder>,
     with_tls: bool,
 }
 
 impl PeerService {
     /// With TLS, every lane comes with what its certificate says.
-    pub(crate) fn new(desk: Arc<Desk>, with_tls: bool) -> PeerServer<Self> {
-        PeerServer::new(Self { desk, with_tls }).max_decoding_message_size(PARCEL_READ_BYTES_MAX)
+    pub(crate) fn new(responder: Arc<Responder>, with_tls: bool) -> PeerServer<Self> {
+        PeerServer::new(Self { responder, with_tls })
+            .max_decoding_message_size(PARCEL_READ_BYTES_MAX)
     }
 }
 
@@ -62,14 +63,14 @@ impl Peer for PeerService {
         &self,
         request: Request<Streaming<Parcel>>,
     ) -> Result<Response<Self::LaneStream>, Status> {
-        if *self.desk.going_down.borrow() {
+        if *self.responder.going_down.borrow() {
             return Err(Status::unavailable("the node is going down"));
         }
         let certified = request.extensions().get().copied();
         let mut inbound = request.into_inner();
         let first = inbound.message().await?.and_then(|parcel| parcel.greeting);
         let greeting = first.ok_or_else(|| Status::invalid_argument("no greeting"))?;
-        let roster = &self.desk.roster;
+        let roster = &self.responder.roster;
         let admitted =
             self.compare(greeting.node, certified).and_then(|()| roster.admit_dialler(&greeting));
         let disk = admitted.map_err(|away| {
@@ -94,7 +95,7 @@ impl Peer for PeerService {
 
         let (answers, outbound) = mpsc::channel(QUEUE_MESSAGES_MAX);
         let asker = Asker { node: greeting.node, disk };
-        let listener = Listener::new(Arc::clone(&self.desk), (asker, lane), answers);
+        let listener = Listener::new(Arc::clone(&self.responder), (asker, lane), answers);
         runtime::spawn(read(listener, inbound));
 
         let ours = Parcel {

@@ -19,7 +19,7 @@ use super::listener::Listener;
 use super::proto::Greeting;
 use super::roads::{Network, Roads};
 use super::{Lane, Link, Message, QUEUE_MESSAGES_MAX};
-use crate::desk::{Asker, Desk};
+use crate::responder::{Asker, Responder};
 use crate::roster::{Roster, TurnedAway};
 use crate::runtime;
 
@@ -203,10 +203,10 @@ impl Way {
 }
 
 impl Network for SimNetwork {
-    fn lead_to(&self, desk: &Arc<Desk>) {
+    fn lead_to(&self, responder: &Arc<Responder>) {
         let (calls, coming) = mpsc::channel(CALLS_MAX);
-        lock(&self.0.nodes).insert(desk.roster.node, calls);
-        runtime::spawn(take_calls(Arc::clone(desk), coming));
+        lock(&self.0.nodes).insert(responder.roster.node, calls);
+        runtime::spawn(take_calls(Arc::clone(responder), coming));
     }
 
     fn keep_up(
@@ -237,18 +237,18 @@ impl Network for SimNetwork {
 }
 
 /// Greets whoever calls, and listens to him, as long as the node is there.
-async fn take_calls(desk: Arc<Desk>, mut calls: mpsc::Receiver<Call>) {
+async fn take_calls(responder: Arc<Responder>, mut calls: mpsc::Receiver<Call>) {
     while let Some(Call { greeting, mut questions, answers, greeted }) = calls.recv().await {
-        let admitted = desk.roster.admit_dialler(&greeting);
+        let admitted = responder.roster.admit_dialler(&greeting);
         let lane = Lane::from_number(greeting.lane);
-        let (Ok(disk), Some(lane), false) = (admitted, lane, *desk.going_down.borrow()) else {
+        let (Ok(disk), Some(lane), false) = (admitted, lane, *responder.going_down.borrow()) else {
             // A node that goes down, or hears of a lane it does not know, answers nothing.
             let _gone = admitted.err().map(|away| greeted.send(Err(away)));
             continue;
         };
         let asker = Asker { node: greeting.node, disk };
-        let mut listener = Listener::new(Arc::clone(&desk), (asker, lane), answers);
-        let _gone = greeted.send(Ok(desk.roster.greeting(greeting.node, greeting.lane)));
+        let mut listener = Listener::new(Arc::clone(&responder), (asker, lane), answers);
+        let _gone = greeted.send(Ok(responder.roster.greeting(greeting.node, greeting.lane)));
         runtime::spawn(async move {
             let mut going_down = listener.going_down();
             loop {

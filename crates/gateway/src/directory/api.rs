@@ -9,7 +9,7 @@ use ledger::TenantId;
 use ledger::directory::Name;
 use tonic::{Request, Response, Status};
 use wire::convert::{
-    Behalf, Intent, Refusal, ToIntent, account_name, invalid, named_account, read_alias,
+    Intent, Refusal, TenantContext, ToIntent, account_name, invalid, named_account, read_alias,
 };
 use wire::proto::v1;
 use wire::proto::v1::directory_server::Directory;
@@ -87,7 +87,7 @@ impl Api {
                 return Err(Refusal::DirectoryUnread);
             }
             let directory = follower.known();
-            named_account("alias", &alias, Behalf::new(grant.tenant, &directory))
+            named_account("alias", &alias, TenantContext::new(grant.tenant, &directory))
         };
         let mut account = known(grant, &self.follower);
         if account.is_err() {

@@ -7,7 +7,7 @@ use ledger::{Annotated, Child, ChildScan, Direction, OrderId, Rejection};
 use products::merchant::{NumberedRefund, Refund, refunds_of};
 use runtime::Instant;
 use tonic::{Code, Status};
-use wire::convert::{self, Behalf, ChargeId, RefundId};
+use wire::convert::{self, ChargeId, RefundId, TenantContext};
 use wire::proto::v1;
 use wire::status;
 
@@ -17,40 +17,40 @@ use crate::api::refused;
 impl Reads {
     pub(crate) async fn charge(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::GetChargeRequest,
         deadline: Instant,
     ) -> Result<v1::Charge, Status> {
         let id = convert::charge_id("name", &asked.name).map_err(refused)?;
-        self.charge_by_id(behalf, id, (asked.stale_ok, deadline)).await
+        self.charge_by_id(context, id, (asked.stale_ok, deadline)).await
     }
 
     pub(crate) async fn charge_by_id(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         id: ChargeId,
         (stale_ok, deadline): (bool, Instant),
     ) -> Result<v1::Charge, Status> {
         let ((order, now, position), annotation) =
-            self.annotated_order(behalf, id.order(), (stale_ok, deadline)).await?;
+            self.annotated_order(context, id.order(), (stale_ok, deadline)).await?;
         let (memo, metadata) = convert::annotation_fields(&annotation);
         Ok(v1::Charge { memo, metadata, ..convert::charge(&order, now, position) })
     }
 
     pub(crate) async fn refund(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         id: RefundId,
         deadline: Instant,
     ) -> Result<v1::Refund, Status> {
-        let (charge, ..) = match self.order(behalf, id.charge().order(), (false, deadline)).await {
+        let (charge, ..) = match self.order(context, id.charge().order(), (false, deadline)).await {
             Err(status) if status.code() == Code::NotFound => return Err(no_refund()),
             found => found?,
         };
         let (refund, child) = self.refund_record(id, deadline).await?;
         let objects = [Annotated::Transfer(refund.transfer)];
         let annotations =
-            self.annotations(refund.transfer.shard, behalf.tenant, &objects, deadline).await?;
+            self.annotations(refund.transfer.shard, context.tenant, &objects, deadline).await?;
         let (memo, metadata) = convert::annotation_fields(read(annotations.first())?);
         Ok(v1::Refund { memo, metadata, ..read(convert::refund(&charge, &child))? })
     }
@@ -58,18 +58,18 @@ impl Reads {
     /// Asks every shard that has a bucket of the merchant.
     pub(crate) async fn find_refund(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::FindRefundRequest,
         deadline: Instant,
     ) -> Result<v1::Refund, Status> {
-        let number = convert::refund_number(asked, behalf).map_err(refused)?;
+        let number = convert::refund_number(asked, context).map_err(refused)?;
         let (scans, shards) = ([ChildScan::newest(number.parent())], self.router.shards());
         let homes: BTreeSet<u16> =
             number.merchant.all_buckets().map(|bucket| shards.shard(bucket.slot())).collect();
         let reads = homes.into_iter().map(|shard| self.children(shard, &scans, deadline));
         let found = try_join_all(reads).await?.into_iter().flatten().flatten().next();
         let used = read(NumberedRefund::read(&found.ok_or_else(no_refund)?.value))?;
-        self.refund(behalf, RefundId::new(used.charge.into(), used.transfer), deadline).await
+        self.refund(context, RefundId::new(used.charge.into(), used.transfer), deadline).await
     }
 
     /// A refund among the at most 50 of its charge. The caller has checked the charge's tenant.

@@ -4,7 +4,7 @@ use ledger::codec;
 use ledger::lists::{Slice, Window};
 use runtime::Instant;
 use tonic::Status;
-use wire::convert::Behalf;
+use wire::convert::TenantContext;
 use wire::lists::{List, ListRequest, Page, Pager};
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
@@ -14,11 +14,11 @@ use super::{Ask, Reads, read, refused};
 impl Reads {
     pub(crate) async fn list<R: ListRequest>(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         request: &R,
         deadline: Instant,
     ) -> Result<Page<R::Row>, Status> {
-        let (list, query) = request.read(behalf).map_err(refused)?;
+        let (list, query) = request.read(context).map_err(refused)?;
         let shards = self.router.shards();
         let home = list.home().map(|id| shards.shard(id.slot()));
         let groups = home.map_or(0..shards.count(), |shard| shard..shard.saturating_add(1));

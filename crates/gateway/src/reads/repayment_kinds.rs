@@ -11,7 +11,7 @@ use ledger::AccountKind;
 use products::repayment::Body;
 use runtime::Instant;
 use tonic::{Code, Status};
-use wire::convert::{Behalf, RepaymentId, named_account, repayment_id, repayment_kind};
+use wire::convert::{RepaymentId, TenantContext, named_account, repayment_id, repayment_kind};
 use wire::proto::v1;
 
 use super::{Reads, refused};
@@ -23,13 +23,13 @@ impl Reads {
     /// A page of a statement, with what its repayments are.
     pub(crate) async fn statement(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::ListPostingsRequest,
         deadline: Instant,
     ) -> Result<v1::ListPostingsResponse, Status> {
-        let mut page = self.postings(behalf, asked, deadline).await?;
+        let mut page = self.postings(context, asked, deadline).await?;
         let how = (asked.stale_ok, deadline);
-        self.tell_apart(behalf, &asked.parent, &mut page.postings, how).await?;
+        self.tell_apart(context, &asked.parent, &mut page.postings, how).await?;
         if asked.repayment_kind() != v1::RepaymentKind::Unspecified {
             page.postings.retain(|posting| posting.repayment_kind == asked.repayment_kind);
         }
@@ -39,12 +39,12 @@ impl Reads {
     /// Says in an account's postings what their repayments are.
     pub(crate) async fn tell_apart(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         account: &str,
         postings: &mut [v1::Posting],
         how: (bool, Instant),
     ) -> Result<(), Status> {
-        let account = named_account("parent", account, behalf).map_err(refused)?;
+        let account = named_account("parent", account, context).map_err(refused)?;
         // A shard's own accounts have everybody's repayments, and reconciliation reads all of their lines.
         if AccountKind::reserves(account) {
             return Ok(());
@@ -55,7 +55,7 @@ impl Reads {
         let mut kinds: BTreeMap<RepaymentId, v1::RepaymentKind> =
             elsewhere.into_iter().map(|id| (id, v1::RepaymentKind::Clearing)).collect();
         for some in beside.chunks(LOOK_UPS) {
-            let asking: Vec<_> = some.iter().map(|id| self.kind_of(behalf, *id, how)).collect();
+            let asking: Vec<_> = some.iter().map(|id| self.kind_of(context, *id, how)).collect();
             let found = try_join_all(asking).await?;
             kinds.extend(some.iter().copied().zip(found));
         }
@@ -69,14 +69,14 @@ impl Reads {
 
     async fn kind_of(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         id: RepaymentId,
         (stale_ok, deadline): (bool, Instant),
     ) -> Result<v1::RepaymentKind, Status> {
-        let mut read = self.order(behalf, id.order(), (stale_ok, deadline)).await;
+        let mut read = self.order(context, id.order(), (stale_ok, deadline)).await;
         // Another replica than the page's may have answered, one that lags: a filter would lose the line.
         if stale_ok && read.as_ref().is_err_and(|status| status.code() == Code::NotFound) {
-            read = self.order(behalf, id.order(), (false, deadline)).await;
+            read = self.order(context, id.order(), (false, deadline)).await;
         }
         match read {
             Ok((order, ..)) => Ok(repayment_kind(Body::of(&order).terms.kind)),

@@ -7,7 +7,7 @@ use products::customer::{Card, CardId};
 use products::repayment::{BankCard, Body};
 use runtime::Instant;
 use tonic::{Code, Status};
-use wire::convert::{self, Banks, Behalf, Refusal, invalid};
+use wire::convert::{self, Banks, Refusal, TenantContext, invalid};
 use wire::proto::v1;
 
 use super::repayment_kinds::LOOK_UPS;
@@ -21,12 +21,12 @@ impl Reads {
     /// The repayments that began within a page of events.
     pub(crate) async fn repayments(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::ListRepaymentsRequest,
         banks: &Banks,
         deadline: Instant,
     ) -> Result<v1::ListRepaymentsResponse, Status> {
-        let card = self.wanted_card(behalf, asked, deadline).await?;
+        let card = self.wanted_card(context, asked, deadline).await?;
         let (parent, after) = (asked.parent.clone(), asked.after.clone());
         let events = v1::ListEventsRequest {
             parent,
@@ -35,13 +35,13 @@ impl Reads {
             stale_ok: false,
             without_postings: true,
         };
-        let (page, limit) = self.events(behalf, &events, deadline).await?;
+        let (page, limit) = self.events(context, &events, deadline).await?;
         let begun: Vec<(OrderId, bool)> = page.events.iter().filter_map(may_begin).collect();
 
         let mut repayments = Vec::new();
         for some in begun.chunks(LOOK_UPS) {
             let asking = some.iter().map(|(id, _)| async move {
-                match self.order(behalf, *id, (false, deadline)).await {
+                match self.order(context, *id, (false, deadline)).await {
                     Err(status) if status.code() == Code::NotFound => Ok(None),
                     read => read.map(Some),
                 }
@@ -53,7 +53,7 @@ impl Reads {
                 let is_its =
                     |card: &Card| terms.from.iter().chain(&terms.to).any(|one| is(one, card));
                 if *is_funding == terms.from.is_some() && card.as_ref().is_none_or(is_its) {
-                    let directory = self.known(behalf)?;
+                    let directory = self.known(context)?;
                     repayments.push(convert::repayment(
                         (&order, now),
                         position,
@@ -71,17 +71,17 @@ impl Reads {
 
     async fn wanted_card(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::ListRepaymentsRequest,
         deadline: Instant,
     ) -> Result<Option<Card>, Status> {
         if asked.card.is_empty() {
             return Ok(None);
         }
-        let account = convert::named_account("parent", &asked.parent, behalf).map_err(refused)?;
+        let account = convert::named_account("parent", &asked.parent, context).map_err(refused)?;
         let wrong = |_| refused(Refusal::field("card", invalid::card(&asked.card)));
         let card: CardId = asked.card.parse().map_err(wrong)?;
-        self.card(behalf, (account, card), deadline).await.map(Some)
+        self.card(context, (account, card), deadline).await.map(Some)
     }
 }
 

@@ -6,7 +6,7 @@ use ledger::{ChildScan, Direction, Order, Rejection, TenantId, codec};
 use products::score::{self, Body, DailyCounts};
 use runtime::Instant;
 use tonic::{Code, Status};
-use wire::convert::{self, Behalf, Page, PageToken, Refusal};
+use wire::convert::{self, Page, PageToken, Refusal, TenantContext};
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::cluster::StatementQuestion;
 use wire::proto::cluster::read_reply::Answer;
@@ -23,12 +23,14 @@ impl Reads {
     /// The score record of the account with this name.
     pub(crate) async fn score(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         account: &str,
         deadline: Instant,
     ) -> Result<(Order, Body), Status> {
-        let account = convert::named_account("account", account, behalf).map_err(refused)?;
-        match self.order(behalf, score::record_id(behalf.tenant, account), (false, deadline)).await
+        let account = convert::named_account("account", account, context).map_err(refused)?;
+        match self
+            .order(context, score::record_id(context.tenant, account), (false, deadline))
+            .await
         {
             Ok((order, ..)) => read(Body::read(&order.body)).map(|body| (order, body)),
             Err(why) if why.code() == Code::NotFound => {
@@ -40,13 +42,13 @@ impl Reads {
 
     pub(crate) async fn score_changes(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::ListScoreChangesRequest,
         deadline: Instant,
     ) -> Result<v1::ListScoreChangesResponse, Status> {
         let limit = convert::page_size(asked.page_size).map_err(refused)?;
         let limit = read(u16::try_from(limit).ok())?;
-        let (Order { id, .. }, body) = self.score(behalf, &asked.account, deadline).await?;
+        let (Order { id, .. }, body) = self.score(context, &asked.account, deadline).await?;
         let mut token = PageToken::read(&asked.page_token, id.payee()).map_err(refused)?;
         // One more row tells whether there is a next page.
         let mut scan =

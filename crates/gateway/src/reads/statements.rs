@@ -25,7 +25,7 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::BatchListPostingsResponse, Status> {
         let WantedStatements { mut accounts, limit } =
-            WantedStatements::read(asked, grant.behalf()).map_err(refused)?;
+            WantedStatements::read(asked, grant.context()).map_err(refused)?;
         accounts.truncate(grant.charge(accounts.len().saturating_sub(1)).saturating_add(1));
 
         let shards = self.router.shards();

@@ -112,7 +112,7 @@ impl Payments for Api {
         call: Request<v1::GetAccountRequest>,
     ) -> Result<Response<v1::Account>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        self.reads.account(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+        self.reads.account(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
     }
 
     async fn get_hold(
@@ -120,7 +120,7 @@ impl Payments for Api {
         call: Request<v1::GetHoldRequest>,
     ) -> Result<Response<v1::Hold>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        self.reads.hold(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+        self.reads.hold(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
     }
 
     async fn list_postings(
@@ -128,7 +128,7 @@ impl Payments for Api {
         call: Request<v1::ListPostingsRequest>,
     ) -> Result<Response<v1::ListPostingsResponse>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        self.reads.statement(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+        self.reads.statement(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
     }
 
     async fn batch_list_postings(
@@ -144,6 +144,6 @@ impl Payments for Api {
         call: Request<v1::LookupOutcomeRequest>,
     ) -> Result<Response<v1::Outcome>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        self.reads.outcome(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+        self.reads.outcome(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
     }
 }

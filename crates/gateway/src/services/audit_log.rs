@@ -120,7 +120,7 @@ impl AuditLog for Api {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.auditor(&call).await?;
         let asked = call.get_ref();
         let actions = &audit_log::actions(asked).map_err(refused)?;
-        let account = named_account("subject", &asked.subject, grant.behalf());
+        let account = named_account("subject", &asked.subject, grant.context());
         let subject = &account.map_or_else(|_| asked.subject.clone(), |it| it.to_string());
         let (tenant, actor) = (asked.tenant, &asked.actor);
         let identity = ("audit", asked.action, tenant, subject, actor);

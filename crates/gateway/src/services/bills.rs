@@ -43,7 +43,7 @@ impl Pages {
     /// The next page; `None` after the last one.
     async fn next(&mut self, deadline: Instant) -> Result<Option<Vec<v1::Posting>>, Status> {
         let Some(asked) = self.asked.take() else { return Ok(None) };
-        let page = self.reads.postings(self.grant.behalf(), &asked, deadline).await?;
+        let page = self.reads.postings(self.grant.context(), &asked, deadline).await?;
         if !page.next_page_token.is_empty() {
             self.asked =
                 Some(v1::ListPostingsRequest { page_token: page.next_page_token, ..asked });
@@ -78,10 +78,10 @@ impl Api {
             until_time: until.map(timestamp),
             ..v1::ListPostingsRequest::default()
         };
-        let page = self.reads.postings(grant.behalf(), &asked, deadline).await?;
+        let page = self.reads.postings(grant.context(), &asked, deadline).await?;
         // Not a stale read: a follower may not know an account that was just opened.
         let asked = v1::GetAccountRequest { name: account.to_owned(), stale_ok: false };
-        let known = self.reads.account(grant.behalf(), &asked, deadline).await?;
+        let known = self.reads.account(grant.context(), &asked, deadline).await?;
         let nothing = known.posted.map(|posted| v1::Money { units_minor: 0, ..posted });
         let last = page.postings.into_iter().next();
         let (balance, post_time) = match last {
@@ -117,7 +117,7 @@ impl Api {
         let mut sums: BTreeMap<(i32, i32, i32), (u64, i64)> = BTreeMap::new();
         let mut pages = self.pages(grant, (&account, Some(since), until));
         while let Some(mut page) = pages.next(deadline).await? {
-            self.reads.tell_apart(grant.behalf(), &account, &mut page, (false, deadline)).await?;
+            self.reads.tell_apart(grant.context(), &account, &mut page, (false, deadline)).await?;
             for v1::Posting { kind, repayment_kind, side, amount, balance, .. } in page {
                 let amount = amount.map_or(0, |amount| amount.units_minor);
                 let balance = balance.map_or(0, |balance| balance.units_minor);
@@ -154,7 +154,7 @@ impl Api {
         })?;
         let (since, until) = (date.start(), date.plus_days(1).start());
         let account = v1::GetAccountRequest { name: asked.account.clone(), stale_ok: false };
-        let account = self.reads.account(grant.behalf(), &account, deadline).await?;
+        let account = self.reads.account(grant.context(), &account, deadline).await?;
         let now = account.position.and_then(|position| position.log_time);
         if moment("date", now.as_ref())? < until {
             let why = format!("{date} has not ended in China (UTC+8); use an earlier day");
@@ -239,7 +239,7 @@ impl Trade {
             stale_ok: false,
             without_postings: true,
         };
-        let (page, limit) = self.reads.events(self.grant.behalf(), &asked, deadline).await?;
+        let (page, limit) = self.reads.events(self.grant.context(), &asked, deadline).await?;
         let (since, until) = self.days;
         let at = |event: &v1::Event| event.time.as_ref().and_then(read_time).unwrap_or_default();
         let is_last =

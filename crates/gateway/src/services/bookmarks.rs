@@ -24,7 +24,7 @@ impl Bookmarks for Api {
     ) -> Result<Response<v1::GetBookmarkResponse>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let id = bookmark_id(grant.tenant, &call.get_ref().name).map_err(refused)?;
-        let order = match self.reads.order(grant.behalf(), id, (false, deadline)).await {
+        let order = match self.reads.order(grant.context(), id, (false, deadline)).await {
             Ok((order, ..)) => Some(order),
             Err(status) if status.code() == Code::NotFound => None,
             Err(status) => return Err(status),

@@ -9,7 +9,7 @@ use futures::future::try_join_all;
 use ledger::{AccountId, Buckets, Command, Currency, TenantId};
 use runtime::Instant;
 use tonic::{Code, Status};
-use wire::convert::{self, Behalf, Intent, Refusal};
+use wire::convert::{self, Intent, Refusal, TenantContext};
 use wire::proto::v1;
 
 use crate::api::{Api, refused};
@@ -73,15 +73,16 @@ impl Reads {
     /// What is pending for a merchant, bucket by bucket.
     pub(crate) async fn pending_balance(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         asked: &v1::GetPendingBalanceRequest,
         deadline: Instant,
     ) -> Result<v1::PendingBalance, Status> {
         let merchant =
-            convert::named_account("account", &asked.account, behalf).map_err(refused)?;
+            convert::named_account("account", &asked.account, context).map_err(refused)?;
         let how = (asked.stale_ok, deadline);
-        let (account, _) = self.account_by_id((behalf.tenant, merchant), how).await?;
-        let asking = merchant.all_buckets().map(|bucket| self.bucket((behalf.tenant, bucket), how));
+        let (account, _) = self.account_by_id((context.tenant, merchant), how).await?;
+        let asking =
+            merchant.all_buckets().map(|bucket| self.bucket((context.tenant, bucket), how));
         Ok(convert::pending_balance((merchant, account.currency), try_join_all(asking).await?))
     }
 }

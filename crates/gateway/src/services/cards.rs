@@ -85,8 +85,8 @@ impl Cards for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let (secret, asked) = (self.passwords()?.secret(), call.into_inner());
-        let (new, name) =
-            convert::card_to_verify(asked.clone(), grant.behalf(), &self.banks).map_err(refused)?;
+        let (new, name) = convert::card_to_verify(asked.clone(), grant.context(), &self.banks)
+            .map_err(refused)?;
         self.make_customer(&grant, (&asked.idempotency_key, &asked.account), &caller).await?;
         let (key, tenant, account, number) = (new.key, new.tenant, new.account, new.number.clone());
         let token = self.card_banks()?.token(new.bank.number, number.clone());
@@ -105,7 +105,7 @@ impl Cards for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let (call, code) =
-            convert::card_to_confirm(call.get_ref(), grant.behalf()).map_err(refused)?;
+            convert::card_to_confirm(call.get_ref(), grant.context()).map_err(refused)?;
         let count = |id| CardAction::CheckCode(call.card, id);
         let posted = self.check_holder(call, HolderCheck::Code(code), count, caller).await;
         posted.map(Response::new).map_err(no_such_card)
@@ -133,7 +133,7 @@ impl Cards for Api {
         let asked = call.get_ref();
         let intent = grant.read(asked).map_err(refused)?;
         let (owner, _) =
-            convert::named_card("name", &asked.name, grant.behalf()).map_err(refused)?;
+            convert::named_card("name", &asked.name, grant.context()).map_err(refused)?;
         let currency = self.currency_of(&grant, &convert::account_name(owner), &caller).await?;
         // The ledger would drop the events of an account with another tenant or currency.
         for account in &asked.accounts {

@@ -17,7 +17,7 @@ impl Api {
         asked: &v1::CreateChargeRequest,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        let make = new_charge(asked, grant.behalf(), self.tariff).map_err(refused)?;
+        let make = new_charge(asked, grant.context(), self.tariff).map_err(refused)?;
         self.check_merchant(("merchant_account", &make), caller.deadline).await?;
         self.carry_out(Ok(make), caller).await
     }
@@ -100,7 +100,7 @@ impl Charges for Api {
     ) -> Result<Response<v1::PendingBalance>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.reads
-            .pending_balance(grant.behalf(), call.get_ref(), deadline)
+            .pending_balance(grant.context(), call.get_ref(), deadline)
             .await
             .map(Response::new)
     }
@@ -110,9 +110,9 @@ impl Charges for Api {
         call: Request<v1::FindChargeRequest>,
     ) -> Result<Response<v1::Charge>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        let id = charge_by_number(call.get_ref(), grant.behalf()).map_err(refused)?;
+        let id = charge_by_number(call.get_ref(), grant.context()).map_err(refused)?;
         let how = (call.get_ref().stale_ok, deadline);
-        self.reads.charge_by_id(grant.behalf(), id, how).await.map(Response::new)
+        self.reads.charge_by_id(grant.context(), id, how).await.map(Response::new)
     }
 
     async fn get_refund(
@@ -121,7 +121,7 @@ impl Charges for Api {
     ) -> Result<Response<v1::Refund>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let id = refund_id("name", &call.get_ref().name).map_err(refused)?;
-        self.reads.refund(grant.behalf(), id, deadline).await.map(Response::new)
+        self.reads.refund(grant.context(), id, deadline).await.map(Response::new)
     }
 
     async fn find_refund(
@@ -129,7 +129,7 @@ impl Charges for Api {
         call: Request<v1::FindRefundRequest>,
     ) -> Result<Response<v1::Refund>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        self.reads.find_refund(grant.behalf(), call.get_ref(), deadline).await.map(Response::new)
+        self.reads.find_refund(grant.context(), call.get_ref(), deadline).await.map(Response::new)
     }
 
     async fn get_charge(
@@ -137,6 +137,6 @@ impl Charges for Api {
         call: Request<v1::GetChargeRequest>,
     ) -> Result<Response<v1::Charge>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        self.reads.charge(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+        self.reads.charge(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
     }
 }

@@ -14,7 +14,7 @@ impl Api {
         call: Request<impl ClosureRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let mut call = call.into_inner().read(grant.behalf()).map_err(refused)?;
+        let mut call = call.into_inner().read(grant.context()).map_err(refused)?;
         let is_privileged = match &mut call.action {
             Action::ForceClose | Action::Cancel | Action::Dismiss => {
                 grant.check_operates().map_err(refused)?;
@@ -91,13 +91,13 @@ impl Closures for Api {
         call: Request<v1::GetClosureRequest>,
     ) -> Result<Response<v1::Closure>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
-        let (behalf, how) = (grant.behalf(), (false, caller.deadline));
+        let (context, how) = (grant.context(), (false, caller.deadline));
         let account =
-            convert::named_account("account", &call.get_ref().account, behalf).map_err(refused)?;
+            convert::named_account("account", &call.get_ref().account, context).map_err(refused)?;
         // The account is read first, so a closed wallet is never shown without its swept money.
-        let (wallet, _) = self.reads.account_by_id((behalf.tenant, account), how).await?;
-        let id = Wallet { tenant: behalf.tenant, account }.closure();
-        let order = match self.reads.order(behalf, id, how).await {
+        let (wallet, _) = self.reads.account_by_id((context.tenant, account), how).await?;
+        let id = Wallet { tenant: context.tenant, account }.closure();
+        let order = match self.reads.order(context, id, how).await {
             Ok((order, ..)) => Some(order),
             Err(status) if status.code() == Code::NotFound => None,
             Err(status) => return Err(status),

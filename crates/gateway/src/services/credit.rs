@@ -23,7 +23,7 @@ impl Api {
     async fn start_activity(&self, call: &Request<impl ToIntent>, name: &str) -> Reply<v1::Posted> {
         let (grant, caller) = self.authorize_write(call)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
-        let line = LineId::within(name, grant.behalf()).map_err(refused)?;
+        let line = LineId::within(name, grant.context()).map_err(refused)?;
         Ok(with_activity(self.carry_out(Ok(intent), caller).await?, &line))
     }
 }
@@ -40,7 +40,7 @@ impl Credit for Api {
         call: Request<v1::OpenCreditLineRequest>,
     ) -> Reply<v1::Posted> {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
-        let account = named_account("account", &asked.account, grant.behalf()).map_err(refused)?;
+        let account = named_account("account", &asked.account, grant.context()).map_err(refused)?;
         let resource = LineId::new(account, &asked.product).to_string();
         Ok(Response::new(v1::Posted {
             resource,
@@ -78,8 +78,8 @@ impl Credit for Api {
 
     async fn pay_with_credit(&self, call: Request<v1::PayWithCreditRequest>) -> Reply<v1::Posted> {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
-        let line = LineId::read(&asked.name, grant.behalf()).map_err(refused)?;
-        let mut new = credit::new_purchase(asked, grant.behalf(), self.tariff).map_err(refused)?;
+        let line = LineId::read(&asked.name, grant.context()).map_err(refused)?;
+        let mut new = credit::new_purchase(asked, grant.context(), self.tariff).map_err(refused)?;
         new.order.pay = grant.allow(new.order.pay).map_err(refused)?;
         let posted = self.make_payment(&grant, &asked.idempotency_key, new, caller).await?;
         Ok(with_activity(posted, &line))
@@ -170,7 +170,7 @@ impl Credit for Api {
         call: Request<v1::GetCreditQuoteRequest>,
     ) -> Reply<v1::CreditQuote> {
         let reader = Reader::new(self, &call)?;
-        let quoted = Quoted::read(call.get_ref(), reader.behalf()).map_err(refused)?;
+        let quoted = Quoted::read(call.get_ref(), reader.context()).map_err(refused)?;
         let quote = quoted.on(reader.line(&quoted.line).await?);
         quote.map(Response::new).map_err(|why| status::rejection(&why, false))
     }

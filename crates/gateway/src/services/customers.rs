@@ -69,7 +69,7 @@ impl Api {
         asked: &v1::BindCardRequest,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        let new = new_card(asked, grant.behalf(), &self.banks).map_err(refused)?;
+        let new = new_card(asked, grant.context(), &self.banks).map_err(refused)?;
         let currency = self.currency_of(grant, &asked.account, &caller).await?;
         let asked = self.card_banks()?.token(new.bank.number, new.number.clone());
         let token = in_time(asked, caller.deadline).await;
@@ -103,8 +103,8 @@ impl Api {
     ) -> Result<(), Status> {
         let currency = self.currency_of(grant, account, caller).await?;
         let key = convert::key(key).map_err(refused)?;
-        let id = named_account("account", account, grant.behalf()).map_err(refused)?;
-        let make = customer_intent((key, grant.behalf().tenant), id, currency);
+        let id = named_account("account", account, grant.context()).map_err(refused)?;
+        let make = customer_intent((key, grant.context().tenant), id, currency);
         be_known(self.carry_out(Ok(make), caller.deadline).await)
     }
 
@@ -115,7 +115,7 @@ impl Api {
         caller: &Caller,
     ) -> Result<Currency, Status> {
         let asked = v1::GetAccountRequest { name: account.to_owned(), stale_ok: false };
-        let account = self.reads.account(grant.behalf(), &asked, caller.deadline).await?;
+        let account = self.reads.account(grant.context(), &asked, caller.deadline).await?;
         let code = account.posted.map(|money| money.currency_code).unwrap_or_default();
         Currency::from_code(&code).map_err(|why| status::rejection(&why.into(), false))
     }
@@ -131,13 +131,13 @@ impl Api {
         asked: &v1::GetCardBillRequest,
         caller: Caller,
     ) -> Result<v1::CardBill, Status> {
-        let named = named_card("name", &asked.name, grant.behalf()).map_err(refused)?;
-        let card = self.reads.card(grant.behalf(), named, caller.deadline).await?;
+        let named = named_card("name", &asked.name, grant.context()).map_err(refused)?;
+        let card = self.reads.card(grant.context(), named, caller.deadline).await?;
         let asked = self.card_banks()?.bill(card.bank, card.token);
         let said = in_time(asked, caller.deadline).await;
         let CardBill { bill, currency } = known_card(said, "name")?;
         let now = self.now(caller.deadline).await?;
-        Ok(convert::bill(named, (bill, currency), &*self.reads.known(grant.behalf())?, now))
+        Ok(convert::bill(named, (bill, currency), &*self.reads.known(grant.context())?, now))
     }
 }
 
@@ -251,7 +251,7 @@ impl Customers for Api {
     ) -> Result<Response<v1::Customer>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let asked = call.into_inner();
-        let found = self.reads.customer(grant.behalf(), &asked, &self.banks, deadline).await?;
+        let found = self.reads.customer(grant.context(), &asked, &self.banks, deadline).await?;
         Ok(Response::new(found))
     }
 
@@ -260,11 +260,11 @@ impl Customers for Api {
         call: Request<v1::GetCardRequest>,
     ) -> Result<Response<v1::Card>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
-        let behalf = grant.behalf();
-        let (account, card) = named_card("name", &call.get_ref().name, behalf).map_err(refused)?;
+        let context = grant.context();
+        let (account, card) = named_card("name", &call.get_ref().name, context).map_err(refused)?;
         let owner =
             v1::GetCustomerRequest { account: convert::account_name(account), stale_ok: false };
-        let owner = self.reads.customer(behalf, &owner, &self.banks, caller.deadline).await?;
+        let owner = self.reads.customer(context, &owner, &self.banks, caller.deadline).await?;
         let name = convert::card_name(account, card);
         let card = owner.cards.into_iter().find(|card| card.name == name);
         card.map(Response::new).ok_or_else(|| status::rejection(&Rejection::CardNotFound, false))

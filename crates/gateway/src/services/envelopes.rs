@@ -20,11 +20,11 @@ impl Api {
         asked: &v1::CreateEnvelopeRequest,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        let mut chance = [0; 32];
+        let mut seed = [0; 32];
         // Without it nobody can make a lucky envelope that cannot be foreseen.
-        let drawn = SysRng.try_fill_bytes(&mut chance);
+        let drawn = SysRng.try_fill_bytes(&mut seed);
         drawn.map_err(|_| status::failure(Failure::Overloaded, None))?;
-        let new = new_envelope(asked, grant.behalf(), chance).map_err(refused)?;
+        let new = new_envelope(asked, grant.context(), seed).map_err(refused)?;
         if let Some(payer) = new.pay.payer.filter(|_| asked.is_within_limits) {
             self.know_payer(grant, (&asked.idempotency_key, payer), &caller).await?;
         }
@@ -54,6 +54,6 @@ impl Envelopes for Api {
         call: Request<v1::GetEnvelopeRequest>,
     ) -> Result<Response<v1::Envelope>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        self.reads.envelope(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+        self.reads.envelope(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
     }
 }

@@ -109,7 +109,7 @@ impl Watcher {
                 Err(refusal) => return Some(Err(refused(refusal))),
             }
             let deadline = Instant::now().checked_add(ANSWER_MAX).expect("soon");
-            let looked = self.reads.events(self.grant.behalf(), &self.asked, deadline).await;
+            let looked = self.reads.events(self.grant.context(), &self.asked, deadline).await;
             // Who cannot be asked now, or does not know the account yet, is asked again.
             let events = looked.map(|(page, _)| page.events).unwrap_or_default();
             self.pause = if events.is_empty() {
@@ -134,7 +134,8 @@ impl Api {
         let place = place.ok_or_else(|| status::failure(Failure::Overloaded, None))?;
         let v1::WatchEventsRequest { parent, after, without_postings } = asked;
         // An alias may come to stand for another account: who watches goes on with this one.
-        let account = convert::named_account("parent", &parent, grant.behalf()).map_err(refused)?;
+        let account =
+            convert::named_account("parent", &parent, grant.context()).map_err(refused)?;
         let parent = convert::account_name(account);
         let mut asked = v1::ListEventsRequest {
             parent,
@@ -144,7 +145,7 @@ impl Api {
             without_postings,
         };
         // The first look shows whether there is such an account.
-        let (page, _) = self.reads.events(grant.behalf(), &asked, deadline).await?;
+        let (page, _) = self.reads.events(grant.context(), &asked, deadline).await?;
         asked.stale_ok = true;
         let watcher = Watcher {
             reads: Arc::clone(&self.reads),
@@ -173,10 +174,10 @@ impl Api {
         let callbacks = self.callbacks()?;
         let check = |url: &str| callbacks.check(url);
         let encrypt = |endpoint, value: &str| callbacks.encrypt_header(endpoint, value);
-        let new = new_endpoint(asked, grant.behalf(), check, encrypt).map_err(refused)?;
+        let new = new_endpoint(asked, grant.context(), check, encrypt).map_err(refused)?;
         let name = asked.account.clone();
         let account = v1::GetAccountRequest { name, stale_ok: false };
-        let account = self.reads.account(grant.behalf(), &account, caller.deadline).await?;
+        let account = self.reads.account(grant.context(), &account, caller.deadline).await?;
         let code = account.posted.map(|money| money.currency_code).unwrap_or_default();
         let currency =
             Currency::from_code(&code).map_err(|why| status::rejection(&why.into(), false))?;
@@ -202,7 +203,7 @@ impl Api {
         deadline: Instant,
     ) -> Result<v1::EndpointSecret, Status> {
         self.callbacks()?;
-        self.secret_of(&self.reads.endpoint(grant.behalf(), (account, false), deadline).await?)
+        self.secret_of(&self.reads.endpoint(grant.context(), (account, false), deadline).await?)
     }
 
     /// The keys that are in force for an endpoint.
@@ -256,7 +257,7 @@ impl Events for Api {
         call: Request<v1::ListEventsRequest>,
     ) -> Result<Response<v1::ListEventsResponse>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        let (page, _) = self.reads.events(grant.behalf(), &call.into_inner(), deadline).await?;
+        let (page, _) = self.reads.events(grant.context(), &call.into_inner(), deadline).await?;
         Ok(Response::new(page))
     }
 
@@ -303,7 +304,7 @@ impl Events for Api {
     ) -> Result<Response<v1::Endpoint>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let v1::GetEndpointRequest { account, stale_ok } = call.into_inner();
-        let found = self.reads.endpoint(grant.behalf(), (&account, stale_ok), deadline).await?;
+        let found = self.reads.endpoint(grant.context(), (&account, stale_ok), deadline).await?;
         Ok(Response::new(shown(&grant, &found)))
     }
 

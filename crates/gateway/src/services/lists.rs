@@ -14,7 +14,7 @@ impl Api {
         call: Request<R>,
     ) -> Result<Page<R::Row>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        self.reads.list(grant.behalf(), call.get_ref(), deadline).await
+        self.reads.list(grant.context(), call.get_ref(), deadline).await
     }
 }
 

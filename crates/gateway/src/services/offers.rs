@@ -17,7 +17,7 @@ impl Api {
         asked: &v1::CreateOfferRequest,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        let new = new_offer(asked, grant.behalf()).map_err(refused)?;
+        let new = new_offer(asked, grant.context()).map_err(refused)?;
         if let Some(payer) = new.pay.payer.filter(|_| asked.is_within_limits) {
             self.know_payer(grant, (&asked.idempotency_key, payer), &caller).await?;
         }
@@ -54,6 +54,6 @@ impl Offers for Api {
         call: Request<v1::GetOfferRequest>,
     ) -> Result<Response<v1::Offer>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        self.reads.offer(grant.behalf(), &call.into_inner(), deadline).await.map(Response::new)
+        self.reads.offer(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
     }
 }

@@ -5,7 +5,7 @@ use ledger::{Order, OrderId, Rejection, Time};
 use products::service::AbnormalOrder;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
-use wire::convert::{self, Behalf, Intent, ToIntent, named_service};
+use wire::convert::{self, Intent, TenantContext, ToIntent, named_service};
 use wire::lists::Pager;
 use wire::proto::v1;
 use wire::proto::v1::onboarding_server::Onboarding;
@@ -25,21 +25,21 @@ impl Api {
     /// Reads a service's record, with the log time and position of the read.
     pub(crate) async fn service_record(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         id: OrderId,
         deadline: Instant,
     ) -> Result<(Order, Time, v1::Position), Status> {
-        let found = self.reads.order(behalf, id, (false, deadline)).await;
+        let found = self.reads.order(context, id, (false, deadline)).await;
         found.map_err(|status| if status.code() == Code::NotFound { not_found() } else { status })
     }
 
     async fn show_service(
         &self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         id: OrderId,
         deadline: Instant,
     ) -> Reply<v1::Service> {
-        let (record, now, position) = self.service_record(behalf, id, deadline).await?;
+        let (record, now, position) = self.service_record(context, id, deadline).await?;
         convert::service(&record, now, position).map(Response::new).ok_or_else(not_found)
     }
 
@@ -121,13 +121,13 @@ impl Onboarding for Api {
     async fn get_service(&self, call: Request<v1::GetServiceRequest>) -> Reply<v1::Service> {
         let (grant, caller) = self.authorize_read(&call)?;
         let id = named_service("name", &call.get_ref().name).map_err(refused)?;
-        self.show_service(grant.behalf(), id, caller.deadline).await
+        self.show_service(grant.context(), id, caller.deadline).await
     }
 
     async fn find_service(&self, call: Request<v1::FindServiceRequest>) -> Reply<v1::Service> {
         let (grant, caller) = self.authorize_read(&call)?;
-        let id = convert::service_by_code(call.get_ref(), grant.behalf()).map_err(refused)?;
-        self.show_service(grant.behalf(), id, caller.deadline).await
+        let id = convert::service_by_code(call.get_ref(), grant.context()).map_err(refused)?;
+        self.show_service(grant.context(), id, caller.deadline).await
     }
 
     async fn list_services(
@@ -135,7 +135,7 @@ impl Onboarding for Api {
         call: Request<v1::ListServicesRequest>,
     ) -> Reply<v1::ListServicesResponse> {
         let (grant, caller) = self.authorize_read(&call)?;
-        let page = self.reads.list(grant.behalf(), call.get_ref(), caller.deadline).await?;
+        let page = self.reads.list(grant.context(), call.get_ref(), caller.deadline).await?;
         let (services, next_page_token) = (page.rows, page.next_page_token);
         Ok(Response::new(v1::ListServicesResponse { services, next_page_token }))
     }
@@ -149,7 +149,7 @@ impl Onboarding for Api {
         let id = named_service("service", &asked.service).map_err(refused)?;
         // This read also checks the tenant, which a scan of child records does not.
         let (Order { currency, .. }, ..) =
-            self.service_record(grant.behalf(), id, deadline).await?;
+            self.service_record(grant.context(), id, deadline).await?;
         let (parent, home) = (AbnormalOrder::parent(id), self.router.shards().shard(id.slot()));
         let pager = Pager::new(asked.query.as_ref(), home..home.saturating_add(1), &parent);
         let fetch = |shard, window: Window| async move {

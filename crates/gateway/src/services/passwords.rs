@@ -97,7 +97,7 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         let passwords = self.passwords()?;
         let NewPassword { owner, old, new } =
-            new_password(asked, grant.behalf()).map_err(refused)?;
+            new_password(asked, grant.context()).map_err(refused)?;
         let about = (asked.idempotency_key.as_str(), asked.account.as_str());
         self.make_customer(grant, about, &caller).await?;
         let made = async |password: Option<Password>| match password {
@@ -130,7 +130,7 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         self.passwords()?;
-        let shown = shown_password(asked, grant.behalf()).map_err(refused)?;
+        let shown = shown_password(asked, grant.context()).map_err(refused)?;
         self.ask_with_password(shown, Action::Prove, caller).await
     }
 

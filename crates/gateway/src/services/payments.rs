@@ -90,7 +90,7 @@ impl Api {
         asked: &v1::PayRequest,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        let new = new_payment(asked, grant.behalf(), self.tariff).map_err(refused)?;
+        let new = new_payment(asked, grant.context(), self.tariff).map_err(refused)?;
         self.make_payment(grant, &asked.idempotency_key, new, caller).await
     }
 
@@ -119,15 +119,15 @@ impl Api {
         asked: &v1::CreatePaymentCodeRequest,
         deadline: Instant,
     ) -> Result<v1::PaymentCode, Status> {
-        let behalf = grant.behalf();
-        let payer = named_account("account", &asked.account, behalf).map_err(refused)?;
+        let context = grant.context();
+        let payer = named_account("account", &asked.account, context).map_err(refused)?;
         let until = self.now(deadline).await?.plus_ms(CODE_GOOD_MS);
         let product = &asked.credit_product;
         if !product.is_empty() && !is_name(product) {
             let why = invalid::text(product, "is malformed", "a product such as pay-later");
             return Err(refused(Refusal::field("credit_product", why)));
         }
-        let code = self.payment_codes()?.write(behalf.tenant, payer, until, product);
+        let code = self.payment_codes()?.write(context.tenant, payer, until, product);
         Ok(v1::PaymentCode { code, expire_time: Some(timestamp(until)) })
     }
 
@@ -138,8 +138,8 @@ impl Api {
         asked: &v1::CollectChargeRequest,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        let behalf = grant.behalf();
-        let read = self.payment_codes()?.read(behalf.tenant, &asked.payment_code);
+        let context = grant.context();
+        let read = self.payment_codes()?.read(context.tenant, &asked.payment_code);
         let wrong = || {
             Refusal::field(
                 "payment_code",
@@ -147,7 +147,7 @@ impl Api {
             )
         };
         let shown = read.ok_or_else(|| refused(wrong()))?;
-        let mut new = collected_charge(asked, behalf, self.tariff, shown).map_err(refused)?;
+        let mut new = collected_charge(asked, context, self.tariff, shown).map_err(refused)?;
         if let Some((_, product)) = asked.payment_code.split_once(PRODUCT)
             && !product.is_empty()
         {
@@ -179,7 +179,7 @@ impl Api {
         (key, payer): (&str, AccountId),
         caller: &Caller,
     ) -> Result<(), Status> {
-        if self.reads.has_customer(grant.behalf(), payer, caller.deadline).await? {
+        if self.reads.has_customer(grant.context(), payer, caller.deadline).await? {
             return Ok(());
         }
         self.make_customer(grant, (key, &account_name(payer)), caller).await

@@ -24,7 +24,7 @@ impl Api {
         caller: Caller,
     ) -> Result<Vec<v1::Outcome>, Status> {
         grant.charge_one().map_err(status::rate_limited)?;
-        let transfers = new_payroll(asked, grant.behalf()).map_err(refused)?;
+        let transfers = new_payroll(asked, grant.context()).map_err(refused)?;
         let admitted = grant.charge(transfers.len().saturating_sub(1)).saturating_add(1);
         self.check_payer(grant, (asked, &transfers), caller.deadline).await?;
         let transfers = transfers.into_iter().enumerate().map(|(place, transfer)| {
@@ -41,7 +41,7 @@ impl Api {
         deadline: Instant,
     ) -> Result<(), Status> {
         let payer = v1::GetAccountRequest { name: asked.payer_account.clone(), stale_ok: false };
-        let payer = self.reads.account(grant.behalf(), &payer, deadline).await?;
+        let payer = self.reads.account(grant.context(), &payer, deadline).await?;
         let (has, total) = payer.available.zip(asked.amount.clone()).unwrap_or_default();
         if has.currency_code != total.currency_code {
             let why = invalid::text(

@@ -26,7 +26,7 @@ impl Api {
         asked: &v1::RefundChargeRequest,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        let new = NewRefund::read(asked, grant.behalf()).map_err(refused)?;
+        let new = NewRefund::read(asked, grant.context()).map_err(refused)?;
         let (charge, deadline) = (new.charge, caller.deadline);
         let merchant = self.claim_number(grant, &new, deadline).await?;
         let refund = self.judged(new.into_intent(merchant), &caller).await?;
@@ -60,7 +60,7 @@ impl Api {
         if !new.is_numbered() {
             return Ok(None);
         }
-        let found = self.reads.order(grant.behalf(), new.charge.order(), (false, deadline));
+        let found = self.reads.order(grant.context(), new.charge.order(), (false, deadline));
         let (charge, ..) = found.await?;
         let merchant = Body::of(&charge).terms.merchant;
         if merchant.buckets() != Buckets::ONE {

@@ -25,7 +25,7 @@ impl Api {
         asked: &v1::CreateRepaymentRequest,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        let new = new_repayment(asked, grant.behalf(), &self.banks).map_err(refused)?;
+        let new = new_repayment(asked, grant.context(), &self.banks).map_err(refused)?;
         // What the customer's record does not make, no limit counts and no fee is taken of.
         if new.make.is_some() && grant.check_operates().is_err() {
             return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
@@ -57,7 +57,7 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
-        let intent = unasked_payment(asked, grant.behalf(), &self.banks);
+        let intent = unasked_payment(asked, grant.context(), &self.banks);
         self.carry_out(intent.map(|it| grant.attribute(it)), caller).await
     }
 
@@ -69,10 +69,10 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
-        let (behalf, fresh) = (grant.behalf(), (false, caller.deadline));
-        let new = NewCorrection::read(asked, behalf, &self.banks).map_err(refused)?;
-        let (booked, ..) = self.reads.order(behalf, new.repayment, fresh).await?;
-        let first = match self.reads.order(behalf, new.first, fresh).await {
+        let (context, fresh) = (grant.context(), (false, caller.deadline));
+        let new = NewCorrection::read(asked, context, &self.banks).map_err(refused)?;
+        let (booked, ..) = self.reads.order(context, new.repayment, fresh).await?;
+        let first = match self.reads.order(context, new.first, fresh).await {
             Ok((first, ..)) => Some(first),
             Err(status) if status.code() == Code::NotFound => None,
             Err(status) => return Err(status),
@@ -103,7 +103,7 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
-        let new = NewClearing::read(asked, grant.behalf(), &self.banks).map_err(refused)?;
+        let new = NewClearing::read(asked, grant.context(), &self.banks).map_err(refused)?;
         let [make, clear] = self.clearing(new, caller.deadline).await?;
         let made = self.send(grant.attribute(make), caller.deadline.into()).await;
         if is_rejected(&made) != Some(Rejection::OrderExists.code()) {
@@ -140,7 +140,7 @@ impl Api {
         let side = if asked.is_funding { Bank::Payers } else { Bank::Cards };
         // The verdict is in the log already, so no failure from here on may say that nothing was done.
         let unknown = |_| status::failure(Failure::OutcomeUnknown, None);
-        let read = self.reads.order(grant.behalf(), id, (false, deadline)).await;
+        let read = self.reads.order(grant.context(), id, (false, deadline)).await;
         let (order, ..) = read.map_err(unknown)?;
         let Some(book) = late_payment(key, &order, side) else { return Ok(()) };
         let booked = self.send(grant.attribute(book), deadline.into()).await;
@@ -229,7 +229,7 @@ impl Repayments for Api {
         call: Request<v1::ListRepaymentsRequest>,
     ) -> Result<Response<v1::ListRepaymentsResponse>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        let page = self.reads.repayments(grant.behalf(), call.get_ref(), &self.banks, deadline);
+        let page = self.reads.repayments(grant.context(), call.get_ref(), &self.banks, deadline);
         page.await.map(Response::new)
     }
 
@@ -239,7 +239,7 @@ impl Repayments for Api {
     ) -> Result<Response<v1::Repayment>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let asked = call.into_inner();
-        let found = self.reads.repayment(grant.behalf(), &asked, &self.banks, deadline).await?;
+        let found = self.reads.repayment(grant.context(), &asked, &self.banks, deadline).await?;
         Ok(Response::new(found))
     }
 }

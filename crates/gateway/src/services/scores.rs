@@ -73,9 +73,9 @@ impl Scores for Api {
     ) -> Result<Response<v1::Score>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
         let account = &call.get_ref().account;
-        let (_, body) = self.reads.score(grant.behalf(), account, caller.deadline).await?;
+        let (_, body) = self.reads.score(grant.context(), account, caller.deadline).await?;
         let now = self.now(caller.deadline).await?;
-        let directory = self.reads.known(grant.behalf())?;
+        let directory = self.reads.known(grant.context())?;
         Ok(Response::new(scores::report(&body, &directory, now)))
     }
 
@@ -84,7 +84,7 @@ impl Scores for Api {
         call: Request<v1::ListScoreChangesRequest>,
     ) -> Result<Response<v1::ListScoreChangesResponse>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
-        let page = self.reads.score_changes(grant.behalf(), call.get_ref(), caller.deadline);
+        let page = self.reads.score_changes(grant.context(), call.get_ref(), caller.deadline);
         page.await.map(Response::new)
     }
 
@@ -127,7 +127,7 @@ impl Api {
         account: &str,
         deadline: Instant,
     ) -> Result<(), Status> {
-        let (record, body) = self.reads.score(grant.behalf(), account, deadline).await?;
+        let (record, body) = self.reads.score(grant.context(), account, deadline).await?;
         let payments = self.reads.earlier_payments(grant.tenant, &body, deadline).await?;
         if payments.total() == 0 {
             return Ok(());

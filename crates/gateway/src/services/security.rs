@@ -41,9 +41,9 @@ impl Security for Api {
         call: Request<v1::GetSecurityStatusRequest>,
     ) -> Result<Response<v1::SecurityStatus>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
-        let (behalf, deadline) = (grant.behalf(), caller.deadline);
+        let (context, deadline) = (grant.context(), caller.deadline);
         let id =
-            convert::named_account("account", &call.get_ref().account, behalf).map_err(refused)?;
+            convert::named_account("account", &call.get_ref().account, context).map_err(refused)?;
         if self.follower.known().level() < LEVEL_2 {
             self.follower.look(deadline).await?;
         }
@@ -51,9 +51,9 @@ impl Security for Api {
         if directory.level() < LEVEL_2 {
             return Err(status::failure(Failure::LevelTooLow, None));
         }
-        let (customer, how) = (convert::customer_of(behalf.tenant, id), (false, deadline));
-        let (account, position) = self.reads.account_by_id((behalf.tenant, id), how).await?;
-        let record = match self.reads.order(behalf, customer, how).await {
+        let (customer, how) = (convert::customer_of(context.tenant, id), (false, deadline));
+        let (account, position) = self.reads.account_by_id((context.tenant, id), how).await?;
+        let record = match self.reads.order(context, customer, how).await {
             Ok((record, ..)) => Some(record),
             Err(status) if status.code() == Code::NotFound => None,
             Err(status) => return Err(status),

@@ -43,7 +43,7 @@ impl Api {
         id: OrderId,
         caller: &Caller,
     ) -> Result<Option<(Order, Time)>, Status> {
-        match self.reads.order(grant.behalf(), id, (false, caller.deadline)).await {
+        match self.reads.order(grant.context(), id, (false, caller.deadline)).await {
             Ok((order, now, _)) => Ok(Some((order, now))),
             Err(status) if status.code() == Code::NotFound => Ok(None),
             Err(status) => Err(status),
@@ -57,7 +57,7 @@ impl Api {
         caller: &Caller,
     ) -> Result<ServiceRecord, Status> {
         let id = named_service("service", name).map_err(refused)?;
-        let (order, now, _) = self.service_record(grant.behalf(), id, caller.deadline).await?;
+        let (order, now, _) = self.service_record(grant.context(), id, caller.deadline).await?;
         let body =
             service::Body::read(&order).ok_or_else(|| rejected(Rejection::ServiceNotFound))?;
         Ok(ServiceRecord { order, body, now })
@@ -82,7 +82,7 @@ impl Api {
         caller: &Caller,
     ) -> Result<v1::ServiceOrder, Status> {
         let (order, now, position) =
-            self.reads.order(grant.behalf(), id.order(), (false, caller.deadline)).await?;
+            self.reads.order(grant.context(), id.order(), (false, caller.deadline)).await?;
         convert::service_order(&order, now, position)
             .ok_or_else(|| rejected(Rejection::OrderNotFound))
     }
@@ -144,7 +144,7 @@ impl ServiceOrders for Api {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
         let service = self.ordered_service(&grant, &asked.service, &caller).await?;
         let (make, terms) =
-            convert::new_service_order(asked, grant.behalf(), service.known(), self.tariff)
+            convert::new_service_order(asked, grant.context(), service.known(), self.tariff)
                 .map_err(refused)?;
         self.check_new_order(&grant, (&make, &terms), &service, &caller).await?;
         self.carry_out(Ok(make), caller).await.map(Response::new)
@@ -245,7 +245,7 @@ impl ServiceOrders for Api {
     ) -> Answer<v1::ServiceOrder> {
         let (grant, caller) = self.authorize_read(&call)?;
         let id =
-            convert::service_order_by_number(call.get_ref(), grant.behalf()).map_err(refused)?;
+            convert::service_order_by_number(call.get_ref(), grant.context()).map_err(refused)?;
         self.service_order(&grant, id, &caller).await.map(Response::new)
     }
 
@@ -263,8 +263,8 @@ impl ServiceOrders for Api {
     ) -> Answer<v1::Posted> {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.into_inner());
         let service = self.ordered_service(&grant, &asked.service, &caller).await?;
-        let intent =
-            convert::authorize_service(&asked, grant.behalf(), service.known()).map_err(refused)?;
+        let intent = convert::authorize_service(&asked, grant.context(), service.known())
+            .map_err(refused)?;
         let v1::AuthorizeServiceRequest { idempotency_key, account, password, .. } = asked;
         if self.currency_of(&grant, &account, &caller).await? != service.order.currency {
             return Err(rejected(Rejection::CurrencyMismatch));
@@ -286,7 +286,8 @@ impl ServiceOrders for Api {
         call: Request<v1::GetServiceAuthorizationRequest>,
     ) -> Answer<v1::ServiceAuthorization> {
         let ((grant, caller), asked) = (self.authorize_read(&call)?, call.get_ref());
-        let customer = named_account("account", &asked.account, grant.behalf()).map_err(refused)?;
+        let customer =
+            named_account("account", &asked.account, grant.context()).map_err(refused)?;
         let KnownService { id: service, merchant, .. } =
             self.ordered_service(&grant, &asked.service, &caller).await?.known();
         // An account that does not exist is an error, and not merely unauthorized.
@@ -324,7 +325,7 @@ impl ServiceOrders for Api {
         call: Request<v1::GetFundingOrderRequest>,
     ) -> Answer<v1::FundingOrder> {
         let ((grant, caller), name) = (self.authorize_read(&call)?, &call.get_ref().account);
-        let account = named_account("account", name, grant.behalf()).map_err(refused)?;
+        let account = named_account("account", name, grant.context()).map_err(refused)?;
         let id = convert::customer_of(grant.tenant, account);
         let body = if let Some((record, _)) = self.order_if_any(&grant, id, &caller).await? {
             customer::Body::of(&record)

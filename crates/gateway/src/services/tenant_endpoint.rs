@@ -111,7 +111,7 @@ impl TenantEndpoint<'_> {
 
     async fn part(&self, slot: Slot) -> Result<(Order, v1::Position), Status> {
         let id = part_id(self.grant.tenant, slot);
-        let read = self.api.reads.order(self.grant.behalf(), id, (false, self.deadline)).await;
+        let read = self.api.reads.order(self.grant.context(), id, (false, self.deadline)).await;
         read.map(|(order, _, position)| (order, position))
     }
 

@@ -23,6 +23,6 @@ impl Transfers for Api {
     ) -> Result<Response<v1::ListTransfersResponse>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
         let transfers = self.reads.transfers(grant.tenant, caller.deadline);
-        transfers.list(grant.behalf(), call.get_ref()).await.map(Response::new)
+        transfers.list(grant.context(), call.get_ref()).await.map(Response::new)
     }
 }

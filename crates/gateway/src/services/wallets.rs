@@ -32,7 +32,7 @@ impl Wallets for Api {
         call: Request<v1::UnprotectWalletRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let shown = convert::unprotect_wallet(call.get_ref(), grant.behalf()).map_err(refused)?;
+        let shown = convert::unprotect_wallet(call.get_ref(), grant.context()).map_err(refused)?;
         let action = |proof| Action::Wallet(WalletAction::Unprotect(proof));
         self.ask_with_password(shown, action, caller).await.map(Response::new)
     }
@@ -42,8 +42,8 @@ impl Wallets for Api {
         call: Request<v1::CreateAuthorizationRequest>,
     ) -> Result<Response<v1::Authorization>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let new =
-            NewAuthorization::read(call.get_ref(), grant.behalf(), &self.banks).map_err(refused)?;
+        let new = NewAuthorization::read(call.get_ref(), grant.context(), &self.banks)
+            .map_err(refused)?;
         if new.pays_unbound_card() && grant.check_operates().is_err() {
             return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
         }
@@ -70,7 +70,7 @@ impl Wallets for Api {
         call: Request<v1::CreateStandingAuthorizationRequest>,
     ) -> Result<Response<v1::StandingAuthorization>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let new = NewStanding::read(call.get_ref(), grant.behalf()).map_err(refused)?;
+        let new = NewStanding::read(call.get_ref(), grant.context()).map_err(refused)?;
         let action = |proof| Action::Wallet(new.action(proof));
         let posted =
             self.ask_with_password((new.owner, new.password.clone()), action, caller).await?;
@@ -90,19 +90,19 @@ impl Wallets for Api {
         call: Request<v1::GetProtectionRequest>,
     ) -> Result<Response<v1::Protection>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
-        let (behalf, how) = (grant.behalf(), (false, caller.deadline));
+        let (context, how) = (grant.context(), (false, caller.deadline));
         let id =
-            convert::named_account("account", &call.get_ref().account, behalf).map_err(refused)?;
-        let (account, _) = self.reads.account_by_id((behalf.tenant, id), how).await?;
+            convert::named_account("account", &call.get_ref().account, context).map_err(refused)?;
+        let (account, _) = self.reads.account_by_id((context.tenant, id), how).await?;
         let record =
-            match self.reads.order(behalf, convert::customer_of(behalf.tenant, id), how).await {
+            match self.reads.order(context, convert::customer_of(context.tenant, id), how).await {
                 Ok((record, ..)) => Some(record),
                 Err(status) if status.code() == Code::NotFound => None,
                 Err(status) => return Err(status),
             };
         // Not the shard's log time, which stands still while it is idle.
         let now = self.now(caller.deadline).await?;
-        let directory = self.reads.known(behalf)?;
+        let directory = self.reads.known(context)?;
         Ok(Response::new(convert::protection(&account, record.as_ref(), &directory, now)))
     }
 
@@ -113,7 +113,7 @@ impl Wallets for Api {
         let (grant, caller) = self.authorize_write(&call)?;
         let deadline = caller.deadline;
         let posted = self.change_directory(grant.read(call.get_ref()), caller).await?;
-        self.await_shards(&Name::ProtectedByDefault(grant.behalf().tenant), deadline).await?;
+        self.await_shards(&Name::ProtectedByDefault(grant.context().tenant), deadline).await?;
         Ok(Response::new(posted))
     }
 
@@ -123,7 +123,7 @@ impl Wallets for Api {
     ) -> Result<Response<v1::WalletDefaults>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
         self.follower.look(caller.deadline).await?;
-        let is_protected = self.follower.known().protects_by_default(grant.behalf().tenant);
+        let is_protected = self.follower.known().protects_by_default(grant.context().tenant);
         Ok(Response::new(v1::WalletDefaults { is_protected }))
     }
 }

@@ -87,7 +87,7 @@ impl Call {
                 let request = v1::GetHoldRequest { name: name.to_owned(), stale_ok: false };
                 // Boxed, so that calls without a read do not carry its state.
                 let hold =
-                    Box::pin(self.api.reads.hold(self.grant.behalf(), &request, self.deadline));
+                    Box::pin(self.api.reads.hold(self.grant.context(), &request, self.deadline));
                 hold.await.map_err(AmountError::Unread)?.posted.unwrap_or_default().currency_code
             }
         };

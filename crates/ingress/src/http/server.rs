@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use access::tls::Door;
+use access::tls::Acceptor;
 use access::{Connection, Port, connections};
 use actix_http::{HttpService, Protocol};
 use actix_service::{IntoServiceFactory, Service, ServiceFactory, ServiceFactoryExt, map_config};
@@ -32,14 +32,14 @@ const CLOSE_MAX: Duration = Duration::from_secs(5);
 /// Serves HTTP on a listener, behind the same door as gRPC, until the gateway drains and what is under way is answered;
 /// without one, returns at once.
 pub(crate) async fn serve(
-    listener: Option<(TcpListener, Door)>,
+    listener: Option<(TcpListener, Acceptor)>,
     api: Arc<Api>,
     services: Services,
     connections_max: usize,
 ) {
-    if let Some((listener, door)) = listener {
-        let scheme = Scheme(if door.is_tls() { "https" } else { "http" });
-        let incoming = connections(listener, connections_max, door, Port::Http);
+    if let Some((listener, acceptor)) = listener {
+        let scheme = Scheme(if acceptor.is_tls() { "https" } else { "http" });
+        let incoming = connections(listener, connections_max, acceptor, Port::Http);
         LocalSet::new().run_until(accept_all(incoming, api, services, scheme)).await;
     }
 }
@@ -67,7 +67,7 @@ async fn accept_all(
         .finish(map_config(app, |()| AppConfig::default()))
         .new_service(());
     let Ok(service) = service.await else {
-        return tracing::error!("the HTTP door could not be made");
+        return tracing::error!("the HTTP listener could not start");
     };
     let service = Rc::new(service);
     let mut open = JoinSet::new();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use access::tls::Door;
+use access::tls::Acceptor;
 use access::{Connection, Port};
 use futures::StreamExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -20,7 +20,7 @@ async fn pair(port: Port, sent: &[u8]) -> (TcpStream, Connection) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     client.write_all(sent).await.unwrap();
-    let mut incoming = Box::pin(access::connections(listener, 8, Door::plaintext(), port));
+    let mut incoming = Box::pin(access::connections(listener, 8, Acceptor::plaintext(), port));
     let mut server = incoming.next().await.unwrap().unwrap();
     server.read_exact(&mut vec![0; sent.len()]).await.unwrap();
     (client, server)

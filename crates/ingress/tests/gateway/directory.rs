@@ -87,7 +87,7 @@ fn alias(key: &str, alias: &str, account: &str) -> v1::PutAliasRequest {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_opens_doors_from_when_it_is_made_until_it_is_revoked() {
+async fn a_key_opens_apis_from_when_it_is_made_until_it_is_revoked() {
     let guarded = Guarded::start().await;
     let shop = guarded.made("shop", 7, v1::ApiKeyScope::Tenant).await;
     let mut payments = guarded.cluster.client.clone();
@@ -167,7 +167,7 @@ async fn the_directory_is_the_operators_but_for_a_tenants_own_aliases() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_alias_stands_for_its_account_at_both_doors() {
+async fn an_alias_stands_for_its_account_at_both_apis() {
     let mut cluster = Cluster::start().await;
     let lin = cluster.wallet("lin", 1_000).await;
     let wang = cluster.wallet("wang", 0).await;

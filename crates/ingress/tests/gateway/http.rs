@@ -239,7 +239,7 @@ async fn a_batch_names_the_place_of_what_is_wrong_in_the_whole_body() {
 }
 
 #[tokio::test]
-async fn the_door_describes_itself_without_a_network() {
+async fn the_api_describes_itself_without_a_network() {
     let cluster = Cluster::start().await;
     let mut http = Http::connect(&cluster.http).await;
     let api = http.get("/openapi.json", &[]).await.json();

@@ -152,11 +152,11 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
         let key = ApiKey::random().unwrap();
         let (_source, keys) = watch::channel(ring(&key, scope, 100));
         let cluster = Cluster::start_with_keys(keys).await;
-        let mut door = AdminClient::new(channel(&cluster));
-        let audited = door.audit(shown(&key, v1::AuditRequest {})).await;
+        let mut client = AdminClient::new(channel(&cluster));
+        let audited = client.audit(shown(&key, v1::AuditRequest {})).await;
         assert_eq!(audited.err().map(|status| code(&status)), expected, "{scope:?}");
         let all = v1::ReadAllRequest::default();
-        let read = door.read_all(shown(&key, all.clone())).await;
+        let read = client.read_all(shown(&key, all.clone())).await;
         assert_eq!(read.err().map(|status| code(&status)), expected, "{scope:?}");
         let resolve = v1::ResolveRepaymentRequest {
             idempotency_key: "r".into(),
@@ -177,14 +177,14 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
         let clear = shown(&key, v1::ClearSuspenseRequest::default());
         let cleared = repayments.clear_suspense(clear).await.unwrap_err();
         assert_eq!(code(&cleared), expected.unwrap_or("MISSING_KEY"), "{scope:?}");
-        let listed = door.list_unclaimed(shown(&key, v1::ListUnclaimedRequest::default())).await;
+        let listed = client.list_unclaimed(shown(&key, v1::ListUnclaimedRequest::default())).await;
         assert_eq!(listed.err().map(|status| code(&status)), expected, "{scope:?}");
         let release = v1::ReleaseUnclaimedRequest {
             idempotency_key: "u".into(),
             name: "unclaimed/ord_0192000000008200800000000deadb12".into(),
             credit_account: format!("acc_{:032x}", 1),
         };
-        let released = door.release_unclaimed(shown(&key, release)).await.unwrap_err();
+        let released = client.release_unclaimed(shown(&key, release)).await.unwrap_err();
         assert_eq!(code(&released), expected.unwrap_or("ORDER_NOT_FOUND"), "{scope:?}");
         let bearer = format!("Bearer {}", key.reveal());
         let headers = [
@@ -208,7 +208,7 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
             let answer = http.send(method, target, &headers, Some(body.as_bytes())).await;
             assert_eq!(answer.code(), expected.unwrap_or("INVALID_FIELD"), "{scope:?} {target}");
         }
-        let nobody = door.read_all(all).await.unwrap_err();
+        let nobody = client.read_all(all).await.unwrap_err();
         assert_eq!(code(&nobody), "UNAUTHENTICATED");
         let frames = cluster.shared.frames.load(Ordering::SeqCst);
         assert_eq!(frames > 0, scope == Scope::Admin, "nothing is proposed for others");
@@ -218,8 +218,8 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
 #[tokio::test]
 async fn everything_is_read_in_a_currency_that_there_is() {
     let cluster = Cluster::start().await;
-    let mut door = AdminClient::new(channel(&cluster));
-    let refused = door.read_all(v1::ReadAllRequest { currency_code: "YEN".into() }).await;
+    let mut client = AdminClient::new(channel(&cluster));
+    let refused = client.read_all(v1::ReadAllRequest { currency_code: "YEN".into() }).await;
     assert_eq!(code(&refused.unwrap_err()), "INVALID_FIELD");
     assert_eq!(cluster.shared.frames.load(Ordering::SeqCst), 0);
 }

@@ -31,7 +31,7 @@ impl Run {
         let (from, to) = (card("tok_1"), card("tok_2"));
         let terms = Terms { kind, account, amount, fee: 10, from, to, payee: None, counted: None };
         let order = OrderId::new(AccountKind::Repayment, 1 << 16, account.slot());
-        let make = Command::Make { order, currency, terms: terms.encode(), chance: [0; 32] };
+        let make = Command::Make { order, currency, terms: terms.encode(), seed: [0; 32] };
         let hear =
             |&(side, word)| Command::Act { order, action: Action::Hear(side, word).encode() };
         for (number, command) in std::iter::once(make).chain(said.iter().map(hear)).enumerate() {

@@ -11,16 +11,16 @@
 
 mod aliases;
 mod bad_calls;
-mod both_doors;
+mod both_apis;
 mod buckets;
 mod connections;
 mod console;
 mod conventions;
 mod derived;
 mod directory;
-mod doors;
 mod events;
 mod faults;
+mod grpc;
 mod http;
 mod keys;
 mod late;

@@ -49,9 +49,9 @@ async fn each_row_is_paid_once() {
     let (payer_account, batch, amount) = (shop.clone(), "12".into(), Some(yuan(261)));
     let asked = v1::SubmitPayrollRequest { payer_account, batch, amount, rows };
     let gateway = Endpoint::from_shared(format!("http://{}", cluster.address)).unwrap();
-    let mut door = ChargesClient::new(gateway.connect_lazy());
+    let mut client = ChargesClient::new(gateway.connect_lazy());
     for _ in 0..2 {
-        let outcomes = door.submit_payroll(asked.clone()).await.unwrap().into_inner().outcomes;
+        let outcomes = client.submit_payroll(asked.clone()).await.unwrap().into_inner().outcomes;
         assert_eq!(said(&outcomes[1]), "KEY_REUSED");
         assert_eq!((cluster.balance(&shop), cluster.balance(&lin)), (40, 261));
     }

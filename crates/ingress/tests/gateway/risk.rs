@@ -88,7 +88,7 @@ async fn what_is_denied_is_denied_for_ever_and_what_was_done_stays_done() {
 }
 
 #[tokio::test]
-async fn who_pays_is_asked_for_a_proof_at_each_door() {
+async fn who_pays_is_asked_for_a_proof_at_each_api() {
     let (cluster, engine, [lin, wang]) = judged().await;
     engine.now_says(Verdict::Challenge);
     let mut client = cluster.client.clone();

@@ -225,7 +225,7 @@ pub enum Command {
         /// On which terms, as the product writes them.
         terms: Vec<u8>,
         /// 32 bytes of an operating system's chance. A retry may draw anew: the first one's count.
-        chance: [u8; SEED_BYTES],
+        seed: [u8; SEED_BYTES],
     },
     /// Asks something of an order.
     Act {

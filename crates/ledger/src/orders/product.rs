@@ -234,7 +234,7 @@ pub enum Trigger<'a> {
         /// Its encoded terms.
         terms: &'a [u8],
         /// A random seed. All zeros if another order creates it.
-        chance: &'a [u8; 32],
+        seed: &'a [u8; 32],
     },
     /// It is paid. The money is not in its balance yet.
     Paid {

@@ -61,7 +61,7 @@ fn order(number: u128) -> OrderId {
 
 fn make(number: u128, level: u8) -> Command {
     let (order, currency) = (order(number), Currency::CNY);
-    Command::Make { order, currency, terms: vec![level], chance: [0; 32] }
+    Command::Make { order, currency, terms: vec![level], seed: [0; 32] }
 }
 
 fn act(number: u128, level: u8) -> Command {

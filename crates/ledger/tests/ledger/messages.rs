@@ -131,7 +131,7 @@ fn id(shard: u16, number: u128) -> OrderId {
 }
 
 fn make(order: OrderId, script: &[Do]) -> Command {
-    Command::Make { order, currency: Currency::CNY, terms: encode(&script), chance: [0; 32] }
+    Command::Make { order, currency: Currency::CNY, terms: encode(&script), seed: [0; 32] }
 }
 
 fn act(order: OrderId, script: &[Do]) -> Command {

@@ -62,9 +62,7 @@ impl Shard {
             .ask(Command::Open { account: account(1), currency, kind: Wallet, opening: None })
             .unwrap();
         for order in [line(1), line(2)] {
-            shard
-                .ask(Command::Make { order, currency, terms: Vec::new(), chance: [0; 32] })
-                .unwrap();
+            shard.ask(Command::Make { order, currency, terms: Vec::new(), seed: [0; 32] }).unwrap();
         }
         shard
     }

@@ -109,7 +109,7 @@ fn orders() -> [Command; 3] {
     let order = OrderId::new(kind, bits, Slot::of(0));
     let currency = Currency::CNY;
     [
-        Command::Make { order, currency, terms: vec![1, 2, 3], chance: [9; 32] },
+        Command::Make { order, currency, terms: vec![1, 2, 3], seed: [9; 32] },
         Command::Act { order, action: vec![4, 5] },
         Command::Deny {
             subject: order.to_u128(),

@@ -49,7 +49,7 @@ fn ask(world: &mut World, command: Command) -> Outcome {
 }
 
 fn make(order: OrderId) -> Command {
-    Command::Make { order, currency: Currency::CNY, terms: Vec::new(), chance: [0; 32] }
+    Command::Make { order, currency: Currency::CNY, terms: Vec::new(), seed: [0; 32] }
 }
 
 fn pay() -> Command {

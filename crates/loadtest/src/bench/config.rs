@@ -73,7 +73,7 @@ pub(super) fn write(plan: &Plan) -> anyhow::Result<String> {
         count,
         rate: plan.rate,
         accounts: plan.accounts,
-        door: plan.door,
+        door: plan.api,
         connections: plan.connections,
         inflight: plan.inflight,
         batch: plan.batch,

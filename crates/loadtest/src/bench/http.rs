@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_read_as_the_door_writes_them() {
+    fn answers_are_read_as_the_api_writes_them() {
         let posted = br#"{"transfer":"transfers/tr_3-1042-7","replayed":true}"#;
         assert!(matches!(
             heard(StatusCode::OK, true, posted),

@@ -65,7 +65,7 @@ pub(super) struct Plan {
     /// The mass event beside it, if there is one.
     pub(super) mass: Option<MassPlan>,
     /// How requests are carried.
-    pub(super) door: Api,
+    pub(super) api: Api,
     /// What keys look like.
     pub(super) keys: KeyOrder,
     /// Whether every frame asks to be traced.
@@ -118,14 +118,14 @@ impl Plan {
         let is_flow = flow.is_some() || args.workload == Workload::Wallet;
         let is_flood = args.workload == Workload::TransferFlood;
         let single = args.workload == Workload::TransferSingle || is_flood || is_flow;
-        let door = args.door.unwrap_or(if single { Api::Unary } else { Api::Session });
-        let one_each = single || door != Api::Session;
+        let api = args.door.unwrap_or(if single { Api::Unary } else { Api::Session });
+        let one_each = single || api != Api::Session;
         if one_each && args.batch.is_some_and(|batch| batch != 1) {
             return Err(exit::Failure::usage(
                 "--batch must be 1 when each request is its own call; omit --batch",
             ));
         }
-        if door == Api::Http && (args.inflight != 1 || args.cluster.is_some()) {
+        if api == Api::Http && (args.inflight != 1 || args.cluster.is_some()) {
             return Err(exit::Failure::usage(
                 "--api http supports neither --cluster nor --inflight above 1; omit them",
             ));
@@ -146,7 +146,7 @@ impl Plan {
         if !args.discovers_shards() {
             check_cross(args, args.shards)?;
         }
-        let rush = rush(args, door)?;
+        let rush = rush(args, api)?;
         Ok(Self {
             workload: args.workload,
             target: target(args, settings)?,
@@ -164,9 +164,9 @@ impl Plan {
             flow,
             due: (args.workload == Workload::Midnight).then_some(args.due),
             mass,
-            door,
+            api,
             keys: args.keys,
-            is_traced: is_traced(args, door)?,
+            is_traced: is_traced(args, api)?,
             chaos,
             seed: args.seed.unwrap_or_else(|| rand::random::<u64>() >> SEED_SPARE_BITS),
             calls_max: CALLS_MAX,
@@ -317,7 +317,7 @@ fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
         | Workload::PayScore
         | Workload::Midnight => return Ok(None),
     };
-    if args.cluster.is_some() || args.door.is_some_and(|door| door != Api::Unary) {
+    if args.cluster.is_some() || args.door.is_some_and(|api| api != Api::Unary) {
         return Err(exit::Failure::usage(
             "checkout, offer, repayment and wallet need --api unary and cannot use --cluster",
         ));
@@ -334,11 +334,11 @@ const fn is_rush(args: &Args) -> bool {
 }
 
 /// There must be more accounts than claim one envelope, so that nobody claims it twice or claims what he sent.
-fn rush(args: &Args, door: Api) -> Result<Option<Rush>, exit::Failure> {
+fn rush(args: &Args, api: Api) -> Result<Option<Rush>, exit::Failure> {
     if !is_rush(args) {
         return Ok(None);
     }
-    if door != Api::Session || args.cross.is_some() {
+    if api != Api::Session || args.cross.is_some() {
         return Err(exit::Failure::usage(
             "envelope workloads need --api session and cannot use --cross",
         ));
@@ -360,8 +360,8 @@ fn rush(args: &Args, door: Api) -> Result<Option<Rush>, exit::Failure> {
     Ok(Some(rush))
 }
 
-fn is_traced(args: &Args, door: Api) -> Result<bool, exit::Failure> {
-    if args.trace && door != Api::Session {
+fn is_traced(args: &Args, api: Api) -> Result<bool, exit::Failure> {
+    if args.trace && api != Api::Session {
         let hint = "to trace single calls, set the gateway's `trace.sample_ratio`";
         return Err(exit::Failure::usage("--trace needs --api session").with_hint(hint));
     }

@@ -345,7 +345,7 @@ impl Stage<'_> {
         let kinds =
             [Traffic::Ordinary].into_iter().chain(intents.flood_from.map(|_| Traffic::Flood));
         for traffic in kinds.flat_map(|kind| std::iter::repeat_n(kind, self.plan.connections)) {
-            match self.plan.door {
+            match self.plan.api {
                 Api::Session => {
                     let send_mode = SendMode {
                         gate: gate.clone(),
@@ -408,11 +408,11 @@ impl Stage<'_> {
     /// What is done, in words.
     pub(super) fn announce(&self) {
         let plan = self.plan;
-        let (workload, door) = (flag(&plan.workload), flag(&plan.door));
+        let (workload, api) = (flag(&plan.workload), flag(&plan.api));
         let pace =
             plan.rate.map_or("closed loop".to_owned(), |rate| format!("open loop, {rate}/s"));
         self.screen.say(format_args!(
-            "{workload} · {pace} · {door}, {} connections × {} in flight × {} a frame · {} accounts · seed {}",
+            "{workload} · {pace} · {api}, {} connections × {} in flight × {} a frame · {} accounts · seed {}",
             plan.connections, plan.inflight, plan.batch, plan.accounts, plan.seed
         ));
     }

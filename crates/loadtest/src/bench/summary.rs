@@ -218,7 +218,7 @@ impl Summary {
             connections: plan.connections,
             inflight: plan.inflight,
             accounts: plan.accounts,
-            door: flag(&plan.door),
+            door: flag(&plan.api),
             keys: flag(&plan.keys),
             hot_percent: plan.hot,
             r#loop: if plan.is_open_loop() { "open" } else { "closed" },

@@ -33,7 +33,7 @@ fn plan(address: &str) -> Plan {
         cross: None,
         rush: None,
         flow: None,
-        door: Api::Session,
+        api: Api::Session,
         keys: KeyOrder::Ordered,
         is_traced: false,
         chaos: Vec::new(),
@@ -49,8 +49,8 @@ fn run(
 ) -> (Summary, serde_json::Value, tempfile::TempDir) {
     let dir = tempfile::tempdir().unwrap();
     let files = Files::create(Some(dir.path()), "test").unwrap();
-    let door = FakeGateway::open(lie);
-    let mut plan = plan(door.address());
+    let gateway = FakeGateway::open(lie);
+    let mut plan = plan(gateway.address());
     change(&mut plan);
     let streams = Streams { out_is_tty: false, err_is_tty: false, no_color: true };
     let screen = Screen::new(Format::Table, Color::Never, true, streams);
@@ -69,14 +69,14 @@ fn verdict_of(lie: Lie) -> serde_json::Value {
 }
 
 #[test]
-fn an_honest_door_passes_by_every_way_in() {
-    for (door, batch, keys, hot) in [
+fn an_honest_gateway_passes_by_every_way_in() {
+    for (api, batch, keys, hot) in [
         (Api::Session, 500, KeyOrder::Ordered, 0),
         (Api::Session, 1, KeyOrder::Random, 80),
         (Api::Unary, 1, KeyOrder::Ordered, 0),
     ] {
         let (summary, json, dir) = run(Lie::None, |plan| {
-            (plan.door, plan.batch, plan.keys, plan.hot) = (door, batch, keys, hot);
+            (plan.api, plan.batch, plan.keys, plan.hot) = (api, batch, keys, hot);
             plan.inflight = 20;
         });
         assert!(summary.verdict.ok, "{:#?}", summary.verdict.lines());
@@ -148,10 +148,10 @@ fn an_open_loop_keeps_its_rate() {
 
 #[test]
 fn failures_and_broken_connections_are_sent_again_until_known() {
-    for (door, broken) in [(Api::Session, "CONNECTION_LOST"), (Api::Unary, "FOREIGN_STATUS")] {
+    for (api, broken) in [(Api::Session, "CONNECTION_LOST"), (Api::Unary, "FOREIGN_STATUS")] {
         let (summary, json, _dir) = run(Lie::Flaky, |plan| {
-            plan.door = door;
-            plan.batch = if door == Api::Unary { 1 } else { 100 };
+            plan.api = api;
+            plan.batch = if api == Api::Unary { 1 } else { 100 };
             plan.until = Until::Count(2_000);
             plan.inflight = 10;
         });

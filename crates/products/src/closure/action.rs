@@ -10,7 +10,7 @@ use ledger::{
 use super::body::Cause;
 use crate::customer::CardId;
 use crate::customer::wallet::record_id;
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// The idle periods that a tenant may set: a month to ten years.
 pub const IDLE_DAYS: RangeInclusive<u16> = 30..=3_650;
@@ -135,7 +135,7 @@ pub enum ClosureEvent {
 
 impl ClosureEvent {
     pub(super) fn to(self, account: AccountId) -> Option<Report> {
-        Happened::Closure(self).to(account)
+        EventKind::Closure(self).to(account)
     }
 }
 

@@ -8,7 +8,7 @@ use ledger::{
 use super::action::{CardPayout, ClosureEvent, encode};
 use super::order::Closure;
 use crate::customer::wallet::record_id;
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::{customer, repayment};
 
 impl Closure<'_> {
@@ -58,7 +58,7 @@ impl Closure<'_> {
         };
         Ok(step
             .with(Effect::Closing(payer, Closing::Close))
-            .report(Happened::AccountClosed.to(payer)))
+            .report(EventKind::AccountClosed.to(payer)))
     }
 
     /// A closed wallet cannot be unfrozen, so the operator's approval takes the place of that.

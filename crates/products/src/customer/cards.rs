@@ -16,7 +16,7 @@ pub use verification::{
 
 use super::{Body, Card, CardId};
 use crate::calendar::BusinessDate;
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// An action on a customer's cards.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -102,5 +102,5 @@ pub(super) fn ask(
             card
         }
     };
-    Ok(body.step().report(Happened::CardChanged { card }.to(body.account)))
+    Ok(body.step().report(EventKind::CardChanged { card }.to(body.account)))
 }

@@ -9,7 +9,7 @@ use ledger::{Report, Time};
 use super::autopay::{Autopay, End, TRIES_MAX, TRY_AGAIN_MS};
 use super::{Body, CARDS_MAX, CardId};
 use crate::calendar::BusinessDate;
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// How many repayments of a cycle a bank may decline. Few, because it may contradict itself and pay each of them after all.
 pub const DECLINES_MAX: u8 = 3;
@@ -82,7 +82,7 @@ impl Body {
     /// An autopay's repayment has failed at a bank. It is tried again, or its customer hears that it was missed.
     pub(super) fn declined(&mut self, attempt: Attempt, now: Time) -> Option<Report> {
         let Attempt { card, began, tries, is_by_card } = attempt;
-        let missed = Happened::AutopayMissed { card }.to(self.account);
+        let missed = EventKind::AutopayMissed { card }.to(self.account);
         let Some(cycle) = self.cycle(card).filter(|cycle| cycle.began == began) else {
             return missed;
         };

@@ -17,7 +17,7 @@ use super::services::{self, ServiceAction};
 use super::wallet::{Payee, WalletAction};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
 use crate::appended::Appended;
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::level;
 use crate::repayment::{self, CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
 
@@ -210,7 +210,7 @@ impl Product for Customers {
     ) -> Result<Step, Rejection> {
         let now = present.now;
         match trigger {
-            Trigger::Made { terms, chance: _ } => make(order, terms, present),
+            Trigger::Made { terms, seed: _ } => make(order, terms, present),
             // He has no money here.
             Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
             Trigger::Asked(action) => {
@@ -364,15 +364,15 @@ fn moved(
 }
 
 /// What a customer hears of an action that only sets something.
-const fn changed(action: &Action) -> Option<Happened> {
+const fn changed(action: &Action) -> Option<EventKind> {
     match *action {
-        Action::Bind(Card { id: card, .. }) => Some(Happened::CardBound { card }),
-        Action::Unbind(card) => Some(Happened::CardUnbound { card }),
+        Action::Bind(Card { id: card, .. }) => Some(EventKind::CardBound { card }),
+        Action::Unbind(card) => Some(EventKind::CardUnbound { card }),
         Action::Label { card, .. } | Action::Autopay(card, _) | Action::Remind(card, _) => {
-            Some(Happened::CardChanged { card })
+            Some(EventKind::CardChanged { card })
         }
         Action::Trust(_) | Action::Limit(_) | Action::Identify(_) | Action::IdentifyAs(..) => {
-            Some(Happened::CustomerChanged)
+            Some(EventKind::CustomerChanged)
         }
         Action::Move(_)
         | Action::Repay(..)
@@ -484,7 +484,7 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
         }
         Some(_) if before.schedule.part == Part::Nothing => {
             *autopay = before.ended(End::Told, now);
-            let owed = before.bill.map(|Bill { full, minimum, due }| Happened::CardOwes {
+            let owed = before.bill.map(|Bill { full, minimum, due }| EventKind::CardOwes {
                 card,
                 full,
                 minimum,
@@ -522,7 +522,7 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
 /// What the customer hears when a month's autopay was tried for the last time.
 fn missed(account: AccountId, before: Autopay, after: Autopay) -> Option<Report> {
     let is_over = before.tries > 0 && after.tries == 0;
-    is_over.then(|| Happened::AutopayMissed { card: before.card }.to(account)).flatten()
+    is_over.then(|| EventKind::AutopayMissed { card: before.card }.to(account)).flatten()
 }
 
 /// Several may have come due at once: they are seen to one after the other.

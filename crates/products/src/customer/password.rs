@@ -11,7 +11,7 @@ use bincode::{Decode, Encode};
 use ledger::{Effect, Rejection, Step, Time};
 
 use super::Body;
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// Wrong passwords in a row; after the last of them none is looked at for a while.
 pub const TRIES_MAX: u8 = 5;
@@ -131,13 +131,13 @@ pub(super) fn change(
     *body.shown_until() = Time(0);
     body.revoke_all();
     body.end_verification();
-    body.step().report(Happened::PasswordChanged.to(body.account))
+    body.step().report(EventKind::PasswordChanged.to(body.account))
 }
 
 /// A try is counted, and the one that locks the password is reported.
 fn tried(mut body: Body, after: Password, refuses: Option<Rejection>) -> Step {
     let before = body.password.replace(after);
     let locks = before.is_some_and(|before| before.locked_until != after.locked_until);
-    let event = if locks { Happened::PasswordLocked.to(body.account) } else { None };
+    let event = if locks { EventKind::PasswordLocked.to(body.account) } else { None };
     body.step().report(event).with(refuses.map(Effect::Reject))
 }

@@ -7,7 +7,7 @@ use ledger::{Rejection, Report, Time};
 
 use super::{Bill, Body, CardId};
 use crate::calendar::BusinessDate;
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// How many days before its due date a customer can be reminded at the most: banks issue a bill about so long before.
 pub const REMIND_DAYS_MAX: u8 = 25;
@@ -77,6 +77,6 @@ impl Body {
             return None;
         }
         reminder.told = Some(due);
-        Happened::CardOwes { card, full, minimum, due }.to(self.account)
+        EventKind::CardOwes { card, full, minimum, due }.to(self.account)
     }
 }

@@ -9,7 +9,7 @@ use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, Step};
 use super::counters::Counted;
 use super::payment::{self, Payment, Way};
 use super::{Body, money};
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::merchant::is_trade_no;
 use crate::service_order::authorization::Parties;
 use crate::service_order::{Reply, Source, Ticket, ToAuthorization, ToCustomer, authorization_id};
@@ -79,7 +79,7 @@ pub(super) fn ask(
                 }
             }
             body.level_2_mut().preferred_sources.0 = sources;
-            Ok(body.step().report(Happened::CustomerChanged.to(customer)))
+            Ok(body.step().report(EventKind::CustomerChanged.to(customer)))
         }
     }
 }

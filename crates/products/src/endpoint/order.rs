@@ -155,7 +155,7 @@ impl Product for Endpoints {
     ) -> Result<Step, Rejection> {
         let now = present.now;
         match trigger {
-            Trigger::Made { terms, chance } => make(terms, chance, (order, now)),
+            Trigger::Made { terms, seed } => make(terms, seed, (order, now)),
             Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;

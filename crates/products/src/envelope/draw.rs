@@ -22,8 +22,8 @@ impl Secret {
     }
 
     /// Takes what it needs of an order's chance.
-    pub(super) fn of(chance: &[u8; 32]) -> Self {
-        Self(*chance.first_chunk().expect("32 bytes have 16"))
+    pub(super) fn of(seed: &[u8; 32]) -> Self {
+        Self(*seed.first_chunk().expect("32 bytes have 16"))
     }
 
     /// The 64 bits for a share, by its number from 0: SipHash-2-4 of the number. It is a pseudorandom function of 64 bits: whoever

@@ -17,7 +17,7 @@ use ledger::{
 
 use super::{Division, Envelope, OPEN_MS, Opening, Secret, Share};
 use crate::Appended;
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::{level, lists};
 
 /// How long an envelope waits to be paid: 15 minutes in log time.
@@ -142,7 +142,7 @@ impl Product for Envelopes {
     ) -> Result<Step, Rejection> {
         let now = present.now;
         match trigger {
-            Trigger::Made { terms, chance } => make(terms, chance, now),
+            Trigger::Made { terms, seed } => make(terms, seed, now),
             Trigger::Paid { payer, amount, .. } => pay(Body::of(order), (payer, amount), present),
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
@@ -193,7 +193,7 @@ impl Product for Envelopes {
     }
 }
 
-fn make(terms: &[u8], chance: &[u8; 32], now: Time) -> Result<Step, Rejection> {
+fn make(terms: &[u8], seed: &[u8; 32], now: Time) -> Result<Step, Rejection> {
     let read = codec::get_hot::<FullTerms>(terms);
     let (terms, ttl_ms) = read.map_err(|_| Rejection::InvalidCommand)?;
     // A card's payment waits no longer than that for what comes back.
@@ -202,13 +202,13 @@ fn make(terms: &[u8], chance: &[u8; 32], now: Time) -> Result<Step, Rejection> {
     }
     let division = match terms.split {
         Split::Even => Division::Even,
-        Split::Lucky => Division::Lucky(Secret::of(chance)),
+        Split::Lucky => Division::Lucky(Secret::of(seed)),
         Split::Directed(named) => Division::Directed(named),
     };
     let mut envelope = Envelope::new(terms.total, terms.shares.into(), division, now)?;
     envelope.expires_at = now.plus_ms(PAY_MS);
     let body = Body { sender: terms.sender, is_paid: false, envelope, ttl_ms };
-    Ok(body.step().report(Happened::EnvelopeCreated { total: terms.total }.to(terms.sender)))
+    Ok(body.step().report(EventKind::EnvelopeCreated { total: terms.total }.to(terms.sender)))
 }
 
 /// Its sender pays exactly what is to be in it, once.
@@ -227,7 +227,7 @@ fn pay(
     if present.level() < LEVEL_2 {
         body.ttl_ms = Appended(0);
     }
-    Ok(body.step().report(Happened::EnvelopePaid { total: amount }.to(payer)))
+    Ok(body.step().report(EventKind::EnvelopePaid { total: amount }.to(payer)))
 }
 
 fn open(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection> {
@@ -251,7 +251,7 @@ fn open(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection
             if body.envelope.left > 0 {
                 return Ok(step);
             }
-            let emptied = Happened::EnvelopeEmptied { total: body.envelope.total };
+            let emptied = EventKind::EnvelopeEmptied { total: body.envelope.total };
             Ok(step.report(emptied.to(body.sender)).end())
         }
     }
@@ -262,9 +262,9 @@ fn expire(body: &Body, balance: u64) -> Step {
     let rest = Amount::from_minor(balance).ok();
     let pays = rest.map(|amount| Payout { receiver: body.sender, amount });
     let event = if body.is_paid {
-        rest.and_then(|rest| Happened::EnvelopeExpired { rest }.to(body.sender))
+        rest.and_then(|rest| EventKind::EnvelopeExpired { rest }.to(body.sender))
     } else {
-        Happened::EnvelopeClosed { amount: body.envelope.total }.to(body.sender)
+        EventKind::EnvelopeClosed { amount: body.envelope.total }.to(body.sender)
     };
     Step::END.post(Movement::refund(pays)).report(event)
 }

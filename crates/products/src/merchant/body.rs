@@ -10,7 +10,7 @@ use super::refund::EventDetails;
 use super::terms::{PAY_MS, Terms, encode};
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::versioned::Versioned;
 
 /// The state of a charge.
@@ -214,22 +214,26 @@ impl Body {
     }
 
     /// An event for the merchant, with the order number.
-    pub(super) fn report(&self, happened: Happened) -> Option<Report> {
-        self.report_versioned(happened, Versioned::V1)
+    pub(super) fn report(&self, event_kind: EventKind) -> Option<Report> {
+        self.report_versioned(event_kind, Versioned::V1)
     }
 
     /// The same with details, which feature level 1 leaves out.
-    pub(super) fn report_with(&self, happened: Happened, details: EventDetails) -> Option<Report> {
+    pub(super) fn report_with(
+        &self,
+        event_kind: EventKind,
+        details: EventDetails,
+    ) -> Option<Report> {
         let details = self.level_2().map_or(Versioned::V1, |_| Versioned::V2(details));
-        self.report_versioned(happened, details)
+        self.report_versioned(event_kind, details)
     }
 
     fn report_versioned(
         &self,
-        happened: Happened,
+        event_kind: EventKind,
         details: Versioned<EventDetails>,
     ) -> Option<Report> {
-        let mut report = happened.to(self.terms.merchant)?;
+        let mut report = event_kind.to(self.terms.merchant)?;
         codec::put_hot(&Appended((self.out_trade_no(), details)), &mut report.what);
         Some(report)
     }

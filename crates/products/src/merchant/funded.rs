@@ -17,7 +17,7 @@ use ledger::{
 
 use super::body::Body;
 use super::refund::EventDetails;
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// Refunds that are funded and not paid out yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -47,7 +47,7 @@ pub(super) fn fund_refund(
     }
     let (fee, refunded) = body.count_refund(amount, now)?;
     let details = EventDetails::costing(amount.minor().saturating_sub(fee), fee);
-    let event = body.report_with(Happened::ChargeRefunded { amount, refunded }, details);
+    let event = body.report_with(EventKind::ChargeRefunded { amount, refunded }, details);
     let funded = body.funded_mut();
     funded.refunds.push(amount);
     funded.fee = funded.fee.saturating_add(fee);

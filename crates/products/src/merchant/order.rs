@@ -28,7 +28,7 @@ use super::terms::{Action, FullTerms, TTL_MS_MAX, Terms, is_trade_no};
 use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, REFUNDS, deposit, funded};
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::level;
 use crate::lists;
 use crate::rate::Rate;
@@ -48,7 +48,7 @@ impl Product for Charges {
         present: Present<'_>,
     ) -> Result<Step, Rejection> {
         match trigger {
-            Trigger::Made { terms, chance: _ } => make(order.id, terms, present),
+            Trigger::Made { terms, seed: _ } => make(order.id, terms, present),
             Trigger::Paid { payer, amount, purpose } => match purpose {
                 Purpose::Payment | Purpose::Financed { .. } => {
                     pay(order, (payer, amount), purpose, present)
@@ -183,7 +183,7 @@ fn make(id: OrderId, terms: &[u8], present: Present<'_>) -> Result<Step, Rejecti
     if !merchant.all_buckets().any(|bucket| bucket.slot() == id.slot()) {
         return Err(Rejection::InvalidCommand);
     }
-    let event = body.report(Happened::ChargeCreated { amount });
+    let event = body.report(EventKind::ChargeCreated { amount });
     Ok(body.step(body.until).with(body.merchant_beside(id).map(Effect::RequireOwner)).report(event))
 }
 
@@ -212,7 +212,7 @@ fn pay(
         fee = fee.saturating_add(instalment_fee).min(amount.minor());
     }
     let payment = Payment::new((amount, today), fee, share_cap);
-    let event = body.report(Happened::ChargePaid { payer, amount });
+    let event = body.report(EventKind::ChargePaid { payer, amount });
     body.paid = Some((payer, payment));
     if let Some(fields) = body.level_2_mut() {
         fields.paid_at = Some(now);
@@ -233,13 +233,13 @@ fn take_back(
     *has = has.checked_sub(amount.minor()).ok_or(Rejection::OrderNotPayable)?;
     body.partners.retain(|(_, has)| *has > 0);
     let after = payment.take_back(amount);
-    let happened = Happened::ShareReturned { partner, amount, shared: after.shared() };
+    let event_kind = EventKind::ShareReturned { partner, amount, shared: after.shared() };
     let (due, owner, net) = if payment.is_finished() {
         (Some(present.now), body.merchant_beside(order.id), amount.minor().cast_signed())
     } else {
         (order.due, None, 0)
     };
-    let event = body.report_with(happened, EventDetails { net, ..EventDetails::default() });
+    let event = body.report_with(event_kind, EventDetails { net, ..EventDetails::default() });
     body.paid = Some((payer, after));
     Ok(body.step(due).with(owner.map(Effect::RequireOwner)).report(event))
 }
@@ -265,7 +265,7 @@ fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Reje
 
 /// Nobody has paid it, and nobody can any more.
 fn close(body: &Body, now: Time) -> Step {
-    body.step(now).report(body.report(Happened::ChargeClosed)).end()
+    body.step(now).report(body.report(EventKind::ChargeClosed)).end()
 }
 
 fn share(
@@ -295,7 +295,7 @@ fn share(
     }
     let pays = shares.into_iter().map(|(receiver, amount)| Payout { receiver, amount });
     body.paid = Some((payer, after));
-    let event = body.report(Happened::ChargeShared { shared: after.shared() });
+    let event = body.report(EventKind::ChargeShared { shared: after.shared() });
     Ok(body.step(order.due).post(Movement::pay(pays).strict()).report(event))
 }
 
@@ -315,7 +315,7 @@ fn settle(
     (body.paid, body.fee_taken) = (Some((payer, after)), fee);
     let payout = Movement::pay(some(net).map(|amount| Payout { receiver, amount }))
         .after_clearing(some(fee).map(earned));
-    let settled = body.report(Happened::ChargeSettled { net, fee });
+    let settled = body.report(EventKind::ChargeSettled { net, fee });
     Ok(body.step(due).post(payout.strict()).report(settled))
 }
 

@@ -12,7 +12,7 @@ use ledger::{
 
 use super::body::Body;
 use super::terms::is_number;
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// The [`Refund`]s of a charge.
 pub const REFUNDS: Family = Family(35);
@@ -184,7 +184,7 @@ pub(super) fn refund(
         reason: refund.reason,
         ..EventDetails::costing(cost, returned_fee)
     };
-    let event = body.report_with(Happened::ChargeRefunded { amount, refunded }, details);
+    let event = body.report_with(EventKind::ChargeRefunded { amount, refunded }, details);
     Ok(body.step(order.due).post(movement.strict()).with(record).with(index).report(event))
 }
 

@@ -5,7 +5,7 @@
 use ledger::{Next, Rejection, Step, Time};
 
 use super::{Body, OPEN_MS, State};
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// The receiver is reminded when half of the time is over.
 const REMIND_MS: u64 = OPEN_MS / 2;
@@ -17,7 +17,7 @@ pub(super) fn schedule(opened: Step, now: Time) -> Step {
 
 /// Reminds the receiver, and leaves the offer due at its expiry.
 pub(super) fn send(body: Body) -> Step {
-    let event = Happened::OfferWaiting { amount: body.terms.amount }.to(body.terms.receiver);
+    let event = EventKind::OfferWaiting { amount: body.terms.amount }.to(body.terms.receiver);
     body.step().report(event)
 }
 

@@ -15,7 +15,7 @@ pub use cost::{
 pub use course::{Bank, Course, Move, State};
 pub(crate) use order::Repayments;
 pub use order::{
-    Action, BankCard, Body, CARD_BYTES_MAX, Ended, Errand, Kind, LATE_MS, PAY_MS, Terms,
+    Action, BankCall, BankCard, Body, CARD_BYTES_MAX, Ended, Kind, LATE_MS, PAY_MS, Terms,
     WINDOW_MS_MAX, errand, is_ignored, late,
 };
 pub use settlement::{SETTLE_DAYS_MAX, settlement};

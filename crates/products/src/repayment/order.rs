@@ -24,7 +24,7 @@ use ledger::{
 
 use crate::appended::Appended;
 use crate::bank::{BankPayment, Fate, Word};
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::level;
 use crate::repayment::cost::Funding;
 use crate::repayment::course::{Bank, Course, Goal, Move, State};
@@ -145,7 +145,7 @@ pub struct Body {
 
 /// What the leader is to ask a bank for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Errand {
+pub struct BankCall {
     /// Which of its banks it is.
     pub side: Bank,
     /// The same by its number.
@@ -238,7 +238,7 @@ fn encode(content: &impl Encode) -> Vec<u8> {
 
 /// The errand of an order, if it is a repayment that a bank was asked for.
 #[must_use]
-pub fn errand(order: &Order) -> Option<Errand> {
+pub fn errand(order: &Order) -> Option<BankCall> {
     if order.kind() != AccountKind::Repayment {
         return None;
     }
@@ -248,7 +248,7 @@ pub fn errand(order: &Order) -> Option<Errand> {
     let amount = if side == Bank::Payers { terms.whole().ok()? } else { terms.amount };
     let BankCard { bank, card, .. } = terms.card(side)?.clone();
     let (reference, currency) = (order.id, order.currency);
-    Some(Errand { side, bank, reference, card, amount, currency, payment })
+    Some(BankCall { side, bank, reference, card, amount, currency, payment })
 }
 
 /// Whether an action is a bank's word about a payment whose fate is final, and stays as it is. Such a word is counted, and changes nothing.
@@ -296,7 +296,7 @@ impl Product for Repayments {
         let Some(state) = state.filter(|state| last != Some(*state)) else { return Ok(step) };
         after.progress.push((state, present.now));
         let Terms { kind, account, amount, .. } = after.terms;
-        let event = Happened::Repayment { kind, state, amount }.to(account);
+        let event = EventKind::Repayment { kind, state, amount }.to(account);
         Ok(Step { body: Some(encode(&after)), ..step }.report(event))
     }
 
@@ -348,7 +348,7 @@ impl Product for Repayments {
 fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
     match trigger {
-        Trigger::Made { terms, chance: _ } => make(order, terms, present),
+        Trigger::Made { terms, seed: _ } => make(order, terms, present),
         Trigger::Paid { payer, amount, .. } => pay(order, (payer, amount), now),
         Trigger::Asked(action) => {
             match codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)? {
@@ -439,7 +439,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     let (until, is_paid) = (now.plus_ms(PAY_MS), course.is_some());
     // What a bank pays may end in the account.
     let owner = is_paid.then_some(Effect::RequireOwner(*account));
-    let created = Happened::RepaymentCreated { kind: *kind, amount: *amount };
+    let created = EventKind::RepaymentCreated { kind: *kind, amount: *amount };
     let event = created.to(*account).filter(|_| !is_paid);
     let body = Body { terms, course, until, progress: Vec::new(), refunds: Appended::default() };
     Ok(body.step(if is_paid { now } else { until }).with(owner).report(event))
@@ -637,7 +637,7 @@ fn go_on(order: &Order, now: Time) -> Step {
             return written_down(&body.terms);
         }
         let Terms { kind, account, amount, .. } = body.terms;
-        let event = Happened::Repayment { kind, state: State::NotFunded, amount }.to(account);
+        let event = EventKind::Repayment { kind, state: State::NotFunded, amount }.to(account);
         return body.step(now).report(event).end();
     };
     if course.goal() == Goal::Payee

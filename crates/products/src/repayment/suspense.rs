@@ -19,7 +19,7 @@ use super::course::Bank;
 use super::order::{Action, Body, DAY_MS, Kind, Terms};
 use crate::appended::Appended;
 use crate::bank::Fate;
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// For how long a payment can be cleared: the ledger must not have forgotten that it was.
 const CLEAR_MS: u64 = RETENTION_MS - DAY_MS;
@@ -114,7 +114,7 @@ pub(super) fn release(order: &Order, receiver: AccountId, now: Time) -> Result<S
         credit: None,
         amount,
     }]);
-    let event = Happened::SuspenseReleased { amount }.to(receiver);
+    let event = EventKind::SuspenseReleased { amount }.to(receiver);
     // Only the operator releases, to any tenant: this time precedes every isolation rule.
     Ok(body.step(now).post(payout.agreed_at(Time(0)).strict()).report(event).end())
 }
@@ -135,6 +135,6 @@ pub(super) fn collect(
 
 pub(super) fn collected(&Terms { account, amount, .. }: &Terms) -> Step {
     let clears = [Clearing { debit: None, credit: Some(AccountKind::Late), amount }];
-    let event = Happened::SuspenseCollected { amount }.to(account);
+    let event = EventKind::SuspenseCollected { amount }.to(account);
     Step::END.post(Movement::clear(clears)).report(event)
 }

@@ -12,7 +12,7 @@ use super::message::{CreditMessage, Decision, Gate, Message};
 use super::opening::Terms;
 use super::sanctions::Sanctions;
 use crate::credit::order::line_id;
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::tables::{CASH_LOAN, PAY_LATER, ScoreTable};
 
 /// A step in the making.
@@ -283,7 +283,7 @@ impl<'a> Update<'a> {
     }
 
     fn report(&mut self, event: ScoreEvent) {
-        self.effects.extend(Happened::Score(event).to(self.body.account).map(Effect::Report));
+        self.effects.extend(EventKind::Score(event).to(self.body.account).map(Effect::Report));
     }
 
     fn justified(&self) -> Sanctions {

@@ -9,7 +9,7 @@ use super::event::ServiceEvent;
 use super::gates::{GrayRelease, SandboxRun};
 use super::monitor::OrderCounts;
 use super::terms::Terms;
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::versioned::Version2;
 
 /// A service.
@@ -68,7 +68,7 @@ impl Body {
     }
 
     pub(super) fn report(&self, event: ServiceEvent) -> Effect {
-        let what = Happened::Service(event).encode();
+        let what = EventKind::Service(event).encode();
         Effect::Report(Report { to: self.terms.merchant, copy_to: None, what })
     }
 }

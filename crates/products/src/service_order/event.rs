@@ -4,7 +4,7 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, OrderId, Report, codec};
 
 use super::body::PaidBy;
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// A change to a service order or an authorization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -58,9 +58,9 @@ pub enum Change {
 }
 
 impl ServiceOrderEvent {
-    /// The merchant's number follows the event, where [`Happened::read_whole`] finds it.
+    /// The merchant's number follows the event, where [`EventKind::read_whole`] finds it.
     pub(super) fn report(self, number: &str) -> Report {
-        let mut what = Happened::ServiceOrder(self).encode();
+        let mut what = EventKind::ServiceOrder(self).encode();
         if !number.is_empty() {
             codec::put_hot(&number, &mut what);
         }

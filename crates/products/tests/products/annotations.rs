@@ -192,7 +192,7 @@ fn a_greeting_reaches_the_sender_and_each_receiver() {
     .encode();
     run(
         &mut cluster,
-        with(&greeting, Command::Make { order, currency: CNY, terms, chance: [0; 32] }),
+        with(&greeting, Command::Make { order, currency: CNY, terms, seed: [0; 32] }),
     )
     .unwrap();
     run(&mut cluster, pay(order.payee(), 8)).unwrap();
@@ -214,7 +214,7 @@ fn the_payer_of_a_charge_gets_its_annotation_and_that_of_a_refund() {
         share_cap: Rate::ZERO,
     }
     .encode();
-    run(&mut cluster, with(&tea, Command::Make { order, currency: CNY, terms, chance: [0; 32] }))
+    run(&mut cluster, with(&tea, Command::Make { order, currency: CNY, terms, seed: [0; 32] }))
         .unwrap();
     run(&mut cluster, pay(order.payee(), 7)).unwrap_err();
     assert_eq!(holders(&cluster, Annotated::Order(order), &tea), [1]);

@@ -51,7 +51,7 @@ impl Shard {
     }
 
     fn make(&mut self, order: OrderId, terms: Vec<u8>) -> Outcome {
-        self.ask(Command::Make { order, currency: CNY, terms, chance: [7; 32] })
+        self.ask(Command::Make { order, currency: CNY, terms, seed: [7; 32] })
     }
 
     fn act(&mut self, order: OrderId, action: Vec<u8>) -> Outcome {

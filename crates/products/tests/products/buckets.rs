@@ -44,7 +44,7 @@ fn transfer(debit: AccountId, credit: AccountId, units: u64) -> Command {
 fn make(order: OrderId) -> Command {
     let [fee, share_cap] = [6_000, 300_000].map(|ppm| Rate::from_ppm(ppm).unwrap());
     let terms = Terms { merchant: shop(), amount: minor(PAID), fee, share_cap }.encode();
-    Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] }
+    Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] }
 }
 
 #[derive(Clone, Copy, Debug)]

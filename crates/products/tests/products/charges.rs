@@ -149,7 +149,7 @@ impl Run {
         let bits = u128::from(self.asked) << 16;
         let order = OrderId::new(AccountKind::Charge, bits, terms.merchant.slot());
         let (currency, terms) = (Currency::CNY, terms.encode());
-        (order, self.ask(Command::Make { order, currency, terms, chance: [0; 32] }))
+        (order, self.ask(Command::Make { order, currency, terms, seed: [0; 32] }))
     }
 
     fn pay(&mut self, who: u8, order: OrderId, units: u64) -> Outcome {
@@ -467,7 +467,7 @@ fn a_charge_that_cannot_be_is_refused() {
     // Somewhere else than its merchant.
     let order = OrderId::new(AccountKind::Charge, 7 << 16, ledger::Slot::of(4_000));
     let (currency, terms) = (Currency::CNY, good.encode());
-    let asked = Command::Make { order, currency, terms, chance: [0; 32] };
+    let asked = Command::Make { order, currency, terms, seed: [0; 32] };
     assert_eq!(run.ask(asked), Err(Rejection::InvalidCommand));
 }
 

@@ -21,7 +21,7 @@ use products::credit::order::{self as credit, Purchase, line_id};
 use products::customer::wallet::{Payee, Verification, WalletAction, record_id};
 use products::customer::{self, CardId, Proof};
 use products::tables::PAY_LATER;
-use products::{BusinessDate, Happened, envelope};
+use products::{BusinessDate, EventKind, envelope};
 
 use super::operations::{self, pays};
 use super::scene::{BANK, Layout, OPENING, Scene, minor};
@@ -129,7 +129,7 @@ impl Script {
 
     fn make(&mut self, order: OrderId, terms: Vec<u8>) -> Outcome {
         self.scene
-            .ask(self.wallet.tenant, Command::Make { order, currency: CNY, terms, chance: [0; 32] })
+            .ask(self.wallet.tenant, Command::Make { order, currency: CNY, terms, seed: [0; 32] })
     }
 
     fn act(&mut self, order: OrderId, action: Vec<u8>) -> Outcome {
@@ -275,19 +275,19 @@ impl Script {
     fn events(&mut self) -> Vec<String> {
         let events = self.scene.home(self.wallet.account).events(self.wallet.account, self.seen);
         self.seen = events.last().map_or(self.seen, |(place, _)| *place);
-        let describe = |happened| match happened {
-            Some(Happened::Closure(ClosureEvent::Notified(cause, at))) => {
+        let describe = |event_kind| match event_kind {
+            Some(EventKind::Closure(ClosureEvent::Notified(cause, at))) => {
                 Some(format!("Notified for {cause:?} until {}", BusinessDate::at(at)))
             }
-            Some(Happened::Closure(ClosureEvent::Blocked(by))) => Some(format!("Blocked by {by}")),
-            Some(Happened::Closure(ClosureEvent::Unclaimed(amount))) => {
+            Some(EventKind::Closure(ClosureEvent::Blocked(by))) => Some(format!("Blocked by {by}")),
+            Some(EventKind::Closure(ClosureEvent::Unclaimed(amount))) => {
                 Some(format!("Unclaimed {}", amount.minor()))
             }
-            Some(Happened::Closure(event)) => Some(format!("{event:?}")),
-            other => (other == Some(Happened::AccountClosed)).then(|| "Closed".to_owned()),
+            Some(EventKind::Closure(event)) => Some(format!("{event:?}")),
+            other => (other == Some(EventKind::AccountClosed)).then(|| "Closed".to_owned()),
         };
         let described =
-            events.iter().filter_map(|(_, event)| describe(Happened::read(&event.what)));
+            events.iter().filter_map(|(_, event)| describe(EventKind::read(&event.what)));
         described.map(|event| format!("event: {event}")).collect()
     }
 }

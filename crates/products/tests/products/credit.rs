@@ -27,7 +27,7 @@ use products::credit::order::{
 };
 use products::customer::{CardId, Way};
 use products::tables::PAY_LATER;
-use products::{BusinessDate, Happened, merchant};
+use products::{BusinessDate, EventKind, merchant};
 
 use crate::operations as op;
 use crate::scene::{Layout, OPENING, Party, Scene, minor};
@@ -93,7 +93,7 @@ impl Borrower {
         let (product, decision) = (product.to_owned(), "D-1".to_owned());
         let terms = Terms { account, product, bill_day: 1, decision, limit }.encode();
         self.scene
-            .ask(tenant, Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] })
+            .ask(tenant, Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] })
     }
 
     fn publish(&mut self, product: &str, from: &str, table: &str) {
@@ -198,9 +198,9 @@ impl Borrower {
     fn events(&self) -> Vec<CreditEvent> {
         let start = EventPlace { index: 0, number: 0 };
         let all = self.scene.groups[0].events(self.scene.payer.account, start);
-        let of_credit = |it| if let Happened::Credit(event) = it { Some(event) } else { None };
+        let of_credit = |it| if let EventKind::Credit(event) = it { Some(event) } else { None };
         all.iter()
-            .filter_map(|(_, event)| of_credit(Happened::read(&event.what).unwrap()))
+            .filter_map(|(_, event)| of_credit(EventKind::read(&event.what).unwrap()))
             .collect()
     }
 }

@@ -27,7 +27,7 @@ use products::customer::{
     SHOWN_MS, Schedule, TRIES_MAX, TRY_AGAIN_MS, Terms, Wanted, Way, bills,
 };
 use products::repayment::{self, Bank, Kind, ORDER_MAX_OTHER, ORDER_MAX_OWN, State};
-use products::{Business, BusinessDate, Happened};
+use products::{Business, BusinessDate, EventKind};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -97,8 +97,8 @@ impl Run {
 
     fn make(&mut self, who: u8) -> Outcome {
         let (order, terms) = (customer_of(person(who)), Terms { account: person(who) }.encode());
-        let (currency, chance) = (Currency::CNY, [0; 32]);
-        self.ask(Command::Make { order, currency, terms, chance }).0
+        let (currency, seed) = (Currency::CNY, [0; 32]);
+        self.ask(Command::Make { order, currency, terms, seed }).0
     }
 
     fn act(&mut self, action: &Action) -> Outcome {
@@ -219,15 +219,15 @@ fn bill(full: u64) -> Bill {
 }
 
 /// What its reports to an account say, the oldest first.
-fn events(run: &Run) -> Vec<Happened> {
+fn events(run: &Run) -> Vec<EventKind> {
     let events = run.world.events(person(0), EventPlace::default()).into_iter();
-    events.filter_map(|(_, event)| Happened::read(&event.what)).collect()
+    events.filter_map(|(_, event)| EventKind::read(&event.what)).collect()
 }
 
 /// The same without what he has set himself.
-fn told(run: &Run) -> Vec<Happened> {
+fn told(run: &Run) -> Vec<EventKind> {
     let mut told = events(run);
-    told.retain(|one| !matches!(one, Happened::CardBound { .. } | Happened::CardChanged { .. }));
+    told.retain(|one| !matches!(one, EventKind::CardBound { .. } | EventKind::CardChanged { .. }));
     told
 }
 
@@ -250,16 +250,16 @@ fn each_change_is_an_event_and_no_refusal_is() {
     run.ask(Command::Transfer { debit: account, credit, amount, currency }).0.unwrap();
     run.ask(Command::Close { account }).0.unwrap();
     let expected = [
-        Happened::CardBound { card },
-        Happened::CardBound { card: CardId(100) },
-        Happened::CardChanged { card },
-        Happened::CardUnbound { card },
-        Happened::CustomerChanged,
-        Happened::PasswordChanged,
-        Happened::PasswordLocked,
-        Happened::AccountFrozen { authority },
-        Happened::AccountUnfrozen { authority },
-        Happened::AccountClosed,
+        EventKind::CardBound { card },
+        EventKind::CardBound { card: CardId(100) },
+        EventKind::CardChanged { card },
+        EventKind::CardUnbound { card },
+        EventKind::CustomerChanged,
+        EventKind::PasswordChanged,
+        EventKind::PasswordLocked,
+        EventKind::AccountFrozen { authority },
+        EventKind::AccountUnfrozen { authority },
+        EventKind::AccountClosed,
     ];
     assert_eq!(events(&run), expected);
 }
@@ -357,7 +357,7 @@ fn an_autopay_that_is_moved_between_tries_does_not_repay_its_month_twice() {
 #[test]
 fn a_declined_autopay_is_tried_again_and_then_missed() {
     let mut run = Run::new();
-    let missed = Happened::AutopayMissed { card: CardId(1) };
+    let missed = EventKind::AutopayMissed { card: CardId(1) };
     let mut made = autopay_soon(&mut run);
     for _ in 0..DECLINES_MAX {
         assert_eq!((run.has(), told(&run).contains(&missed)), (OPENING - 30_000, false));
@@ -377,7 +377,7 @@ fn an_autopay_that_is_declined_a_day_later_is_missed() {
     run.hear(made, Word::Declined).unwrap();
     run.pass(TRY_AGAIN_MS);
     assert_eq!((run.has(), run.autopay().last.unwrap().1), (OPENING, End::Missed));
-    assert_eq!(told(&run).last(), Some(&Happened::AutopayMissed { card: CardId(1) }));
+    assert_eq!(told(&run).last(), Some(&EventKind::AutopayMissed { card: CardId(1) }));
 }
 
 #[test]
@@ -469,13 +469,13 @@ fn its_customer_is_told_what_a_card_owes() {
     run.pass(MINUTE_MS);
     run.act(&Action::Owes(CardId(1), bill(50_000))).unwrap();
     let Bill { full, minimum, due } = bill(50_000);
-    assert_eq!(told(&run), [Happened::CardOwes { card: CardId(1), full, minimum, due }]);
+    assert_eq!(told(&run), [EventKind::CardOwes { card: CardId(1), full, minimum, due }]);
     assert_eq!((run.has(), run.autopay().last.unwrap().1), (OPENING, End::Told));
     run.pass(31 * DAY_MS);
     for _ in 0..TRIES_MAX {
         run.pass(TRY_AGAIN_MS);
     }
-    assert_eq!(told(&run)[1..], [Happened::AutopayMissed { card: CardId(1) }], "silence");
+    assert_eq!(told(&run)[1..], [EventKind::AutopayMissed { card: CardId(1) }], "silence");
 }
 
 /// From a card into the account, and from there to a card: each bank is asked until it has paid.
@@ -564,8 +564,8 @@ fn cards_are_bound_labelled_and_forgotten() {
     assert_eq!(run.body().allowed(&DAY_MAX), (Limit::Day, DAY_MAX[0]));
     // Of an account that is closed, or not there, nothing is known.
     let terms = Terms { account: person(9) }.encode();
-    let (order, currency, chance) = (customer_of(person(9)), Currency::CNY, [0; 32]);
-    let nobody = Command::Make { order, currency, terms, chance };
+    let (order, currency, seed) = (customer_of(person(9)), Currency::CNY, [0; 32]);
+    let nobody = Command::Make { order, currency, terms, seed };
     assert_eq!(run.ask(nobody).0, Err(Rejection::AccountNotFound));
     let account = person(1);
     run.make(1).unwrap();

@@ -38,7 +38,7 @@ fn pass_days(scene: &mut Scene, days: u64) {
 fn create(scene: &Scene, order: OrderId) -> Command {
     let (merchant, amount) = (scene.payee.account, minor(UNITS));
     let terms = Terms { merchant, amount, fee: Rate::ZERO, share_cap: Rate::ZERO }.encode();
-    Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] }
+    Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] }
 }
 
 fn settled_charges(scene: &mut Scene, count: u128) -> Vec<OrderId> {

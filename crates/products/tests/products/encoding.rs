@@ -17,14 +17,14 @@ use ledger::{
     AccountId, AccountKind, EventRules, Input, OrderId, Products, Slot, codec, unclaimed,
 };
 use products::{
-    Appended, Business, Happened, Versioned, customer, endpoint, envelope, merchant, offer,
+    Appended, Business, EventKind, Versioned, customer, endpoint, envelope, merchant, offer,
     repayment,
 };
 
 const LEVEL_1_GOLDEN: &str = include_str!("../golden/level-1.txt");
 const LEVEL_2_GOLDEN: &str = include_str!("../golden/level-2.txt");
 
-type ChargeEvent = (Happened, Appended<(String, Versioned<merchant::EventDetails>)>);
+type ChargeEvent = (EventKind, Appended<(String, Versioned<merchant::EventDetails>)>);
 type EndpointTerms = (endpoint::Terms, Appended<(bool, Appended<Option<endpoint::Header>>)>);
 
 pub(crate) struct Sample {
@@ -77,7 +77,7 @@ fn round_trip(kind: &str, bytes: &[u8]) -> (Vec<u8>, String) {
         "envelope/action" => of::<envelope::Action>,
         "envelope/body" => of::<envelope::Body>,
         "envelope/terms" => of::<(envelope::Terms, Appended<u64>)>,
-        "event" => of::<(Happened, Appended<String>)>,
+        "event" => of::<(EventKind, Appended<String>)>,
         "offer/action" => of::<offer::Action>,
         "offer/body" => of::<offer::Body>,
         "offer/terms" => of::<offer::Terms>,

@@ -21,7 +21,7 @@ use ledger::{
 use products::endpoint::{
     AGAIN_S, Action, Attempt, Body, LATE_MAX, LOG_MAX, State, Terms, Wanted, begins_after, wanted,
 };
-use products::{Business, Happened, Rate, merchant};
+use products::{Business, EventKind, Rate, merchant};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -68,9 +68,9 @@ impl Run {
         }
         run.charge(2);
         let terms = Terms { account: SHOP, url: "https://shop.example/".to_owned() };
-        let chance = begins_after(run.world.ledger.index());
+        let seed = begins_after(run.world.ledger.index());
         let (order, currency) = (endpoint(), Currency::CNY);
-        run.ask(Command::Make { order, currency, terms: terms.encode(), chance }).unwrap();
+        run.ask(Command::Make { order, currency, terms: terms.encode(), seed }).unwrap();
         run
     }
 
@@ -97,7 +97,7 @@ impl Run {
             // It is settled in 30 days, and tells nobody anything before.
             let (fee, share_cap, amount) = (Rate::ZERO, Rate::from_ppm(1).unwrap(), minor(100));
             let terms = merchant::Terms { merchant: SHOP, amount, fee, share_cap }.encode();
-            self.ask(Command::Make { order, currency, terms, chance: [0; 32] }).unwrap();
+            self.ask(Command::Make { order, currency, terms, seed: [0; 32] }).unwrap();
             let (debit, credit) = (CUSTOMER, order.payee());
             let paid = self.decide(Command::Transfer { debit, credit, amount, currency });
             assert_eq!(paid.reported.len(), 1, "the leader hears of it");
@@ -179,8 +179,8 @@ fn events_are_sent_from_then_on_and_once_more_when_asked() {
     while run.round(&[200]) {}
     assert_eq!(run.taken.len(), 47, "all there ever were");
     let first = run.world.events(SHOP, EventPlace::default()).remove(1).1;
-    let paid = Happened::ChargePaid { payer: CUSTOMER, amount: minor(100) };
-    assert_eq!((Happened::read(&first.what), first.order), (Some(paid), run.charges[0]));
+    let paid = EventKind::ChargePaid { payer: CUSTOMER, amount: minor(100) };
+    assert_eq!((EventKind::read(&first.what), first.order), (Some(paid), run.charges[0]));
 }
 
 #[test]

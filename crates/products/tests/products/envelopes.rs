@@ -17,7 +17,7 @@ use ledger::{
     FreezeScope, OrderId, Outcome, Rejection, Said, ScopedKey, Shards, Slot, Time,
 };
 use products::envelope::{Action, OPEN_MS, PAY_MS, Share, Split, Terms};
-use products::{Business, Happened};
+use products::{Business, EventKind};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -273,8 +273,8 @@ impl Run {
         };
         let terms = Terms { sender, total: minor(total), shares, split }.encode();
         let currency = Currency::CNY;
-        let chance = [u8::try_from(number % 251).unwrap(); 32];
-        self.ask(Command::Make { order: id, currency, terms, chance });
+        let seed = [u8::try_from(number % 251).unwrap(); 32];
+        self.ask(Command::Make { order: id, currency, terms, seed });
         let amount = minor(if pays { total } else { total + 1 });
         let payment =
             self.ask(Command::Transfer { debit: sender, credit: id.payee(), amount, currency });
@@ -333,11 +333,11 @@ impl Run {
     }
 
     /// What somebody has heard of an envelope.
-    fn told(&self, who: u8, envelope: OrderId) -> Vec<Happened> {
+    fn told(&self, who: u8, envelope: OrderId) -> Vec<EventKind> {
         let shard = self.shard_of(person(who).to_u128());
         let events = self.shards[shard].events(person(who), EventPlace::default()).into_iter();
         let of = events.filter(|(_, event)| event.order == envelope);
-        of.map(|(_, event)| Happened::read(&event.what).unwrap()).collect()
+        of.map(|(_, event)| EventKind::read(&event.what).unwrap()).collect()
     }
 
     fn total(&self, kind: AccountKind) -> i128 {
@@ -396,16 +396,16 @@ impl Run {
             assert!(opened <= if is_paid { *total } else { 0 }, "{id} from {from}");
             refunded |= is_paid && opened < *total;
             let end = match Amount::from_minor(total - opened) {
-                Ok(rest) => Happened::EnvelopeExpired { rest },
-                Err(_) => Happened::EnvelopeEmptied { total: minor(*total) },
+                Ok(rest) => EventKind::EnvelopeExpired { rest },
+                Err(_) => EventKind::EnvelopeEmptied { total: minor(*total) },
             };
             let mut told = self.told(*from, *id);
             told.retain(|told| {
-                !matches!(told, Happened::EnvelopeOpened { .. } | Happened::UnclaimedKept { .. })
+                !matches!(told, EventKind::EnvelopeOpened { .. } | EventKind::UnclaimedKept { .. })
             });
-            let made = Happened::EnvelopeCreated { total: minor(*total) };
-            let closed = [made, Happened::EnvelopeClosed { amount: minor(*total) }];
-            let life = [made, Happened::EnvelopePaid { total: minor(*total) }, end];
+            let made = EventKind::EnvelopeCreated { total: minor(*total) };
+            let closed = [made, EventKind::EnvelopeClosed { amount: minor(*total) }];
+            let life = [made, EventKind::EnvelopePaid { total: minor(*total) }, end];
             assert_eq!(
                 told,
                 if is_paid { &life[..] } else { &closed },
@@ -430,7 +430,7 @@ fn an_envelope_from_its_making_to_its_end() {
     run.open(0, 1);
     run.settle();
     assert_eq!(run.balance(1), i128::from(OPENING) + 334);
-    assert_eq!(run.told(1, order), [Happened::EnvelopeOpened { share: minor(334) }]);
+    assert_eq!(run.told(1, order), [EventKind::EnvelopeOpened { share: minor(334) }]);
     let (amount, currency) = (minor(1_002), Currency::CNY);
     let twice = Command::Transfer { debit: sender, credit: order.payee(), amount, currency };
     let twice = run.ask(twice);

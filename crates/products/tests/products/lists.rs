@@ -47,7 +47,7 @@ fn charge(number: u128) -> [Command; 5] {
         merchant::Terms { merchant, amount, fee: Rate::ZERO, share_cap: Rate::ZERO }.encode();
     let act = |action: merchant::Action| Command::Act { order, action: action.encode() };
     [
-        Command::Make { order, currency: CNY, terms, chance: [0; 32] },
+        Command::Make { order, currency: CNY, terms, seed: [0; 32] },
         Command::Transfer { debit, credit: order.payee(), amount, currency: CNY },
         act(merchant::Action::Settle),
         act(merchant::Action::Refund(minor(1))),
@@ -63,7 +63,7 @@ fn envelope(number: u128) -> [Command; 4] {
     let claim =
         |receiver| Command::Act { order, action: envelope::Action::Open { receiver }.encode() };
     [
-        Command::Make { order, currency: CNY, terms, chance: [0; 32] },
+        Command::Make { order, currency: CNY, terms, seed: [0; 32] },
         Command::Transfer { debit: sender, credit: order.payee(), amount: total, currency: CNY },
         claim(account(0)),
         claim(account(1)),

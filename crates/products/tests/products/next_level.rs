@@ -65,7 +65,7 @@ impl Shard {
         let (order, currency) = (offer(number), Currency::CNY);
         let amount = Amount::from_minor(5).unwrap();
         let terms = Terms { sender: SENDER, receiver: RECEIVER, amount }.encode();
-        self.ask(Command::Make { order, currency, terms, chance: [0; 32] }).unwrap();
+        self.ask(Command::Make { order, currency, terms, seed: [0; 32] }).unwrap();
         let pay = Command::Transfer { debit: SENDER, credit: order.payee(), amount, currency };
         self.ask(pay).unwrap();
     }

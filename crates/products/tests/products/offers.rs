@@ -13,7 +13,7 @@ use ledger::{
     AccountKind, Amount, Blocker, Command, Currency, EventPlace, OrderId, Outcome, Rejection,
     ScopedKey,
 };
-use products::Happened;
+use products::EventKind;
 use products::offer::{Action, Body, OPEN_MS, PAY_MS, State, Terms};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -119,7 +119,7 @@ impl Run {
         let minor = |units| Amount::from_minor(units).unwrap();
         let currency = Currency::CNY;
         let terms = Terms { sender, receiver, amount: minor(units) }.encode();
-        self.cluster.ask(Command::Make { order: id, currency, terms, chance: [0; 32] });
+        self.cluster.ask(Command::Make { order: id, currency, terms, seed: [0; 32] });
         let amount = minor(if pays { units } else { units + 1 });
         let credit = id.payee();
         let payment =
@@ -190,14 +190,14 @@ impl Run {
     ) {
         let amount = Amount::from_minor(amount).unwrap();
         let end = paid.map(|(accepted, by_hand)| match (accepted, by_hand) {
-            (true, _) => Happened::OfferAccepted { amount },
-            (false, true) => Happened::OfferReturned { amount },
-            (false, false) => Happened::OfferExpired { amount },
+            (true, _) => EventKind::OfferAccepted { amount },
+            (false, true) => EventKind::OfferReturned { amount },
+            (false, false) => EventKind::OfferExpired { amount },
         });
-        let opened = end.map(|_| Happened::OfferPaid { payer: person(from), amount });
+        let opened = end.map(|_| EventKind::OfferPaid { payer: person(from), amount });
         // An offer to oneself is never made.
         let life =
-            [Happened::OfferCreated { amount }, end.unwrap_or(Happened::OfferClosed { amount })];
+            [EventKind::OfferCreated { amount }, end.unwrap_or(EventKind::OfferClosed { amount })];
         assert_eq!(
             self.told(from, id),
             if from == to { &[][..] } else { &life },
@@ -207,13 +207,13 @@ impl Run {
         assert_eq!(self.told(to, id), heard, "{id}: its receiver");
     }
 
-    fn told(&self, who: u8, offer: OrderId) -> Vec<Happened> {
+    fn told(&self, who: u8, offer: OrderId) -> Vec<EventKind> {
         let shards = self.cluster.shards[0].ledger.books().shards;
         let world = &self.cluster.shards[usize::from(shards.shard(person(who).slot()))];
         let events = world.events(person(who), EventPlace::default()).into_iter();
         let of = events.filter(|(_, event)| event.order == offer);
-        let told = of.map(|(_, event)| Happened::read(&event.what).unwrap());
-        told.filter(|told| !matches!(told, Happened::UnclaimedKept { .. })).collect()
+        let told = of.map(|(_, event)| EventKind::read(&event.what).unwrap());
+        told.filter(|told| !matches!(told, EventKind::UnclaimedKept { .. })).collect()
     }
 }
 

@@ -44,7 +44,7 @@ fn make(
     terms: Vec<u8>,
 ) -> OrderId {
     let order = OrderId::new(kind, beside.to_u128(), beside.slot());
-    scene.submit(tenant, Command::Make { order, currency: CNY, terms, chance: [0; 32] });
+    scene.submit(tenant, Command::Make { order, currency: CNY, terms, seed: [0; 32] });
     order
 }
 
@@ -209,7 +209,7 @@ pub(super) fn return_offer(scene: &mut Scene) -> Step {
 pub(super) fn customer(scene: &mut Scene, Party { account, tenant }: Party) -> OrderId {
     let (order, terms) =
         (customer::wallet::record_id(tenant, account), customer::Terms { account }.encode());
-    scene.submit(tenant, Command::Make { order, currency: CNY, terms, chance: [0; 32] });
+    scene.submit(tenant, Command::Make { order, currency: CNY, terms, seed: [0; 32] });
     for number in [1, 2] {
         let card = Card {
             id: CardId(number),

@@ -16,7 +16,7 @@ use ledger::{
 use products::bank::{Fate, Word};
 use products::customer::{self, Body, Card, CardId, Count, Identity, Payment, Way};
 use products::repayment::{self, Bank, Kind, LATE_MS, State};
-use products::{BusinessDate, Happened, Rate, envelope, merchant};
+use products::{BusinessDate, EventKind, Rate, envelope, merchant};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -107,11 +107,11 @@ impl Run {
     /// Six people, two on each shard, each with a card.
     fn new() -> Self {
         let mut run = Self { cluster: Cluster::new(OPENING), sent: Vec::new() };
-        let (currency, chance) = (Currency::CNY, [0; 32]);
+        let (currency, seed) = (Currency::CNY, [0; 32]);
         for who in 0..PEOPLE {
             let account = person(who);
             let (order, terms) = (customer_of(account), customer::Terms { account }.encode());
-            run.cluster.ask(Command::Make { order, currency, terms, chance });
+            run.cluster.ask(Command::Make { order, currency, terms, seed });
             let card = Card {
                 id: CARD,
                 bank: 7,
@@ -162,8 +162,8 @@ impl Run {
                 let order = OrderId::new(AccountKind::Charge, number, merchant.slot());
                 let (fee, share_cap) = (Rate::ZERO, Rate::ZERO);
                 let terms = merchant::Terms { merchant, amount, fee, share_cap }.encode();
-                let (currency, chance) = (Currency::CNY, [0; 32]);
-                self.cluster.ask(Command::Make { order, currency, terms, chance });
+                let (currency, seed) = (Currency::CNY, [0; 32]);
+                self.cluster.ask(Command::Make { order, currency, terms, seed });
                 let units = if exact { units } else { units + 1 };
                 self.pay((from, to), payment(order.payee(), units));
             }
@@ -343,7 +343,7 @@ impl Run {
             envelope::Terms { sender: person(0), total: amount, shares: 2, split }.encode()
         };
         let order = OrderId::new(kind, 1 << 16, merchant.slot());
-        run.cluster.ask(Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] });
+        run.cluster.ask(Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] });
         run.pay((0, with), Payment { from: Some(CARD), ..payment(order.payee(), 1_000) });
         run.hear(0, true);
         run.rest(1);
@@ -367,8 +367,8 @@ impl Run {
     /// The bank says this of every refund to person 0's card. Gives what his account has gained, and what his card has.
     fn refunds_end(&mut self, word: Word) -> (i128, i128) {
         for (_, event) in self.cluster.shards[0].events(person(0), EventPlace::default()) {
-            if let Some(Happened::Repayment { kind: Kind::Refund, .. }) =
-                Happened::read(&event.what)
+            if let Some(EventKind::Repayment { kind: Kind::Refund, .. }) =
+                EventKind::read(&event.what)
             {
                 let action = repayment::Action::Hear(Bank::Cards, word).encode();
                 self.cluster.ask(Command::Act { order: event.order, action });

@@ -138,7 +138,7 @@ impl Run {
         let bits = u128::from(self.asked) << 16;
         let order = OrderId::new(AccountKind::Repayment, bits, terms.account.slot());
         let (currency, terms) = (Currency::CNY, terms.encode());
-        (order, self.ask(Command::Make { order, currency, terms, chance: [0; 32] }).0)
+        (order, self.ask(Command::Make { order, currency, terms, seed: [0; 32] }).0)
     }
 
     fn pay(&mut self, who: u8, order: OrderId, units: u64) -> (Outcome, Decided) {

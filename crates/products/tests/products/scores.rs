@@ -73,7 +73,7 @@ fn credit_line() -> OrderId {
 }
 
 const fn make(order: OrderId, terms: Vec<u8>) -> Command {
-    Command::Make { order, currency: CNY, terms, chance: [0; 32] }
+    Command::Make { order, currency: CNY, terms, seed: [0; 32] }
 }
 
 fn adult(account: AccountId) -> Terms {

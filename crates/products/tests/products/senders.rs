@@ -42,7 +42,7 @@ fn make(kind: AccountKind, receiver: AccountId, amount: u64) -> (OrderId, Comman
         envelope::Terms { sender, total: amount, shares: 1, split: envelope::Split::Even }.encode()
     };
     let order = OrderId::new(kind, 1 << 16, receiver.slot());
-    (order, Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] })
+    (order, Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] })
 }
 
 fn pay(order: OrderId, amount: u64) -> Command {

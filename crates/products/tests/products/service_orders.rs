@@ -38,7 +38,7 @@ struct Shop {
 }
 
 fn make(order: OrderId, terms: Vec<u8>) -> Command {
-    Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] }
+    Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] }
 }
 
 fn lines(total: u64) -> Lines {

@@ -12,7 +12,7 @@ use ledger::{
     AccountId, AccountKind, Amount, Authority, Command, Currency, EventPlace, FreezeScope, OrderId,
     Rejection,
 };
-use products::{Happened, offer};
+use products::{EventKind, offer};
 
 const OPENING: u64 = 500;
 
@@ -26,7 +26,7 @@ fn ask(cluster: &mut Cluster, command: Command) -> Result<(), Rejection> {
 }
 
 /// Person 1 offers all he has to person 0, who accepts after something has happened.
-fn offered(happened: Command) -> Cluster {
+fn offered(command: Command) -> Cluster {
     let mut cluster = Cluster::new(OPENING);
     let (sender, receiver) = (person(1), person(0));
     let (amount, currency) = (Amount::from_minor(OPENING).unwrap(), Currency::CNY);
@@ -35,8 +35,8 @@ fn offered(happened: Command) -> Cluster {
     for command in [
         // Whoever has nothing can close.
         Command::Transfer { debit: receiver, credit: person(4), amount, currency },
-        happened,
-        Command::Make { order, currency, terms, chance: [0; 32] },
+        command,
+        Command::Make { order, currency, terms, seed: [0; 32] },
         Command::Transfer { debit: sender, credit: order.payee(), amount, currency },
         Command::Act { order, action: offer::Action::Accept { receiver }.encode() },
     ] {
@@ -53,8 +53,8 @@ fn listed(cluster: &Cluster) -> Vec<OrderId> {
 fn heard(cluster: &mut Cluster, account: AccountId) -> [usize; 2] {
     let events = cluster.at(account.to_u128()).events(account, EventPlace::default());
     let amount = Amount::from_minor(OPENING).unwrap();
-    [Happened::UnclaimedKept { amount }, Happened::UnclaimedPaid { amount }].map(|wanted| {
-        events.iter().filter(|(_, event)| Happened::read(&event.what) == Some(wanted)).count()
+    [EventKind::UnclaimedKept { amount }, EventKind::UnclaimedPaid { amount }].map(|wanted| {
+        events.iter().filter(|(_, event)| EventKind::read(&event.what) == Some(wanted)).count()
     })
 }
 

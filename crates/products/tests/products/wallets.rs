@@ -22,7 +22,7 @@ use products::customer::{
     Proof, Schedule, Wanted, Way,
 };
 use products::repayment::Kind;
-use products::{BusinessDate, Happened, merchant};
+use products::{BusinessDate, EventKind, merchant};
 
 use super::operations::{self as op, CARD, Step, UNITS};
 use super::scene::{BANK, LAYOUTS, Layout, OPENING, Party, Scene, minor};
@@ -275,8 +275,11 @@ fn the_method_is_recorded_and_has_its_own_limit() {
     scene.wallet(by(Method::Face)).unwrap();
     assert_eq!(scene.send(payee, 100_001), Ok(()));
     let events = scene.groups[0].events(scene.payer.account, EventPlace::default());
-    let last = Happened::read(&events.last().unwrap().1.what).unwrap();
-    assert!(matches!(last, Happened::Wallet(WalletEvent::Used { method: Some(Method::Face), .. })));
+    let last = EventKind::read(&events.last().unwrap().1.what).unwrap();
+    assert!(matches!(
+        last,
+        EventKind::Wallet(WalletEvent::Used { method: Some(Method::Face), .. })
+    ));
 }
 
 #[test]

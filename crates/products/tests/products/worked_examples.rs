@@ -74,8 +74,8 @@ impl Run {
 
     fn make(&mut self, kind: AccountKind, terms: Vec<u8>) -> OrderId {
         let order = OrderId::new(kind, u128::from(self.asked) << 16, person(0).slot());
-        let (currency, chance) = (Currency::CNY, [0; 32]);
-        self.ask(Command::Make { order, currency, terms, chance }).unwrap();
+        let (currency, seed) = (Currency::CNY, [0; 32]);
+        self.ask(Command::Make { order, currency, terms, seed }).unwrap();
         order
     }
 
@@ -199,7 +199,7 @@ fn settle(run: &mut Run, (side, date): (Bank, BusinessDate), units: u64) -> Outc
     let bits = u128::from(date.day()) << 32 | u128::from(side == Bank::Cards) << 24;
     let order = OrderId::new(AccountKind::Repayment, bits, person(0).slot());
     let terms = repayment::settlement(order, (BANK, side), date, fen(units)).encode();
-    run.ask(Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] })
+    run.ask(Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] })
 }
 
 #[test]

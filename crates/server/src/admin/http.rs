@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::net::TcpListener;
 use std::time::Duration;
 
-use access::tls::Door;
+use access::tls::Acceptor;
 use access::{Connection, Port};
 use futures::StreamExt;
 use http_body_util::Full;
@@ -46,7 +46,8 @@ pub(super) async fn serve(listener: Option<TcpListener>, metrics: Metrics, pulse
             return std::future::pending().await;
         }
     };
-    let incoming = access::connections(listener, CONNECTIONS_MAX, Door::plaintext(), Port::Http);
+    let incoming =
+        access::connections(listener, CONNECTIONS_MAX, Acceptor::plaintext(), Port::Http);
     let mut incoming = Box::pin(incoming);
     while let Some(Ok(socket)) = incoming.next().await {
         let served = one(socket, metrics.clone(), pulse.clone());

@@ -170,7 +170,7 @@ fn is_replayed(reply: &Reply) -> bool {
 }
 
 #[test]
-fn an_idle_desk_proposes_at_once_and_a_busy_one_gathers() {
+fn an_idle_leader_proposes_at_once_and_a_busy_one_gathers() {
     let mut counter = Counter::new();
     counter.open(2);
     for frame in 0..10 {
@@ -331,7 +331,7 @@ fn who_comes_too_late_for_an_envelope_hears_so_without_the_log() {
         let action = Action::Open { receiver: account(who) }.encode();
         request(key, Command::Act { order, action })
     };
-    let make = Command::Make { order, currency, terms, chance: [0; 32] };
+    let make = Command::Make { order, currency, terms, seed: [0; 32] };
     counter.take(2, &[request(1, make), request(2, pay), claim(3, 1), claim(4, 2)]);
     counter.land_all();
     let first = counter.answers.remove(&2).unwrap();

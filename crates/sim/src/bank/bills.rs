@@ -41,8 +41,8 @@ impl Bank {
         let mut heard = Vec::new();
         for (card, asked_at) in customer::bills(record) {
             let (pause, is_untold) = {
-                let chance = &mut self.lock().chance;
-                (chance.time(0, ANSWER_MS), chance.happens(UNTOLD))
+                let rng = &mut self.lock().rng;
+                (rng.time(0, ANSWER_MS), rng.happens(UNTOLD))
             };
             simulated::sleep(pause).await;
             let name = format!("bill {} {} {}", record.id, card.id, asked_at.0);

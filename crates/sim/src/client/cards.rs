@@ -60,7 +60,7 @@ impl Client {
         let from = self.quick_card(from);
         let card = self.bind(account, CardId(2), to).await;
         let or_card = Some(self.bind(account, CardId(4), from).await);
-        let part = if self.session.chance.happens(500) { Part::Full } else { Part::Minimum };
+        let part = if self.session.rng.happens(500) { Part::Full } else { Part::Minimum };
         let schedule = Schedule { day: 1, minute, part, or_card };
         self.session.cluster.plan.outside.bank.announce(customer_of(TenantId(0), account));
         self.ask_customer(account, Action::Autopay(card, Some(schedule))).await;
@@ -72,7 +72,7 @@ impl Client {
     }
 
     fn quick_card(&mut self, card: String) -> BankCard {
-        let window_ms = self.session.chance.between(1_000, WINDOW_MS_MAX);
+        let window_ms = self.session.rng.between(1_000, WINDOW_MS_MAX);
         let window_ms = u32::try_from(window_ms).expect("it fits");
         BankCard { bank: bank::NUMBER, card, window_ms }
     }
@@ -86,7 +86,7 @@ impl Client {
     ) {
         let order = customer_of(TenantId(0), account);
         let mut requests = Vec::new();
-        for _ in 0..self.session.chance.between(1, 3) {
+        for _ in 0..self.session.rng.between(1, 3) {
             let (amount, currency) = (self.amount(most), Currency::CNY);
             let wanted = Wanted { kind, card, from, amount, currency };
             let says_portion = kind == Kind::Repayment && amount.minor().is_multiple_of(2);

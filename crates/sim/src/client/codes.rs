@@ -32,7 +32,7 @@ impl Client {
             return;
         }
         let payer = self.account();
-        let payments = (0..self.session.chance.between(1, 4)).map(|_| {
+        let payments = (0..self.session.rng.between(1, 4)).map(|_| {
             let request = v1::PayRequest {
                 idempotency_key: format!("scan {}", self.fresh_number()),
                 payer_account: account_name(payer),
@@ -50,7 +50,7 @@ impl Client {
             }
         });
         join_all(payments.collect::<Vec<_>>()).await;
-        if !self.session.is_sdk() && self.session.chance.happens(250) {
+        if !self.session.is_sdk() && self.session.rng.happens(250) {
             self.pay_missing_charge(payer).await;
         }
     }
@@ -80,11 +80,11 @@ impl Client {
         let payer = self.account();
         let shards = self.session.cluster.plan.shards;
         let shard = shards.shard(payer.slot());
-        let valid_ms = self.session.chance.between(VALID_MS.0, VALID_MS.1);
+        let valid_ms = self.session.rng.between(VALID_MS.0, VALID_MS.1);
         let until = self.oracle().floor(shard).time.plus_ms(valid_ms);
-        simulated::sleep(self.session.chance.time(0, 1_000)).await;
+        simulated::sleep(self.session.rng.time(0, 1_000)).await;
 
-        let scans = (0..self.session.chance.between(2, 4)).map(|_| {
+        let scans = (0..self.session.rng.between(2, 4)).map(|_| {
             let (request, charge) = self.scan(payer, until);
             let mut session = self.session.clone();
             async move {

@@ -43,11 +43,11 @@ impl Client {
                 continue;
             }
             sleep_until(night.elapsed_ms.saturating_sub(EVENING_MS)).await;
-            if night.day == Day::Billing || self.session.chance.happens(300) {
+            if night.day == Day::Billing || self.session.rng.happens(300) {
                 self.shop(&mut borrower).await;
             }
             let early = night.elapsed_ms.saturating_sub(JITTER_MS);
-            sleep_until(early.saturating_add(self.session.chance.below(2 * JITTER_MS))).await;
+            sleep_until(early.saturating_add(self.session.rng.below(2 * JITTER_MS))).await;
             let racing = self.at_midnight(&borrower, night.day);
             self.all_at_once(racing).await;
         }
@@ -66,11 +66,11 @@ impl Client {
         let is_open = self.make(line, terms.encode()).await;
         self.expect(is_open, || format!("credit: {line} was not opened"));
         let mut card = None;
-        if self.session.chance.happens(300) {
+        if self.session.rng.happens(300) {
             let bank_card = self.bank_card("tok_credit".to_owned());
             card = Some(self.bind(account, CardId(1), bank_card).await);
         }
-        let autopay = self.session.chance.pick(&[Autopay::Off, Autopay::Minimum, Autopay::Full])?;
+        let autopay = self.session.rng.pick(&[Autopay::Off, Autopay::Minimum, Autopay::Full])?;
         let action = Action::SetAutopay { autopay, card }.encode();
         self.ask(Command::Act { order: line, action }).await;
         Some(Borrower { line, card, charges: Vec::new() })
@@ -88,9 +88,8 @@ impl Client {
         self.make(charge, terms.encode()).await;
         borrower.charges.push(charge);
         let plan = Instalments { periods: PERIODS, pricing: Pricing::Listed };
-        let pay =
-            purchase(charge.payee(), amount, self.session.chance.happens(300).then_some(plan));
-        let card = borrower.card.filter(|_| self.session.chance.happens(500));
+        let pay = purchase(charge.payee(), amount, self.session.rng.happens(300).then_some(plan));
+        let card = borrower.card.filter(|_| self.session.rng.happens(500));
         let draw = Action::Draw { amount: self.amount(AMOUNT_MAX), card, plan: None };
         let actions = [pay.clone(), pay, draw, self.any_purchase()];
         let requests = actions.map(|action| self.on_line(borrower, &action));
@@ -101,7 +100,7 @@ impl Client {
     fn any_purchase(&mut self) -> Action {
         let shop = self.account();
         let payee =
-            if self.session.chance.happens(200) { accounts::nobody(shop.slot()) } else { shop };
+            if self.session.rng.happens(200) { accounts::nobody(shop.slot()) } else { shop };
         purchase(payee, self.amount(AMOUNT_MAX / 2), None)
     }
 
@@ -112,12 +111,12 @@ impl Client {
                 let action = merchant::Action::Refund(self.amount(AMOUNT_MAX / 3)).encode();
                 racing.push(self.request(Command::Act { order, action }));
             }
-        } else if self.session.chance.happens(700) {
-            let card = borrower.card.filter(|_| self.session.chance.happens(500));
+        } else if self.session.rng.happens(700) {
+            let card = borrower.card.filter(|_| self.session.rng.happens(500));
             let (amount, allocation) = (self.amount(AMOUNT_MAX), Allocation::OldestFirst);
             racing.push(self.on_line(borrower, &Action::Repay { amount, card, allocation }));
         }
-        if self.session.chance.happens(100) {
+        if self.session.rng.happens(100) {
             let actions =
                 [self.any_purchase(), self.any_purchase(), Action::Close, self.any_purchase()];
             racing.extend(actions.map(|action| self.on_line(borrower, &action)));

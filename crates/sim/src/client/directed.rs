@@ -19,7 +19,7 @@ impl Client {
         }
         let (sender, slot) = (self.account(), self.account().slot());
         let mut named: BTreeMap<AccountId, Amount> = BTreeMap::new();
-        for _ in 0..self.session.chance.between(1, NAMED_MAX) {
+        for _ in 0..self.session.rng.between(1, NAMED_MAX) {
             named.insert(self.account(), self.amount(OPENING / 50));
         }
         let minor: u64 = named.values().map(|amount| amount.minor()).sum();
@@ -31,16 +31,16 @@ impl Client {
         if !self.make_and_pay((order, terms), (sender, total)).await {
             return;
         }
-        let one_stays_away = self.session.chance.happens(500);
+        let one_stays_away = self.session.rng.happens(500);
         let mut claims = Vec::new();
         for receiver in named.keys().skip(usize::from(one_stays_away)) {
-            for _ in 0..self.session.chance.between(1, 2) {
+            for _ in 0..self.session.rng.between(1, 2) {
                 claims.push(self.claim_for(order, *receiver));
             }
         }
         let strangers: Vec<AccountId> =
             self.accounts.iter().copied().filter(|account| !named.contains_key(account)).collect();
-        let stranger = self.session.chance.pick(&strangers).expect("not everybody is named");
+        let stranger = self.session.rng.pick(&strangers).expect("not everybody is named");
         claims.push(self.claim_for(order, stranger));
         self.all_at_once(claims).await;
     }

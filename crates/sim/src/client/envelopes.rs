@@ -29,7 +29,7 @@ impl Client {
             return;
         }
         let (order, terms) = self.lucky_envelope();
-        let ttl_ms = self.session.chance.between(BRIEF_MS.0, BRIEF_MS.1);
+        let ttl_ms = self.session.rng.between(BRIEF_MS.0, BRIEF_MS.1);
         let encoded = terms.encode_lasting(ttl_ms);
         if !self.make_and_pay((order, encoded), (terms.sender, terms.total)).await {
             return;
@@ -38,8 +38,8 @@ impl Client {
             let (receiver, mut session) = (self.account(), self.session.clone());
             let claim = self.claim_for(order, receiver);
             let earliest =
-                if self.session.chance.happens(500) { 0 } else { ttl_ms.saturating_sub(50) };
-            let pause = self.session.chance.time(earliest, ttl_ms);
+                if self.session.rng.happens(500) { 0 } else { ttl_ms.saturating_sub(50) };
+            let pause = self.session.rng.time(earliest, ttl_ms);
             async move {
                 simulated::sleep(pause).await;
                 session.ask(claim).await
@@ -75,8 +75,8 @@ impl Client {
 
     fn lucky_envelope(&mut self) -> (OrderId, Terms) {
         let (sender, slot) = (self.account(), self.account().slot());
-        let shares = self.session.chance.between(2, 6);
-        let minor = self.session.chance.between(shares, OPENING / 20);
+        let shares = self.session.rng.between(2, 6);
+        let minor = self.session.rng.between(shares, OPENING / 20);
         let total = Amount::from_minor(minor).expect("at least one for each");
         let shares = u16::try_from(shares).expect("a few");
         (
@@ -93,7 +93,7 @@ impl Client {
         let account = accounts::spare(self.fresh_number(), self.account().slot());
         let (currency, kind) = (Currency::CNY, AccountKind::Wallet);
         self.ask(Command::Open { account, currency, kind, opening: None }).await;
-        let is_closed = self.session.chance.happens(600);
+        let is_closed = self.session.rng.happens(600);
         let freeze =
             Command::Freeze { account, scope: FreezeScope::All, authority: Authority::Judicial };
         self.ask(if is_closed { Command::Close { account } } else { freeze }).await;

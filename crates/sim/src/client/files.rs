@@ -39,7 +39,7 @@ impl Client {
             return;
         }
         let declined = self.bank().declined();
-        let Some((id, flow, minor)) = self.session.chance.pick(&declined) else {
+        let Some((id, flow, minor)) = self.session.rng.pick(&declined) else {
             return self.give_cause().await;
         };
         let Some((order, now)) = self.read_order(id).await else { return };
@@ -48,7 +48,7 @@ impl Client {
         if payment.is_none_or(|payment| payment.fate() != Fate::Failed) {
             return;
         }
-        let is_apart = self.session.chance.happens(500);
+        let is_apart = self.session.rng.happens(500);
         let booked_by = if is_apart { late_id(id, side) } else { id };
         let owner = (flow == Flow::FromCard).then_some(body.terms.account);
         if !self.bank().list(Surprise { declined: Some(id), booked_by, flow, minor, owner }) {
@@ -71,7 +71,7 @@ impl Client {
 
     /// Asks the bank for something that it may decline.
     async fn give_cause(&mut self) {
-        if self.session.chance.happens(500) {
+        if self.session.rng.happens(500) {
             self.repayment().await;
         } else {
             self.top_up().await;
@@ -103,18 +103,18 @@ impl Client {
 
     /// Mostly clears what an order has booked to suspense, if it has: for several accounts at once, of which one may succeed.
     async fn clear(&mut self, booked_by: OrderId) {
-        if self.session.chance.happens(LEFT) {
+        if self.session.rng.happens(LEFT) {
             return;
         }
         let Some((booked, now)) = self.read_order(booked_by).await else { return };
         let Some(terms) = repayment::clearing(&booked, now) else { return };
         let (order, currency) = (clearing_id(booked_by), Currency::CNY);
-        let make = Command::Make { order, currency, terms: terms.encode(), chance: [0; 32] };
+        let make = Command::Make { order, currency, terms: terms.encode(), seed: [0; 32] };
         let owed = terms.to.is_some().then_some(terms.amount);
         // The second time it must not begin anew.
         for _ in 0..2 {
             self.ask(make.clone()).await;
-            let count = self.session.chance.between(1, 3);
+            let count = self.session.rng.between(1, 3);
             let requests: Vec<Request> = (0..count).map(|_| self.clearing(order, owed)).collect();
             self.all_at_once(requests).await;
         }
@@ -152,7 +152,7 @@ impl Client {
 
     /// Asks for the same under several keys at once, and then under one more.
     async fn tell(&mut self, command: &Command) {
-        let keys = self.session.chance.between(1, 3);
+        let keys = self.session.rng.between(1, 3);
         let requests: Vec<Request> = (0..keys).map(|_| self.request(command.clone())).collect();
         self.all_at_once(requests).await;
         self.ask(command.clone()).await;
@@ -169,7 +169,7 @@ impl Client {
     }
 
     fn flow(&mut self) -> Flow {
-        if self.session.chance.happens(500) { Flow::FromCard } else { Flow::ToCard }
+        if self.session.rng.happens(500) { Flow::FromCard } else { Flow::ToCard }
     }
 
     fn bank(&self) -> &Bank {

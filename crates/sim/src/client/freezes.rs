@@ -24,9 +24,9 @@ impl Client {
         let slot = self.account().slot();
         let Some((account, other)) = self.open_spare(slot, GIVEN).await else { return };
 
-        let authority = self.session.chance.pick(&AUTHORITIES).expect("there are some");
+        let authority = self.session.rng.pick(&AUTHORITIES).expect("there are some");
         let scope =
-            if self.session.chance.happens(500) { FreezeScope::All } else { FreezeScope::Debit };
+            if self.session.rng.happens(500) { FreezeScope::All } else { FreezeScope::Debit };
         let freeze = self.request(Command::Freeze { account, scope, authority });
         let pays = leg(account, other, PAID);
         let racing: Vec<Request> = (0..3).map(|_| self.request(accounts::transfer(pays))).collect();

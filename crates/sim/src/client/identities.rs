@@ -53,13 +53,13 @@ impl Client {
         }
         let leg = self.leg();
         let transfer = self.request(accounts::transfer(leg));
-        let deferral = self.session.chance.pick(&[Deferral::Challenge, Deferral::Review]);
+        let deferral = self.session.rng.pick(&[Deferral::Challenge, Deferral::Review]);
         let (payer, deferral, key) = (leg.debit, deferral.expect("there are two"), transfer.key);
         let deferred = Deferred { payer, deferral, key, order: None, amount: Some(leg.amount) };
         let defer = Request { command: Command::Defer(Box::new(deferred)), ..transfer.clone() };
         let mut other = self.session.clone();
         let _same = join(self.session.ask(defer.clone()), other.ask(defer)).await;
-        let allowed = transfer.allowed(self.session.chance.happens(200));
+        let allowed = transfer.allowed(self.session.rng.happens(200));
         if self.all_at_once(vec![allowed; 2]).await.iter().all(Result::is_ok) {
             self.oracle().ended(Work::Risk, "allowed");
         }

@@ -57,7 +57,7 @@ impl Client {
 
     /// Each wrong guess counts once, and those behind the fifth are not looked at. Says whether they were enough to lock it.
     async fn guess(&mut self, record: OrderId) -> bool {
-        let count = u8::try_from(self.session.chance.between(3, 8)).expect("a few");
+        let count = u8::try_from(self.session.rng.between(3, 8)).expect("a few");
         let guesses = (0..count).map(|guess| Action::Prove(Proof([guess; 32])));
         let told = self.ask_twice_each(record, guesses.collect()).await;
         let wrong = 1..=count.min(LOCKS.saturating_sub(1));

@@ -21,9 +21,9 @@ impl Client {
             return;
         }
         let (payer, batch) = (self.account(), format!("{}", self.fresh_number()));
-        let count = self.session.chance.between(2, ROWS_MAX);
+        let count = self.session.rng.between(2, ROWS_MAX);
         let rows: Vec<v1::PayrollRow> = (0..count).map(|id| self.row(payer, id)).collect();
-        let copies = self.session.chance.between(2, 3);
+        let copies = self.session.rng.between(2, 3);
         let copies: Vec<Vec<v1::PayrollRow>> = (0..copies).map(|_| self.copy_of(&rows)).collect();
         let sending = copies.iter().map(|rows| {
             let (mut session, transfers) = (self.session.clone(), transfers(payer, &batch, rows));
@@ -47,7 +47,7 @@ impl Client {
     /// One in ten is for nobody.
     fn row(&mut self, payer: AccountId, id: u64) -> v1::PayrollRow {
         let receiver = self.other_than(payer);
-        let is_nobody = self.session.chance.happens(100);
+        let is_nobody = self.session.rng.happens(100);
         let receiver = if is_nobody { accounts::nobody(receiver.slot()) } else { receiver };
         let units_minor = i64::try_from(self.amount(OPENING / 20).minor()).expect("it is little");
         v1::PayrollRow { id: id.to_string(), account: account_name(receiver), units_minor }
@@ -55,13 +55,13 @@ impl Client {
 
     /// The rows in any order, perhaps without one of them. One in ten was corrected meanwhile.
     fn copy_of(&mut self, rows: &[v1::PayrollRow]) -> Vec<v1::PayrollRow> {
-        let chance = &mut self.session.chance;
+        let rng = &mut self.session.rng;
         let mut copy = rows.to_vec();
-        copy.sort_by_cached_key(|_| chance.draw());
-        if chance.happens(500) {
+        copy.sort_by_cached_key(|_| rng.draw());
+        if rng.happens(500) {
             copy.pop();
         }
-        for row in copy.iter_mut().filter(|_| chance.happens(100)) {
+        for row in copy.iter_mut().filter(|_| rng.happens(100)) {
             row.units_minor = row.units_minor.saturating_add(1);
         }
         copy

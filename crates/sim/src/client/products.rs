@@ -39,24 +39,24 @@ impl Client {
         // The SDK leaves it to a gateway to make one.
         let sent = if self.session.is_sdk() { None } else { self.send_envelope().await };
         let known = self.oracle().envelopes(CLAIMED_OF);
-        let Some(order) = sent.or_else(|| self.session.chance.pick(&known)) else { return };
-        let claims = self.session.chance.between(1, SHARES_MAX.saturating_add(2));
+        let Some(order) = sent.or_else(|| self.session.rng.pick(&known)) else { return };
+        let claims = self.session.rng.between(1, SHARES_MAX.saturating_add(2));
         let requests: Vec<Request> = (0..claims).map(|_| self.claim(order)).collect();
         self.all_at_once(requests).await;
     }
 
     async fn send_envelope(&mut self) -> Option<OrderId> {
         let (sender, slot) = (self.account(), self.account().slot());
-        let shares = self.session.chance.between(1, SHARES_MAX);
-        let minor = self.session.chance.between(shares, OPENING / 20);
+        let shares = self.session.rng.between(1, SHARES_MAX);
+        let minor = self.session.rng.between(shares, OPENING / 20);
         let total = Amount::from_minor(minor).expect("at least one for each");
-        let split = if self.session.chance.happens(500) { Split::Lucky } else { Split::Even };
+        let split = if self.session.rng.happens(500) { Split::Lucky } else { Split::Even };
         let order = self.order(AccountKind::Envelope, slot);
         let shares = u16::try_from(shares).expect("a few");
         let terms = Terms { sender, total, shares, split }.encode();
-        let (currency, chance) = (Currency::CNY, [self.session.chance.draw().to_le_bytes(); 4]);
-        let chance = *chance.as_flattened().first_chunk().expect("four times eight");
-        let make = self.request(Command::Make { order, currency, terms, chance });
+        let (currency, seed) = (Currency::CNY, [self.session.rng.draw().to_le_bytes(); 4]);
+        let seed = *seed.as_flattened().first_chunk().expect("four times eight");
+        let make = self.request(Command::Make { order, currency, terms, seed });
         self.session.ask(make).await.ok()?;
         let leg = Leg { debit: sender, credit: order.payee(), amount: total };
         let pay = self.request(accounts::transfer(leg));
@@ -82,8 +82,8 @@ impl Client {
 
     /// Makes an order, of which nothing is left to chance.
     pub(super) async fn make(&mut self, order: OrderId, terms: Vec<u8>) -> bool {
-        let (currency, chance) = (Currency::CNY, [0; 32]);
-        let make = self.request(Command::Make { order, currency, terms, chance });
+        let (currency, seed) = (Currency::CNY, [0; 32]);
+        let make = self.request(Command::Make { order, currency, terms, seed });
         self.session.ask(make).await.is_ok()
     }
 
@@ -113,9 +113,9 @@ impl Client {
         if !self.make_and_pay((order, terms), (sender, amount)).await {
             return;
         }
-        let words = self.session.chance.below(5);
+        let words = self.session.rng.below(5);
         let requests = (0..words).map(|_| {
-            let accepts = self.session.chance.happens(500);
+            let accepts = self.session.rng.happens(500);
             let action =
                 if accepts { offer::Action::Accept { receiver } } else { offer::Action::Return };
             self.request(Command::Act { order, action: action.encode() })
@@ -132,7 +132,7 @@ impl Client {
 
     /// The same with a fee, which the settlement takes and later refunds give back.
     pub(super) async fn charge_with_fee(&mut self) {
-        let fee = self.session.chance.pick(&FEES_PPM).and_then(Rate::from_ppm);
+        let fee = self.session.rng.pick(&FEES_PPM).and_then(Rate::from_ppm);
         self.charge_at(fee.expect("each is a part of the whole")).await;
     }
 
@@ -143,13 +143,13 @@ impl Client {
         }
         let merchant = self.account();
         let (payer, amount) = (self.other_than(merchant), self.amount(OPENING / 20));
-        let is_shared = self.session.chance.happens(400);
+        let is_shared = self.session.rng.happens(400);
         let share_cap =
             if is_shared { Rate::from_ppm(900_000).expect("most of it") } else { Rate::ZERO };
         let terms = merchant::Terms { merchant, amount, fee, share_cap }.encode();
         let order = self.order(AccountKind::Charge, merchant.bucket(self.asked.into()).slot());
         // What a card pays is not settled, so no fee would be taken.
-        if fee == Rate::ZERO && self.session.chance.happens(200) {
+        if fee == Rate::ZERO && self.session.rng.happens(200) {
             if self.make(order, terms).await {
                 self.pay_by_card(order, (payer, amount)).await;
             }
@@ -159,9 +159,9 @@ impl Client {
             return;
         }
         let (mut actions, mut shares) = (vec![merchant::Action::Settle], Vec::new());
-        for _ in 0..self.session.chance.between(1, 4) {
+        for _ in 0..self.session.rng.between(1, 4) {
             let part = self.amount(amount.minor());
-            actions.push(if is_shared && self.session.chance.happens(500) {
+            actions.push(if is_shared && self.session.rng.happens(500) {
                 let share = (self.other_than(merchant), part);
                 shares.push(share);
                 merchant::Action::Share(vec![share])
@@ -184,7 +184,7 @@ impl Client {
         if !legs.is_empty() {
             self.pay_settled(order, &legs).await;
         }
-        if self.session.chance.happens(500) {
+        if self.session.rng.happens(500) {
             self.refund_by_number(order, merchant, amount).await;
         }
     }
@@ -202,7 +202,7 @@ impl Client {
         let made = posted.made(AccountKind::Repayment, payer.slot());
         self.session.cluster.plan.outside.bank.announce(made);
         for _ in 0..CARD_REFUNDS {
-            simulated::sleep(self.session.chance.time(500, 1_500)).await;
+            simulated::sleep(self.session.rng.time(500, 1_500)).await;
             let action = merchant::Action::Refund(self.amount(amount.minor())).encode();
             self.ask(Command::Act { order, action }).await;
         }
@@ -234,7 +234,7 @@ impl Client {
         let (payer, slot) = (self.account(), self.account().slot());
         let amount = self.amount(OPENING / 20);
         let to = self.bank_card("tok_1".to_owned());
-        if self.session.chance.happens(500) {
+        if self.session.rng.happens(500) {
             let card = self.bind(payer, CardId(1), to).await;
             let (kind, from, currency) = (Kind::Repayment, None, Currency::CNY);
             let wanted = Wanted { kind, card, from, amount, currency };
@@ -282,7 +282,7 @@ impl Client {
     }
 
     pub(super) fn bank_card(&mut self, card: String) -> BankCard {
-        let window_ms = u32::try_from(self.session.chance.between(1_000, 30_000)).expect("it fits");
+        let window_ms = u32::try_from(self.session.rng.between(1_000, 30_000)).expect("it fits");
         BankCard { bank: bank::NUMBER, card, window_ms }
     }
 
@@ -322,9 +322,9 @@ impl Client {
         let order = customer_of(TenantId(0), payer);
         let _known = self.make(order, customer::Terms { account: payer }.encode()).await;
         let mut requests = Vec::new();
-        for _ in 0..self.session.chance.between(1, 5) {
+        for _ in 0..self.session.rng.between(1, 5) {
             let credit = self.other_than(payer);
-            let is_nobody = self.session.chance.happens(100);
+            let is_nobody = self.session.rng.happens(100);
             let payee = if is_nobody { accounts::nobody(credit.slot()) } else { credit };
             let (amount, currency) = (self.amount(OPENING / 20), Currency::CNY);
             let (way, is_confirmed, from, until) = (Way::Online, false, None, None);
@@ -345,7 +345,7 @@ impl Client {
         if self.make(order, endpoint::Terms { account, url }.encode()).await {
             return;
         }
-        let index = self.session.chance.below(1_000);
+        let index = self.session.rng.below(1_000);
         let action = endpoint::Action::Replay(EventPlace { index, number: 0 }).encode();
         self.ask(Command::Act { order, action }).await;
     }

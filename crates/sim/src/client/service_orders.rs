@@ -51,21 +51,21 @@ pub(super) struct Visit {
 impl Client {
     pub(super) async fn service_orders(&mut self) {
         let Some(visit) = self.begin_visit(Mode::DepositFree).await else { return };
-        let has_score = self.session.chance.happens(750);
+        let has_score = self.session.rng.happens(750);
         if has_score {
             self.open_score(visit.customer).await;
         } else {
             self.fill_wallet(visit).await;
         }
         // A card is slow, so most customers do without one.
-        let has_card = self.session.chance.happens(200);
+        let has_card = self.session.rng.happens(200);
         if !has_card {
             self.ask_customer(visit.customer, customer::Action::Unbind(CARD)).await;
         }
         self.cancel_against_confirm(visit).await;
         let modify =
             Action::Modify { lines: lines(LOWERED), total: LOWERED, reason: String::new() };
-        let is_modified = self.session.chance.happens(500);
+        let is_modified = self.session.rng.happens(500);
         let (name, rival) = if is_modified { ("modify", modify) } else { ("sync", Action::Sync) };
         if !has_score {
             // The first deposit may still be on its way back.
@@ -194,8 +194,7 @@ impl Client {
     /// Sends each command on a stream of its own, after a random delay.
     pub(super) async fn stagger<const N: usize>(&mut self, commands: [Command; N]) -> [Outcome; N] {
         let racing = commands.map(|command| {
-            let (request, delay) =
-                (self.request(command), self.session.chance.time(0, HEAD_START_MS));
+            let (request, delay) = (self.request(command), self.session.rng.time(0, HEAD_START_MS));
             let mut session = self.session.clone();
             async move {
                 simulated::sleep(delay).await;

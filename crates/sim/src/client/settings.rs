@@ -18,12 +18,12 @@ impl Client {
             return;
         }
         let account = self.account();
-        let (id, token) = self.session.chance.pick(&bills::CARDS).expect("there are some");
+        let (id, token) = self.session.rng.pick(&bills::CARDS).expect("there are some");
         let card = self.bank_card(token.to_owned());
         self.bind(account, id, card).await;
-        for _ in 0..self.session.chance.between(1, 3) {
+        for _ in 0..self.session.rng.between(1, 3) {
             self.ask_customer(account, Action::Remind(id, NOTICE_DAYS)).await;
-            simulated::sleep(self.session.chance.time(0, 500)).await;
+            simulated::sleep(self.session.rng.time(0, 500)).await;
         }
     }
 

@@ -33,7 +33,7 @@ impl Client {
             return;
         };
         let order = customer_of(TenantId(0), account);
-        let [authorized, within] = [(); 2].map(|()| self.session.chance.between(1, ALLOWED_MAX));
+        let [authorized, within] = [(); 2].map(|()| self.session.rng.between(1, ALLOWED_MAX));
         let amount = Amount::from_minor(PAID).expect("a valid amount");
         self.make(order, customer::Terms { account }.encode()).await;
         self.ask_customer(account, Action::Password { old: None, new: Some(PASSWORD) }).await;

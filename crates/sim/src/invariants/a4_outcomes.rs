@@ -9,7 +9,7 @@ use crate::oracle::Promise;
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let mut broken = view.oracle.broken();
-    broken.extend(view.cluster.plan.reigns.broken());
+    broken.extend(view.cluster.plan.leader_terms.broken());
     for promises in view.oracle.promises() {
         let open = promises.iter().filter(|promise| promise.is_open());
         broken.extend(open.map(|promise| format!("A4: {:?} has no outcome", promise.request.key)));

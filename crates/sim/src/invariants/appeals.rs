@@ -1,7 +1,7 @@
 //! The events of an appeal that raced a freeze: each default counts once, nothing is frozen during the
 //! appeal, and the customer ends up frozen exactly if it was rejected.
 
-use products::Happened;
+use products::EventKind;
 use products::score::AppealState::{Rejected, Submitted, Upheld};
 use products::score::ScoreEvent::{self, Appeal, Defaulted, Frozen, Unfrozen};
 
@@ -12,7 +12,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let mut broken = Vec::new();
     for (account, events) in view.events.iter().filter(|_| view.effects.is_some()) {
         let story = events.iter().filter_map(|(_, event)| {
-            let Happened::Score(event) = Happened::read(&event.what)? else { return None };
+            let EventKind::Score(event) = EventKind::read(&event.what)? else { return None };
             matches!(event, Appeal { .. } | Defaulted(..) | Frozen(_) | Unfrozen).then_some(event)
         });
         let story: Vec<_> = story.collect();

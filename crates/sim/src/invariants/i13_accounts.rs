@@ -2,7 +2,7 @@
 //! up to what the hold has been. All in the order of the log, whatever lies in volumes by then.
 
 use ledger::{AccountId, Event, EventPlace, HoldChange, HoldId, JournalKind};
-use products::Happened;
+use products::EventKind;
 
 use super::View;
 use crate::effects::HoldEffect;
@@ -17,12 +17,14 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
         }
         if !matches!(
             heard.first(),
-            Some(Happened::AccountOpened | Happened::Posted { kind: JournalKind::Opening, .. })
+            Some(EventKind::AccountOpened | EventKind::Posted { kind: JournalKind::Opening, .. })
         ) {
             broken.push(format!("I13: the first event of {account:?} is {:?}", heard.first()));
         }
-        let posted = heard.iter().filter_map(|happened| {
-            let Happened::Posted { amount, balance, counter, .. } = *happened else { return None };
+        let posted = heard.iter().filter_map(|event_kind| {
+            let EventKind::Posted { amount, balance, counter, .. } = *event_kind else {
+                return None;
+            };
             Some((amount, balance, counter))
         });
         // Events are read after statements, and something may have fallen due between.
@@ -35,11 +37,11 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     broken
 }
 
-fn heard(events: &[(EventPlace, Event)]) -> Vec<Happened> {
-    events.iter().filter_map(|(_, event)| Happened::read(&event.what)).collect()
+fn heard(events: &[(EventPlace, Event)]) -> Vec<EventKind> {
+    events.iter().filter_map(|(_, event)| EventKind::read(&event.what)).collect()
 }
 
-fn holds(view: &View<'_>, account: AccountId, heard: &[Happened]) -> Vec<String> {
+fn holds(view: &View<'_>, account: AccountId, heard: &[EventKind]) -> Vec<String> {
     let all = view.effects.iter().flat_map(|effects| &effects.holds);
     let wrong = all.filter(|(_, told)| told.debit == account).filter_map(|(id, told)| {
         let changes = changes(*id, heard);
@@ -49,9 +51,9 @@ fn holds(view: &View<'_>, account: AccountId, heard: &[Happened]) -> Vec<String>
     wrong.collect()
 }
 
-fn changes(id: HoldId, heard: &[Happened]) -> Vec<(HoldChange, u64)> {
-    let of_it = heard.iter().filter_map(|happened| {
-        let Happened::Hold { hold, change, amount } = *happened else { return None };
+fn changes(id: HoldId, heard: &[EventKind]) -> Vec<(HoldChange, u64)> {
+    let of_it = heard.iter().filter_map(|event_kind| {
+        let EventKind::Hold { hold, change, amount } = *event_kind else { return None };
         (hold == id).then_some((change, amount.minor()))
     });
     of_it.collect()

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{AccountId, Amount, OrderId};
-use products::Happened;
+use products::EventKind;
 use products::envelope::Terms;
 use products::repayment::State;
 
@@ -15,15 +15,15 @@ use crate::effects::Effects;
 use crate::oracle::Shares;
 
 /// What each order has reported, and to whom; to each account in the order in which it heard it.
-struct Reported(BTreeMap<OrderId, Vec<(AccountId, Happened)>>);
+struct Reported(BTreeMap<OrderId, Vec<(AccountId, EventKind)>>);
 
 impl Reported {
-    fn by(&self, order: OrderId) -> &[(AccountId, Happened)] {
+    fn by(&self, order: OrderId) -> &[(AccountId, EventKind)] {
         self.0.get(&order).map(Vec::as_slice).unwrap_or_default()
     }
 
-    fn count(&self, order: OrderId, is_it: fn(&Happened) -> bool) -> usize {
-        self.by(order).iter().filter(|(_, happened)| is_it(happened)).count()
+    fn count(&self, order: OrderId, is_it: fn(&EventKind) -> bool) -> usize {
+        self.by(order).iter().filter(|(_, event_kind)| is_it(event_kind)).count()
     }
 
     fn blame(&self, order: OrderId, what: &str) -> String {
@@ -37,8 +37,8 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let mut reported = Reported(BTreeMap::new());
     for (account, events) in view.events {
         for (_, event) in events {
-            let happened = Happened::read(&event.what).map(|happened| (*account, happened));
-            reported.0.entry(event.order).or_default().extend(happened);
+            let event_kind = EventKind::read(&event.what).map(|event_kind| (*account, event_kind));
+            reported.0.entry(event.order).or_default().extend(event_kind);
         }
     }
     let mut broken = repayments(view, effects, &reported);
@@ -54,11 +54,11 @@ fn repayments(view: &View<'_>, effects: &Effects, reported: &Reported) -> Vec<St
     let mut known: BTreeSet<OrderId> = effects.ordered.keys().map(|(order, _)| *order).collect();
     known.extend(bank.all_made(Flow::FromCard).into_keys());
     known.extend(bank.all_made(Flow::ToCard).into_keys());
-    let is_state = |happened: &Happened| matches!(happened, Happened::Repayment { .. });
+    let is_state = |event_kind: &EventKind| matches!(event_kind, EventKind::Repayment { .. });
     known.extend(reported.0.keys().copied().filter(|order| reported.count(*order, is_state) > 0));
     let wrong = known.into_iter().filter(|order| {
-        let states = reported.by(*order).iter().filter_map(|(_, happened)| {
-            if let Happened::Repayment { state, .. } = happened { Some(*state) } else { None }
+        let states = reported.by(*order).iter().filter_map(|(_, event_kind)| {
+            if let EventKind::Repayment { state, .. } = event_kind { Some(*state) } else { None }
         });
         !is_course(&states.collect::<Vec<State>>())
     });
@@ -81,8 +81,8 @@ fn is_course(states: &[State]) -> bool {
 fn shares(given: &Shares, reported: &Reported) -> Vec<String> {
     let mut broken = Vec::new();
     for ((order, receiver), minor) in given {
-        let heard = reported.by(*order).iter().filter_map(|(to, happened)| {
-            let Happened::EnvelopeOpened { share } = happened else { return None };
+        let heard = reported.by(*order).iter().filter_map(|(to, event_kind)| {
+            let EventKind::EnvelopeOpened { share } = event_kind else { return None };
             (to == receiver).then_some(share.minor())
         });
         // A spare account could not take it.
@@ -101,15 +101,15 @@ fn envelopes(effects: &Effects, given: &Shares, reported: &Reported) -> Vec<Stri
         let is_empty = given.keys().filter(|(of, _)| of == order).count() == usize::from(*shares);
         let rest = effects.expired.get(order).and_then(|rest| Amount::from_minor(*rest).ok());
         let due = [
-            Some(Happened::EnvelopeCreated { total: *total }),
-            is_paid.then_some(Happened::EnvelopePaid { total: *total }),
-            is_empty.then_some(Happened::EnvelopeEmptied { total: *total }),
-            rest.map(|rest| Happened::EnvelopeExpired { rest }),
+            Some(EventKind::EnvelopeCreated { total: *total }),
+            is_paid.then_some(EventKind::EnvelopePaid { total: *total }),
+            is_empty.then_some(EventKind::EnvelopeEmptied { total: *total }),
+            rest.map(|rest| EventKind::EnvelopeExpired { rest }),
         ];
-        let heard = reported.by(*order).iter().filter(|(to, happened)| {
-            to == sender && !matches!(happened, Happened::EnvelopeOpened { .. })
+        let heard = reported.by(*order).iter().filter(|(to, event_kind)| {
+            to == sender && !matches!(event_kind, EventKind::EnvelopeOpened { .. })
         });
-        if !heard.map(|(_, happened)| happened).eq(due.iter().flatten()) {
+        if !heard.map(|(_, event_kind)| event_kind).eq(due.iter().flatten()) {
             broken.push(reported.blame(*order, &format!("was to report {due:?}")));
         }
     }
@@ -121,10 +121,13 @@ fn others(effects: &Effects, reported: &Reported) -> Vec<String> {
     let mut broken = Vec::new();
     for (&offer, &(is_taken, is_back)) in &effects.offers {
         let found = [
-            reported.count(offer, |happened| matches!(happened, Happened::OfferCreated { .. })),
-            reported.count(offer, |happened| matches!(happened, Happened::OfferPaid { .. })),
-            reported.count(offer, |happened| matches!(happened, Happened::OfferAccepted { .. })),
-            reported.count(offer, |happened| matches!(happened, Happened::OfferReturned { .. })),
+            reported
+                .count(offer, |event_kind| matches!(event_kind, EventKind::OfferCreated { .. })),
+            reported.count(offer, |event_kind| matches!(event_kind, EventKind::OfferPaid { .. })),
+            reported
+                .count(offer, |event_kind| matches!(event_kind, EventKind::OfferAccepted { .. })),
+            reported
+                .count(offer, |event_kind| matches!(event_kind, EventKind::OfferReturned { .. })),
         ];
         // Both sides hear how it has ended.
         if found != [1, 1, if is_taken { 2 } else { 0 }, if is_back { 2 } else { 0 }] {
@@ -132,12 +135,12 @@ fn others(effects: &Effects, reported: &Reported) -> Vec<String> {
         }
     }
     for (&charge, &(_, refunded)) in &effects.charges {
-        let made =
-            reported.count(charge, |happened| matches!(happened, Happened::ChargeCreated { .. }));
+        let made = reported
+            .count(charge, |event_kind| matches!(event_kind, EventKind::ChargeCreated { .. }));
         let paid =
-            reported.count(charge, |happened| matches!(happened, Happened::ChargePaid { .. }));
-        let refunds = reported.by(charge).iter().filter_map(|(_, happened)| {
-            let Happened::ChargeRefunded { amount, .. } = happened else { return None };
+            reported.count(charge, |event_kind| matches!(event_kind, EventKind::ChargePaid { .. }));
+        let refunds = reported.by(charge).iter().filter_map(|(_, event_kind)| {
+            let EventKind::ChargeRefunded { amount, .. } = event_kind else { return None };
             Some(amount.minor())
         });
         if (made, paid) != (1, 1) || refunds.sum::<u64>() != refunded {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{AccountId, AccountKind, Command, Deferred, Posted, Rejection, TenantId, codec};
 use products::customer::{self, Action, Bill, CardId};
-use products::{Happened, Judged};
+use products::{EventKind, Judged};
 use wire::convert::customer_of;
 
 use super::View;
@@ -20,8 +20,8 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let promises: Vec<Promise> = view.oracle.promises().into_iter().flatten().collect();
     let mut broken = Vec::new();
     for (account, events) in view.events {
-        let heard = events.iter().filter_map(|(_, event)| Happened::read(&event.what));
-        let heard: Vec<Happened> = heard.collect();
+        let heard = events.iter().filter_map(|(_, event)| EventKind::read(&event.what));
+        let heard: Vec<EventKind> = heard.collect();
         let asked = Asked::of(*account, &promises);
         let (due, found) = (counted(&asked.changes), counted(&heard));
         if due != found {
@@ -35,7 +35,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
 /// What was done to one account.
 #[derive(Default)]
 struct Asked {
-    changes: Vec<Happened>,
+    changes: Vec<EventKind>,
     /// Whether it wants to hear of the bill that is near.
     is_reminded: bool,
 }
@@ -59,7 +59,7 @@ impl Asked {
                     .extend(action.map_or_else(|| of_account(command, *posted), of_customer));
             }
         }
-        asked.changes.extend(locks.iter().map(|_| Happened::PasswordLocked));
+        asked.changes.extend(locks.iter().map(|_| EventKind::PasswordLocked));
         asked
     }
 }
@@ -70,38 +70,38 @@ fn action(command: &Command) -> Option<Action> {
     is_customers.then(|| codec::get_hot(action).expect("a client wrote it"))
 }
 
-fn of_account(command: &Command, posted: Posted) -> Option<Happened> {
+fn of_account(command: &Command, posted: Posted) -> Option<EventKind> {
     if let Command::Freeze { authority, .. } = *command {
-        Some(Happened::AccountFrozen { authority })
+        Some(EventKind::AccountFrozen { authority })
     } else if let Command::Unfreeze { authority, .. } = *command {
-        Some(Happened::AccountUnfrozen { authority })
+        Some(EventKind::AccountUnfrozen { authority })
     } else if let Command::Close { .. } = command {
-        Some(Happened::AccountClosed)
+        Some(EventKind::AccountClosed)
     } else if let Command::Defer(deferred) = command {
         let Deferred { deferral, key, amount, .. } = **deferred;
-        Some(Happened::RiskDeferred { about: Judged::Request(key), deferral, amount })
+        Some(EventKind::RiskDeferred { about: Judged::Request(key), deferral, amount })
     } else if let Command::Allow(allowed) = command {
         let (about, is_default) = (Judged::Transfer(posted.transfer), allowed.is_default());
-        Some(Happened::RiskAllowed { about, is_default })
+        Some(EventKind::RiskAllowed { about, is_default })
     } else {
         None
     }
 }
 
-fn of_customer(action: Action) -> Option<Happened> {
+fn of_customer(action: Action) -> Option<EventKind> {
     match action {
-        Action::Bind(card) => Some(Happened::CardBound { card: card.id }),
-        Action::Unbind(card) => Some(Happened::CardUnbound { card }),
+        Action::Bind(card) => Some(EventKind::CardBound { card: card.id }),
+        Action::Unbind(card) => Some(EventKind::CardUnbound { card }),
         Action::Label { card, .. } | Action::Autopay(card, _) | Action::Remind(card, _) => {
-            Some(Happened::CardChanged { card })
+            Some(EventKind::CardChanged { card })
         }
         Action::Trust(_) | Action::Limit(_) | Action::Identify(_) | Action::IdentifyAs(..) => {
-            Some(Happened::CustomerChanged)
+            Some(EventKind::CustomerChanged)
         }
         Action::Card(products::customer::CardAction::SetPlan(plan)) => {
-            Some(Happened::CardChanged { card: plan.card })
+            Some(EventKind::CardChanged { card: plan.card })
         }
-        Action::Password { .. } => Some(Happened::PasswordChanged),
+        Action::Password { .. } => Some(EventKind::PasswordChanged),
         Action::Move(_)
         | Action::Repay(..)
         | Action::Pay(_)
@@ -114,26 +114,26 @@ fn of_customer(action: Action) -> Option<Happened> {
 }
 
 /// How often each of the changes is among these that are judged here.
-fn counted(all: &[Happened]) -> BTreeMap<String, usize> {
-    let judged = all.iter().filter(|happened| {
+fn counted(all: &[EventKind]) -> BTreeMap<String, usize> {
+    let judged = all.iter().filter(|event_kind| {
         matches!(
-            happened,
-            Happened::CardBound { .. }
-                | Happened::CardChanged { .. }
-                | Happened::CardUnbound { .. }
-                | Happened::CustomerChanged
-                | Happened::PasswordChanged
-                | Happened::PasswordLocked
-                | Happened::AccountFrozen { .. }
-                | Happened::AccountUnfrozen { .. }
-                | Happened::AccountClosed
-                | Happened::RiskAllowed { .. }
-                | Happened::RiskDeferred { .. }
+            event_kind,
+            EventKind::CardBound { .. }
+                | EventKind::CardChanged { .. }
+                | EventKind::CardUnbound { .. }
+                | EventKind::CustomerChanged
+                | EventKind::PasswordChanged
+                | EventKind::PasswordLocked
+                | EventKind::AccountFrozen { .. }
+                | EventKind::AccountUnfrozen { .. }
+                | EventKind::AccountClosed
+                | EventKind::RiskAllowed { .. }
+                | EventKind::RiskDeferred { .. }
         )
     });
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for happened in judged {
-        let count = counts.entry(format!("{happened:?}")).or_default();
+    for event_kind in judged {
+        let count = counts.entry(format!("{event_kind:?}")).or_default();
         *count = count.saturating_add(1);
     }
     counts
@@ -144,17 +144,17 @@ fn reminders(
     view: &View<'_>,
     account: AccountId,
     is_reminded: bool,
-    heard: &[Happened],
+    heard: &[EventKind],
 ) -> Option<String> {
     let [(card, token), ..] = CARDS;
     let Bill { full, minimum, due } = view.cluster.plan.outside.bank.bill(token);
-    let owes = heard.iter().filter(|happened| matches!(happened, Happened::CardOwes { .. }));
-    let owes: Vec<Happened> = owes.copied().collect();
+    let owes = heard.iter().filter(|event_kind| matches!(event_kind, EventKind::CardOwes { .. }));
+    let owes: Vec<EventKind> = owes.copied().collect();
     let fits = if owes.is_empty() {
         !is_reminded || waits_for_bill(view, account, card)
     } else {
         view.oracle.ended(Work::Reminder, "told");
-        is_reminded && owes == [Happened::CardOwes { card, full, minimum, due }]
+        is_reminded && owes == [EventKind::CardOwes { card, full, minimum, due }]
     };
     (!fits).then(|| format!("I13: {account:?} (reminded: {is_reminded}) has heard {owes:?}"))
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use ledger::{AccountId, OrderId};
-use products::Happened;
+use products::EventKind;
 use products::service_order::{Change, PaidBy, Source};
 
 use super::View;
@@ -16,12 +16,12 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
         (BTreeMap::<AccountId, i128>::new(), BTreeMap::<OrderId, u32>::new());
     for (account, events) in view.events {
         for (_, event) in events {
-            let happened = Happened::read(&event.what);
-            if let Some(Happened::Posted { counter, amount, is_credit, .. }) = happened {
+            let event_kind = EventKind::read(&event.what);
+            if let Some(EventKind::Posted { counter, amount, is_credit, .. }) = event_kind {
                 let (sum, amount) = (taken.entry(counter).or_default(), i128::from(amount));
                 *sum =
                     if is_credit { sum.saturating_sub(amount) } else { sum.saturating_add(amount) };
-            } else if let Some(Happened::ServiceOrder(said)) = happened
+            } else if let Some(EventKind::ServiceOrder(said)) = event_kind
                 && let Change::Paid(by) = said.change
                 && said.merchant == *account
             {

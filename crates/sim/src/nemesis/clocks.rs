@@ -33,19 +33,19 @@ impl Nemesis {
         // A clock that settles while many are wrong may hear those first: so several jump only when all are settled.
         let most = if self.is_well() { most } else { 1 };
         simulated::sleep(SETTLED).await;
-        let count = self.chance.between(1, most);
+        let count = self.rng.between(1, most);
         let mut wrong: Vec<u64> = Vec::new();
         for _ in 0..count {
             let right: Vec<u64> =
                 running.iter().copied().filter(|id| !wrong.contains(id)).collect();
-            wrong.extend(self.chance.pick(&right));
+            wrong.extend(self.rng.pick(&right));
         }
-        let by_ms = if self.chance.happens(500) { JUMP_MS } else { JUMP_MS.wrapping_neg() };
+        let by_ms = if self.rng.happens(500) { JUMP_MS } else { JUMP_MS.wrapping_neg() };
         self.note(format_args!("the clocks of {wrong:?} jump by {by_ms} ms"));
         for id in &wrong {
             self.cluster.with_machine(*id, |machine| machine.clocks.jump(by_ms));
         }
-        let long = self.chance.time(500, 4_000);
+        let long = self.rng.time(500, 4_000);
         simulated::sleep(long).await;
         let is_noticed = |id: &u64| {
             self.cluster.host(*id).is_some_and(|host| host.node.clock().alarm().is_some())
@@ -62,8 +62,8 @@ impl Nemesis {
     /// One clock runs fast or slow from now on. Whose.
     pub(super) fn drift(&mut self) -> Option<u64> {
         let id = self.victim();
-        let ppm = i64::try_from(self.chance.between(DRIFT_PPM / 4, DRIFT_PPM)).ok()?;
-        let ppm = if self.chance.happens(500) { ppm } else { ppm.wrapping_neg() };
+        let ppm = i64::try_from(self.rng.between(DRIFT_PPM / 4, DRIFT_PPM)).ok()?;
+        let ppm = if self.rng.happens(500) { ppm } else { ppm.wrapping_neg() };
         self.note(format_args!("the clock of node {id} runs {ppm} millionths fast"));
         self.cluster.with_machine(id, |machine| machine.clocks.drift(ppm))?;
         Some(id)

@@ -93,7 +93,7 @@ impl Nemesis {
         self.cluster.with_machine(id, Machine::fail_files);
         let replicas = host.node.replicas();
         let places: Vec<usize> = (0..replicas.len()).collect();
-        let replica = self.chance.pick(&places).and_then(|at| replicas.get(at)).map(Arc::clone);
+        let replica = self.rng.pick(&places).and_then(|at| replicas.get(at)).map(Arc::clone);
         if let Some(replica) = replica {
             let made = host.life.live(async move { replica.checkpoint().await });
             let made = simulated::timeout(MEET_MAX, made).await;
@@ -118,14 +118,14 @@ impl Nemesis {
     /// Some disks, or all, have no room for a while.
     pub(super) async fn fill_disks(&mut self) {
         let ids = self.cluster.ids();
-        let share = self.chance.between(300, 1_000);
-        let full: Vec<u64> = ids.into_iter().filter(|_| self.chance.happens(share)).collect();
+        let share = self.rng.between(300, 1_000);
+        let full: Vec<u64> = ids.into_iter().filter(|_| self.rng.happens(share)).collect();
         self.note(format_args!("the disks of {full:?} are full"));
         let before = self.oracle.full();
         for id in &full {
             self.cluster.with_machine(*id, |machine| machine.has_room.send_replace(false));
         }
-        let long = self.chance.time(300, 2_000);
+        let long = self.rng.time(300, 2_000);
         simulated::sleep(long).await;
         for id in &full {
             self.cluster.with_machine(*id, |machine| machine.has_room.send_replace(true));
@@ -195,7 +195,7 @@ impl Nemesis {
             }
             Fate::Stopped(StopReason::Store { .. } | StopReason::Record { .. }) => {}
             Fate::TakesPart => {
-                let long = self.chance.time(200, 1_500);
+                let long = self.rng.time(200, 1_500);
                 simulated::sleep(long).await;
             }
             fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => self.wonder(id, &fate),
@@ -215,7 +215,7 @@ impl Nemesis {
                 return self.oracle.accuses(what);
             }
         };
-        let long = self.chance.time(300, 1_200);
+        let long = self.rng.time(300, 1_200);
         simulated::sleep(long).await;
         simulated::sleep(PEACE_MIN).await;
         // What a leader has counted then, others know by now. Of a group whose log is empty, all is in a checkpoint.
@@ -271,7 +271,7 @@ impl Nemesis {
         // Who keeps nothing has promised nothing, and nobody knows its disk.
         let keepers: BTreeSet<u64> = self.operator.keepers().into_values().flatten().collect();
         let keepers: Vec<u64> = keepers.into_iter().collect();
-        let victim = self.chance.pick(&keepers)?;
+        let victim = self.rng.pick(&keepers)?;
         self.is_well().then_some((victim, peace))
     }
 

@@ -51,7 +51,7 @@ impl Nemesis {
     pub(super) async fn lose_end(&mut self) {
         let Some(_peace) = self.peace_comes().await else { return };
         let shards: Vec<u16> = self.cluster.plan.shards.groups().collect();
-        let shard = self.chance.pick(&shards).unwrap_or(0);
+        let shard = self.rng.pick(&shards).unwrap_or(0);
         let Some(id) = self.cluster.leader(shard).map(|(host, _)| host.node.id()) else { return };
         let Some(copy) = self.cluster.with_machine(id, |machine| machine.copy()) else { return };
         let before = match copy.last_entries(LOG) {
@@ -65,7 +65,7 @@ impl Nemesis {
         self.crash(id, false);
         self.note(format_args!("the log of node {id} ends with {before:?}; told was {told:?}"));
         self.cluster.with_machine(id, |machine| machine.restore(&copy));
-        let away = self.chance.time(0, 300);
+        let away = self.rng.time(0, 300);
         simulated::sleep(away).await;
         match self.start_harmed(id, false).await {
             Fate::Stopped(reason @ StopReason::Forgot { .. }) => {

@@ -13,20 +13,20 @@ const LOOK_EVERY: Duration = Duration::from_millis(20);
 impl Nemesis {
     /// A gateway's process is killed. Its callers hear nothing, and what it has sent may still arrive.
     pub(super) async fn kill_gateway(&mut self) {
-        let Some(id) = self.chance.pick(&self.gateways.ids()) else { return };
+        let Some(id) = self.rng.pick(&self.gateways.ids()) else { return };
         self.look_at_gateway(id);
         if self.gateways.kill(id).is_some_and(|waited| waited > 0) {
             self.bites.bit(Fault::GatewayKill);
         }
-        let away = self.chance.time(20, 1_000);
+        let away = self.rng.time(20, 1_000);
         simulated::sleep(away).await;
         self.gateways.start(id).await;
     }
 
     /// A gateway's process stands still. What its clients send it meanwhile waits in it.
     pub(super) async fn pause_gateway(&mut self) {
-        let Some(id) = self.chance.pick(&self.gateways.ids()) else { return };
-        let long = self.chance.time(100, 3_000);
+        let Some(id) = self.rng.pick(&self.gateways.ids()) else { return };
+        let long = self.rng.time(100, 3_000);
         if !self.gateways.pause(id) {
             return;
         }
@@ -38,13 +38,13 @@ impl Nemesis {
 
     /// A gateway is told to go away. It has a while to answer what is under way; then it ends, and is back after another.
     pub(super) async fn drain_gateway(&mut self) {
-        let Some(id) = self.chance.pick(&self.gateways.ids()) else { return };
+        let Some(id) = self.rng.pick(&self.gateways.ids()) else { return };
         self.look_at_gateway(id);
         let Some(sessions) = self.gateways.drain(id) else { return };
         if sessions > 0 {
             self.bites.bit(Fault::GatewayDrain);
         }
-        let patience = self.chance.time(100, 3_000);
+        let patience = self.rng.time(100, 3_000);
         let gateways = self.gateways.clone();
         let answering = async move {
             while !gateways.is_idle(id) {
@@ -53,14 +53,14 @@ impl Nemesis {
         };
         let _late = simulated::timeout(patience, answering).await;
         self.gateways.kill(id);
-        let away = self.chance.time(20, 1_000);
+        let away = self.rng.time(20, 1_000);
         simulated::sleep(away).await;
         self.gateways.start(id).await;
     }
 
     /// Lines between clients' sessions and gateways break. It has bitten when frames or answers were on their way.
     pub(super) fn break_lines(&mut self) {
-        let lost = self.gateways.lines.break_some(&mut self.chance);
+        let lost = self.gateways.lines.break_some(&mut self.rng);
         self.note(format_args!("lines break, {lost} frames go without an answer"));
         if lost > 0 {
             self.bites.bit(Fault::SessionBreak);
@@ -69,15 +69,15 @@ impl Nemesis {
 
     /// A gateway is cut off from some nodes, or from all of them; one time in three, one way only.
     pub(super) async fn cut_gateway(&mut self) {
-        let Some(id) = self.chance.pick(&self.gateways.ids()) else { return };
-        let is_from_all = self.chance.happens(400);
-        let (there, back) = match self.chance.below(6) {
+        let Some(id) = self.rng.pick(&self.gateways.ids()) else { return };
+        let is_from_all = self.rng.happens(400);
+        let (there, back) = match self.rng.below(6) {
             0 => (true, false),
             1 => (false, true),
             _ => (true, true),
         };
         for node in self.cluster.ids() {
-            if is_from_all || self.chance.happens(500) {
+            if is_from_all || self.rng.happens(500) {
                 self.note(format_args!("gateway {id} is cut off from node {node}"));
                 if there {
                     self.cluster.sky.cut(id, node);

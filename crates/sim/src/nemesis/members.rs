@@ -29,8 +29,8 @@ impl Nemesis {
         self.start_soon(new);
         for (shard, keepers) in self.operator.keepers() {
             let keepers: Vec<u64> = keepers.into_iter().collect();
-            let old = self.chance.pick(&keepers);
-            if let Some(old) = old.filter(|_| shard == 0 || self.chance.happens(400)) {
+            let old = self.rng.pick(&keepers);
+            if let Some(old) = old.filter(|_| shard == 0 || self.rng.happens(400)) {
                 self.operator.replace(shard, old, new, Some(Fault::Join));
             }
         }
@@ -42,12 +42,12 @@ impl Nemesis {
             return;
         }
         let shards: Vec<u16> = self.cluster.plan.shards.groups().collect();
-        let shard = self.chance.pick(&shards).unwrap_or(0);
+        let shard = self.rng.pick(&shards).unwrap_or(0);
         let keepers = self.operator.keepers().remove(&shard).unwrap_or_default();
         let others: Vec<u64> =
             self.cluster.ids().into_iter().filter(|id| !keepers.contains(id)).collect();
         let keepers: Vec<u64> = keepers.into_iter().collect();
-        if let (Some(from), Some(to)) = (self.chance.pick(&keepers), self.chance.pick(&others)) {
+        if let (Some(from), Some(to)) = (self.rng.pick(&keepers), self.rng.pick(&others)) {
             self.note(format_args!("shard {shard} moves from node {from} to node {to}"));
             self.operator.replace(shard, from, to, Some(Fault::Move));
         }
@@ -65,7 +65,7 @@ impl Nemesis {
         for (shard, keepers) in self.operator.keepers() {
             let others: Vec<u64> =
                 ids.iter().copied().filter(|other| !keepers.contains(other)).collect();
-            if let Some(to) = self.chance.pick(&others).filter(|_| keepers.contains(&id)) {
+            if let Some(to) = self.rng.pick(&others).filter(|_| keepers.contains(&id)) {
                 self.operator.replace(shard, id, to, Some(Fault::Leave));
             }
         }
@@ -77,13 +77,13 @@ impl Nemesis {
     /// Some leaders are asked to hand over to another voter each.
     pub(super) async fn hand_over(&mut self) {
         let shards: Vec<u16> = self.cluster.plan.shards.groups().collect();
-        for _ in 0..self.chance.between(1, HANDED_MAX) {
-            let shard = self.chance.pick(&shards).unwrap_or(0);
+        for _ in 0..self.rng.between(1, HANDED_MAX) {
+            let shard = self.rng.pick(&shards).unwrap_or(0);
             let Some((host, replica)) = self.cluster.leader(shard) else { continue };
             let leader = host.node.id();
             let others: Vec<u64> =
                 replica.status().voters.into_iter().filter(|node| *node != leader).collect();
-            let Some(node) = self.chance.pick(&others) else { continue };
+            let Some(node) = self.rng.pick(&others) else { continue };
             let keeper = Arc::clone(&host.node);
             let asking =
                 host.life.live(async move { keeper.change(shard, Change::Lead { node }).await });

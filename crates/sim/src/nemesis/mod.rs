@@ -19,18 +19,18 @@ use futures::future::join;
 use runtime::simulated;
 use tokio::sync::Mutex;
 
-use crate::chance::Chance;
 use crate::cluster::Cluster;
 use crate::draw::Draw;
 use crate::faults::{Bites, Fault};
 use crate::gateways::Gateways;
 use crate::operator::Operator;
 use crate::oracle::Oracle;
+use crate::rng::Rng;
 
 /// Does harm. Clones share what they have done.
 #[derive(Clone)]
 pub(crate) struct Nemesis {
-    chance: Chance,
+    rng: Rng,
     cluster: Cluster,
     gateways: Gateways,
     oracle: Oracle,
@@ -48,8 +48,8 @@ impl Nemesis {
         operator: Operator,
         bites: Bites,
     ) -> Self {
-        let (chance, peace) = (Chance::of(seed, "nemesis"), Arc::default());
-        Self { chance, cluster, gateways, oracle, operator, bites, peace }
+        let (rng, peace) = (Rng::of(seed, "nemesis"), Arc::default());
+        Self { rng, cluster, gateways, oracle, operator, bites, peace }
     }
 
     /// Does harm until a time has passed; then everything is well again.
@@ -58,7 +58,7 @@ impl Nemesis {
             draw.faults.iter().copied().partition(|fault| fault.is_of_the_network());
         let drifting = draw.faults.contains(&Fault::Drift).then(|| self.drift());
         let mut other = self.clone();
-        other.chance = Chance::of(self.chance.draw(), "network");
+        other.rng = Rng::of(self.rng.draw(), "network");
         join(self.harm_nodes(&of_nodes, until), other.harm_network(&of_network, until)).await;
         self.heal(drifting.flatten()).await;
     }
@@ -66,10 +66,10 @@ impl Nemesis {
     async fn harm_network(&mut self, faults: &[Fault], until: Duration) {
         let peace = Arc::clone(&self.peace);
         while simulated::elapsed() < until {
-            let quiet = self.chance.time(50, 700);
+            let quiet = self.rng.time(50, 700);
             simulated::sleep(quiet).await;
             let _not_now = peace.lock().await;
-            match self.chance.pick(faults) {
+            match self.rng.pick(faults) {
                 Some(fault) => self.harm_way(fault).await,
                 None => return,
             }
@@ -78,9 +78,9 @@ impl Nemesis {
 
     async fn harm_nodes(&mut self, faults: &[Fault], until: Duration) {
         while simulated::elapsed() < until {
-            let quiet = self.chance.time(50, 500);
+            let quiet = self.rng.time(50, 500);
             simulated::sleep(quiet).await;
-            match self.chance.pick(faults) {
+            match self.rng.pick(faults) {
                 Some(fault) => self.harm_node(fault).await,
                 None => return,
             }
@@ -138,7 +138,7 @@ impl Nemesis {
     }
 
     fn victim(&mut self) -> u64 {
-        self.chance.pick(&self.cluster.ids()).unwrap_or(1)
+        self.rng.pick(&self.cluster.ids()).unwrap_or(1)
     }
 
     /// Starts a node whose disk nobody has harmed.

@@ -59,8 +59,8 @@ impl Nemesis {
     /// Two halves that hear nothing of each other; or a ring, in which each hears only the one before and the one after.
     async fn split(&mut self) {
         let ids = self.cluster.ids();
-        if self.chance.happens(600) {
-            let half: Vec<u64> = ids.iter().copied().filter(|_| self.chance.happens(500)).collect();
+        if self.rng.happens(600) {
+            let half: Vec<u64> = ids.iter().copied().filter(|_| self.rng.happens(500)).collect();
             self.note(format_args!("{half:?} hear nothing of the others"));
             self.cut(Fault::Split, |one, other| half.contains(&one) != half.contains(&other)).await;
         } else {
@@ -90,12 +90,12 @@ impl Nemesis {
         let mut others = self.cluster.ids();
         others.retain(|id| *id != leader);
         self.note(format_args!("the links to node {leader} are slow"));
-        let delay_ms = self.chance.between(1_000, 3_500);
+        let delay_ms = self.rng.between(1_000, 3_500);
         for other in &others {
-            let its_ms = delay_ms.saturating_add(self.chance.below(100));
+            let its_ms = delay_ms.saturating_add(self.rng.below(100));
             self.cluster.sky.slow_down(*other, leader, Duration::from_millis(its_ms));
         }
-        simulated::sleep(self.chance.time(20, 200)).await;
+        simulated::sleep(self.rng.time(20, 200)).await;
         for other in &others {
             self.cluster.sky.cut(leader, *other);
         }
@@ -140,7 +140,7 @@ impl Nemesis {
     /// Waits, and lets everything go again. It has bitten when lanes broke, or something was to go where nothing went.
     pub(super) async fn until_over(&mut self, fault: Fault, has_broken: bool) {
         let before = self.cluster.sky.bites().cut;
-        let long = self.chance.time(400, 2_800);
+        let long = self.rng.time(400, 2_800);
         simulated::sleep(long).await;
         self.cluster.sky.clear_up();
         if has_broken || self.cluster.sky.bites().cut > before {
@@ -149,17 +149,17 @@ impl Nemesis {
     }
 
     async fn storm(&mut self) {
-        let chance = &mut self.chance;
+        let rng = &mut self.rng;
         let season = Season {
-            lost: chance.below(120),
-            doubled: chance.below(80),
-            overtaking: chance.below(200),
-            late_ms: chance.below(150),
+            lost: rng.below(120),
+            doubled: rng.below(80),
+            overtaking: rng.below(200),
+            late_ms: rng.below(150),
         };
         self.cluster.plan.trace.note(format_args!("{season:?}"));
         let before = self.cluster.sky.bites();
         self.cluster.sky.set(season);
-        let long = self.chance.time(400, 2_500);
+        let long = self.rng.time(400, 2_500);
         simulated::sleep(long).await;
         self.cluster.sky.clear_up();
         let after = self.cluster.sky.bites();
@@ -182,13 +182,13 @@ impl Nemesis {
     }
 
     async fn slow_down(&mut self) {
-        let (id, most_ms) = (self.victim(), self.chance.between(50, 600));
+        let (id, most_ms) = (self.victim(), self.rng.between(50, 600));
         self.note(format_args!("the disk of node {id} takes up to {most_ms} ms"));
         let before = self.cluster.with_machine(id, |machine| {
             machine.slow_down(most_ms);
             machine.log_operations()
         });
-        let long = self.chance.time(400, 2_500);
+        let long = self.rng.time(400, 2_500);
         simulated::sleep(long).await;
         let after = self.cluster.with_machine(id, |machine| {
             machine.slow_down(0);

@@ -21,7 +21,7 @@ impl Nemesis {
         for id in &victims {
             self.cluster.with_machine(*id, Machine::fail_soon);
         }
-        let soon = self.chance.time(10, 160);
+        let soon = self.rng.time(10, 160);
         if let Some(host) = victims.first().and_then(|id| self.cluster.host(*id)) {
             host.stops_within(soon).await;
         }
@@ -38,7 +38,7 @@ impl Nemesis {
     }
 
     pub(super) async fn come_back(&mut self, ids: &[u64]) {
-        let away = self.chance.time(50, 1_500);
+        let away = self.rng.time(50, 1_500);
         simulated::sleep(away).await;
         for id in ids {
             self.start(*id).await;
@@ -48,11 +48,11 @@ impl Nemesis {
     /// A process stands still: a leader, one time in two, and sometimes until others have long elected another.
     pub(super) async fn pause(&mut self) {
         let shards: Vec<u16> = self.cluster.plan.shards.groups().collect();
-        let shard = self.chance.pick(&shards).unwrap_or(0);
+        let shard = self.rng.pick(&shards).unwrap_or(0);
         let leader = self.cluster.leader(shard).map(|(host, _)| host.node.id());
-        let id = leader.filter(|_| self.chance.happens(500)).unwrap_or_else(|| self.victim());
+        let id = leader.filter(|_| self.rng.happens(500)).unwrap_or_else(|| self.victim());
         let Some(host) = self.cluster.host(id) else { return };
-        let long = self.chance.time(300, 3_500);
+        let long = self.rng.time(300, 3_500);
         self.note(format_args!("node {id} stands still for {} ms", long.as_millis()));
         host.life.pause();
         simulated::sleep(long).await;

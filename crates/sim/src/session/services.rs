@@ -40,7 +40,7 @@ impl Session {
                 },
                 None => {}
             }
-            let pause = self.chance.time(10, 200);
+            let pause = self.rng.time(10, 200);
             simulated::sleep(pause).await;
         }
     }
@@ -51,8 +51,8 @@ impl Session {
         message: Q,
         method: Method<Q, A>,
     ) -> Option<Result<Response<A>, Status>> {
-        let id = self.chance.pick(&self.gateways.ids())?;
-        let within = self.chance.time(WITHIN_MS_MIN, PATIENCE_MS.into());
+        let id = self.rng.pick(&self.gateways.ids())?;
+        let within = self.rng.time(WITHIN_MS_MIN, PATIENCE_MS.into());
         let mut request = Request::new(message);
         request.set_timeout(within);
         let ((there, back), gateways) = (self.ways(id), &self.gateways);

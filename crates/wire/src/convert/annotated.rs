@@ -10,7 +10,7 @@ use ledger::{
     AccountId, Annotated, Annotation, Currency, Event, EventId, JournalKind, OrderId, Posting,
     TransferId, codec,
 };
-use products::Happened;
+use products::EventKind;
 
 use super::annotation::{Metadata, annotation_fields};
 use super::refusal::Refusal;
@@ -29,17 +29,17 @@ impl Annotations {
 
     /// The same for an account's event.
     pub fn of_event(account: AccountId, event: &Event) -> impl Iterator<Item = Annotated> + use<> {
-        let objects = match Happened::read(&event.what) {
-            Some(Happened::Posted { transfer, kind, counter, .. }) => {
+        let objects = match EventKind::read(&event.what) {
+            Some(EventKind::Posted { transfer, kind, counter, .. }) => {
                 of_line(account, transfer, kind, counter)
             }
-            Some(Happened::Hold { hold, .. }) => [Some(Annotated::Hold(hold)), None],
-            Some(Happened::AccountOpened) => [Some(Annotated::Opening(account)), None],
-            Some(Happened::AccountUpdated { request }) => {
+            Some(EventKind::Hold { hold, .. }) => [Some(Annotated::Hold(hold)), None],
+            Some(EventKind::AccountOpened) => [Some(Annotated::Opening(account)), None],
+            Some(EventKind::AccountUpdated { request }) => {
                 [Some(Annotated::Transfer(request)), None]
             }
-            Some(Happened::ChargeRefunded { .. }) => {
-                let refund = Happened::refund_transfer(&event.what).map(Annotated::Transfer);
+            Some(EventKind::ChargeRefunded { .. }) => {
+                let refund = EventKind::refund_transfer(&event.what).map(Annotated::Transfer);
                 [refund, Annotated::order(event.order)]
             }
             Some(_) | None => [None, Annotated::order(event.order)],

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use ledger::directory::LEVEL_2;
 use ledger::{Annotation, BATCH_KEY, Command};
 
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::invalid;
 use super::names::key;
 use super::reads::named_account;
@@ -49,11 +49,15 @@ impl Intent {
     /// Names the payroll or import of a transfer. Unless the cluster is known to be at level 2, the name
     /// is dropped: a batch must still be paid there, and no fingerprint depends on the name.
     #[inline]
-    pub(super) fn in_batch(mut self, batch: &str, behalf: Behalf<'_>) -> Result<Self, Refusal> {
+    pub(super) fn in_batch(
+        mut self,
+        batch: &str,
+        context: TenantContext<'_>,
+    ) -> Result<Self, Refusal> {
         if !batch.is_empty() {
             check_batch(batch, &self.request.command)
                 .map_err(|why| Refusal::field("batch", why))?;
-            if behalf.has_level(LEVEL_2) {
+            if context.has_level(LEVEL_2) {
                 self.request.attach(|attachments| attachments.batch = Some(batch.to_owned()));
             }
         }
@@ -74,10 +78,10 @@ fn check_batch(batch: &str, command: &Command) -> Result<(), String> {
 }
 
 impl ToIntent for v1::SetAccountMetadataRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
         let key = key(&self.idempotency_key)?;
-        let account = named_account("name", &self.name, behalf)?;
-        intent(key, behalf.tenant, Command::SetMetadata { account }).annotated("", &self.metadata)
+        let account = named_account("name", &self.name, context)?;
+        intent(key, context.tenant, Command::SetMetadata { account }).annotated("", &self.metadata)
     }
 }

@@ -3,7 +3,7 @@
 use ledger::{Command, Currency, Key, OrderId, TenantId};
 use products::bookmark::{self, CONTENT_BYTES_MAX};
 
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::derive::derived_bookmark;
 use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent};
@@ -23,8 +23,8 @@ pub fn bookmark_id(tenant: TenantId, name: &str) -> Result<OrderId, Refusal> {
 }
 
 impl ToIntent for v1::CreateBookmarkRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let tenant = behalf.into().tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let tenant = context.into().tenant;
         let order = bookmark_id(tenant, &self.name)?;
         if self.content.len() > CONTENT_BYTES_MAX {
             let why = format!("has {} bytes; use at most {CONTENT_BYTES_MAX}", self.content.len());
@@ -33,6 +33,6 @@ impl ToIntent for v1::CreateBookmarkRequest {
         // Every order has a currency, although a bookmark never holds money.
         let (currency, terms) = (Currency::CNY, bookmark::terms(&self.content));
         let key = Key::from_digest(order.to_u128().to_be_bytes());
-        Ok(intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] }))
+        Ok(intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] }))
     }
 }

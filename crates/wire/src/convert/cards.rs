@@ -10,7 +10,7 @@ use products::customer::{
 };
 
 use super::answers::{Made, timestamp};
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::customers::{NewCard, ask_card, named_card, new_card};
 use super::derive::customer_of;
 use super::directory::read_time;
@@ -74,7 +74,7 @@ impl CardCall {
 /// When a field is wrong. Neither number nor name is repeated.
 pub fn card_to_verify(
     asked: v1::VerifyCardRequest,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
     banks: &Banks,
 ) -> Result<(NewCard, HolderSecret), Refusal> {
     let v1::VerifyCardRequest {
@@ -87,7 +87,7 @@ pub fn card_to_verify(
         is_others,
     } = asked;
     let binding = v1::BindCardRequest { idempotency_key, account, bank, number, label, is_others };
-    let (card, name) = (new_card(&binding, behalf, banks)?, holder_name.trim());
+    let (card, name) = (new_card(&binding, context, banks)?, holder_name.trim());
     if !(1..=HOLDER_NAME_BYTES_MAX).contains(&name.len()) || name.contains(char::is_control) {
         let why = "missing or not a valid name; use 1 to 128 bytes without control characters";
         return Err(Refusal::field("holder_name", why));
@@ -101,27 +101,27 @@ pub fn card_to_verify(
 /// When a field is wrong. The code is not repeated.
 pub fn card_to_confirm(
     asked: &v1::ConfirmCardRequest,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
 ) -> Result<(CardCall, HolderSecret), Refusal> {
     let (key, code) = (key(&asked.idempotency_key)?, asked.code.trim());
-    let (account, card) = named_card("name", &asked.name, behalf)?;
+    let (account, card) = named_card("name", &asked.name, context)?;
     if !(4..=10).contains(&code.len()) || !code.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         let why =
             "missing or not a valid code; use the 4 to 10 letters or digits that the bank sent";
         return Err(Refusal::field("code", why));
     }
-    Ok((CardCall { key, tenant: behalf.tenant, account, card }, HolderSecret(code.to_owned())))
+    Ok((CardCall { key, tenant: context.tenant, account, card }, HolderSecret(code.to_owned())))
 }
 
-fn owner(card: &str, behalf: Behalf<'_>) -> Option<AccountId> {
-    named_card("name", card, behalf).ok().map(|(account, _)| account)
+fn owner(card: &str, context: TenantContext<'_>) -> Option<AccountId> {
+    named_card("name", card, context).ok().map(|(account, _)| account)
 }
 
 impl ToIntent for v1::SetRepaymentPlanRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf: Behalf<'_> = behalf.into();
-        ask_card((&self.idempotency_key, &self.name), behalf, |fields, card| {
-            let from = fields.own_card("from_card", &self.from_card, owner(&self.name, behalf));
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context: TenantContext<'_> = context.into();
+        ask_card((&self.idempotency_key, &self.name), context, |fields, card| {
+            let from = fields.own_card("from_card", &self.from_card, owner(&self.name, context));
             if from == Some(Some(card)) {
                 fields.wrong("from_card", "is the card to be repaid; use another card, or omit it");
             }
@@ -170,24 +170,24 @@ fn read_entries(
 }
 
 impl ToIntent for v1::CancelRepaymentPlanRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), behalf, |_, card| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask_card((&self.idempotency_key, &self.name), context, |_, card| {
             Some(Action::Card(CardAction::CancelPlan(card)))
         })
     }
 }
 
 impl ToIntent for v1::ShareCardReminderRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf: Behalf<'_> = behalf.into();
-        ask_card((&self.idempotency_key, &self.name), behalf, |fields, card| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context: TenantContext<'_> = context.into();
+        ask_card((&self.idempotency_key, &self.name), context, |fields, card| {
             if self.accounts.len() > SHARED_ACCOUNTS_MAX {
                 fields.wrong("accounts", invalid::list(self.accounts.len(), SHARED_ACCOUNTS_MAX));
                 return None;
             }
             let accounts = self.accounts.iter().map(|name| fields.account("accounts", name));
             let accounts: BTreeSet<_> = accounts.collect::<Option<_>>()?;
-            if owner(&self.name, behalf).is_some_and(|owner| accounts.contains(&owner)) {
+            if owner(&self.name, context).is_some_and(|owner| accounts.contains(&owner)) {
                 fields.wrong("accounts", "includes the card's own account; name only others");
             }
             Some(Action::Card(CardAction::ShareReminder(card, accounts.into_iter().collect())))

@@ -5,7 +5,7 @@ use products::Rate;
 use products::merchant::{Action, Body, RECEIVERS_MAX, State, TTL_MS_MAX, Terms, is_trade_no};
 
 use super::answers::{Made, timestamp};
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::derive::{derived_charge, numbered_charge};
 use super::envelopes::money;
 use super::fields::Fields;
@@ -46,13 +46,13 @@ impl Default for ChargeTariff {
 /// When a field is wrong or the key is missing.
 pub fn new_charge<'a>(
     asked: &v1::CreateChargeRequest,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     tariff: ChargeTariff,
 ) -> Result<Intent, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let merchant = fields.account("merchant_account", &asked.merchant_account);
     let money = fields.money(asked.amount.as_ref());
     let number = trade_no(&mut fields, &asked.out_trade_no);
@@ -88,12 +88,12 @@ fn check_trade_no(fields: &mut Fields<'_>, number: &str) {
 /// When a field is wrong.
 pub fn charge_by_number(
     asked: &v1::FindChargeRequest,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
 ) -> Result<ChargeId, Refusal> {
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let merchant = fields.account("merchant_account", &asked.merchant_account);
     check_trade_no(&mut fields, &asked.out_trade_no);
-    Ok(numbered_charge(behalf.tenant, fields.done(merchant)?, &asked.out_trade_no).into())
+    Ok(numbered_charge(context.tenant, fields.done(merchant)?, &asked.out_trade_no).into())
 }
 
 /// Makes a charge, and says which. The merchant's order number may be empty.
@@ -111,33 +111,33 @@ pub(super) fn charged(
     };
     let terms = Terms { merchant, amount, fee, share_cap }.encode_lasting(number, ttl_ms);
     // Nothing about a charge is left to chance.
-    let make = intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] });
+    let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
     let charge = order.into();
     (Intent { made: Some(Made::Charge(charge)), ..make }, charge)
 }
 
 impl ToIntent for v1::PayChargeRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let payer = ("payer_account", &*self.payer_account);
         pay(
             (&self.idempotency_key, &self.name),
             payer,
             self.amount.as_ref(),
             OrderId::payee,
-            behalf,
+            context,
         )
     }
 }
 
 impl ToIntent for v1::ReturnShareRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let partner = ("account", &*self.account);
         pay(
             (&self.idempotency_key, &self.name),
             partner,
             self.amount.as_ref(),
             OrderId::return_payee,
-            behalf,
+            context,
         )
     }
 }
@@ -148,12 +148,12 @@ fn pay<'a>(
     (field, payer): (&'static str, &str),
     amount: Option<&v1::Money>,
     payee: fn(OrderId) -> AccountId,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
 ) -> Result<Intent, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let charge = fields.charge("name", name);
     let payer = fields.account(field, payer);
     let money = fields.money(amount);
@@ -163,20 +163,20 @@ fn pay<'a>(
 }
 
 impl ToIntent for v1::CloseChargeRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask((&self.idempotency_key, &self.name), behalf, |_| Some(Action::Close))
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask((&self.idempotency_key, &self.name), context, |_| Some(Action::Close))
     }
 }
 
 impl ToIntent for v1::SettleChargeRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask((&self.idempotency_key, &self.name), behalf, |_| Some(Action::Settle))
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask((&self.idempotency_key, &self.name), context, |_| Some(Action::Settle))
     }
 }
 
 impl ToIntent for v1::ShareChargeRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask((&self.idempotency_key, &self.name), behalf, |fields| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask((&self.idempotency_key, &self.name), context, |fields| {
             read_shares(fields, &self.shares).map(Action::Share)
         })
     }
@@ -185,13 +185,13 @@ impl ToIntent for v1::ShareChargeRequest {
 /// What somebody asks of a charge: `read` reads what else he says.
 fn ask<'a>(
     (idempotency_key, name): (&str, &str),
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let charge = fields.charge("name", name);
     let action = read(&mut fields);
     let (charge, action) = fields.done(charge.zip(action))?;

@@ -7,7 +7,7 @@ use products::closure::{
 };
 
 use super::answers::timestamp;
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::envelopes::money;
 use super::fields::Fields;
 use super::names::{account_name, key, repayment_name};
@@ -35,7 +35,7 @@ impl ClosureCall {
         intent(
             self.key,
             self.wallet.tenant,
-            Command::Make { order, currency, terms, chance: [0; 32] },
+            Command::Make { order, currency, terms, seed: [0; 32] },
         )
     }
 
@@ -55,7 +55,7 @@ pub trait ClosureRequest {
     ///
     /// # Errors
     /// When the key is missing or a field is invalid.
-    fn read(&self, behalf: Behalf<'_>) -> Result<ClosureCall, Refusal>;
+    fn read(&self, context: TenantContext<'_>) -> Result<ClosureCall, Refusal>;
 }
 
 /// Reads the fields that follow the key and the account.
@@ -64,13 +64,13 @@ type ReadAction<T> = fn(&T, &mut Fields<'_>, AccountId) -> Option<Action>;
 macro_rules! closure_requests {
     ($($request:ident => $action:expr,)*) => {$(
         impl ClosureRequest for v1::$request {
-            fn read(&self, behalf: Behalf<'_>) -> Result<ClosureCall, Refusal> {
+            fn read(&self, context: TenantContext<'_>) -> Result<ClosureCall, Refusal> {
                 let read_action: ReadAction<Self> = $action;
-                let (key, mut fields) = (key(&self.idempotency_key)?, Fields::of(behalf));
+                let (key, mut fields) = (key(&self.idempotency_key)?, Fields::of(context));
                 let account = fields.account("account", &self.account);
                 let action = account.and_then(|account| read_action(self, &mut fields, account));
                 let (account, action) = fields.done(account.zip(action))?;
-                Ok(ClosureCall { key, wallet: Wallet { tenant: behalf.tenant, account }, action })
+                Ok(ClosureCall { key, wallet: Wallet { tenant: context.tenant, account }, action })
             }
         }
     )*};

@@ -12,8 +12,8 @@ use products::tables::{BankDays, Cards, Payments};
 use sha2::{Digest, Sha256};
 
 use super::answers::{Made, timestamp};
-use super::behalf::Behalf;
 use super::cards;
+use super::context::TenantContext;
 use super::derive::{customer_of, derived_owner, owner_slot};
 use super::envelopes::money;
 use super::fields::Fields;
@@ -124,13 +124,13 @@ pub struct BoundCard {
 /// When a field is wrong, the bank is not known or the key is missing. The number is not repeated.
 pub fn new_card<'a>(
     asked: &v1::BindCardRequest,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     banks: &Banks,
 ) -> Result<NewCard, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let account = fields.account("account", &asked.account);
     let bank = banks.named(&mut fields, "bank", &asked.bank);
     let number = CardNumber::read(&asked.number);
@@ -190,7 +190,7 @@ pub fn customer_intent(
     currency: Currency,
 ) -> Intent {
     let (order, terms) = (customer_of(tenant, account), Terms { account }.encode());
-    intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] })
+    intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] })
 }
 
 /// A card's name follows from what its bank calls it, so that whoever binds it twice has it once.
@@ -207,13 +207,13 @@ fn card_id(bank: u16, token: &str) -> CardId {
 /// Asks something of the customer to whom a card is bound.
 pub(super) fn ask_card<'a>(
     (idempotency_key, name): (&str, &str),
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>, CardId) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let named = fields.card("name", name);
     // Whatever else is wrong is said, too, when the name is.
     let action = read(&mut fields, named.map_or(CardId(0), |(_, card)| card));
@@ -224,30 +224,30 @@ pub(super) fn ask_card<'a>(
 }
 
 impl ToIntent for v1::LabelCardRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), behalf, |fields, card| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask_card((&self.idempotency_key, &self.name), context, |fields, card| {
             read_label(fields, &self.label).map(|label| Action::Label { card, label })
         })
     }
 }
 
 impl ToIntent for v1::UnbindCardRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), behalf, |_, card| Some(Action::Unbind(card)))
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask_card((&self.idempotency_key, &self.name), context, |_, card| Some(Action::Unbind(card)))
     }
 }
 
 impl ToIntent for v1::StopAutopayRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), behalf, |_, card| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask_card((&self.idempotency_key, &self.name), context, |_, card| {
             Some(Action::Autopay(card, None))
         })
     }
 }
 
 impl ToIntent for v1::SetCardReminderRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), behalf, |fields, card| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask_card((&self.idempotency_key, &self.name), context, |fields, card| {
             let days = u8::try_from(self.remind_days).ok().filter(|days| *days <= REMIND_DAYS_MAX);
             if days.is_none() {
                 fields.wrong("remind_days", invalid::number(self.remind_days, "0 to 25"));
@@ -258,8 +258,8 @@ impl ToIntent for v1::SetCardReminderRequest {
 }
 
 impl ToIntent for v1::SetAutopayRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), behalf, |fields, card| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask_card((&self.idempotency_key, &self.name), context, |fields, card| {
             let schedule = read_schedule(fields, self)?;
             Some(Action::Autopay(card, Some(schedule)))
         })
@@ -303,13 +303,13 @@ fn read_schedule(fields: &mut Fields<'_>, asked: &v1::SetAutopayRequest) -> Opti
 /// Asks something of an account's customer.
 fn ask_customer<'a>(
     (idempotency_key, account): (&str, &str),
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let account = fields.account("account", account);
     let action = read(&mut fields);
     let (account, action) = fields.done(account.zip(action))?;
@@ -318,8 +318,8 @@ fn ask_customer<'a>(
 }
 
 impl ToIntent for v1::SetCustomerLevelRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask_customer((&self.idempotency_key, &self.account), behalf, |fields| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask_customer((&self.idempotency_key, &self.account), context, |fields| {
             let level = u8::try_from(self.level).ok();
             let level = level.filter(|level| (1..=DAY_MAX.len()).contains(&usize::from(*level)));
             if level.is_none() {
@@ -331,9 +331,9 @@ impl ToIntent for v1::SetCustomerLevelRequest {
 }
 
 impl ToIntent for v1::SetCustomerIdentityRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf: Behalf<'_> = behalf.into();
-        ask_customer((&self.idempotency_key, &self.account), behalf, |fields| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context: TenantContext<'_> = context.into();
+        ask_customer((&self.idempotency_key, &self.account), context, |fields| {
             let Self { is_name_checked, is_face_checked, .. } = *self;
             let class = u8::try_from(self.class).unwrap_or(0);
             let identity = Identity { class, is_name_checked, is_face_checked };
@@ -350,21 +350,21 @@ impl ToIntent for v1::SetCustomerIdentityRequest {
                 return Some(Action::Identify(identity));
             }
             // Only accounts that live together can be counted together.
-            let account = named_account("account", &self.account, behalf).ok()?;
-            if account.slot() != owner_slot(behalf.tenant, &self.owner) {
+            let account = named_account("account", &self.account, context).ok()?;
+            if account.slot() != owner_slot(context.tenant, &self.owner) {
                 fields.wrong(
                     "owner",
                     "does not match; use the owner that the account was opened with",
                 );
             }
-            Some(Action::IdentifyAs(identity, derived_owner(behalf.tenant, &self.owner)))
+            Some(Action::IdentifyAs(identity, derived_owner(context.tenant, &self.owner)))
         })
     }
 }
 
 impl ToIntent for v1::SetCustomerLimitRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask_customer((&self.idempotency_key, &self.account), behalf, |fields| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask_customer((&self.idempotency_key, &self.account), context, |fields| {
             let Some(minor) = self.day_max_minor else { return Some(Action::Limit(None)) };
             fields.amount("day_max_minor", minor).map(|max| Action::Limit(Some(max.minor())))
         })
@@ -378,9 +378,9 @@ impl ToIntent for v1::SetCustomerLimitRequest {
 pub fn named_card<'a>(
     field: &'static str,
     name: &str,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
 ) -> Result<(AccountId, CardId), Refusal> {
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let named = fields.card(field, name);
     fields.done(named)
 }

@@ -8,8 +8,8 @@ use products::tables;
 use prost_types::Timestamp;
 
 use super::answers::timestamp;
-use super::behalf::{Behalf, read_alias};
 use super::charges::ChargeTariff;
+use super::context::{TenantContext, read_alias};
 use super::fields::Fields;
 use super::invalid;
 use super::names::key;
@@ -30,9 +30,9 @@ pub(super) fn direct(key: Key, tenant: TenantId, name: Name, record: Record) -> 
 const OPERATOR: TenantId = TenantId(0);
 
 impl ToIntent for v1::PutTenantRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let wanted = self.tenant.clone().unwrap_or_default();
         if wanted.tenant == 0 {
             fields.wrong("tenant.tenant", "0 is reserved for the operator; use 1 or more");
@@ -56,13 +56,13 @@ fn permission(key: Key, name: Name, is_allowed: bool) -> Intent {
 }
 
 impl ToIntent for v1::SetTenantIsolationRequest {
-    fn to_intent<'a>(&self, _: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, _: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         Ok(permission(key(&self.idempotency_key)?, Name::AllTenants, self.is_open))
     }
 }
 
 impl ToIntent for v1::SetTenantPairRequest {
-    fn to_intent<'a>(&self, _: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, _: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let key = key(&self.idempotency_key)?;
         let v1::TenantPair { tenant, other_tenant } = self.pair.unwrap_or_default();
         if tenant == other_tenant {
@@ -75,43 +75,43 @@ impl ToIntent for v1::SetTenantPairRequest {
 }
 
 impl ToIntent for v1::RevokeApiKeyRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let name = named(&mut fields, "name", &self.name);
         Ok(direct(key, OPERATOR, Name::ApiKey(fields.done(name)?), Record::Gone))
     }
 }
 
 impl ToIntent for v1::PutAliasRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let wanted = self.alias.clone().unwrap_or_default();
         let alias = aliased(&mut fields, "alias.alias", &wanted.alias);
         let account = fields.account("alias.account", &wanted.account);
         let (alias, account) = fields.done(alias.zip(account))?;
-        let tenant = behalf.tenant;
+        let tenant = context.tenant;
         Ok(direct(key, tenant, Name::Alias(tenant, alias), Record::Alias(account)))
     }
 }
 
 impl ToIntent for v1::DeleteAliasRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let alias = aliased(&mut fields, "alias", &self.alias);
-        let tenant = behalf.tenant;
+        let tenant = context.tenant;
         Ok(direct(key, tenant, Name::Alias(tenant, fields.done(alias)?), Record::Gone))
     }
 }
 
 impl ToIntent for v1::PublishTableRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let wanted = self.table.clone().unwrap_or_default();
         let name = named(&mut fields, "table.name", &wanted.name);
         let effective = timed(&mut fields, "table.effective_time", wanted.effective_time.as_ref());
@@ -129,9 +129,9 @@ impl ToIntent for v1::PublishTableRequest {
 }
 
 impl ToIntent for v1::WithdrawTableRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let name = named(&mut fields, "name", &self.name);
         let effective = timed(&mut fields, "effective_time", self.effective_time.as_ref());
         let (name, effective) = fields.done(name.zip(effective))?;
@@ -140,7 +140,7 @@ impl ToIntent for v1::WithdrawTableRequest {
 }
 
 impl ToIntent for v1::RaiseLevelRequest {
-    fn to_intent<'a>(&self, _: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, _: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let key = key(&self.idempotency_key)?;
         Ok(direct(key, OPERATOR, Name::Level, Record::Level(self.level)))
     }

@@ -9,7 +9,7 @@ use products::endpoint::{
 };
 
 use super::answers::timestamp;
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::derive::endpoint_of;
 use super::fields::Fields;
 use super::names::{account_name, key};
@@ -53,14 +53,14 @@ pub struct NewEndpoint {
 /// When a field is wrong or the key is missing.
 pub fn new_endpoint<'a>(
     asked: &v1::SetEndpointRequest,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     check: impl FnOnce(&str) -> Result<(), String>,
     encrypt: impl FnOnce(OrderId, &str) -> Vec<u8>,
 ) -> Result<NewEndpoint, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let account = fields.account("account", &asked.account);
     check_target(&mut fields, &asked.url, asked.header.as_ref(), check);
     let account = fields.done(account)?;
@@ -120,10 +120,10 @@ impl NewEndpoint {
     #[must_use]
     pub fn after(self, currency: Currency, index: u64) -> [Intent; 2] {
         let Self { key, tenant, account, url, without_postings, header } = self;
-        let (order, chance) = (endpoint_of(tenant, account), begins_after(index));
+        let (order, seed) = (endpoint_of(tenant, account), begins_after(index));
         let terms = Terms { account, url: url.clone() }
             .encode_with(EventFilter::new(without_postings), header.as_ref());
-        let make = Command::Make { order, currency, terms, chance };
+        let make = Command::Make { order, currency, terms, seed };
         let set = match header {
             Some(header) => Action::SetWithHeader { url, without_postings, header },
             None if without_postings => Action::SetWithoutPostings(url),
@@ -137,13 +137,13 @@ impl NewEndpoint {
 /// Asks something of an account's endpoint.
 fn ask<'a>(
     (idempotency_key, account): (&str, &str),
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let account = fields.account("account", account);
     let action = read(&mut fields);
     let (account, action) = fields.done(account.zip(action))?;
@@ -152,20 +152,20 @@ fn ask<'a>(
 }
 
 impl ToIntent for v1::StopEndpointRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask((&self.idempotency_key, &self.account), behalf, |_| Some(Action::Stop))
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask((&self.idempotency_key, &self.account), context, |_| Some(Action::Stop))
     }
 }
 
 impl ToIntent for v1::RotateEndpointSecretRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask((&self.idempotency_key, &self.account), behalf, |_| Some(Action::Rotate))
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask((&self.idempotency_key, &self.account), context, |_| Some(Action::Rotate))
     }
 }
 
 impl ToIntent for v1::ReplayEventsRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        ask((&self.idempotency_key, &self.account), behalf, |fields| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        ask((&self.idempotency_key, &self.account), context, |fields| {
             fields.event("after", &self.after).map(|event| Action::Replay(event.place))
         })
     }

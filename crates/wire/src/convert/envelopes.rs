@@ -8,7 +8,7 @@ use products::envelope::{
 use prost_types::Duration;
 
 use super::answers::{Made, timestamp};
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::derive::derived_envelope;
 use super::fields::Fields;
 use super::invalid;
@@ -35,13 +35,13 @@ pub struct NewOrder {
 /// When a field is wrong or the key is missing.
 pub fn new_envelope<'a>(
     asked: &v1::CreateEnvelopeRequest,
-    behalf: impl Into<Behalf<'a>>,
-    chance: [u8; 32],
+    context: impl Into<TenantContext<'a>>,
+    seed: [u8; 32],
 ) -> Result<NewOrder, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let sender = fields.account("sender_account", &asked.sender_account);
     let money = fields.money(asked.amount.as_ref());
     let named = read_receivers(&mut fields, &asked.receivers);
@@ -57,7 +57,7 @@ pub fn new_envelope<'a>(
 
     let order = derived_envelope(tenant, key, sender);
     let terms = Terms { sender, total, shares, split }.encode_lasting(ttl_ms);
-    let make = intent(key, tenant, Command::Make { order, currency, terms, chance });
+    let make = intent(key, tenant, Command::Make { order, currency, terms, seed });
     let (debit, credit, amount) = (sender, order.payee(), total);
     let pay = if from.is_some() || asked.is_within_limits {
         let (payee, way, is_confirmed, until) = (credit, Way::Online, false, None);
@@ -127,11 +127,11 @@ fn read_ttl(fields: &mut Fields<'_>, ttl: Option<&Duration>) -> Option<u64> {
 }
 
 impl ToIntent for v1::ClaimEnvelopeRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let envelope = fields.envelope("name", &self.name);
         let receiver = fields.account("receiver_account", &self.receiver_account);
         let (envelope, receiver) = fields.done(envelope.zip(receiver))?;

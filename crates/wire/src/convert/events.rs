@@ -4,7 +4,7 @@ use ledger::{
     AccountId, Currency, Deferral, Event, EventId, EventPlace, HoldChange, JournalKind, codec,
 };
 use products::repayment::{Kind, State};
-use products::{Happened, Judged, Versioned};
+use products::{EventKind, Judged, Versioned};
 
 use super::answers::timestamp;
 use super::credit;
@@ -70,15 +70,15 @@ pub fn event(
         time: Some(timestamp(event.at)),
         ..v1::Event::default()
     };
-    let Some((happened, out_trade_no, details)) = Happened::read_whole(&event.what) else {
+    let Some((event_kind, out_trade_no, details)) = EventKind::read_whole(&event.what) else {
         return shown;
     };
     let shown =
-        v1::Event { r#type: format!("paycore.{}.v1", word(&happened)), out_trade_no, ..shown };
-    let shown = with_details(shown, happened, (account, currency));
+        v1::Event { r#type: format!("paycore.{}.v1", word(&event_kind)), out_trade_no, ..shown };
+    let shown = with_details(shown, event_kind, (account, currency));
     let Versioned::V2(details) = details else { return shown };
     let name = |transfer| refund_name(RefundId::new(event.order.into(), transfer));
-    let is_refund = matches!(happened, Happened::ChargeRefunded { .. });
+    let is_refund = matches!(event_kind, EventKind::ChargeRefunded { .. });
     v1::Event {
         refund: details.refund.map(name).unwrap_or_default(),
         out_refund_no: details.out_refund_no,
@@ -92,59 +92,61 @@ pub fn event(
 #[expect(clippy::too_many_lines, reason = "a table: one arm for each shape of event")]
 fn with_details(
     shown: v1::Event,
-    happened: Happened,
+    event_kind: EventKind,
     (account, currency): (AccountId, Currency),
 ) -> v1::Event {
     let money = |minor| Some(money(currency, minor));
-    match happened {
-        Happened::ChargePaid { payer, amount } | Happened::OfferPaid { payer, amount } => {
+    match event_kind {
+        EventKind::ChargePaid { payer, amount } | EventKind::OfferPaid { payer, amount } => {
             let (amount, payer_account) = (money(amount.minor()), account_name(payer));
             v1::Event { amount, payer_account, ..shown }
         }
-        Happened::Service(event) => onboarding::event(shown, event, currency),
-        Happened::Closure(event) => super::closures::event(shown, event, currency),
-        Happened::ServiceOrder(event) => super::service_orders::event(shown, event, currency),
-        Happened::Score(event) => super::scores::event(shown, event, (account, currency)),
-        Happened::ChargeClosed => shown,
-        Happened::Credit(event) => credit::event(shown, event, (account, currency)),
-        Happened::Wallet(event) => wallets::event(shown, event, (account, currency)),
+        EventKind::Service(event) => onboarding::event(shown, event, currency),
+        EventKind::Closure(event) => super::closures::event(shown, event, currency),
+        EventKind::ServiceOrder(event) => super::service_orders::event(shown, event, currency),
+        EventKind::Score(event) => super::scores::event(shown, event, (account, currency)),
+        EventKind::ChargeClosed => shown,
+        EventKind::Credit(event) => credit::event(shown, event, (account, currency)),
+        EventKind::Wallet(event) => wallets::event(shown, event, (account, currency)),
         #[cfg(next_level)]
-        Happened::OfferWaiting { amount } => v1::Event { amount: money(amount.minor()), ..shown },
-        Happened::ChargeRefunded { amount, refunded } => {
+        EventKind::OfferWaiting { amount } => v1::Event { amount: money(amount.minor()), ..shown },
+        EventKind::ChargeRefunded { amount, refunded } => {
             v1::Event { amount: money(amount.minor()), refunded: money(refunded), ..shown }
         }
-        Happened::ChargeShared { shared } => v1::Event { shared: money(shared), ..shown },
-        Happened::ShareReturned { partner, amount, shared } => v1::Event {
+        EventKind::ChargeShared { shared } => v1::Event { shared: money(shared), ..shown },
+        EventKind::ShareReturned { partner, amount, shared } => v1::Event {
             amount: money(amount.minor()),
             payer_account: account_name(partner),
             shared: money(shared),
             ..shown
         },
-        Happened::ChargeSettled { net, fee } => {
+        EventKind::ChargeSettled { net, fee } => {
             v1::Event { amount: money(net), fee: money(fee), ..shown }
         }
-        Happened::Repayment { amount, .. }
-        | Happened::RepaymentCreated { amount, .. }
-        | Happened::ChargeCreated { amount }
-        | Happened::OfferCreated { amount }
-        | Happened::EnvelopeCreated { total: amount }
-        | Happened::EnvelopePaid { total: amount }
-        | Happened::EnvelopeOpened { share: amount }
-        | Happened::EnvelopeEmptied { total: amount }
-        | Happened::EnvelopeExpired { rest: amount }
-        | Happened::EnvelopeClosed { amount }
-        | Happened::OfferClosed { amount }
-        | Happened::UnclaimedKept { amount }
-        | Happened::UnclaimedPaid { amount }
-        | Happened::SuspenseReleased { amount }
-        | Happened::SuspenseCollected { amount }
-        | Happened::OfferAccepted { amount }
-        | Happened::OfferReturned { amount }
-        | Happened::OfferExpired { amount } => v1::Event { amount: money(amount.minor()), ..shown },
-        Happened::Hold { hold, amount, .. } => {
+        EventKind::Repayment { amount, .. }
+        | EventKind::RepaymentCreated { amount, .. }
+        | EventKind::ChargeCreated { amount }
+        | EventKind::OfferCreated { amount }
+        | EventKind::EnvelopeCreated { total: amount }
+        | EventKind::EnvelopePaid { total: amount }
+        | EventKind::EnvelopeOpened { share: amount }
+        | EventKind::EnvelopeEmptied { total: amount }
+        | EventKind::EnvelopeExpired { rest: amount }
+        | EventKind::EnvelopeClosed { amount }
+        | EventKind::OfferClosed { amount }
+        | EventKind::UnclaimedKept { amount }
+        | EventKind::UnclaimedPaid { amount }
+        | EventKind::SuspenseReleased { amount }
+        | EventKind::SuspenseCollected { amount }
+        | EventKind::OfferAccepted { amount }
+        | EventKind::OfferReturned { amount }
+        | EventKind::OfferExpired { amount } => {
+            v1::Event { amount: money(amount.minor()), ..shown }
+        }
+        EventKind::Hold { hold, amount, .. } => {
             v1::Event { subject: hold_name(hold), amount: money(amount.minor()), ..shown }
         }
-        Happened::Posted { transfer, kind, counter, amount, balance, .. } => v1::Event {
+        EventKind::Posted { transfer, kind, counter, amount, balance, .. } => v1::Event {
             subject: transfer_name(transfer),
             amount: money(amount),
             counter_account: counter_name(counter),
@@ -152,41 +154,41 @@ fn with_details(
             kind: PostingKind::of(kind, counter).listed.into(),
             ..shown
         },
-        Happened::CardOwes { card, full, minimum, due } => v1::Event {
+        EventKind::CardOwes { card, full, minimum, due } => v1::Event {
             subject: card_name(account, card),
             amount: money(full),
             minimum: money(minimum),
             due_date: due.to_string(),
             ..shown
         },
-        Happened::SharedCardOwes { owner, card, full, minimum, due } => {
-            with_details(shown, Happened::CardOwes { card, full, minimum, due }, (owner, currency))
+        EventKind::SharedCardOwes { owner, card, full, minimum, due } => {
+            with_details(shown, EventKind::CardOwes { card, full, minimum, due }, (owner, currency))
         }
-        Happened::PlanMissed { card, at, amount } => v1::Event {
+        EventKind::PlanMissed { card, at, amount } => v1::Event {
             subject: card_name(account, card),
             amount: money(amount.minor()),
             due_date: products::BusinessDate::at(at).to_string(),
             ..shown
         },
-        Happened::RiskAllowed { about, .. } => {
+        EventKind::RiskAllowed { about, .. } => {
             v1::Event { subject: judged(about, account), ..shown }
         }
-        Happened::RiskDeferred { about, amount, .. } => {
+        EventKind::RiskDeferred { about, amount, .. } => {
             let amount = amount.and_then(|amount| money(amount.minor()));
             v1::Event { subject: judged(about, account), amount, ..shown }
         }
-        Happened::CustomerChanged
-        | Happened::PasswordChanged
-        | Happened::PasswordLocked
-        | Happened::AccountFrozen { .. }
-        | Happened::AccountUnfrozen { .. }
-        | Happened::AccountOpened
-        | Happened::AccountUpdated { .. }
-        | Happened::AccountClosed => v1::Event { subject: account_name(account), ..shown },
-        Happened::AutopayMissed { card }
-        | Happened::CardBound { card }
-        | Happened::CardChanged { card }
-        | Happened::CardUnbound { card } => {
+        EventKind::CustomerChanged
+        | EventKind::PasswordChanged
+        | EventKind::PasswordLocked
+        | EventKind::AccountFrozen { .. }
+        | EventKind::AccountUnfrozen { .. }
+        | EventKind::AccountOpened
+        | EventKind::AccountUpdated { .. }
+        | EventKind::AccountClosed => v1::Event { subject: account_name(account), ..shown },
+        EventKind::AutopayMissed { card }
+        | EventKind::CardBound { card }
+        | EventKind::CardChanged { card }
+        | EventKind::CardUnbound { card } => {
             v1::Event { subject: card_name(account, card), ..shown }
         }
     }
@@ -202,68 +204,68 @@ pub(super) fn judged(about: Judged, account: AccountId) -> String {
     }
 }
 
-fn word(happened: &Happened) -> String {
-    let word = match happened {
-        Happened::ChargePaid { .. } => "charge.paid",
-        Happened::Score(event) => super::scores::event_word(event),
-        Happened::ChargeClosed => "charge.closed",
-        Happened::ChargeRefunded { .. } => "charge.refunded",
-        Happened::ChargeShared { .. } => "charge.shared",
-        Happened::ShareReturned { .. } => "charge.share_returned",
-        Happened::ChargeSettled { .. } => "charge.settled",
-        Happened::Credit(event) => return credit::event_word(event),
-        Happened::Wallet(event) => wallets::event_word(event),
-        Happened::CardOwes { .. } => "card.owes",
-        Happened::SharedCardOwes { .. } => "card.owes_shared",
-        Happened::ServiceOrder(event) => super::service_orders::event_word(event.change),
-        Happened::PlanMissed { .. } => "card.plan_missed",
-        Happened::AutopayMissed { .. } => "card.autopay_missed",
-        Happened::Service(event) => return onboarding::event_word(event),
-        Happened::EnvelopeEmptied { .. } => "envelope.emptied",
-        Happened::EnvelopeExpired { .. } => "envelope.expired",
-        Happened::OfferPaid { .. } => "offer.paid",
-        Happened::OfferAccepted { .. } => "offer.accepted",
-        Happened::OfferReturned { .. } => "offer.returned",
-        Happened::OfferExpired { .. } => "offer.expired",
-        Happened::RiskAllowed { is_default: false, .. } => "risk.allowed",
-        Happened::RiskAllowed { is_default: true, .. } => "risk.allowed_by_default",
-        Happened::RiskDeferred { deferral: Deferral::Challenge, .. } => "risk.challenged",
-        Happened::RiskDeferred { deferral: Deferral::Review, .. } => "risk.held",
-        Happened::EnvelopePaid { .. } => "envelope.paid",
-        Happened::EnvelopeOpened { .. } => "envelope.opened",
-        Happened::CardBound { .. } => "card.bound",
-        Happened::CardChanged { .. } => "card.changed",
-        Happened::CardUnbound { .. } => "card.unbound",
-        Happened::CustomerChanged => "customer.changed",
-        Happened::PasswordChanged => "customer.password_changed",
-        Happened::PasswordLocked => "customer.password_locked",
-        Happened::AccountFrozen { .. } => "account.frozen",
-        Happened::AccountUnfrozen { .. } => "account.unfrozen",
-        Happened::Closure(event) => super::closures::event_word(event),
-        Happened::AccountClosed => "account.closed",
-        Happened::AccountUpdated { .. } => "account.updated",
-        Happened::EnvelopeClosed { .. } => "envelope.closed",
-        Happened::OfferClosed { .. } => "offer.closed",
-        Happened::UnclaimedKept { .. } => "unclaimed.kept",
-        Happened::UnclaimedPaid { .. } => "unclaimed.paid",
-        Happened::SuspenseReleased { .. } => "suspense.released",
-        Happened::SuspenseCollected { .. } => "suspense.collected",
-        Happened::AccountOpened
-        | Happened::Posted { kind: JournalKind::Opening, is_credit: true, .. } => "account.opened",
-        Happened::Posted { is_credit: false, .. } => "account.debited",
-        Happened::Posted { is_credit: true, .. } => "account.credited",
-        Happened::Hold { change: HoldChange::Placed, .. } => "hold.placed",
-        Happened::Hold { change: HoldChange::Posted, .. } => "hold.posted",
-        Happened::Hold { change: HoldChange::Released, .. } => "hold.released",
-        Happened::Hold { change: HoldChange::Expired, .. } => "hold.expired",
-        Happened::Hold { change: HoldChange::Extended, .. } => "hold.extended",
-        Happened::ChargeCreated { .. } => "charge.created",
-        Happened::EnvelopeCreated { .. } => "envelope.created",
-        Happened::OfferCreated { .. } => "offer.created",
+fn word(event_kind: &EventKind) -> String {
+    let word = match event_kind {
+        EventKind::ChargePaid { .. } => "charge.paid",
+        EventKind::Score(event) => super::scores::event_word(event),
+        EventKind::ChargeClosed => "charge.closed",
+        EventKind::ChargeRefunded { .. } => "charge.refunded",
+        EventKind::ChargeShared { .. } => "charge.shared",
+        EventKind::ShareReturned { .. } => "charge.share_returned",
+        EventKind::ChargeSettled { .. } => "charge.settled",
+        EventKind::Credit(event) => return credit::event_word(event),
+        EventKind::Wallet(event) => wallets::event_word(event),
+        EventKind::CardOwes { .. } => "card.owes",
+        EventKind::SharedCardOwes { .. } => "card.owes_shared",
+        EventKind::ServiceOrder(event) => super::service_orders::event_word(event.change),
+        EventKind::PlanMissed { .. } => "card.plan_missed",
+        EventKind::AutopayMissed { .. } => "card.autopay_missed",
+        EventKind::Service(event) => return onboarding::event_word(event),
+        EventKind::EnvelopeEmptied { .. } => "envelope.emptied",
+        EventKind::EnvelopeExpired { .. } => "envelope.expired",
+        EventKind::OfferPaid { .. } => "offer.paid",
+        EventKind::OfferAccepted { .. } => "offer.accepted",
+        EventKind::OfferReturned { .. } => "offer.returned",
+        EventKind::OfferExpired { .. } => "offer.expired",
+        EventKind::RiskAllowed { is_default: false, .. } => "risk.allowed",
+        EventKind::RiskAllowed { is_default: true, .. } => "risk.allowed_by_default",
+        EventKind::RiskDeferred { deferral: Deferral::Challenge, .. } => "risk.challenged",
+        EventKind::RiskDeferred { deferral: Deferral::Review, .. } => "risk.held",
+        EventKind::EnvelopePaid { .. } => "envelope.paid",
+        EventKind::EnvelopeOpened { .. } => "envelope.opened",
+        EventKind::CardBound { .. } => "card.bound",
+        EventKind::CardChanged { .. } => "card.changed",
+        EventKind::CardUnbound { .. } => "card.unbound",
+        EventKind::CustomerChanged => "customer.changed",
+        EventKind::PasswordChanged => "customer.password_changed",
+        EventKind::PasswordLocked => "customer.password_locked",
+        EventKind::AccountFrozen { .. } => "account.frozen",
+        EventKind::AccountUnfrozen { .. } => "account.unfrozen",
+        EventKind::Closure(event) => super::closures::event_word(event),
+        EventKind::AccountClosed => "account.closed",
+        EventKind::AccountUpdated { .. } => "account.updated",
+        EventKind::EnvelopeClosed { .. } => "envelope.closed",
+        EventKind::OfferClosed { .. } => "offer.closed",
+        EventKind::UnclaimedKept { .. } => "unclaimed.kept",
+        EventKind::UnclaimedPaid { .. } => "unclaimed.paid",
+        EventKind::SuspenseReleased { .. } => "suspense.released",
+        EventKind::SuspenseCollected { .. } => "suspense.collected",
+        EventKind::AccountOpened
+        | EventKind::Posted { kind: JournalKind::Opening, is_credit: true, .. } => "account.opened",
+        EventKind::Posted { is_credit: false, .. } => "account.debited",
+        EventKind::Posted { is_credit: true, .. } => "account.credited",
+        EventKind::Hold { change: HoldChange::Placed, .. } => "hold.placed",
+        EventKind::Hold { change: HoldChange::Posted, .. } => "hold.posted",
+        EventKind::Hold { change: HoldChange::Released, .. } => "hold.released",
+        EventKind::Hold { change: HoldChange::Expired, .. } => "hold.expired",
+        EventKind::Hold { change: HoldChange::Extended, .. } => "hold.extended",
+        EventKind::ChargeCreated { .. } => "charge.created",
+        EventKind::EnvelopeCreated { .. } => "envelope.created",
+        EventKind::OfferCreated { .. } => "offer.created",
         #[cfg(next_level)]
-        Happened::OfferWaiting { .. } => "offer.waiting",
-        Happened::RepaymentCreated { kind, .. } => return format!("{}.created", kind_word(*kind)),
-        Happened::Repayment { kind, state, .. } => {
+        EventKind::OfferWaiting { .. } => "offer.waiting",
+        EventKind::RepaymentCreated { kind, .. } => return format!("{}.created", kind_word(*kind)),
+        EventKind::Repayment { kind, state, .. } => {
             return format!("{}.{}", kind_word(*kind), state_word(*state));
         }
     };

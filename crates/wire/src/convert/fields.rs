@@ -6,7 +6,7 @@ use ledger::{AccountId, Amount, Authority, Currency, EventId, FreezeScope, HoldI
 
 use products::customer::CardId;
 
-use super::behalf::{Behalf, read_alias};
+use super::context::{TenantContext, read_alias};
 use super::invalid;
 use super::names::{self, ChargeId, EnvelopeId, OfferId, RepaymentId};
 use super::refusal::{FieldViolation, Refusal};
@@ -17,7 +17,7 @@ const AMOUNT: &str = "1 to 10^15 minor units";
 /// Collects what is wrong, so that the caller learns all of it at once.
 #[derive(Debug)]
 pub(super) struct Fields<'a> {
-    behalf: Behalf<'a>,
+    context: TenantContext<'a>,
     violations: Vec<FieldViolation>,
     /// The first name of an account that stands for none.
     unknown: Option<String>,
@@ -25,8 +25,8 @@ pub(super) struct Fields<'a> {
 
 impl<'a> Fields<'a> {
     /// Nothing is wrong so far.
-    pub(super) fn of(behalf: impl Into<Behalf<'a>>) -> Self {
-        Self { behalf: behalf.into(), violations: Vec::new(), unknown: None }
+    pub(super) fn of(context: impl Into<TenantContext<'a>>) -> Self {
+        Self { context: context.into(), violations: Vec::new(), unknown: None }
     }
 
     /// Notes a field that is wrong.
@@ -44,7 +44,7 @@ impl<'a> Fields<'a> {
         match read {
             Some(read) if self.violations.is_empty() && self.unknown.is_none() => Ok(read),
             Some(_) | None if self.violations.is_empty() && self.unknown.is_some() => {
-                self.behalf.check_directory()?;
+                self.context.check_directory()?;
                 Err(Refusal::AliasNotFound(self.unknown.unwrap_or_default()))
             }
             Some(_) | None => Err(Refusal::InvalidField(self.violations)),
@@ -56,7 +56,7 @@ impl<'a> Fields<'a> {
         field: impl Into<Cow<'static, str>>,
         text: &str,
     ) -> Option<AccountId> {
-        let read = self.behalf.account(text);
+        let read = self.context.account(text);
         if read.is_err() && read_alias(text).is_some() {
             self.unknown.get_or_insert_with(|| text.to_owned());
             return None;

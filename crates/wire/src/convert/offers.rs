@@ -5,7 +5,7 @@ use products::customer::{Payment, Way};
 use products::offer::{Action, Body, State, Terms};
 
 use super::answers::{Made, timestamp};
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::derive::derived_offer;
 use super::envelopes::{NewOrder, money};
 use super::fields::Fields;
@@ -21,12 +21,12 @@ use crate::proto::v1;
 /// When a field is wrong or the key is missing.
 pub fn new_offer<'a>(
     asked: &v1::CreateOfferRequest,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
 ) -> Result<NewOrder, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let sender = fields.account("sender_account", &asked.sender_account);
     let receiver = fields.account("receiver_account", &asked.receiver_account);
     let money = fields.money(asked.amount.as_ref());
@@ -35,7 +35,7 @@ pub fn new_offer<'a>(
     let order = derived_offer(tenant, key, (sender, receiver));
     let terms = Terms { sender, receiver, amount }.encode();
     // Nothing about an offer is left to chance.
-    let make = intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] });
+    let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
     let (debit, credit) = (sender, order.payee());
     let pay = if asked.is_within_limits {
         let (payee, way, is_confirmed, from, until) = (credit, Way::Online, false, None, None);
@@ -49,11 +49,11 @@ pub fn new_offer<'a>(
 }
 
 impl ToIntent for v1::AcceptOfferRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let offer = fields.offer("name", &self.name);
         let receiver = fields.account("receiver_account", &self.receiver_account);
         let (offer, receiver) = fields.done(offer.zip(receiver))?;
@@ -63,11 +63,11 @@ impl ToIntent for v1::AcceptOfferRequest {
 }
 
 impl ToIntent for v1::ReturnOfferRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let offer = fields.offer("name", &self.name);
         let order = fields.done(offer)?.order();
         Ok(intent(key, tenant, Command::Act { order, action: Action::Return.encode() }))

@@ -7,7 +7,7 @@ use ledger::{AccountId, Command, Key, TenantId, Time};
 use products::customer::{Action, Proof};
 use sha2::{Digest, Sha256};
 
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::derive::customer_of;
 use super::fields::Fields;
 use super::names::{half, key};
@@ -111,13 +111,13 @@ impl PasswordOwner {
 
 pub(super) fn read<'a, T>(
     (idempotency_key, account): (&str, &str),
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>) -> Option<T>,
 ) -> Result<(PasswordOwner, T), Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let account = fields.account("account", account);
     let read = read(&mut fields);
     let (account, read) = fields.done(account.zip(read))?;
@@ -147,9 +147,9 @@ fn optional(fields: &mut Fields<'_>, field: &'static str, text: &str) -> Option<
 /// When a field is wrong or the key is missing. No password is repeated.
 pub fn new_password<'a>(
     asked: &v1::SetPasswordRequest,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
 ) -> Result<NewPassword, Refusal> {
-    let (owner, (old, new)) = read((&asked.idempotency_key, &asked.account), behalf, |fields| {
+    let (owner, (old, new)) = read((&asked.idempotency_key, &asked.account), context, |fields| {
         let old = optional(fields, "old_password", &asked.old_password);
         old.zip(optional(fields, "new_password", &asked.new_password))
     })?;
@@ -162,9 +162,9 @@ pub fn new_password<'a>(
 /// As [`new_password`].
 pub fn shown_password<'a>(
     asked: &v1::CheckPasswordRequest,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
 ) -> Result<(PasswordOwner, Password), Refusal> {
-    read((&asked.idempotency_key, &asked.account), behalf, |fields| {
+    read((&asked.idempotency_key, &asked.account), context, |fields| {
         password(fields, "password", &asked.password)
     })
 }

@@ -6,8 +6,8 @@ use products::merchant;
 use sha2::{Digest, Sha256};
 
 use super::answers::Made;
-use super::behalf::Behalf;
 use super::charges::{ChargeTariff, charged, trade_no};
+use super::context::TenantContext;
 use super::derive::customer_of;
 use super::envelopes::NewOrder;
 use super::fields::Fields;
@@ -52,13 +52,13 @@ pub(super) fn pays((key, tenant): (Key, TenantId), account: AccountId, payment: 
 /// When a field is wrong or the key is missing.
 pub fn new_payment<'a>(
     asked: &v1::PayRequest,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     tariff: ChargeTariff,
 ) -> Result<NewPayment, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let payer = fields.account("payer_account", &asked.payer_account);
     let payee = read_payee(&mut fields, &asked.payee);
     let from = fields.own_card("from_card", &asked.from_card, payer);
@@ -103,14 +103,14 @@ fn read_payee(fields: &mut Fields<'_>, text: &str) -> Option<Payee> {
 /// When a field is wrong or the key is missing.
 pub fn collected_charge<'a>(
     asked: &v1::CollectChargeRequest,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     tariff: ChargeTariff,
     (payer, until): (AccountId, Time),
 ) -> Result<NewPayment, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let merchant = fields.account("merchant_account", &asked.merchant_account);
     let money = fields.money(asked.amount.as_ref());
     let number = trade_no(&mut fields, &asked.out_trade_no);

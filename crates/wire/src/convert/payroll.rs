@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ledger::Command;
 
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::fields::Fields;
 use super::invalid;
 use super::names::key;
@@ -23,9 +23,9 @@ const NAME: &str = "1 to 64 bytes without spaces";
 /// When anything is wrong. Only the first wrong row is named: thousands would not fit a status.
 pub fn new_payroll(
     asked: &v1::SubmitPayrollRequest,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
 ) -> Result<Vec<Intent>, Refusal> {
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let payer = fields.account("payer_account", &asked.payer_account);
     let money = fields.money(asked.amount.as_ref());
     if payroll_name(&asked.batch).is_err() {
@@ -37,7 +37,7 @@ pub fn new_payroll(
     let (debit, (total, currency)) = fields.done(payer.zip(money))?;
     let (mut transfers, mut ids, mut sum) = (Vec::new(), BTreeSet::new(), 0_u64);
     for (place, row) in asked.rows.iter().enumerate() {
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         if payroll_name(&row.id).is_err() {
             let why = invalid::text(&row.id, "is not a valid id", NAME);
             fields.wrong(format!("rows[{place}].id"), why);
@@ -50,8 +50,8 @@ pub fn new_payroll(
         let (credit, amount) = fields.done(credit.zip(amount))?;
         sum = sum.saturating_add(amount.minor());
         let transfer = Command::Transfer { debit, credit, amount, currency };
-        let transfer = intent(key(&payroll_key(&asked.batch, &row.id))?, behalf.tenant, transfer);
-        transfers.push(transfer.in_batch(&asked.batch, behalf)?);
+        let transfer = intent(key(&payroll_key(&asked.batch, &row.id))?, context.tenant, transfer);
+        transfers.push(transfer.in_batch(&asked.batch, context)?);
     }
     if sum != total.minor() {
         return Err(Refusal::field(

@@ -6,7 +6,7 @@ use ledger::{
 };
 
 use super::answers::timestamp;
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::derive::{customer_of, endpoint_of};
 use super::fields::Fields;
 use super::invalid;
@@ -33,9 +33,9 @@ pub fn account_id(field: &'static str, name: &str) -> Result<AccountId, Refusal>
 pub fn named_account<'a>(
     field: &'static str,
     name: &str,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
 ) -> Result<AccountId, Refusal> {
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let id = fields.account(field, name);
     fields.done(id)
 }
@@ -70,12 +70,12 @@ pub fn page_size(asked: i32) -> Result<u32, Refusal> {
 /// [`Refusal::InvalidField`], [`Refusal::MissingKey`].
 pub fn scoped_key<'a>(
     asked: &v1::LookupOutcomeRequest,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
 ) -> Result<ScopedKey, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let operation = read_operation(asked.operation);
     if operation.is_none() {
         fields.wrong(

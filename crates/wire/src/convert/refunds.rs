@@ -9,7 +9,7 @@ use products::merchant::{
 };
 
 use super::answers::timestamp;
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::envelopes::money;
 use super::fields::Fields;
 use super::names::{ChargeId, account_name, charge_name, key, transfer_name};
@@ -91,9 +91,9 @@ pub fn refund_id(field: &'static str, name: &str) -> Result<RefundId, Refusal> {
 /// When a field is wrong.
 pub fn refund_number(
     asked: &v1::FindRefundRequest,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
 ) -> Result<RefundNumber, Refusal> {
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let merchant = fields.account("merchant_account", &asked.merchant_account);
     check_refund_no(&mut fields, &asked.out_refund_no);
     let merchant = fields.done(merchant)?;
@@ -126,10 +126,13 @@ impl NewRefund {
     ///
     /// # Errors
     /// When a field is wrong or the key is missing.
-    pub fn read(asked: &v1::RefundChargeRequest, behalf: Behalf<'_>) -> Result<Self, Refusal> {
-        let (key, tenant) = (key(&asked.idempotency_key)?, behalf.tenant);
+    pub fn read(
+        asked: &v1::RefundChargeRequest,
+        context: TenantContext<'_>,
+    ) -> Result<Self, Refusal> {
+        let (key, tenant) = (key(&asked.idempotency_key)?, context.tenant);
         let (out_refund_no, reason) = (asked.out_refund_no.clone(), asked.reason.clone());
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let charge = fields.charge("name", &asked.name);
         let amount = fields.amount("units_minor", asked.units_minor);
         if !out_refund_no.is_empty() {

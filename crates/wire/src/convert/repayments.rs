@@ -9,7 +9,7 @@ use products::repayment::{self, Bank, BankCard, Body, CARD_BYTES_MAX, Kind, Stat
 use products::tables::BankDays;
 
 use super::answers::{Made, timestamp};
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::customers::CardNumber;
 use super::derive::{customer_of, derived_repayment, late_id, unasked_id};
 use super::envelopes::{NewOrder, money};
@@ -118,13 +118,13 @@ fn bound_card(name: &str) -> Option<CardId> {
 /// and pays the repayment in one, and counts it against his limits.
 pub fn new_repayment<'a>(
     asked: &v1::CreateRepaymentRequest,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     banks: &Banks,
 ) -> Result<NewOrder, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let payer = fields.account("payer_account", &asked.payer_account);
     let from = bound_card(&asked.from_card);
     if from.is_none() && !asked.from_card.is_empty() {
@@ -164,7 +164,7 @@ pub fn new_repayment<'a>(
     let (kind, fee, from, payee, counted) = (Kind::Repayment, 0, None, None, None);
     let terms = Terms { kind, account: payer, amount, fee, from, to, payee, counted }.encode();
     // Nothing about a repayment is left to chance.
-    let make = intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] });
+    let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
     let (debit, credit) = (payer, order.payee());
     let pay = intent(key, tenant, Command::Transfer { debit, credit, amount, currency });
     let made = Some(Made::Repayment(order.into()));
@@ -189,12 +189,12 @@ fn moves(
 fn own<'a>(
     kind: Kind,
     (idempotency_key, card, amount): (&str, &str, Option<&v1::Money>),
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
 ) -> Result<Intent, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let card = fields.card("card", card);
     let money = fields.money(amount);
     let ((account, card), money) = fields.done(card.zip(money))?;
@@ -202,14 +202,14 @@ fn own<'a>(
 }
 
 impl ToIntent for v1::CreateTopUpRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        own(Kind::TopUp, (&self.idempotency_key, &self.card, self.amount.as_ref()), behalf)
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        own(Kind::TopUp, (&self.idempotency_key, &self.card, self.amount.as_ref()), context)
     }
 }
 
 impl ToIntent for v1::CreateWithdrawalRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        own(Kind::Withdrawal, (&self.idempotency_key, &self.card, self.amount.as_ref()), behalf)
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        own(Kind::Withdrawal, (&self.idempotency_key, &self.card, self.amount.as_ref()), context)
     }
 }
 
@@ -219,13 +219,13 @@ impl ToIntent for v1::CreateWithdrawalRequest {
 /// When a field is wrong, the bank is not known or the key is missing.
 pub fn unasked_payment<'a>(
     asked: &v1::WriteDownPaymentRequest,
-    behalf: impl Into<Behalf<'a>>,
+    context: impl Into<TenantContext<'a>>,
     banks: &Banks,
 ) -> Result<Intent, Refusal> {
-    let behalf = behalf.into();
-    let tenant = behalf.tenant;
+    let context = context.into();
+    let tenant = context.tenant;
     let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let bank = banks.named(&mut fields, "bank", &asked.bank);
     let reference = asked.reference.as_str();
     let is_short = (1..=CARD_BYTES_MAX).contains(&reference.len());
@@ -256,16 +256,16 @@ pub fn unasked_payment<'a>(
     let account = AccountId::in_slot(0, order.slot());
     let (kind, fee, payee, counted) = (Kind::Unasked, 0, None, None);
     let terms = Terms { kind, account, amount, fee, from, to, payee, counted }.encode();
-    let make = intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] });
+    let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
     Ok(Intent { made: Some(Made::Repayment(order.into())), ..make })
 }
 
 impl ToIntent for v1::ResolveRepaymentRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let repayment = fields.repayment("name", &self.name);
         let side = if self.is_funding { Bank::Payers } else { Bank::Cards };
         let action = match v1::BankVerdict::try_from(self.verdict) {
@@ -287,7 +287,7 @@ impl ToIntent for v1::ResolveRepaymentRequest {
 pub fn late_payment(key: Key, ended: &Order, side: Bank) -> Option<Intent> {
     let terms = repayment::late(ended, side)?.encode();
     let (order, currency) = (late_id(ended.id, side), ended.currency);
-    Some(intent(key, ended.tenant, Command::Make { order, currency, terms, chance: [0; 32] }))
+    Some(intent(key, ended.tenant, Command::Make { order, currency, terms, seed: [0; 32] }))
 }
 
 /// Reads the name of a repayment that is asked for.

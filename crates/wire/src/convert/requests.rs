@@ -5,7 +5,7 @@ use ledger::{AccountId, AccountKind, Buckets, Command, HoldId, Key, Leg, Request
 use prost_types::Duration;
 
 use super::answers::Made;
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::derive::{derived_account, derived_hold};
 use super::fields::Fields;
 use super::invalid;
@@ -32,26 +32,26 @@ pub trait ToIntent {
     ///
     /// # Errors
     /// When a field is wrong, the key is missing or nothing is wanted. Nothing is rounded.
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal>;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal>;
 }
 
 impl ToIntent for v1::Request {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
         match &self.command {
-            Some(Wanted::Transfer(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::MultiTransfer(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::ReverseTransfer(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::PlaceHold(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::PostHold(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::VoidHold(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::OpenAccount(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::FreezeAccount(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::UnfreezeAccount(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::CloseAccount(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::ClaimEnvelope(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::AcceptOffer(wanted)) => wanted.to_intent(behalf),
-            Some(Wanted::ReturnOffer(wanted)) => wanted.to_intent(behalf),
+            Some(Wanted::Transfer(wanted)) => wanted.to_intent(context),
+            Some(Wanted::MultiTransfer(wanted)) => wanted.to_intent(context),
+            Some(Wanted::ReverseTransfer(wanted)) => wanted.to_intent(context),
+            Some(Wanted::PlaceHold(wanted)) => wanted.to_intent(context),
+            Some(Wanted::PostHold(wanted)) => wanted.to_intent(context),
+            Some(Wanted::VoidHold(wanted)) => wanted.to_intent(context),
+            Some(Wanted::OpenAccount(wanted)) => wanted.to_intent(context),
+            Some(Wanted::FreezeAccount(wanted)) => wanted.to_intent(context),
+            Some(Wanted::UnfreezeAccount(wanted)) => wanted.to_intent(context),
+            Some(Wanted::CloseAccount(wanted)) => wanted.to_intent(context),
+            Some(Wanted::ClaimEnvelope(wanted)) => wanted.to_intent(context),
+            Some(Wanted::AcceptOffer(wanted)) => wanted.to_intent(context),
+            Some(Wanted::ReturnOffer(wanted)) => wanted.to_intent(context),
             None => {
                 Err(Refusal::field("command", "must have exactly one operation, such as transfer"))
             }
@@ -65,11 +65,11 @@ pub(crate) fn intent(key: Key, tenant: TenantId, command: Command) -> Intent {
 }
 
 impl ToIntent for v1::TransferRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let debit = fields.account("debit_account", &self.debit_account);
         let credit = fields.account("credit_account", &self.credit_account);
         let money = fields.money(self.amount.as_ref());
@@ -77,16 +77,16 @@ impl ToIntent for v1::TransferRequest {
         let ((debit, credit), (amount, currency)) = fields.done(read)?;
         intent(key, tenant, Command::Transfer { debit, credit, amount, currency })
             .annotated(&self.memo, &self.metadata)?
-            .in_batch(&self.batch, behalf)
+            .in_batch(&self.batch, context)
     }
 }
 
 impl ToIntent for v1::MultiTransferRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let initiator = fields.account("initiator_account", &self.initiator_account);
         let currency = fields.currency("currency_code", &self.currency_code);
         if !(1..=LEGS_MAX).contains(&self.legs.len()) {
@@ -113,11 +113,11 @@ fn read_leg(fields: &mut Fields<'_>, place: usize, leg: &v1::TransferLeg) -> Opt
 }
 
 impl ToIntent for v1::ReverseTransferRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let transfer = fields.transfer("name", &self.name);
         let credit = match self.credit_account.as_str() {
             "" => Some(super::transfers::unresolved_payee()),
@@ -129,11 +129,11 @@ impl ToIntent for v1::ReverseTransferRequest {
 }
 
 impl ToIntent for v1::PlaceHoldRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let debit = fields.account("debit_account", &self.debit_account);
         let credit = fields.account("credit_account", &self.credit_account);
         let money = fields.money(self.amount.as_ref());
@@ -178,11 +178,11 @@ pub(super) fn whole_ms(Duration { seconds, nanos }: &Duration) -> Option<u64> {
 }
 
 impl ToIntent for v1::PostHoldRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let hold = fields.hold("name", &self.name);
         let amount = self.units_minor.and_then(|minor| fields.amount("units_minor", minor));
         let hold = fields.done(hold)?;
@@ -192,22 +192,22 @@ impl ToIntent for v1::PostHoldRequest {
 }
 
 impl ToIntent for v1::VoidHoldRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let hold = fields.hold("name", &self.name);
         Ok(intent(key, tenant, Command::Void { hold: fields.done(hold)? }))
     }
 }
 
 impl ToIntent for v1::OpenAccountRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         if self.owner.len() > TEXT_BYTES_MAX {
             fields.wrong("owner", invalid::length(&self.owner, "at most 255"));
         }
@@ -278,11 +278,11 @@ fn read_kind(fields: &mut Fields<'_>, kind: i32) -> Option<AccountKind> {
 }
 
 impl ToIntent for v1::FreezeAccountRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let account = fields.account("name", &self.name);
         let scope = fields.scope(self.scope);
         let authority = fields.authority(self.authority);
@@ -292,11 +292,11 @@ impl ToIntent for v1::FreezeAccountRequest {
 }
 
 impl ToIntent for v1::UnfreezeAccountRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let account = fields.account("name", &self.name);
         let authority = fields.authority(self.authority);
         let (account, authority) = fields.done(account.zip(authority))?;
@@ -305,11 +305,11 @@ impl ToIntent for v1::UnfreezeAccountRequest {
 }
 
 impl ToIntent for v1::CloseAccountRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let tenant = behalf.tenant;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let tenant = context.tenant;
         let key = key(&self.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let account = fields.account("name", &self.name);
         Ok(intent(key, tenant, Command::Close { account: fields.done(account)? }))
     }

@@ -2,7 +2,7 @@
 
 use ledger::{Account, Child, Deferral, RiskRecord, Time};
 use products::customer::Password;
-use products::{Happened, Judged};
+use products::{EventKind, Judged};
 
 use super::answers::timestamp;
 use super::envelopes::money;
@@ -23,11 +23,11 @@ pub fn password_status(password: Option<Password>, now: Time) -> v1::PasswordSta
 pub fn risk_decision(account: &Account, record: &Child) -> Option<v1::RiskDecision> {
     let (verdict, about, amount) = match RiskRecord::read(&record.value)? {
         RiskRecord::Denied(key) => ("denied", Judged::Request(key), None),
-        RiskRecord::Event(event) => match Happened::read(&event) {
-            Some(Happened::RiskAllowed { about, is_default }) => {
+        RiskRecord::Event(event) => match EventKind::read(&event) {
+            Some(EventKind::RiskAllowed { about, is_default }) => {
                 (if is_default { "allowed_by_default" } else { "allowed" }, about, None)
             }
-            Some(Happened::RiskDeferred { about, deferral, amount }) => match deferral {
+            Some(EventKind::RiskDeferred { about, deferral, amount }) => match deferral {
                 Deferral::Challenge => ("challenged", about, amount),
                 Deferral::Review => ("held", about, amount),
             },

@@ -41,6 +41,6 @@ pub fn bank_settlement(
     let bank = (bank.number, if asked.is_funding { Bank::Payers } else { Bank::Cards });
     let order = settlement_id(bank, date, currency);
     let terms = settlement(order, bank, date, amount).encode();
-    let make = intent(key, tenant, Command::Make { order, currency, terms, chance: [0; 32] });
+    let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
     Ok(Intent { made: Some(Made::Repayment(order.into())), ..make })
 }

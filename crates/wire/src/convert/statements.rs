@@ -5,7 +5,7 @@
 
 use ledger::AccountId;
 
-use super::behalf::{Behalf, read_alias};
+use super::context::{TenantContext, read_alias};
 use super::invalid;
 use super::reads::page_size;
 use super::refusal::Refusal;
@@ -26,7 +26,10 @@ impl WantedStatements {
     ///
     /// # Errors
     /// [`Refusal::InvalidField`].
-    pub fn read(asked: &v1::BatchListPostingsRequest, behalf: Behalf<'_>) -> Result<Self, Refusal> {
+    pub fn read(
+        asked: &v1::BatchListPostingsRequest,
+        context: TenantContext<'_>,
+    ) -> Result<Self, Refusal> {
         if !(1..=BATCH_ACCOUNTS_MAX).contains(&asked.parents.len()) {
             return Err(Refusal::field(
                 "parents",
@@ -34,7 +37,7 @@ impl WantedStatements {
             ));
         }
         let limit = batch_page_size(page_size(asked.page_size)?, asked.parents.len());
-        let account = |(place, name): (usize, &String)| match behalf.account(name) {
+        let account = |(place, name): (usize, &String)| match context.account(name) {
             Ok(account) => Ok(Some(account)),
             Err(_) if read_alias(name).is_some() => Ok(None),
             Err(why) => Err(Refusal::field(format!("parents[{place}]"), invalid::id(name, &why))),

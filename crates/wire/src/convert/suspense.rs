@@ -4,7 +4,7 @@ use ledger::{AccountId, Command, Key, Order, OrderId, Rejection, TenantId, Time}
 use products::repayment::{Action, Bank, Body, clearing, correction};
 
 use super::answers::Made;
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::derive::{clearing_id, correction_ids, late_id, unasked_id};
 use super::fields::Fields;
 use super::names::{RepaymentId, key};
@@ -32,11 +32,11 @@ impl NewClearing {
     /// When a field is wrong, the bank is not known or the key is missing.
     pub fn read(
         asked: &v1::ClearSuspenseRequest,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         banks: &Banks,
     ) -> Result<Self, Refusal> {
-        let (key, tenant) = (key(&asked.idempotency_key)?, behalf.tenant);
-        let mut fields = Fields::of(behalf);
+        let (key, tenant) = (key(&asked.idempotency_key)?, context.tenant);
+        let mut fields = Fields::of(context);
         let bank = banks.named(&mut fields, "bank", &asked.bank).map(|bank| bank.number);
         let account = fields.account("account", &asked.account);
         let (bank, account) = fields.done(bank.zip(account))?;
@@ -56,7 +56,7 @@ impl NewClearing {
         let side = if is_collected { Bank::Cards } else { Bank::Payers };
         terms.card(side).filter(|card| card.bank == bank)?;
         let (order, currency, amount) = (clearing_id(booked.id), booked.currency, terms.amount);
-        let make = Command::Make { order, currency, terms: terms.encode(), chance: [0; 32] };
+        let make = Command::Make { order, currency, terms: terms.encode(), seed: [0; 32] };
         let clear = if is_collected {
             let (debit, credit) = (account, order.payee());
             intent(key, tenant, Command::Transfer { debit, credit, amount, currency })
@@ -89,11 +89,11 @@ impl NewCorrection {
     /// When a field is wrong, the bank is not known or the key is missing.
     pub fn read(
         asked: &v1::CorrectRepaymentRequest,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         banks: &Banks,
     ) -> Result<Self, Refusal> {
         let key = key(&asked.idempotency_key)?;
-        let mut fields = Fields::of(behalf);
+        let mut fields = Fields::of(context);
         let bank = banks.named(&mut fields, "bank", &asked.bank).map(|bank| bank.number);
         let repayment = fields.repayment("name", &asked.name).map(|id| id.order());
         let (bank, repayment) = fields.done(bank.zip(repayment))?;
@@ -110,7 +110,7 @@ impl NewCorrection {
         let terms = correction(booked, self.bank, self.listed, first)?;
         let terms = terms.ok_or(Rejection::OrderExists)?.encode();
         let order = if first.is_some() { self.second } else { self.first };
-        let make = Command::Make { order, currency: booked.currency, terms, chance: [0; 32] };
+        let make = Command::Make { order, currency: booked.currency, terms, seed: [0; 32] };
         let made = Some(Made::Repayment(order.into()));
         Ok(Intent { made, ..intent(self.key, booked.tenant, make) })
     }

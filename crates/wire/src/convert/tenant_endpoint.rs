@@ -51,7 +51,7 @@ pub fn create(tenant: TenantId, slot: Slot, url: String) -> Intent {
     let terms = Terms { account: AccountId::all_of(tenant), url }.encode();
     // Every order has a currency. This one never holds money.
     let (order, currency) = (part_id(tenant, slot), Currency::CNY);
-    intent(untimed_key(), tenant, Command::Make { order, currency, terms, chance: [0; 32] })
+    intent(untimed_key(), tenant, Command::Make { order, currency, terms, seed: [0; 32] })
 }
 
 /// An action for a part, under the caller's idempotency key. An action that is idempotent by itself needs none.

@@ -4,7 +4,7 @@ use ledger::unclaimed::{Action, receiver};
 use ledger::{Command, IdError, Order, TenantId};
 
 use super::answers::timestamp;
-use super::behalf::Behalf;
+use super::context::TenantContext;
 use super::envelopes::money;
 use super::invalid;
 use super::names::{UNCLAIMED, UnclaimedId, account_name, counter_name, key};
@@ -14,11 +14,11 @@ use super::requests::{Intent, ToIntent, intent};
 use crate::proto::v1;
 
 impl ToIntent for v1::ReleaseUnclaimedRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf: Behalf<'_> = behalf.into();
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context: TenantContext<'_> = context.into();
         let key = key(&self.idempotency_key)?;
         let order = unclaimed_id("name", &self.name)?.order();
-        let credit = named_account("credit_account", &self.credit_account, behalf)?;
+        let credit = named_account("credit_account", &self.credit_account, context)?;
         let action = Action::Release(credit).encode();
         // Such orders are the operator's, whichever tenant's aliases he uses.
         Ok(intent(key, TenantId(0), Command::Act { order, action }))

@@ -10,7 +10,7 @@ use super::filters::metadata_pair;
 use super::question::{EventList, List, MetadataFilter, ObjectList};
 use crate::convert::credit::LINE_STATES;
 use crate::convert::{
-    Behalf, Metadata, Refusal, charge_id, invalid, named_account, read_annotation,
+    Metadata, Refusal, TenantContext, charge_id, invalid, named_account, read_annotation,
 };
 use crate::proto::v1;
 
@@ -23,19 +23,19 @@ pub trait ListRequest {
     ///
     /// # Errors
     /// When a filter is invalid, or names an unknown alias.
-    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal>;
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal>;
 }
 
 impl ListRequest for v1::ListAccountsRequest {
     type Row = v1::Account;
 
-    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let states = [
             (v1::AccountState::Open, ListState::of_account(false)),
             (v1::AccountState::Closed, ListState::of_account(true)),
         ];
         let kind = (ListKind::ACCOUNTS, ObjectType::Account);
-        let list = objects(behalf, kind, (self.state, &states), "", &self.metadata)?;
+        let list = objects(context, kind, (self.state, &states), "", &self.metadata)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -43,7 +43,7 @@ impl ListRequest for v1::ListAccountsRequest {
 impl ListRequest for v1::ListHoldsRequest {
     type Row = v1::Hold;
 
-    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let states = [
             (v1::HoldState::Active, HoldState::Active.into()),
             (v1::HoldState::Posted, HoldState::Posted.into()),
@@ -51,7 +51,7 @@ impl ListRequest for v1::ListHoldsRequest {
             (v1::HoldState::Expired, HoldState::Expired.into()),
         ];
         let kind = (ListKind::HOLDS, ObjectType::Hold);
-        let list = objects(behalf, kind, (self.state, &states), &self.account, &self.metadata)?;
+        let list = objects(context, kind, (self.state, &states), &self.account, &self.metadata)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -59,7 +59,7 @@ impl ListRequest for v1::ListHoldsRequest {
 impl ListRequest for v1::ListChargesRequest {
     type Row = v1::Charge;
 
-    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let states = [
             (v1::ChargeState::Unpaid, lists::CHARGE_UNPAID),
             (v1::ChargeState::Closed, lists::CHARGE_CLOSED),
@@ -67,7 +67,7 @@ impl ListRequest for v1::ListChargesRequest {
             (v1::ChargeState::Settled, lists::CHARGE_SETTLED),
         ];
         let kind = (lists::CHARGES, ObjectType::Charge);
-        let list = objects(behalf, kind, (self.state, &states), &self.account, &self.metadata)?;
+        let list = objects(context, kind, (self.state, &states), &self.account, &self.metadata)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -75,12 +75,12 @@ impl ListRequest for v1::ListChargesRequest {
 impl ListRequest for v1::ListServiceOrdersRequest {
     type Row = v1::ServiceOrder;
 
-    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let states = ledger::ServiceOrderState::ALL.map(|state| {
             (crate::convert::service_order_state(state), lists::service_order_state(state))
         });
         let list =
-            plain_objects(behalf, lists::SERVICE_ORDERS, (self.state, &states), &self.account)?;
+            plain_objects(context, lists::SERVICE_ORDERS, (self.state, &states), &self.account)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -88,10 +88,10 @@ impl ListRequest for v1::ListServiceOrdersRequest {
 impl ListRequest for v1::ListServiceAuthorizationsRequest {
     type Row = v1::ServiceAuthorization;
 
-    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let states = [(0, lists::SERVICE_AUTHORIZATION_MADE)];
         let list =
-            plain_objects(behalf, lists::SERVICE_AUTHORIZATIONS, (0, &states), &self.account)?;
+            plain_objects(context, lists::SERVICE_AUTHORIZATIONS, (0, &states), &self.account)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -99,9 +99,9 @@ impl ListRequest for v1::ListServiceAuthorizationsRequest {
 impl ListRequest for v1::ListCreditLinesRequest {
     type Row = v1::CreditLine;
 
-    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let states = LINE_STATES.map(|(shown, status)| (shown, list_state(status)));
-        let list = plain_objects(behalf, LINES, (self.state, &states), &self.account)?;
+        let list = plain_objects(context, LINES, (self.state, &states), &self.account)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -109,9 +109,9 @@ impl ListRequest for v1::ListCreditLinesRequest {
 impl ListRequest for v1::ListRefundsRequest {
     type Row = v1::Refund;
 
-    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let (kind, states) = ((lists::REFUNDS, ObjectType::Refund), [(0, lists::REFUND_MADE)]);
-        let mut list = objects(behalf, kind, (0, &states), &self.account, &self.metadata)?;
+        let mut list = objects(context, kind, (0, &states), &self.account, &self.metadata)?;
         if !self.charge.is_empty() {
             list.charge = Some(charge_id("charge", &self.charge)?.order());
         }
@@ -122,15 +122,15 @@ impl ListRequest for v1::ListRefundsRequest {
 impl ListRequest for v1::ListServicesRequest {
     type Row = v1::Service;
 
-    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let is_wanted = |stage: &service::Stage| self.stage == 0 || *stage as i32 == self.stage;
         let states: Vec<_> =
             service::Stage::ALL.into_iter().filter(is_wanted).map(service::list_state).collect();
         if states.is_empty() {
             return Err(Refusal::field("stage", invalid::choice(self.stage, "a stage, or none")));
         }
-        let account = account_filter(&self.account, behalf)?;
-        let selection = Selection { tenant: behalf.tenant, kind: service::LIST, states, account };
+        let account = account_filter(&self.account, context)?;
+        let selection = Selection { tenant: context.tenant, kind: service::LIST, states, account };
         let list = ObjectList { selection, shown_state: None, metadata: None, charge: None };
         Ok((List::Objects(list), self.query.as_ref()))
     }
@@ -139,7 +139,7 @@ impl ListRequest for v1::ListServicesRequest {
 impl ListRequest for v1::ListEnvelopesRequest {
     type Row = v1::Envelope;
 
-    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let states = [
             (v1::EnvelopeState::Unpaid, lists::ENVELOPE_UNPAID),
             (v1::EnvelopeState::Open, lists::ENVELOPE_OPEN),
@@ -147,7 +147,7 @@ impl ListRequest for v1::ListEnvelopesRequest {
             (v1::EnvelopeState::Expired, lists::ENVELOPE_EXPIRED),
         ];
         let kind = (lists::ENVELOPES, ObjectType::Envelope);
-        let list = objects(behalf, kind, (self.state, &states), &self.account, &self.metadata)?;
+        let list = objects(context, kind, (self.state, &states), &self.account, &self.metadata)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -155,49 +155,49 @@ impl ListRequest for v1::ListEnvelopesRequest {
 impl ListRequest for v1::ListTenantEventsRequest {
     type Row = v1::Event;
 
-    fn read(&self, behalf: Behalf<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
-        let account = account_filter(&self.account, behalf)?;
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let account = account_filter(&self.account, context)?;
         let list =
-            EventList { tenant: behalf.tenant, account, without_postings: self.without_postings };
+            EventList { tenant: context.tenant, account, without_postings: self.without_postings };
         Ok((List::Events(list), self.query.as_ref()))
     }
 }
 
 /// A list of objects that can have metadata.
 fn objects<S: Into<i32> + Copy>(
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
     (kind, object_type): (ListKind, ObjectType),
     states: (i32, &[(S, ListState)]),
     account: &str,
     metadata: &Metadata,
 ) -> Result<ObjectList, Refusal> {
-    let list = plain_objects(behalf, kind, states, account)?;
+    let list = plain_objects(context, kind, states, account)?;
     read_annotation("", metadata)?;
     let metadata = metadata_pair(metadata)?.map(|(key, value)| MetadataFilter {
         key: key.to_owned(),
         value: value.to_owned(),
-        index: metadata_index(behalf.tenant, object_type, key, value),
+        index: metadata_index(context.tenant, object_type, key, value),
     });
     Ok(ObjectList { metadata, ..list })
 }
 
 /// `known` pairs each public state of the list with the state that it is indexed under.
 fn plain_objects<S: Into<i32> + Copy>(
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
     kind: ListKind,
     (state, known): (i32, &[(S, ListState)]),
     account: &str,
 ) -> Result<ObjectList, Refusal> {
-    let (tenant, shown_state) = (behalf.tenant, (state != 0).then_some(state));
+    let (tenant, shown_state) = (context.tenant, (state != 0).then_some(state));
     let wanted = known.iter().filter(|&&(public, _)| state == 0 || public.into() == state);
     let states: Vec<_> = wanted.map(|(_, indexed)| *indexed).collect();
     if states.is_empty() {
         return Err(Refusal::field("state", invalid::choice(state, "a listed value, or none")));
     }
-    let selection = Selection { tenant, kind, states, account: account_filter(account, behalf)? };
+    let selection = Selection { tenant, kind, states, account: account_filter(account, context)? };
     Ok(ObjectList { selection, shown_state, metadata: None, charge: None })
 }
 
-fn account_filter(name: &str, behalf: Behalf<'_>) -> Result<Option<AccountId>, Refusal> {
-    (!name.is_empty()).then(|| named_account("account", name, behalf)).transpose()
+fn account_filter(name: &str, context: TenantContext<'_>) -> Result<Option<AccountId>, Refusal> {
+    (!name.is_empty()).then(|| named_account("account", name, context)).transpose()
 }

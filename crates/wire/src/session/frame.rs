@@ -6,7 +6,7 @@ use prost::encoding::{DecodeContext, WireType, decode_varint};
 use prost::{DecodeError, Message};
 use uuid::Uuid;
 
-use crate::convert::{self, Behalf, Intent, Refusal, ToIntent, account_name};
+use crate::convert::{self, Intent, Refusal, TenantContext, ToIntent, account_name};
 use crate::proto::v1;
 
 /// A `SessionRequest`.
@@ -46,13 +46,13 @@ impl Request {
 }
 
 impl ToIntent for Request {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let Transfer { key, debit, credit, amount } = match self {
             Self::Transfer(transfer) => *transfer,
-            Self::Message(message) => return message.to_intent(behalf),
+            Self::Message(message) => return message.to_intent(context),
         };
         let command = Command::Transfer { debit, credit, amount, currency: Currency::CNY };
-        Ok(convert::intent(key, behalf.into().tenant, command))
+        Ok(convert::intent(key, context.into().tenant, command))
     }
 }
 

@@ -6,7 +6,7 @@ use ledger::{
     Sequence, TransferId, metadata_index,
 };
 use tonic::Status;
-use wire::convert::{self, Behalf, Refusal, TransferView};
+use wire::convert::{self, Refusal, TenantContext, TransferView};
 use wire::lists::{Pager, metadata_pair};
 use wire::proto::v1;
 use wire::status;
@@ -32,11 +32,14 @@ enum Source<'a> {
 }
 
 impl<'a> Filter<'a> {
-    fn read(behalf: Behalf<'_>, request: &'a v1::ListTransfersRequest) -> Result<Self, Refusal> {
+    fn read(
+        context: TenantContext<'_>,
+        request: &'a v1::ListTransfersRequest,
+    ) -> Result<Self, Refusal> {
         let account = Some(&request.account).filter(|name| !name.is_empty());
         Ok(Self {
             account: account
-                .map(|name| convert::named_account("account", name, behalf))
+                .map(|name| convert::named_account("account", name, context))
                 .transpose()?,
             state: convert::transfer_state(request.state)?,
             pair: metadata_pair(&request.metadata)?,
@@ -71,10 +74,10 @@ fn credits(view: &TransferView, account: AccountId) -> usize {
 impl TransferReader<'_> {
     pub(crate) async fn list(
         self,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         request: &v1::ListTransfersRequest,
     ) -> Result<v1::ListTransfersResponse, Status> {
-        let filter = Filter::read(behalf, request).map_err(refused)?;
+        let filter = Filter::read(context, request).map_err(refused)?;
         let mut shards = 0..self.reads.router.shards().count();
         if let Source::Shard(TransferIndex::Account(account)) = filter.source() {
             let shard = self.shard_of(account);

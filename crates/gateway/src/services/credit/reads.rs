@@ -10,7 +10,7 @@ use prost::Message;
 use runtime::Instant;
 use tonic::{Code, Request, Status};
 use wire::convert::credit::{self, LineId, LineView};
-use wire::convert::{Behalf, named_account};
+use wire::convert::{TenantContext, named_account};
 use wire::lists::{Page, Pager};
 use wire::proto::v1;
 use wire::status;
@@ -40,8 +40,8 @@ impl<'a> Reader<'a> {
         api.authorize_read(call).map(|(grant, caller)| Self { api, grant, caller })
     }
 
-    pub(super) fn behalf(&self) -> Behalf<'_> {
-        self.grant.behalf()
+    pub(super) fn context(&self) -> TenantContext<'_> {
+        self.grant.context()
     }
 
     const fn how(&self) -> (bool, Instant) {
@@ -49,17 +49,17 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) async fn named(&self, name: &str) -> Result<LineView, Status> {
-        self.line(&LineId::read(name, self.behalf()).map_err(refused)?).await
+        self.line(&LineId::read(name, self.context()).map_err(refused)?).await
     }
 
     pub(super) async fn line(&self, id: &LineId) -> Result<LineView, Status> {
-        let tenant = self.behalf().tenant;
+        let tenant = self.context().tenant;
         let (wallet, _) = self.api.reads.account_by_id((tenant, id.account), self.how()).await?;
         self.order(id.order(tenant), wallet.available()).await
     }
 
     async fn order(&self, id: OrderId, spendable: u64) -> Result<LineView, Status> {
-        let (order, log_time, _) = self.api.reads.order(self.behalf(), id, self.how()).await?;
+        let (order, log_time, _) = self.api.reads.order(self.context(), id, self.how()).await?;
         // Log time stands still while a shard is idle, but interest does not.
         let now = self.api.now(self.caller.deadline).await?.max(log_time);
         read(LineView::new(&order, now, spendable))
@@ -109,7 +109,7 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) async fn plan(&self, name: &str) -> Result<v1::CreditPlan, Status> {
-        let (id, number) = LineId::read_plan(name, self.behalf()).map_err(refused)?;
+        let (id, number) = LineId::read_plan(name, self.context()).map_err(refused)?;
         let line = self.line(&id).await?;
         let parent = History::Plan(number).parent(line.order);
         let ends = [ChildScan::new(parent, Direction::OldestFirst, 1), ChildScan::newest(parent)];
@@ -121,7 +121,7 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) async fn activity(&self, name: &str) -> Result<v1::CreditActivity, Status> {
-        let (line, id) = LineId::read_activity(name, self.behalf()).map_err(refused)?;
+        let (line, id) = LineId::read_activity(name, self.context()).map_err(refused)?;
         let line = self.line(&line).await?;
         match self.newest(&line, History::Activity(id), 1).await?.first() {
             Some(child) => read(line.recorded_activity(child)),
@@ -130,13 +130,13 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) async fn debts(&self, account: &str) -> Result<v1::CreditDebts, Status> {
-        let behalf = self.behalf();
-        let account = named_account("account", account, behalf).map_err(refused)?;
+        let context = self.context();
+        let account = named_account("account", account, context).map_err(refused)?;
         let (wallet, _) =
-            self.api.reads.account_by_id((behalf.tenant, account), self.how()).await?;
+            self.api.reads.account_by_id((context.tenant, account), self.how()).await?;
         // A product that this gateway has not heard of would hide a debt.
         self.api.follower.look(self.caller.deadline).await?;
-        let ids: Vec<_> = line_ids(&self.api.follower.known(), behalf.tenant, account).collect();
+        let ids: Vec<_> = line_ids(&self.api.follower.known(), context.tenant, account).collect();
         let reads = stream::iter(ids).map(|id| self.order(id, wallet.available()));
         let mut lines: Vec<_> = reads.buffered(READS_AT_ONCE).collect().await;
         lines.retain(|line| !line.as_ref().is_err_and(|why| why.code() == Code::NotFound));
@@ -148,7 +148,7 @@ impl<'a> Reader<'a> {
         &self,
         asked: &v1::ListCreditLinesRequest,
     ) -> Result<Page<v1::CreditLine>, Status> {
-        self.api.reads.list(self.behalf(), asked, self.caller.deadline).await
+        self.api.reads.list(self.context(), asked, self.caller.deadline).await
     }
 
     pub(super) async fn reports(

@@ -351,13 +351,13 @@ fn serve(gateway: Gateway) -> ([String; 2], oneshot::Sender<()>, std::thread::Jo
         listener.set_nonblocking(true).unwrap();
         listener
     });
-    let addresses = listeners.each_ref().map(|door| door.local_addr().unwrap().to_string());
+    let addresses = listeners.each_ref().map(|listener| listener.local_addr().unwrap().to_string());
     let (stop, stopped) = oneshot::channel::<()>();
     let thread = std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
             let [grpc, http] =
-                listeners.map(|door| tokio::net::TcpListener::from_std(door).unwrap());
+                listeners.map(|listener| tokio::net::TcpListener::from_std(listener).unwrap());
             let gateway = gateway.with_http(http);
             gateway.serve(grpc, Box::pin(async { drop(stopped.await) })).await.unwrap();
         });

@@ -39,7 +39,7 @@ impl Node {
         runtime.spawn(async move {
             let listener = tokio::net::TcpListener::from_std(listener).unwrap();
             let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
-            let service = ShardServer::new(Doors { id, shared });
+            let service = ShardServer::new(FakeNode { id, shared });
             Server::builder().add_service(service).serve_with_incoming(incoming).await.unwrap();
         });
         Self { address, runtime: Some(runtime) }
@@ -55,13 +55,13 @@ impl Drop for Node {
     }
 }
 
-struct Doors {
+struct FakeNode {
     id: u64,
     shared: Arc<Shared>,
 }
 
 #[tonic::async_trait]
-impl Shard for Doors {
+impl Shard for FakeNode {
     type SessionStream = BoxStream<'static, Result<FrameAnswer, Status>>;
 
     async fn session(
@@ -163,7 +163,7 @@ fn told(frame: &Frame, replies: &[Reply], shared: &Shared) -> FrameAnswer {
     }
 }
 
-impl Doors {
+impl FakeNode {
     fn answer(&self, question: Question) -> Option<Told> {
         let ledger = self.shared.ledger.lock().unwrap();
         let mut bytes = Vec::new();

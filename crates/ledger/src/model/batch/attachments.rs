@@ -184,9 +184,8 @@ mod tests {
             line.attach(|it| it.batch = Some("may".into()));
             assert_eq!(fingerprint(line), fingerprint(plain));
         }
-        let make = |chance| {
-            let make =
-                Command::Make { order: ORDER, currency: Currency::CNY, terms: vec![], chance };
+        let make = |seed| {
+            let make = Command::Make { order: ORDER, currency: Currency::CNY, terms: vec![], seed };
             fingerprint(with_memo(request(make), "rent"))
         };
         assert_eq!(make([1; 32]), make([2; 32]));

@@ -75,7 +75,7 @@ impl Ledger {
         &mut self,
         (position, tenant): (u16, TenantId),
         (id, currency): (OrderId, Currency),
-        (terms, chance): (&[u8], &[u8; 32]),
+        (terms, seed): (&[u8], &[u8; 32]),
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
         let is_products = id.product().is_some_and(|kind| kind != AccountKind::Unclaimed.into());
@@ -95,7 +95,7 @@ impl Ledger {
                 .map(|()| None);
         }
         let order = Order::new(id, tenant, currency);
-        let step = self.decide_in(present, &order, Trigger::Made { terms, chance })?;
+        let step = self.decide_in(present, &order, Trigger::Made { terms, seed })?;
 
         self.write_order(order, &step);
         Ok(step.answers_later().then(|| Dispatch::until_answered(currency)))

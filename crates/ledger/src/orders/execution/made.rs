@@ -41,7 +41,7 @@ impl Ledger {
         );
         let mut order = Order::new(id, maker.tenant, maker.currency);
         let terms = &making.terms;
-        let mut step = self.decide(&order, Trigger::Made { terms, chance: &[0; 32] })?;
+        let mut step = self.decide(&order, Trigger::Made { terms, seed: &[0; 32] })?;
         let mut paid = None;
         if let Some(draw @ Draw { payer, amount }) = making.paid {
             // Orders of one kind share a control account, so money between them needs no journal.

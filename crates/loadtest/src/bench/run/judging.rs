@@ -89,8 +89,8 @@ impl Stage<'_> {
             let mut events = rush::reported((load.intents, rush), &load.envelopes, &record);
             if self.plan.is_festival() {
                 self.screen.say(format_args!("expiry: the last envelopes are left to run out …"));
-                let door = (scene.gate, &scene.reader);
-                let expiry = rush::expire(door, load.intents, &record, &mut events, &mut verdict);
+                let api = (scene.gate, &scene.reader);
+                let expiry = rush::expire(api, load.intents, &record, &mut events, &mut verdict);
                 summary.expiry = Box::pin(expiry).await?;
             }
             events.check(&scene.reader, &mut verdict).await;

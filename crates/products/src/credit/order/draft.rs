@@ -12,7 +12,7 @@ use super::journal::{Journal, Route};
 use super::{Activity, ActivityId, ActivityKind, ActivityState, Body, CreditEvent, Dated, History};
 use crate::credit::line::{BillEnd, Event, Mark, Operation, Outcome, Record};
 use crate::customer::credit::{Approved, Borrower, CreditUse};
-use crate::{BusinessDate, Happened, score};
+use crate::{BusinessDate, EventKind, score};
 
 /// Bills that wait for a score to be opened. A new score looks back six months.
 const UNSCORED_MAX: usize = 12;
@@ -123,7 +123,7 @@ impl<'a> Draft<'a> {
     }
 
     pub(super) fn report(&mut self, event: CreditEvent) {
-        let what = encode(&(Happened::Credit(event), &self.body.product));
+        let what = encode(&(EventKind::Credit(event), &self.body.product));
         self.effects.push(Effect::Report(Report { to: self.body.account, copy_to: None, what }));
     }
 

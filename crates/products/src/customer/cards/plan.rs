@@ -9,7 +9,7 @@ use ledger::{Amount, Effect, Limit, Order, Present, Rejection, Report, Step, Tim
 use super::NewPlan;
 use crate::customer::counters::Origin;
 use crate::customer::{Body, CardId, TRIES_MAX, TRY_AGAIN_MS, Wanted, money};
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::repayment::Kind;
 use crate::tables::Cards;
 
@@ -175,7 +175,7 @@ impl Body {
     }
 
     fn missed(&self, EntryId { card, at, amount }: EntryId) -> Option<Report> {
-        Happened::PlanMissed { card, at, amount }.to(self.account)
+        EventKind::PlanMissed { card, at, amount }.to(self.account)
     }
 
     /// The earliest entry that is due, and the card that pays it.

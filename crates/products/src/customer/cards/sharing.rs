@@ -3,7 +3,7 @@
 use ledger::{AccountId, Present, Rejection, Report, Step};
 
 use crate::customer::{Body, CardId};
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// Accounts with which one card's reminders can be shared: a household.
 pub const SHARED_ACCOUNTS_MAX: usize = 4;
@@ -38,10 +38,10 @@ impl Body {
 
     /// The step that sends a reminder, if there is one, and its copies.
     pub(in crate::customer) fn reminder_step(&self, reminder: Option<Report>) -> Step {
-        let event = reminder.as_ref().and_then(|report| Happened::read(&report.what));
+        let event = reminder.as_ref().and_then(|report| EventKind::read(&report.what));
         let step = self.step().report(reminder);
-        let Some(Happened::CardOwes { card, full, minimum, due }) = event else { return step };
-        let copy = Happened::SharedCardOwes { owner: self.account, card, full, minimum, due };
+        let Some(EventKind::CardOwes { card, full, minimum, due }) = event else { return step };
+        let copy = EventKind::SharedCardOwes { owner: self.account, card, full, minimum, due };
         self.shared_with(card).fold(step, |step, account| step.report(copy.to(account)))
     }
 }

@@ -10,7 +10,7 @@ use ledger::{Effect, Present, Rejection, Step, Time};
 use crate::calendar::BusinessDate;
 use crate::customer::order::bind;
 use crate::customer::{Body, Card, CardId};
-use crate::event::Happened;
+use crate::event::EventKind;
 
 /// The life of a verification: five minutes, as is usual for a code sent by text message.
 pub const VERIFICATION_MS: u64 = 5 * 60 * 1_000;
@@ -150,7 +150,7 @@ impl Body {
         if !state.verified.contains(&id) {
             state.verified.push(id);
         }
-        Ok(self.step().report(Happened::CardBound { card: id }.to(self.account)))
+        Ok(self.step().report(EventKind::CardBound { card: id }.to(self.account)))
     }
 
     pub(in crate::customer) fn end_verification(&mut self) {

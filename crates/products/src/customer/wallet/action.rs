@@ -10,7 +10,7 @@ use super::{
     STANDING_MS_MAX, Standing, StandingTerms,
 };
 use crate::customer::{Body, Proof, password};
-use crate::event::Happened;
+use crate::event::EventKind;
 use crate::tables::Authorizations;
 
 /// How a request shows that the payer was verified.
@@ -85,7 +85,7 @@ pub enum WalletEvent {
 
 impl WalletEvent {
     pub(super) fn to(self, account: AccountId) -> Option<Report> {
-        Happened::Wallet(self).to(account)
+        EventKind::Wallet(self).to(account)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use ledger::directory::LEVEL_2;
 use ledger::{ChildScan, Direction, EventPlace, Order};
-use products::Happened;
+use products::EventKind;
 use products::merchant::{
     DEPOSIT_MS, PAY_MS, Refund, RefundNumber, RefundRequest, TTL_MS_MAX, refunds_of,
 };
@@ -46,15 +46,15 @@ impl Run {
         let terms = Terms { merchant: shop(), amount: minor(PAID), fee, share_cap };
         let terms = terms.encode_lasting(&"T".repeat(32), Some(ttl_ms));
         self.charge = order;
-        self.ask(Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] })
+        self.ask(Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] })
     }
 
     /// What the merchant's events say that the account has gained.
     fn reported(&mut self) -> i128 {
         let events = self.cluster.at(shop().to_u128()).events(shop(), EventPlace::default());
-        let net = |(_, event): (_, ledger::Event)| match Happened::read_whole(&event.what).unwrap()
+        let net = |(_, event): (_, ledger::Event)| match EventKind::read_whole(&event.what).unwrap()
         {
-            (Happened::ChargeSettled { net, .. }, ..) => i128::from(net),
+            (EventKind::ChargeSettled { net, .. }, ..) => i128::from(net),
             (.., details) => details.get().map_or(0, |details| details.net.into()),
         };
         events.into_iter().map(net).sum()

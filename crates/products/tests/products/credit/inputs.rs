@@ -131,7 +131,7 @@ fn sound_and_damaged_requests_at_any_time_leave_the_books_reconciled() {
         for _ in 0..100 {
             let (order, currency) =
                 (super::line_id(payer.tenant, account, CASH_LOAN), Currency::CNY);
-            let make = Command::Make { order, currency, terms: terms.next(), chance: [0; 32] };
+            let make = Command::Make { order, currency, terms: terms.next(), seed: [0; 32] };
             it.scene.submit(payer.tenant, make);
             let hours = [0, 0, 7, 20, 300][mutants.below(5)];
             it.jump(it.scene.groups[0].at.plus_ms(hours * 3_600_000));

@@ -63,8 +63,7 @@ impl Borrower {
     }
 
     fn send_from(&mut self, order: OrderId, action: Vec<u8>) {
-        let make =
-            Command::Make { order, currency: Currency::CNY, terms: vec![0], chance: [0; 32] };
+        let make = Command::Make { order, currency: Currency::CNY, terms: vec![0], seed: [0; 32] };
         self.scene.submit(self.scene.payer.tenant, make);
         self.scene.ask(self.scene.payer.tenant, Command::Act { order, action }).unwrap();
     }

@@ -126,7 +126,7 @@ fn a_wallet_that_buys_on_credit_is_not_dormant() {
     let Party { account, tenant } = it.scene.payer;
     let order = closure::Wallet { tenant, account }.closure();
     let terms = closure::Terms { account }.encode();
-    let make = Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] };
+    let make = Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] };
     it.scene.ask(tenant, make).unwrap();
     let action = closure::Action::SetDormancy(Some(30)).encode();
     it.scene.ask(tenant, Command::Act { order, action }).unwrap();

@@ -50,13 +50,17 @@ impl Run {
         self.body().plans()[0].entries.iter().map(|entry| entry.state).collect()
     }
 
-    fn count_events(&self, who: u8, is_wanted: fn(&Happened) -> bool) -> usize {
+    fn count_events(&self, who: u8, is_wanted: fn(&EventKind) -> bool) -> usize {
         let events = self.world.events(person(who), EventPlace::default());
-        events.iter().filter_map(|(_, event)| Happened::read(&event.what)).filter(is_wanted).count()
+        events
+            .iter()
+            .filter_map(|(_, event)| EventKind::read(&event.what))
+            .filter(is_wanted)
+            .count()
     }
 
     fn missed_entries(&self) -> usize {
-        self.count_events(0, |event| matches!(event, Happened::PlanMissed { .. }))
+        self.count_events(0, |event| matches!(event, EventKind::PlanMissed { .. }))
     }
 }
 
@@ -230,9 +234,9 @@ fn a_shared_reminder_is_copied_until_sharing_stops() {
         let due = BusinessDate::at(run.world.at);
         run.act(&Action::Owes(CardId(1), Bill { full: 600, minimum: 60, due })).unwrap();
     }
-    assert_eq!(run.count_events(0, |event| matches!(event, Happened::CardOwes { .. })), 2);
+    assert_eq!(run.count_events(0, |event| matches!(event, EventKind::CardOwes { .. })), 2);
     assert_eq!(
-        run.count_events(1, |event| matches!(event, Happened::SharedCardOwes { full: 600, .. })),
+        run.count_events(1, |event| matches!(event, EventKind::SharedCardOwes { full: 600, .. })),
         1
     );
 }

@@ -35,13 +35,13 @@ impl Run {
 
     fn heard(&self, account: AccountId) -> Vec<String> {
         let say = |(_, event): (EventPlace, Event)| {
-            let happened = Happened::read(&event.what).unwrap();
-            if let Happened::Posted { kind, is_credit, amount, balance, .. } = happened {
+            let event_kind = EventKind::read(&event.what).unwrap();
+            if let EventKind::Posted { kind, is_credit, amount, balance, .. } = event_kind {
                 format!("{kind:?} {}{amount} = {balance}", if is_credit { '+' } else { '-' })
-            } else if let Happened::Hold { change, amount, .. } = happened {
+            } else if let EventKind::Hold { change, amount, .. } = event_kind {
                 format!("{change:?} {}", amount.minor())
             } else {
-                format!("{happened:?}")
+                format!("{event_kind:?}")
             }
         };
         self.all(account).into_iter().map(say).collect()
@@ -91,10 +91,11 @@ fn an_account_hears_what_happens_in_one_entry_in_its_order_and_nothing_of_what_i
     run.world.checkpoint();
     assert_eq!(run.heard(OTHER), expected, "from a volume");
 
-    let first = |account| Happened::read(&run.all(account)[0].1.what);
-    assert!(matches!(first(SHOP), Some(Happened::Posted { kind: JournalKind::Opening, .. })));
-    let placed = Happened::Hold { hold: hold_id(1), change: HoldChange::Placed, amount: minor(30) };
-    assert_eq!(Happened::read(&run.all(OTHER)[2].1.what), Some(placed));
+    let first = |account| EventKind::read(&run.all(account)[0].1.what);
+    assert!(matches!(first(SHOP), Some(EventKind::Posted { kind: JournalKind::Opening, .. })));
+    let placed =
+        EventKind::Hold { hold: hold_id(1), change: HoldChange::Placed, amount: minor(30) };
+    assert_eq!(EventKind::read(&run.all(OTHER)[2].1.what), Some(placed));
 }
 
 #[test]

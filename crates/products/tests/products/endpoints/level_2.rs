@@ -50,7 +50,7 @@ fn level_1_has_no_jitter_pause_or_header() {
     let terms = Terms { account: CUSTOMER, url: "u".to_owned() };
     let terms = terms.encode_with(EventFilter::All, Some(&header(40)));
     let order = OrderId::new(AccountKind::Endpoint, 1 << 64, CUSTOMER.slot());
-    let make = Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] };
+    let make = Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] };
     assert_eq!(run.ask(make.clone()), Err(Rejection::InvalidCommand));
 
     let mut attempts = run.attempts(&[429]);

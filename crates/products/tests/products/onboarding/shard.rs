@@ -6,7 +6,7 @@ use ledger::{
     SubKind, TenantId, Trigger,
 };
 use products::service::{Admission, Body, Mode, Policy, ServiceEvent, Terms, record_id};
-use products::{Business, Happened};
+use products::{Business, EventKind};
 
 use crate::scene::minor;
 use crate::world::{World, account, request};
@@ -71,7 +71,7 @@ impl Shard {
     }
 
     pub(super) fn make(&mut self, order: OrderId, terms: Vec<u8>) -> Outcome {
-        self.ask(Command::Make { order, currency: Currency::CNY, terms, chance: [0; 32] })
+        self.ask(Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] })
     }
 
     pub(super) fn act(&mut self, action: Vec<u8>) -> Outcome {
@@ -91,7 +91,7 @@ impl Shard {
         let mut events = Vec::new();
         for (place, event) in self.world.events(account(0), self.seen) {
             self.seen = place;
-            if let Some(Happened::Service(event)) = Happened::read(&event.what) {
+            if let Some(EventKind::Service(event)) = EventKind::read(&event.what) {
                 events.push(event);
             }
         }

@@ -11,7 +11,7 @@ use products::score::{
     Action, Benefit, BirthDate, Change, CreditMessage, DailyCounts, Decision, Gate, Inputs,
     Message, Reason, ReasonClass, ScoreEvent, Terms, history,
 };
-use products::{Happened, tables};
+use products::{EventKind, tables};
 
 use super::{CNY, Shard, adult, credit_line, make, record, service_order, verify};
 use crate::cluster::person;
@@ -149,11 +149,11 @@ impl Script {
         let mut events = Vec::new();
         for (place, event) in self.shard.0.events(person(0), self.events_shown) {
             self.events_shown = place;
-            match Happened::read(&event.what) {
-                Some(Happened::Score(ScoreEvent::Appeal { incident, state, .. })) => {
+            match EventKind::read(&event.what) {
+                Some(EventKind::Score(ScoreEvent::Appeal { incident, state, .. })) => {
                     events.push(format!("Appeal({incident}, {state:?})"));
                 }
-                Some(Happened::Score(event)) => events.push(format!("{event:?}")),
+                Some(EventKind::Score(event)) => events.push(format!("{event:?}")),
                 _ => {}
             }
         }

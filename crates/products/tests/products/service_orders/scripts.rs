@@ -13,7 +13,7 @@ use products::customer::{self, Proof, ServiceAction};
 use products::service_order::{
     Action, Item, Lines, RiskFundKind, Source, authorization, authorization_id, charge_of,
 };
-use products::{Happened, merchant, score};
+use products::{EventKind, merchant, score};
 
 use super::{CARD, Shop, TENANT};
 use crate::cluster::person;
@@ -105,7 +105,7 @@ impl Script {
                 let (account, currency) = (shop.customer, Currency::CNY);
                 let (order, terms) =
                     (Wallet { tenant: TENANT, account }.closure(), Terms { account }.encode());
-                shop.ask(Command::Make { order, currency, terms, chance: [0; 32] })?;
+                shop.ask(Command::Make { order, currency, terms, seed: [0; 32] })?;
                 shop.ask(Command::Act { order, action: Action::ForceClose.encode() })?;
             }
             ("books", []) => self.print_books(),
@@ -146,7 +146,8 @@ impl Script {
         let merchant = self.shop.merchant;
         for (place, event) in self.shop.scene.home(merchant).events(merchant, self.seen) {
             self.seen = place;
-            if let Some((Happened::ServiceOrder(it), number, _)) = Happened::read_whole(&event.what)
+            if let Some((EventKind::ServiceOrder(it), number, _)) =
+                EventKind::read_whole(&event.what)
             {
                 let at = Timestamp::from_millisecond(event.at.0.cast_signed()).unwrap();
                 let at = offset(8).to_datetime(at).strftime("%m-%d %H:%M");

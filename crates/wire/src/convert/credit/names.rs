@@ -7,7 +7,7 @@ use ledger::{AccountId, OrderId, TenantId};
 use products::credit::order::{ActivityId, line_id};
 use products::tables::{CASH_LOAN, PAY_LATER};
 
-use crate::convert::{Behalf, Refusal, account_name, invalid, named_account};
+use crate::convert::{Refusal, TenantContext, account_name, invalid, named_account};
 
 const LINES: &str = "/credit-lines/";
 const PLANS: &str = "/plans/";
@@ -57,41 +57,44 @@ impl LineId {
     ///
     /// # Errors
     /// When it is malformed, or has an unknown alias.
-    pub fn read(name: &str, behalf: Behalf<'_>) -> Result<Self, Refusal> {
+    pub fn read(name: &str, context: TenantContext<'_>) -> Result<Self, Refusal> {
         let parts = name.split_once(LINES).filter(|(_, product)| is_name(product));
         let (account, product) = parts.ok_or_else(|| malformed(name, ""))?;
-        Ok(Self::new(named_account("name", account, behalf)?, product))
+        Ok(Self::new(named_account("name", account, context)?, product))
     }
 
     /// Reads a plan's name.
     ///
     /// # Errors
     /// As [`Self::read`].
-    pub fn read_plan(name: &str, behalf: Behalf<'_>) -> Result<(Self, u32), Refusal> {
+    pub fn read_plan(name: &str, context: TenantContext<'_>) -> Result<(Self, u32), Refusal> {
         let parts = name.rsplit_once(PLANS).and_then(|(line, it)| Some((line, it.parse().ok()?)));
         let (line, number) = parts.ok_or_else(|| malformed(name, "/plans/NUMBER"))?;
-        Ok((Self::read(line, behalf)?, number))
+        Ok((Self::read(line, context)?, number))
     }
 
     /// Reads an activity's name.
     ///
     /// # Errors
     /// As [`Self::read`].
-    pub fn read_activity(name: &str, behalf: Behalf<'_>) -> Result<(Self, ActivityId), Refusal> {
+    pub fn read_activity(
+        name: &str,
+        context: TenantContext<'_>,
+    ) -> Result<(Self, ActivityId), Refusal> {
         let parts = name.rsplit_once(ACTIVITIES);
         let parts = parts.and_then(|(line, id)| Some((line, ActivityId::read(id)?)));
         let (line, id) = parts.ok_or_else(|| malformed(name, "/activities/tr_…"))?;
-        Ok((Self::read(line, behalf)?, id))
+        Ok((Self::read(line, context)?, id))
     }
 
     /// The line in the name of a line, a plan or an activity.
     ///
     /// # Errors
     /// As [`Self::read`].
-    pub fn within(name: &str, behalf: Behalf<'_>) -> Result<Self, Refusal> {
-        let plan = || Self::read_plan(name, behalf).map(|(line, _)| line);
-        let activity = || Self::read_activity(name, behalf).map(|(line, _)| line);
-        plan().or_else(|_| activity()).or_else(|_| Self::read(name, behalf))
+    pub fn within(name: &str, context: TenantContext<'_>) -> Result<Self, Refusal> {
+        let plan = || Self::read_plan(name, context).map(|(line, _)| line);
+        let activity = || Self::read_activity(name, context).map(|(line, _)| line);
+        plan().or_else(|_| activity()).or_else(|_| Self::read(name, context))
     }
 }
 

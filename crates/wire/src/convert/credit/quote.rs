@@ -10,7 +10,7 @@ use super::instalments::{required, schedule};
 use super::requests::{allocation, prepayment};
 use super::{LineId, LineView};
 use crate::convert::fields::Fields;
-use crate::convert::{Behalf, Refusal, invalid, timestamp};
+use crate::convert::{Refusal, TenantContext, invalid, timestamp};
 use crate::proto::v1::{self, QuotedOperation as Kind};
 
 /// A valid request for a quote.
@@ -27,8 +27,11 @@ impl Quoted {
     ///
     /// # Errors
     /// When a field is wrong, or is not one of the operation's.
-    pub fn read(asked: &v1::GetCreditQuoteRequest, behalf: Behalf<'_>) -> Result<Self, Refusal> {
-        let (line, mut fields) = (LineId::read(&asked.name, behalf)?, Fields::of(behalf));
+    pub fn read(
+        asked: &v1::GetCreditQuoteRequest,
+        context: TenantContext<'_>,
+    ) -> Result<Self, Refusal> {
+        let (line, mut fields) = (LineId::read(&asked.name, context)?, Fields::of(context));
         let code = Some(&asked.currency_code).filter(|code| !code.is_empty());
         let currency = code.and_then(|code| fields.currency("currency_code", code));
         let operation = operation(&mut fields, asked);

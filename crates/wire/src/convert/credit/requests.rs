@@ -10,7 +10,7 @@ use super::LineId;
 use super::instalments::{optional, required};
 use crate::convert::fields::Fields;
 use crate::convert::{
-    Behalf, CODE, ChargeTariff, Intent, NewPayment, Refusal, ToIntent, account_name, intent,
+    CODE, ChargeTariff, Intent, NewPayment, Refusal, TenantContext, ToIntent, account_name, intent,
     invalid, key, named_account, new_payment,
 };
 use crate::proto::v1;
@@ -30,11 +30,11 @@ pub fn is_lenders(command: &Command) -> bool {
 /// When a field is wrong or the key is missing.
 pub fn new_purchase(
     asked: &v1::PayWithCreditRequest,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
     tariff: ChargeTariff,
 ) -> Result<NewPayment, Refusal> {
-    let line = LineId::read(&asked.name, behalf)?;
-    let mut fields = Fields::of(behalf);
+    let line = LineId::read(&asked.name, context)?;
+    let mut fields = Fields::of(context);
     let plan = optional(&mut fields, asked.instalments);
     fields.done(Some(()))?;
     let v1::PayWithCreditRequest { idempotency_key, payee, amount, is_confirmed, .. } =
@@ -42,7 +42,7 @@ pub fn new_purchase(
     let (payer_account, from_card) = (account_name(line.account), String::new());
     let pay =
         v1::PayRequest { idempotency_key, payer_account, payee, amount, from_card, is_confirmed };
-    Ok(new_payment(&pay, behalf, tariff)?.with_credit(&line.product, plan))
+    Ok(new_payment(&pay, context, tariff)?.with_credit(&line.product, plan))
 }
 
 impl NewPayment {
@@ -103,33 +103,33 @@ impl Reader<'_> {
 fn act(
     idempotency_key: &str,
     line: &LineId,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
     action: impl FnOnce(&mut Reader<'_>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
     let key = key(idempotency_key)?;
-    let mut read = Reader { fields: Fields::of(behalf), account: line.account, currency: None };
+    let mut read = Reader { fields: Fields::of(context), account: line.account, currency: None };
     let action = action(&mut read);
     let action = read.fields.done(action)?.encode_in(read.currency);
-    let command = Command::Act { order: line.order(behalf.tenant), action };
-    Ok(Intent { payer: Some(line.account), ..intent(key, behalf.tenant, command) })
+    let command = Command::Act { order: line.order(context.tenant), action };
+    Ok(Intent { payer: Some(line.account), ..intent(key, context.tenant, command) })
 }
 
 /// A request that becomes one command for a line.
 trait LineRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal>;
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal>;
 }
 
 impl<T: LineRequest> ToIntent for T {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        self.read(behalf.into())
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        self.read(context.into())
     }
 }
 
 impl LineRequest for v1::OpenCreditLineRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
         let key = key(&self.idempotency_key)?;
-        let account = named_account("account", &self.account, behalf)?;
-        let mut read = Reader { fields: Fields::of(behalf), account, currency: None };
+        let account = named_account("account", &self.account, context)?;
+        let mut read = Reader { fields: Fields::of(context), account, currency: None };
         let product = read.word("product", &self.product);
         let decision = read.word("decision_id", &self.decision_id);
         let limit = read.money("limit", self.limit.as_ref());
@@ -139,25 +139,25 @@ impl LineRequest for v1::OpenCreditLineRequest {
         }
         let ((limit, currency), bill_day) =
             read.fields.done(limit.zip(read.currency).zip(bill_day))?;
-        let order = LineId::new(account, &product).order(behalf.tenant);
+        let order = LineId::new(account, &product).order(context.tenant);
         let terms = Terms { account, product, bill_day, decision, limit: limit.minor() }.encode();
-        Ok(intent(key, behalf.tenant, Command::Make { order, currency, terms, chance: [0; 32] }))
+        Ok(intent(key, context.tenant, Command::Make { order, currency, terms, seed: [0; 32] }))
     }
 }
 
 impl LineRequest for v1::PayWithCreditRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
         if self.payee.starts_with(CODE) {
             return Err(Refusal::field("payee", "a batch cannot pay a code; use PayWithCredit"));
         }
-        Ok(new_purchase(self, behalf, ChargeTariff::default())?.order.pay)
+        Ok(new_purchase(self, context, ChargeTariff::default())?.order.pay)
     }
 }
 
 impl LineRequest for v1::SetCreditLimitRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let line = LineId::read(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |read| {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let line = LineId::read(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |read| {
             let decision = read.word("decision_id", &self.decision_id);
             let limit = read.money("limit", self.limit.as_ref())?.minor();
             Some(Action::SetLimit { account: read.account, decision, limit })
@@ -166,9 +166,9 @@ impl LineRequest for v1::SetCreditLimitRequest {
 }
 
 impl LineRequest for v1::SetCreditFrozenRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let line = LineId::read(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |read| {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let line = LineId::read(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |read| {
             if self.is_frozen.is_none() {
                 read.fields.wrong("is_frozen", "missing; send true or false");
             }
@@ -178,9 +178,9 @@ impl LineRequest for v1::SetCreditFrozenRequest {
 }
 
 impl LineRequest for v1::SetCreditAutopayRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let line = LineId::read(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |read| {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let line = LineId::read(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |read| {
             let autopay = match self.autopay() {
                 v1::CreditAutopay::Off => Autopay::Off,
                 v1::CreditAutopay::Minimum => Autopay::Minimum,
@@ -197,16 +197,16 @@ impl LineRequest for v1::SetCreditAutopayRequest {
 }
 
 impl LineRequest for v1::CloseCreditLineRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let line = LineId::read(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |_| Some(Action::Close))
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let line = LineId::read(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |_| Some(Action::Close))
     }
 }
 
 impl LineRequest for v1::DrawCreditRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let line = LineId::read(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |read| {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let line = LineId::read(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |read| {
             let (card, plan) =
                 (read.card(&self.card), optional(&mut read.fields, self.instalments));
             Some(Action::Draw { amount: read.money("amount", self.amount.as_ref())?, card, plan })
@@ -215,9 +215,9 @@ impl LineRequest for v1::DrawCreditRequest {
 }
 
 impl LineRequest for v1::CancelCreditDrawRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let line = LineId::read(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |read| {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let line = LineId::read(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |read| {
             if self.plan == 0 {
                 return read.money("amount", self.amount.as_ref()).map(Action::CancelDraw);
             }
@@ -230,9 +230,9 @@ impl LineRequest for v1::CancelCreditDrawRequest {
 }
 
 impl LineRequest for v1::RepayCreditRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let line = LineId::read(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |read| {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let line = LineId::read(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |read| {
             let (card, allocation) = (read.card(&self.card), allocation(self.dearest_first));
             Some(Action::Repay {
                 amount: read.money("amount", self.amount.as_ref())?,
@@ -244,16 +244,16 @@ impl LineRequest for v1::RepayCreditRequest {
 }
 
 impl LineRequest for v1::BounceCreditRepaymentRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let (line, repayment) = LineId::read_activity(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |_| Some(Action::Bounce(repayment)))
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let (line, repayment) = LineId::read_activity(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |_| Some(Action::Bounce(repayment)))
     }
 }
 
 impl LineRequest for v1::ConvertCreditRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let line = LineId::read(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |read| {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let line = LineId::read(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |read| {
             let plan = required(&mut read.fields, self.instalments)?;
             let charge = Some(&self.charge).filter(|name| !name.is_empty());
             if self.amount.is_none() && charge.is_none() {
@@ -271,9 +271,9 @@ impl LineRequest for v1::ConvertCreditRequest {
 }
 
 impl LineRequest for v1::SettleCreditPlanRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let (line, plan) = LineId::read_plan(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |read| {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let (line, plan) = LineId::read_plan(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |read| {
             let quoted = self.quoted.as_ref().and_then(|it| read.money("quoted", Some(it)));
             Some(Action::Settle { plan, card: read.card(&self.card), quoted })
         })
@@ -281,9 +281,9 @@ impl LineRequest for v1::SettleCreditPlanRequest {
 }
 
 impl LineRequest for v1::PrepayCreditPlanRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let (line, plan) = LineId::read_plan(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |read| {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let (line, plan) = LineId::read_plan(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |read| {
             let (card, how) = (read.card(&self.card), prepayment(self.lower_payment));
             Some(Action::Prepay {
                 plan,
@@ -296,9 +296,9 @@ impl LineRequest for v1::PrepayCreditPlanRequest {
 }
 
 impl LineRequest for v1::RestructureCreditRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let line = LineId::read(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |read| {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let line = LineId::read(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |read| {
             let waiver = self.waiver.as_ref().and_then(|it| read.money("waiver", Some(it)));
             let plan = required(&mut read.fields, self.instalments)?;
             Some(Action::Restructure { waiver: waiver.map_or(0, Amount::minor), plan })
@@ -307,39 +307,39 @@ impl LineRequest for v1::RestructureCreditRequest {
 }
 
 impl LineRequest for v1::AccelerateCreditRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let line = LineId::read(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |_| Some(Action::Accelerate))
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let line = LineId::read(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |_| Some(Action::Accelerate))
     }
 }
 
 impl LineRequest for v1::WriteOffCreditRequest {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
-        let line = LineId::read(&self.name, behalf)?;
-        act(&self.idempotency_key, &line, behalf, |_| Some(Action::WriteOff))
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
+        let line = LineId::read(&self.name, context)?;
+        act(&self.idempotency_key, &line, context, |_| Some(Action::WriteOff))
     }
 }
 
 impl LineRequest for v1::CreditOperation {
-    fn read(&self, behalf: Behalf<'_>) -> Result<Intent, Refusal> {
+    fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
         let missing = || Refusal::field("request", "must have exactly one operation, such as draw");
         match self.request.as_ref().ok_or_else(missing)? {
-            Request::Open(request) => request.read(behalf),
-            Request::SetLimit(request) => request.read(behalf),
-            Request::SetFrozen(request) => request.read(behalf),
-            Request::SetAutopay(request) => request.read(behalf),
-            Request::Close(request) => request.read(behalf),
-            Request::Pay(request) => request.read(behalf),
-            Request::Draw(request) => request.read(behalf),
-            Request::CancelDraw(request) => request.read(behalf),
-            Request::Repay(request) => request.read(behalf),
-            Request::Bounce(request) => request.read(behalf),
-            Request::Convert(request) => request.read(behalf),
-            Request::Settle(request) => request.read(behalf),
-            Request::Prepay(request) => request.read(behalf),
-            Request::Restructure(request) => request.read(behalf),
-            Request::Accelerate(request) => request.read(behalf),
-            Request::WriteOff(request) => request.read(behalf),
+            Request::Open(request) => request.read(context),
+            Request::SetLimit(request) => request.read(context),
+            Request::SetFrozen(request) => request.read(context),
+            Request::SetAutopay(request) => request.read(context),
+            Request::Close(request) => request.read(context),
+            Request::Pay(request) => request.read(context),
+            Request::Draw(request) => request.read(context),
+            Request::CancelDraw(request) => request.read(context),
+            Request::Repay(request) => request.read(context),
+            Request::Bounce(request) => request.read(context),
+            Request::Convert(request) => request.read(context),
+            Request::Settle(request) => request.read(context),
+            Request::Prepay(request) => request.read(context),
+            Request::Restructure(request) => request.read(context),
+            Request::Accelerate(request) => request.read(context),
+            Request::WriteOff(request) => request.read(context),
         }
     }
 }

@@ -5,7 +5,7 @@ use products::service::{is_code, record_id};
 
 use crate::convert::fields::Fields;
 pub use crate::convert::names::ServiceId;
-use crate::convert::{Behalf, Refusal, invalid};
+use crate::convert::{Refusal, TenantContext, invalid};
 use crate::proto::v1;
 
 const SERVICES: &str = "services/";
@@ -31,12 +31,12 @@ pub fn named_service(field: &'static str, name: &str) -> Result<OrderId, Refusal
 /// When a field is invalid, or the alias is unknown.
 pub fn service_by_code(
     asked: &v1::FindServiceRequest,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
 ) -> Result<OrderId, Refusal> {
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let merchant = fields.account("merchant_account", &asked.merchant_account);
     check_code(&mut fields, &asked.code);
-    Ok(record_id(behalf.tenant, fields.done(merchant)?, &asked.code))
+    Ok(record_id(context.tenant, fields.done(merchant)?, &asked.code))
 }
 
 pub(super) fn check_code(fields: &mut Fields<'_>, code: &str) {

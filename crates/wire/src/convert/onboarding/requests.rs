@@ -10,13 +10,13 @@ use products::service::{
 
 use super::names::{check_code, named_service};
 use crate::convert::fields::Fields;
-use crate::convert::{Behalf, Intent, Made, Refusal, ToIntent, intent, invalid, key};
+use crate::convert::{Intent, Made, Refusal, TenantContext, ToIntent, intent, invalid, key};
 use crate::proto::v1;
 
 impl ToIntent for v1::CreateServiceRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let (behalf, key) = (behalf.into(), key(&self.idempotency_key)?);
-        let mut fields = Fields::of(behalf);
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let (context, key) = (context.into(), key(&self.idempotency_key)?);
+        let mut fields = Fields::of(context);
         let merchant = fields.account("merchant_account", &self.merchant_account);
         check_code(&mut fields, &self.code);
         let title = text(&mut fields, "title", &self.title);
@@ -39,11 +39,11 @@ impl ToIntent for v1::CreateServiceRequest {
         });
         let ((merchant, mode), (risk_cap, currency)) = fields.done(merchant.zip(mode).zip(cap))?;
 
-        let order = record_id(behalf.tenant, merchant, &self.code);
+        let order = record_id(context.tenant, merchant, &self.code);
         let policy = Policy { mode, threshold, risk_cap };
         let terms = Terms { merchant, code: self.code.clone(), title, licence, policy }.encode();
-        let make = Command::Make { order, currency, terms, chance: [0; 32] };
-        Ok(Intent { made: Some(Made::Service(order)), ..intent(key, behalf.tenant, make) })
+        let make = Command::Make { order, currency, terms, seed: [0; 32] };
+        Ok(Intent { made: Some(Made::Service(order)), ..intent(key, context.tenant, make) })
     }
 }
 
@@ -51,9 +51,9 @@ impl ToIntent for v1::CreateServiceRequest {
 macro_rules! actions {
     ($($request:ident => $read:expr,)*) => {$(
         impl ToIntent for v1::$request {
-            fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+            fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
                 let read: fn(&Self, &mut Fields<'_>) -> Option<Action> = $read;
-                act(behalf.into(), &self.idempotency_key, &self.name, &|fields| read(self, fields))
+                act(context.into(), &self.idempotency_key, &self.name, &|fields| read(self, fields))
             }
         }
     )*};
@@ -72,16 +72,16 @@ actions! {
 }
 
 fn act(
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
     idempotency_key: &str,
     name: &str,
     read: &dyn Fn(&mut Fields<'_>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
     let (key, order) = (key(idempotency_key)?, named_service("name", name)?);
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let action = read(&mut fields);
     let act = Command::Act { order, action: fields.done(action)?.encode() };
-    Ok(Intent { made: Some(Made::Service(order)), ..intent(key, behalf.tenant, act) })
+    Ok(Intent { made: Some(Made::Service(order)), ..intent(key, context.tenant, act) })
 }
 
 fn review(asked: &v1::ReviewServiceRequest, fields: &mut Fields<'_>) -> Option<Action> {

@@ -10,7 +10,7 @@ use products::score::{
 use super::views::INCIDENTS;
 use crate::convert::fields::Fields;
 use crate::convert::passwords::read;
-use crate::convert::{Behalf, Intent, Refusal, ToIntent, intent, invalid};
+use crate::convert::{Intent, Refusal, TenantContext, ToIntent, intent, invalid};
 use crate::proto::v1;
 
 /// More friends than a messenger's address book holds.
@@ -26,10 +26,10 @@ pub struct NewScore<'a> {
 }
 
 impl ToIntent for NewScore<'_> {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let Self { asked, today } = *self;
         let (owner, (born, guardian_consent, inputs)) =
-            read((&asked.idempotency_key, &asked.account), behalf, |fields| {
+            read((&asked.idempotency_key, &asked.account), context, |fields| {
                 let born = BirthDate::parse(&asked.birth_date).filter(|it| it.age(today).is_some());
                 if born.is_none() {
                     let expected = format!("YYYY-MM-DD, from 1900-01-01 to {today}");
@@ -46,7 +46,7 @@ impl ToIntent for NewScore<'_> {
             // The table's amounts are in fen.
             currency: Currency::CNY,
             terms: Terms { account: owner.account, born, guardian_consent, inputs }.encode(),
-            chance: [0; 32],
+            seed: [0; 32],
         };
         Ok(intent(owner.key, owner.tenant, make))
     }
@@ -61,8 +61,8 @@ pub fn count_earlier(record: &Order, payments: DailyCounts) -> Intent {
 }
 
 impl ToIntent for v1::SetScoreInputsRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        act((&self.idempotency_key, &self.account), behalf.into(), |fields| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        act((&self.idempotency_key, &self.account), context.into(), |fields| {
             if self.inputs.is_none() {
                 fields.wrong(
                     "inputs",
@@ -75,25 +75,25 @@ impl ToIntent for v1::SetScoreInputsRequest {
 }
 
 impl ToIntent for v1::RecordComplaintRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        act((&self.idempotency_key, &self.account), behalf.into(), |fields| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        act((&self.idempotency_key, &self.account), context.into(), |fields| {
             Some(Action::Complain { case: id(fields, "case_id", &self.case_id) })
         })
     }
 }
 
 impl ToIntent for v1::BlacklistCustomerRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        act((&self.idempotency_key, &self.account), behalf.into(), |fields| {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        act((&self.idempotency_key, &self.account), context.into(), |fields| {
             Some(Action::Blacklist { decision: id(fields, "decision_id", &self.decision_id) })
         })
     }
 }
 
 impl ToIntent for v1::SubmitAppealRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let (account, incident) = named_incident(&self.name)?;
-        act((&self.idempotency_key, account), behalf.into(), |fields| {
+        act((&self.idempotency_key, account), context.into(), |fields| {
             if !(1..=STATEMENT_BYTES_MAX).contains(&self.statement.len()) {
                 let expected = format!("1 to {STATEMENT_BYTES_MAX} bytes");
                 fields.wrong("statement", invalid::length(&self.statement, &expected));
@@ -104,16 +104,16 @@ impl ToIntent for v1::SubmitAppealRequest {
 }
 
 impl ToIntent for v1::ReviewAppealRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let (account, incident) = named_incident(&self.name)?;
-        act((&self.idempotency_key, account), behalf.into(), |_| Some(Action::Review { incident }))
+        act((&self.idempotency_key, account), context.into(), |_| Some(Action::Review { incident }))
     }
 }
 
 impl ToIntent for v1::DecideAppealRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let (account, incident) = named_incident(&self.name)?;
-        act((&self.idempotency_key, account), behalf.into(), |fields| {
+        act((&self.idempotency_key, account), context.into(), |fields| {
             if self.is_upheld.is_none() {
                 fields.wrong("is_upheld", "missing; use true or false");
             }
@@ -125,10 +125,10 @@ impl ToIntent for v1::DecideAppealRequest {
 
 fn act<'a>(
     key_and_account: (&str, &str),
-    behalf: Behalf<'a>,
+    context: TenantContext<'a>,
     action: impl FnOnce(&mut Fields<'a>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
-    let (owner, action) = read(key_and_account, behalf, action)?;
+    let (owner, action) = read(key_and_account, context, action)?;
     let (order, action) = (record_id(owner.tenant, owner.account), action.encode());
     Ok(intent(owner.key, owner.tenant, Command::Act { order, action }))
 }

@@ -13,8 +13,8 @@ use products::service_order::{
 use crate::convert::fields::Fields;
 use crate::convert::names::read_service_order;
 use crate::convert::{
-    Behalf, ChargeTariff, Intent, Made, Refusal, ServiceOrderId, ToIntent, customer_of, intent,
-    invalid, key, named_account, named_service,
+    ChargeTariff, Intent, Made, Refusal, ServiceOrderId, TenantContext, ToIntent, customer_of,
+    intent, invalid, key, named_account, named_service,
 };
 use crate::proto::v1;
 
@@ -35,12 +35,12 @@ pub struct KnownService {
 /// When a field is wrong or the key is missing.
 pub fn new_service_order(
     asked: &v1::CreateServiceOrderRequest,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
     KnownService { id: service, merchant, mode }: KnownService,
     ChargeTariff { fee, .. }: ChargeTariff,
 ) -> Result<(Intent, Terms), Refusal> {
     let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let out_order_no = number(&mut fields, "out_order_no", &asked.out_order_no);
     let fund = asked.risk_fund.as_ref();
     let fund = fund
@@ -59,7 +59,7 @@ pub fn new_service_order(
     let customer = customer.and_then(|name| fields.account("customer_account", name));
     let ((currency, risk_fund), kind) = fields.done(currency.zip(risk_fund).zip(kind))?;
 
-    let order = order_id(behalf.tenant, merchant, &out_order_no);
+    let order = order_id(context.tenant, merchant, &out_order_no);
     let terms = Terms {
         service,
         merchant,
@@ -72,9 +72,9 @@ pub fn new_service_order(
         is_pay_later,
         fee,
     };
-    let make = Command::Make { order, currency, terms: terms.encode(), chance: [0; 32] };
+    let make = Command::Make { order, currency, terms: terms.encode(), seed: [0; 32] };
     let made = Some(Made::ServiceOrder(order.into()));
-    Ok((Intent { made, ..intent(key, behalf.tenant, make) }, terms))
+    Ok((Intent { made, ..intent(key, context.tenant, make) }, terms))
 }
 
 /// Reads a service order's name.
@@ -91,20 +91,20 @@ pub fn service_order_id(field: &'static str, name: &str) -> Result<ServiceOrderI
 /// When a field is wrong.
 pub fn service_order_by_number(
     asked: &v1::FindServiceOrderRequest,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
 ) -> Result<ServiceOrderId, Refusal> {
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let merchant = fields.account("merchant_account", &asked.merchant_account);
     let number = number(&mut fields, "out_order_no", &asked.out_order_no);
-    Ok(order_id(behalf.tenant, fields.done(merchant)?, &number).into())
+    Ok(order_id(context.tenant, fields.done(merchant)?, &number).into())
 }
 
 /// Implements [`ToIntent`] for requests with a key and an order's name. The body reads the action.
 macro_rules! actions {
     ($($request:ident: $read:expr;)*) => {$(
         impl ToIntent for v1::$request {
-            fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-                act(self, (&self.idempotency_key, &self.name), behalf.into(), $read)
+            fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+                act(self, (&self.idempotency_key, &self.name), context.into(), $read)
             }
         }
     )*};
@@ -140,14 +140,14 @@ actions! {
 fn act<R>(
     asked: &R,
     (idempotency_key, name): (&str, &str),
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
     read: impl FnOnce(&R, &mut Fields<'_>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
     let (key, id) = (key(idempotency_key)?, service_order_id("name", name)?);
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let action = read(asked, &mut fields);
     let command = Command::Act { order: id.order(), action: fields.done(action)?.encode() };
-    Ok(Intent { made: Some(Made::ServiceOrder(id)), ..intent(key, behalf.tenant, command) })
+    Ok(Intent { made: Some(Made::ServiceOrder(id)), ..intent(key, context.tenant, command) })
 }
 
 /// Reads a request to authorize a service.
@@ -156,34 +156,34 @@ fn act<R>(
 /// When a field is wrong or the key is missing.
 pub fn authorize_service(
     asked: &v1::AuthorizeServiceRequest,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
     KnownService { id: service, merchant, .. }: KnownService,
 ) -> Result<Intent, Refusal> {
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let account = fields.account("account", &asked.account);
     let code = match asked.authorization_code.as_str() {
         "" => String::new(),
         code => number(&mut fields, "authorization_code", code),
     };
     let action = ServiceAction::Authorize { service, merchant, code };
-    ask_customer(&asked.idempotency_key, behalf.tenant, fields.done(account)?, action)
+    ask_customer(&asked.idempotency_key, context.tenant, fields.done(account)?, action)
 }
 
 impl ToIntent for v1::WithdrawServiceAuthorizationRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let (behalf, key) = (behalf.into(), key(&self.idempotency_key)?);
-        let account = named_account("account", &self.account, behalf)?;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let (context, key) = (context.into(), key(&self.idempotency_key)?);
+        let account = named_account("account", &self.account, context)?;
         let order =
-            authorization_id(behalf.tenant, account, named_service("service", &self.service)?);
+            authorization_id(context.tenant, account, named_service("service", &self.service)?);
         let action = authorization::Action::Withdraw.encode();
-        Ok(intent(key, behalf.tenant, Command::Act { order, action }))
+        Ok(intent(key, context.tenant, Command::Act { order, action }))
     }
 }
 
 impl ToIntent for v1::SetFundingOrderRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let behalf = behalf.into();
-        let mut fields = Fields::of(behalf);
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let context = context.into();
+        let mut fields = Fields::of(context);
         let account = fields.account("account", &self.account);
         let mut sources = Vec::new();
         for (path, name) in bounded(&mut fields, "sources", &self.sources, PREFERRED_SOURCES_MAX) {
@@ -195,7 +195,7 @@ impl ToIntent for v1::SetFundingOrderRequest {
         }
         ask_customer(
             &self.idempotency_key,
-            behalf.tenant,
+            context.tenant,
             fields.done(account)?,
             ServiceAction::Prefer(sources),
         )

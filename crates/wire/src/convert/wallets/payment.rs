@@ -9,7 +9,7 @@ use products::customer::wallet::Payee;
 use crate::convert::credit::LineId;
 use crate::convert::fields::Fields;
 use crate::convert::{
-    Banks, Behalf, CODE, ChargeTariff, Intent, NewOrder, Refusal, account_name, clearing_id,
+    Banks, CODE, ChargeTariff, Intent, NewOrder, Refusal, TenantContext, account_name, clearing_id,
     derived_envelope, invalid, key, new_offer, new_payment, new_repayment,
 };
 use crate::proto::v1::{self, AuthorizedKind as Kind};
@@ -24,10 +24,10 @@ pub(super) struct Payment {
 
 pub(super) fn read(
     asked: &v1::AuthorizedPayment,
-    (behalf, payer): (Behalf<'_>, AccountId),
+    (context, payer): (TenantContext<'_>, AccountId),
     banks: &Banks,
 ) -> Result<Payment, Refusal> {
-    let mut fields = Fields::of(behalf);
+    let mut fields = Fields::of(context);
     let money = fields.money(asked.amount.as_ref());
     if Kind::try_from(asked.kind).is_err() {
         fields.wrong("kind", invalid::choice(asked.kind, "payment, top_up, offer or envelope"));
@@ -38,16 +38,16 @@ pub(super) fn read(
             fields.wrong("order_key", why);
         }
         let money = fields.done(money)?;
-        let (order, make) = future_order(asked, (behalf, payer), banks)?;
+        let (order, make) = future_order(asked, (context, payer), banks)?;
         return Ok(Payment { payee: Payee::of(order), money, make });
     }
     if !asked.order_key.is_empty() {
         let why = "is only for an offer, an envelope, a printed code or an unbound card; omit it";
         fields.wrong("order_key", why);
     }
-    let payee = match LineId::read(&asked.payee, behalf) {
+    let payee = match LineId::read(&asked.payee, context) {
         Ok(line) if asked.kind() != Kind::TopUp => {
-            Some(Payee::of(line.order(behalf.tenant).payee()))
+            Some(Payee::of(line.order(context.tenant).payee()))
         }
         Ok(_) | Err(_) => existing(&mut fields, asked, payer),
     };
@@ -95,7 +95,7 @@ fn existing(
 
 fn future_order(
     asked: &v1::AuthorizedPayment,
-    (behalf, payer): (Behalf<'_>, AccountId),
+    (context, payer): (TenantContext<'_>, AccountId),
     banks: &Banks,
 ) -> Result<(AccountId, Option<Intent>), Refusal> {
     let v1::AuthorizedPayment { payee, amount, order_key: idempotency_key, .. } = asked.clone();
@@ -103,7 +103,7 @@ fn future_order(
         if !payee.is_empty() {
             return Err(Refusal::field("payee", "an envelope has no payee; omit it"));
         }
-        return Ok((derived_envelope(behalf.tenant, key(&idempotency_key)?, payer).payee(), None));
+        return Ok((derived_envelope(context.tenant, key(&idempotency_key)?, payer).payee(), None));
     }
     let (payer_account, is_code) = (account_name(payer), payee.starts_with(CODE));
     let NewOrder { make, .. } = if asked.kind() == Kind::Offer {
@@ -115,11 +115,11 @@ fn future_order(
             amount,
             ..Default::default()
         };
-        new_offer(&offer, behalf)?
+        new_offer(&offer, context)?
     } else if is_code {
         let pay =
             v1::PayRequest { idempotency_key, payer_account, payee, amount, ..Default::default() };
-        new_payment(&pay, behalf, ChargeTariff::default())?.order
+        new_payment(&pay, context, ChargeTariff::default())?.order
     } else {
         let repay = v1::CreateRepaymentRequest {
             idempotency_key,
@@ -128,7 +128,7 @@ fn future_order(
             amount,
             ..Default::default()
         };
-        new_repayment(&repay, behalf, banks)?
+        new_repayment(&repay, context, banks)?
     };
     let make = make.ok_or_else(|| Refusal::field("order_key", "this payee needs none; omit it"))?;
     // A charge's id is a hash of its merchant, so it need not exist yet.

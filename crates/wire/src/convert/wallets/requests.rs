@@ -15,7 +15,7 @@ use crate::convert::fields::Fields;
 use crate::convert::passwords::{password, read};
 use crate::convert::requests::whole_ms;
 use crate::convert::{
-    Banks, Behalf, Intent, Password, PasswordOwner, Refusal, ToIntent, customer_of, intent,
+    Banks, Intent, Password, PasswordOwner, Refusal, TenantContext, ToIntent, customer_of, intent,
     invalid, key,
 };
 use crate::proto::v1::{self, StandingScope, VerificationMethod};
@@ -42,11 +42,11 @@ impl NewAuthorization {
     /// When a field is wrong or the key is missing.
     pub fn read(
         asked: &v1::CreateAuthorizationRequest,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
         banks: &Banks,
     ) -> Result<Self, Refusal> {
         let about = (asked.idempotency_key.as_str(), asked.account.as_str());
-        let (owner, ((method, password), ttl_ms)) = read(about, behalf, |fields| {
+        let (owner, ((method, password), ttl_ms)) = read(about, context, |fields| {
             if !(1..=AUTHORIZED_MAX).contains(&asked.payments.len()) {
                 fields.wrong("payments", invalid::list(asked.payments.len(), AUTHORIZED_MAX));
             }
@@ -56,7 +56,7 @@ impl NewAuthorization {
         let (mut orders, mut payments, mut currency) = (Vec::new(), Vec::new(), Currency::CNY);
         for (place, one) in asked.payments.iter().enumerate() {
             let located = |refusal| payment::locate(refusal, place);
-            let one = payment::read(one, (behalf, owner.account), banks).map_err(located)?;
+            let one = payment::read(one, (context, owner.account), banks).map_err(located)?;
             let (amount, own) = one.money;
             if place > 0 && own != currency {
                 let why =
@@ -150,10 +150,10 @@ impl NewStanding {
     /// When a field is wrong or the key is missing.
     pub fn read(
         asked: &v1::CreateStandingAuthorizationRequest,
-        behalf: Behalf<'_>,
+        context: TenantContext<'_>,
     ) -> Result<Self, Refusal> {
         let about = (asked.idempotency_key.as_str(), asked.account.as_str());
-        let (owner, ((password, ttl_ms), (terms, currency))) = read(about, behalf, |fields| {
+        let (owner, ((password, ttl_ms), (terms, currency))) = read(about, context, |fields| {
             let ttl_ms = ttl(fields, asked.ttl.as_ref(), (STANDING_MS_MAX, "366 days"));
             password(fields, "password", &asked.password).zip(ttl_ms).zip(terms(fields, asked))
         })?;
@@ -241,22 +241,22 @@ fn act(PasswordOwner { tenant, account, key }: PasswordOwner, action: WalletActi
 /// When a field is wrong or the key is missing.
 pub fn unprotect_wallet(
     asked: &v1::UnprotectWalletRequest,
-    behalf: Behalf<'_>,
+    context: TenantContext<'_>,
 ) -> Result<(PasswordOwner, Password), Refusal> {
-    read((&asked.idempotency_key, &asked.account), behalf, |fields| {
+    read((&asked.idempotency_key, &asked.account), context, |fields| {
         password(fields, "password", &asked.password)
     })
 }
 
 impl ToIntent for v1::ProtectWalletRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let (owner, ()) = read((&self.idempotency_key, &self.account), behalf, |_| Some(()))?;
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let (owner, ()) = read((&self.idempotency_key, &self.account), context, |_| Some(()))?;
         Ok(act(owner, WalletAction::Protect))
     }
 }
 
 impl ToIntent for v1::RevokeAuthorizationRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let parts = self.name.rsplit_once("/authorizations/");
         let parts = parts.and_then(|(account, id)| Some((account, AuthorizationId::read(id)?)));
         let (account, id) = parts.ok_or_else(|| {
@@ -266,14 +266,14 @@ impl ToIntent for v1::RevokeAuthorizationRequest {
                 invalid::text(&self.name, "is not an authorization's name", expected),
             )
         })?;
-        let (owner, ()) = read((&self.idempotency_key, account), behalf, |_| Some(()))?;
+        let (owner, ()) = read((&self.idempotency_key, account), context, |_| Some(()))?;
         Ok(act(owner, WalletAction::Revoke(id)))
     }
 }
 
 impl ToIntent for v1::SetWalletDefaultsRequest {
-    fn to_intent<'a>(&self, behalf: impl Into<Behalf<'a>>) -> Result<Intent, Refusal> {
-        let (key, tenant) = (key(&self.idempotency_key)?, behalf.into().tenant);
+    fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
+        let (key, tenant) = (key(&self.idempotency_key)?, context.into().tenant);
         let missing = || Refusal::field("is_protected", "missing; send true or false");
         let record = Record::Switch(self.is_protected.ok_or_else(missing)?);
         Ok(direct(key, tenant, Name::ProtectedByDefault(tenant), record))

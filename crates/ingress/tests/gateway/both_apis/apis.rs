@@ -61,12 +61,12 @@ pub(crate) struct Clients {
 }
 
 /// A door.
-pub(crate) enum Door {
+pub(crate) enum Api {
     Grpc(Box<Clients>),
     Http(Http),
 }
 
-impl Door {
+impl Api {
     pub(crate) async fn ask(&mut self, ask: Ask) -> Value {
         match self {
             Self::Grpc(clients) => match by_grpc(clients, ask).await {

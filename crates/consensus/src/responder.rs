@@ -96,7 +96,7 @@ pub(crate) struct Asker {
 }
 
 /// Everything a peer's question may touch.
-pub(crate) struct Desk {
+pub(crate) struct Responder {
     pub(crate) roster: Arc<Roster>,
     pub(crate) witness: Arc<Witness>,
     pub(crate) clock: Arc<ClusterClock>,
@@ -118,13 +118,13 @@ pub(crate) struct Desk {
     pub(crate) going_down: watch::Receiver<bool>,
 }
 
-impl std::fmt::Debug for Desk {
+impl std::fmt::Debug for Responder {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Desk").field("roster", &self.roster).finish_non_exhaustive()
     }
 }
 
-impl Desk {
+impl Responder {
     /// A desk without groups, and the calls that come in at it.
     pub(crate) fn new(
         roster: Arc<Roster>,
@@ -133,7 +133,7 @@ impl Desk {
         (has_room, going_down): (watch::Receiver<bool>, watch::Receiver<bool>),
     ) -> (Self, mpsc::Receiver<Call>) {
         let (calls, coming) = mpsc::channel(CALLS_MAX);
-        let desk = Self {
+        let responder = Self {
             roster,
             witness,
             clock,
@@ -147,7 +147,7 @@ impl Desk {
             has_room,
             going_down,
         };
-        (desk, coming)
+        (responder, coming)
     }
 
     /// Opens the desk for a group.

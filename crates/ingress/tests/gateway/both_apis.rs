@@ -2,13 +2,13 @@
 //! answer by answer: what is good, what the ledger rejects, what the edge refuses, keys used twice, replays, look-ups,
 //! statements, and what nodes fail to do.
 
-mod doors;
+mod apis;
 
 use std::collections::BTreeSet;
 
 use crate::support::http::Http;
 use crate::support::{Cluster, Fault, transfer, yuan};
-use doors::{Ask, Clients, Door};
+use apis::{Api, Ask, Clients};
 use serde_json::Value;
 use wire::Failure;
 use wire::proto::v1;
@@ -18,13 +18,13 @@ use wire::proto::v1::request::Command;
 /// A door to a cluster, and what was heard there.
 struct Run {
     cluster: Cluster,
-    door: Door,
+    api: Api,
     heard: Vec<(String, Value)>,
 }
 
 impl Run {
     async fn ask(&mut self, ask: Ask) -> Value {
-        let answer = self.door.ask(ask.clone()).await;
+        let answer = self.api.ask(ask.clone()).await;
         self.heard.push((format!("{ask:?}"), answer.clone()));
         answer
     }
@@ -733,19 +733,19 @@ fn is_within(grpc: &Value, http: &Value) -> bool {
 }
 
 #[tokio::test]
-async fn every_call_is_answered_the_same_by_both_doors() {
+async fn every_call_is_answered_the_same_by_both_apis() {
     let grpc = Cluster::start().await;
-    let door = Door::Grpc(Box::new(Clients {
+    let api = Api::Grpc(Box::new(Clients {
         client: grpc.client.clone(),
         envelopes: grpc.envelopes.clone(),
         offers: grpc.offers.clone(),
         repayments: grpc.repayments.clone(),
         charges: grpc.charges.clone(),
     }));
-    let by_grpc = script(Run { cluster: grpc, door, heard: Vec::new() });
+    let by_grpc = script(Run { cluster: grpc, api, heard: Vec::new() });
     let http = Cluster::start().await;
-    let door = Door::Http(Http::connect(&http.http).await);
-    let by_http = script(Run { cluster: http, door, heard: Vec::new() });
+    let api = Api::Http(Http::connect(&http.http).await);
+    let by_http = script(Run { cluster: http, api, heard: Vec::new() });
     let (by_grpc, by_http) = tokio::join!(by_grpc, by_http);
 
     for ((asked, grpc), (asked_too, http)) in by_grpc.iter().zip(&by_http) {

@@ -6,9 +6,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// A shard and a term, and who leads it there.
 type ByTerm = BTreeMap<(u16, u64), u64>;
 
-/// All reigns of a run. Clones are the same ones.
+/// All leader terms of a run. Clones are the same ones.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Reigns(Arc<Mutex<State>>);
+pub(crate) struct LeaderTerms(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
@@ -16,7 +16,7 @@ struct State {
     broken: Vec<String>,
 }
 
-impl Reigns {
+impl LeaderTerms {
     /// A node begins to lead. Within a term there is one leader, and no other.
     pub(crate) fn begin(&self, shard: u16, term: u64, node: u64) {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,12 +1,12 @@
-//! Chance that a seed decides.
+//! Random numbers from a seed.
 
 use std::time::Duration;
 
-/// A stream of chance. Each part of a run has its own, so that one part's draws do not move another's.
+/// A random number generator. Each part of a run has its own, so that one part's draws do not move another's.
 #[derive(Clone, Debug)]
-pub(crate) struct Chance(u64);
+pub(crate) struct Rng(u64);
 
-impl Chance {
+impl Rng {
     /// The stream of one part of a run.
     pub(crate) fn of(seed: u64, part: &str) -> Self {
         Self(xxhash_rust::xxh3::xxh3_64_with_seed(part.as_bytes(), seed))

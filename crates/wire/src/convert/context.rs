@@ -1,4 +1,4 @@
-//! On whose behalf something is read: what his aliases stand for.
+//! The tenant for which a request is read, and its aliases.
 
 use ledger::directory::{Name, Record};
 use ledger::{AccountId, Directory, IdError, TenantId};
@@ -7,21 +7,21 @@ use super::{Refusal, names};
 
 /// A caller's tenant, and where its aliases are looked up.
 #[derive(Clone, Copy, Debug)]
-pub struct Behalf<'a> {
+pub struct TenantContext<'a> {
     /// The tenant.
     pub tenant: TenantId,
     directory: Option<&'a Directory>,
     is_directory_read: bool,
 }
 
-impl From<TenantId> for Behalf<'_> {
+impl From<TenantId> for TenantContext<'_> {
     /// A tenant without aliases.
     fn from(tenant: TenantId) -> Self {
         Self { tenant, directory: None, is_directory_read: true }
     }
 }
 
-impl<'a> Behalf<'a> {
+impl<'a> TenantContext<'a> {
     /// A tenant whose aliases stand in this directory.
     #[must_use]
     pub const fn new(tenant: TenantId, directory: &'a Directory) -> Self {
