@@ -4,24 +4,24 @@
 //! due first?* The records it names are brought up to log time. *What does the command do?* Everything is checked,
 //! then everything is changed; a "no" changes nothing (but how often somebody has guessed) and is remembered like a "yes".
 
-use crate::batch::{Batch, Command, Request};
-use crate::channels::Message;
-use crate::cold::{ColdName, KeptOutcome};
-use crate::commands::Dispatch;
-use crate::cuts::Extent;
+use crate::accounts::hold::{HoldChange, HoldState};
+use crate::accounts::protection::Approval;
+use crate::collections::index::Place;
+use crate::cross_shard::channels::Message;
+use crate::cross_shard::dispatch::Dispatch;
 use crate::directory::LevelUnknown;
-use crate::event::Numbering;
-use crate::fetched::Fetched;
-use crate::hold::{HoldChange, HoldState};
-use crate::id::{AccountId, HoldId, OrderId, Time};
-use crate::index::Place;
-use crate::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
+use crate::history::cold::{ColdName, KeptOutcome};
+use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
-use crate::outcome::{Answer, Decided, Posted, Said};
+use crate::model::batch::{Batch, Command, Request};
+use crate::model::event::Numbering;
+use crate::model::id::{AccountId, HoldId, OrderId, Time};
+use crate::model::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
+use crate::model::outcome::{Answer, Decided, Posted, Said};
+use crate::model::rejection::Rejection;
+use crate::orders::product::Input;
 use crate::plant::Plant;
-use crate::product::Input;
-use crate::protection::Approval;
-use crate::rejection::Rejection;
+use crate::snapshot::cuts::Extent;
 
 /// Due records that one batch touches although nobody asked for them: a bounded piece of work beside the requests.
 pub const TIMERS_PER_BATCH_MAX: usize = 256;
@@ -347,7 +347,8 @@ impl Ledger {
             Command::Close { account } => self.close(*tenant, *account)?,
             Command::SetMetadata { .. } => self.set_metadata(position, request, fetched)?,
             Command::Transfer { debit, credit, amount, currency } => {
-                let leg = crate::batch::Leg { debit: *debit, credit: *credit, amount: *amount };
+                let leg =
+                    crate::model::batch::Leg { debit: *debit, credit: *credit, amount: *amount };
                 return self.transfer(position, (*tenant, None, Approval::Needed), *currency, leg);
             }
             Command::MultiTransfer { initiator, currency, legs } => {

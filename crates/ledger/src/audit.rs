@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::account::{AccountKind, BALANCE_MAX, Side};
-use crate::amount::Currency;
+use crate::accounts::account::{AccountKind, BALANCE_MAX, Side};
+use crate::accounts::hold::HoldState;
 use crate::hash;
-use crate::hold::HoldState;
-use crate::id::AccountId;
 use crate::ledger::Ledger;
-use crate::receivables::Receivables;
+use crate::model::amount::Currency;
+use crate::model::id::AccountId;
+use crate::orders::receivables::Receivables;
 
 /// An invariant that does not hold. The node that finds it stops.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -94,8 +94,8 @@ fn whole<T>((record, read): (T, usize), bytes: &[u8]) -> Result<T, DecodeError> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::account::Account;
-    use crate::batch::Leg;
+    use crate::accounts::account::Account;
+    use crate::model::batch::Leg;
 
     /// A length is a claim: a reader that believed it would set aside whatever it says.
     #[test]

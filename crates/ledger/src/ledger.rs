@@ -3,38 +3,38 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::account::{Account, AccountKind, FreezeScope};
-use crate::amount::Currency;
-use crate::backfill::Backfill;
-use crate::channels::{Channel, Channels, Numbered, PeerSet, Refusal};
-use crate::cold::{ColdName, ColdValue, KeptOutcome};
-use crate::cut_image::CutImage;
-use crate::cuts::{Cut, Cuts};
-use crate::days::Chain;
+use crate::accounts::account::{Account, AccountKind, FreezeScope};
+use crate::accounts::active_holds::Holds;
+use crate::accounts::hold::Hold;
+use crate::accounts::protection::DebitId;
+use crate::collections::table::{Record, Table};
+use crate::cross_shard::channels::{Channels, Refusal};
 use crate::directory::{Directory, LevelUnknown};
-use crate::dormancy::Deadlines;
-use crate::event::Numbering;
-use crate::fetched::Fetched;
 use crate::hash;
-use crate::hold::{Hold, HoldState};
-use crate::holds::Holds;
-use crate::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
-use crate::image::Image;
-use crate::journal::{BlockWriter, Journal, LinePlace, Links, Posting, PostingKey, Row};
-use crate::key::ScopedKey;
-use crate::lists::{AccountIndex, LiveIndex, Migration};
-use crate::mailbox::Mailbox;
-use crate::orders::Orders;
-use crate::outcome::Outcome;
+use crate::history::backfill::Backfill;
+use crate::history::cold::{ColdName, ColdValue, KeptOutcome};
+use crate::history::days::Chain;
+use crate::history::fetched::Fetched;
+use crate::history::journal::{BlockWriter, Journal, LinePlace, Links, PostingKey, Row};
+use crate::history::recent::Recent;
+use crate::history::retention::Retention;
+use crate::model::amount::Currency;
+use crate::model::event::Numbering;
+use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
+use crate::model::key::ScopedKey;
+use crate::model::outcome::Outcome;
+use crate::model::rejection::Rejection;
+use crate::model::slots::Shards;
+use crate::orders::dormancy::Deadlines;
+use crate::orders::mailbox::Mailbox;
+use crate::orders::open_orders::Orders;
+use crate::orders::product::{NoProducts, Products};
+use crate::orders::sent::Sent;
 use crate::plant::Plant;
-use crate::product::{NoProducts, Products};
-use crate::protection::DebitId;
-use crate::recent::Recent;
-use crate::rejection::Rejection;
-use crate::retention::Retention;
-use crate::sent::Sent;
-use crate::slots::Shards;
-use crate::table::{Record, Table};
+use crate::query::lists::{AccountIndex, LiveIndex, Migration};
+use crate::snapshot::cut_image::CutImage;
+use crate::snapshot::cuts::{Cut, Cuts};
+use crate::snapshot::image::Image;
 
 /// Sums in minor units by currency and kind of account, each on its normal side.
 pub type Totals = BTreeMap<(Currency, AccountKind), i128>;
@@ -211,65 +211,6 @@ impl Ledger {
         self.accounts.len()
     }
 
-    /// An account as of log time: what has expired is no longer held.
-    #[must_use]
-    pub fn account(&self, id: &AccountId) -> Option<Account> {
-        let mut account = self.accounts.get(id)?.account;
-        if account.holds > 0 {
-            for hold in self.holds.due_of(*id, self.now) {
-                account = account.after_release(hold.remaining, true);
-            }
-        }
-        Some(account)
-    }
-
-    /// A hold as of log time, if memory has it: an active one always, an ended one until it lies in a volume.
-    #[must_use]
-    pub fn hold(&self, id: &HoldId) -> Option<Hold> {
-        let hold = *self.holds.get(id).or_else(|| self.recent.hold(id))?;
-        let expired = hold.state == HoldState::Active
-            && hold.expires_at <= self.now
-            && !Plant::DeadlineByTimer.is_on();
-        Some(if expired { hold.ended(HoldState::Expired, hold.expires_at) } else { hold })
-    }
-
-    /// The outcome of a key, if memory has it.
-    #[must_use]
-    pub fn outcome(&self, scoped: &ScopedKey) -> Option<Outcome> {
-        self.recent.outcome(scoped).map(|kept| kept.outcome)
-    }
-
-    /// The transfer under way that a key names, if its outcome waits for other shards.
-    #[must_use]
-    pub fn pending(&self, scoped: &ScopedKey) -> Option<TransferId> {
-        self.channels.by_key(scoped).map(|(transfer, _)| transfer)
-    }
-
-    /// The messages to a peer after a number that it is not known to have applied, the oldest first.
-    pub fn outbox(&self, peer: u16, after: u64) -> impl Iterator<Item = Numbered> {
-        self.channels.get(peer).into_iter().flat_map(move |channel| channel.after(after))
-    }
-
-    /// The peers that are not known to have applied everything that was sent to them.
-    #[must_use]
-    pub fn unread(&self) -> PeerSet {
-        let mut peers = PeerSet::default();
-        for (peer, channel) in self.channels.peers() {
-            if channel.cursors().acked < channel.last() {
-                peers.insert(peer);
-            }
-        }
-        peers
-    }
-
-    /// Messages to all peers together that they are not known to have applied.
-    #[must_use]
-    pub fn unread_len(&self) -> u64 {
-        let unread =
-            |(_, channel): (u16, &Channel)| channel.last().saturating_sub(channel.cursors().acked);
-        self.channels.peers().map(unread).fold(0, u64::saturating_add)
-    }
-
     /// This shard's part of a cut, while it is kept.
     #[must_use]
     pub fn cut_of(&self, number: u64) -> Option<&Cut> {
@@ -289,32 +230,6 @@ impl Ledger {
         self.state_image.take()
     }
 
-    /// What a letter may say beside the message of a number to a peer: the last message of the peer's that was applied
-    /// here, or, before the marker of a state cut, that had been when the cut was made. Beside no message it is what may be
-    /// said beside number 0.
-    #[must_use]
-    pub fn acked_beside(&self, peer: u16, number: u64) -> u64 {
-        self.channels.get(peer).map_or(0, |channel| channel.acked_beside(number))
-    }
-
-    /// The number of the last message that was sent to a peer.
-    #[must_use]
-    pub fn last_sent(&self, peer: u16) -> u64 {
-        self.channels.get(peer).map_or(0, Channel::last)
-    }
-
-    /// The last message of a peer's that was applied here.
-    #[must_use]
-    pub fn inbox(&self, peer: u16) -> u64 {
-        self.channels.get(peer).map_or(0, |channel| channel.cursors().inbox)
-    }
-
-    /// How many payments and notices to a peer are not settled.
-    #[must_use]
-    pub fn unsettled(&self, peer: u16) -> u64 {
-        self.channels.get(peer).map_or(0, |channel| channel.backlog())
-    }
-
     /// What was decided before this log time has been forgotten; the beginning of time, when nothing has.
     #[must_use]
     pub const fn cut_off(&self) -> Time {
@@ -325,42 +240,6 @@ impl Ledger {
     #[must_use]
     pub const fn statement_lines(&self) -> u64 {
         self.recent.lines()
-    }
-
-    /// An account's postings that memory has, newest first, older than `before`. The rest lie in volumes, and all of
-    /// them are older than these.
-    #[must_use]
-    pub fn postings(
-        &self,
-        account: &AccountId,
-        before: Option<PostingKey>,
-        limit: usize,
-    ) -> Vec<Posting> {
-        let place = before.and_then(|before| self.recent.line_before(&before));
-        let lines = self.lines_from(place.unwrap_or_else(|| self.last_line(account)));
-        let older = lines.filter(|posting| before.is_none_or(|before| posting.key < before));
-        older.take(limit).collect()
-    }
-
-    pub(crate) fn last_line(&self, account: &AccountId) -> LinePlace {
-        self.accounts.get(account).map_or(LinePlace::NOWHERE, |stored| stored.last_line)
-    }
-
-    /// A line, and those of its account before it that memory has.
-    pub(crate) fn lines_from(&self, mut place: LinePlace) -> impl Iterator<Item = Posting> {
-        std::iter::from_fn(move || {
-            let (number, is_credit) = place.row()?;
-            let (row, links) = self.recent.row(number)?;
-            place = row.line_before(is_credit);
-            Some(if is_credit { row.credit_posting(links) } else { row.debit_posting(links) })
-        })
-    }
-
-    /// The place in the log of the first journal in memory at or after a log time: log index and position; and whether memory has any from
-    /// before it. `None` when all are older.
-    #[must_use]
-    pub fn place_at(&self, at: Time) -> Option<((u64, u16), bool)> {
-        self.recent.place_at(at)
     }
 
     /// The sum of all balances of a kind, per currency, each on its normal side.
@@ -511,15 +390,16 @@ impl Ledger {
         self.recent.outcome(scoped).or_else(cold)
     }
 
-    fn count_totals(&mut self, leg: &crate::journal::PostedLeg) {
+    fn count_totals(&mut self, leg: &crate::history::journal::PostedLeg) {
         let key = |account: &Account| (account.currency, account.kind);
         if key(&leg.debit) == key(&leg.credit) {
             return;
         }
         let minor = i128::from(leg.amount.minor());
-        for (account, grows_by) in
-            [(&leg.debit, crate::account::Side::Debit), (&leg.credit, crate::account::Side::Credit)]
-        {
+        for (account, grows_by) in [
+            (&leg.debit, crate::accounts::account::Side::Debit),
+            (&leg.credit, crate::accounts::account::Side::Credit),
+        ] {
             let change = if account.kind.side() == grows_by { minor } else { minor.wrapping_neg() };
             let total = self.totals.entry(key(account)).or_default();
             *total = total.checked_add(change).expect("a total of 10^18 accounts fits");
@@ -530,7 +410,7 @@ impl Ledger {
         if journal.legs.len() < 2 {
             return;
         }
-        let legs = journal.legs.iter().map(|leg| crate::batch::Leg {
+        let legs = journal.legs.iter().map(|leg| crate::model::batch::Leg {
             debit: leg.debit.id,
             credit: leg.credit.id,
             amount: leg.amount,
@@ -540,15 +420,15 @@ impl Ledger {
         self.recent.keep_legs(self.now, name, value);
     }
 
-    pub(crate) const fn transfer_at(&self, position: u16) -> crate::id::TransferId {
-        crate::id::TransferId { shard: self.books.shard, index: self.index, position }
+    pub(crate) const fn transfer_at(&self, position: u16) -> TransferId {
+        TransferId { shard: self.books.shard, index: self.index, position }
     }
 
     /// Calls `ask` for the names of a reversal that memory lacks.
     pub(crate) fn missing_transfer(
         &self,
         credit: AccountId,
-        transfer: crate::id::TransferId,
+        transfer: TransferId,
         ask: &mut impl FnMut(ColdName),
     ) {
         let is_local = transfer.shard == self.books.shard;
@@ -575,9 +455,6 @@ impl Ledger {
 }
 
 /// Where the credit of a transfer with one leg stands.
-pub(crate) const fn single_credit(
-    account: AccountId,
-    transfer: crate::id::TransferId,
-) -> PostingKey {
+pub(crate) const fn single_credit(account: AccountId, transfer: TransferId) -> PostingKey {
     PostingKey { account, index: transfer.index, position: transfer.position, line: 1 }
 }

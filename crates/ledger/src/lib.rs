@@ -26,136 +26,107 @@
 //!
 //! Every state a replica can be in is a function of the log's entries, so all replicas agree, and [`Ledger::digest`]
 //! says whether they do.
+//!
+//! | Module | Subject |
+//! | --- | --- |
+//! | `ledger`, `apply`, `audit` | The state, the function that changes it, and its invariants |
+//! | `model` | Ids, amounts, requests, outcomes and rejections |
+//! | `accounts` | Balances, transfers, holds and freezes |
+//! | `orders` | Money that a product keeps for a while |
+//! | `cross_shard` | Channels to other shards |
+//! | `history` | Immutable records, from memory to the volumes |
+//! | `snapshot` | Images of one shard, and consistent cuts of all |
+//! | [`directory`] | Cluster metadata and the feature level |
+//! | `query` | Reads, and the indexes behind lists |
 
-mod account;
-mod amount;
-mod annotated;
-mod annotation;
+mod accounts;
 mod apply;
 mod audit;
-mod audit_log;
-mod backfill;
-pub mod batch;
-mod blockers;
-mod bucket_freezes;
-mod buckets;
-mod channels;
-mod children;
-mod closing;
 pub mod codec;
-mod cold;
-mod commands;
-mod currencies;
-mod cut_image;
-mod cuts;
-pub mod days;
+mod collections;
+mod cross_shard;
 pub mod directory;
-mod dormancy;
-mod event;
-mod events;
-mod extended;
-mod fetched;
-mod funding;
 mod hash;
 mod history;
-mod hold;
-mod holds;
-mod id;
-mod image;
-mod index;
-mod isolation;
-mod journal;
-mod key;
 mod ledger;
-mod list;
-pub mod lists;
-mod mailbox;
-mod movement;
-mod order;
-mod order_kind;
+mod model;
 mod orders;
-mod outcome;
-mod payment_meter;
 pub mod plant;
-mod product;
-mod protection;
-mod receivables;
-mod recent;
-mod rejection;
-mod released;
-mod retention;
-mod risk_history;
-mod sent;
-mod service_order_state;
-mod service_stage;
-mod slots;
-mod standing;
-mod step;
-mod table;
-pub mod unclaimed;
-mod waiting;
+mod query;
+mod snapshot;
 
-pub use account::{
+pub use history::days;
+pub use model::batch;
+pub use orders::unclaimed;
+pub use query::lists;
+
+pub use accounts::account::{
     Account, AccountKind, Authority, BALANCE_MAX, FreezeScope, Freezes, ReleasedAccountKind, Side,
 };
-pub use amount::{AMOUNT_MAX, Amount, Currency};
-pub use annotated::{Annotated, IndexEntry, ObjectType, StoredAnnotation, metadata_index};
-pub use annotation::{
-    Annotation, AnnotationError, BATCH_KEY, MEMO_BYTES_MAX, METADATA_BYTES_MAX, METADATA_PAIRS_MAX,
-};
+pub use accounts::buckets::{Buckets, Unsettled};
+pub use accounts::closing::Closing;
+#[cfg(next_level)]
+pub use accounts::extend::{HOLD_MS_AT_ONCE_MAX, LEVEL_EXTEND};
+pub use accounts::funding::{Funding, credit_net};
+pub use accounts::hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
+pub use accounts::isolation::Origin;
+pub use accounts::payment_meter::MeterReading;
+pub use accounts::protection::{Debit, DebitId, Guard};
 pub use apply::TIMERS_PER_BATCH_MAX;
 pub use audit::Violation;
-pub use audit_log::{Attribution, AuditAction, AuditEntry, AuditRecord, Privileged};
-pub use backfill::{Backfill, BackfillStep, NewChild};
-pub use batch::{Attachments, Batch, BatchError, Command, Deferral, Deferred, Head, Leg, Request};
-pub use blockers::{Blocker, Blockers};
-pub use bucket_freezes::BucketFreeze;
-pub use buckets::{Buckets, Unsettled};
-pub use channels::{Message, Numbered, Payment, PeerSet, Refusal, UNSETTLED_MAX};
-pub use children::{CHILD_BYTES_MAX, Child, ChildScan, Direction, Family, Parent, Sequence};
-pub use closing::Closing;
-pub use cold::{
+pub use cross_shard::bucket_freezes::BucketFreeze;
+pub use cross_shard::channels::{Message, Numbered, Payment, PeerSet, Refusal, UNSETTLED_MAX};
+pub use directory::{Directory, LEVEL_MAX, LevelUnknown};
+pub use history::annotated::{Annotated, IndexEntry, ObjectType, StoredAnnotation, metadata_index};
+pub use history::audit_log::{Attribution, AuditAction, AuditEntry, AuditRecord, Privileged};
+pub use history::backfill::{Backfill, BackfillStep, NewChild};
+pub use history::children::{
+    CHILD_BYTES_MAX, Child, ChildScan, Direction, Family, Parent, Sequence,
+};
+pub use history::cold::{
     ColdName, ColdRecord, ColdValue, Corrupt, Incoming, KeptOutcome, cold_digest, event_ranges,
     made_at, parent_key, posting_filter, posting_range,
 };
-pub use commands::{FinancedPayment, Financing};
-#[cfg(next_level)]
-pub use commands::{HOLD_MS_AT_ONCE_MAX, LEVEL_EXTEND};
-pub use cut_image::{CUT_IMAGE_MS_MAX, CutImage, Recount};
-pub use cuts::{CUT_MS_MAX, CUTS_MAX, Cut, Discrepancy, compare};
-pub use directory::{Directory, LEVEL_MAX, LevelUnknown};
-pub use event::{Event, EventFilter, EventId, EventKey, EventPlace, Notice, REPORT_BYTES_MAX};
-pub use fetched::Fetched;
-pub use funding::{Funding, credit_net};
-pub use history::History;
-pub use hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
-pub use id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
-pub use image::{Image, ImagePage, Restore};
-pub use isolation::Origin;
-pub use journal::{
+pub use history::fetched::Fetched;
+pub use history::frozen::History;
+pub use history::journal::{
     BookedJournal, BookedLeg, BookedSide, JournalBlock, JournalKind, Posting, PostingKey,
     ReturnedLeg,
 };
-pub use key::{KEY_SKEW_MS, Key, Operation, ReleasedOperation, ScopedKey};
+pub use history::retention::RETENTION_MS;
 pub use ledger::{Books, Ledger, Totals};
-pub use mailbox::{MESSAGE_BYTES_MAX, MESSAGES_MAX, OrderMessage};
-pub use movement::{Clearing, Draw, Movement, Payout};
-pub use order::{BODY_BYTES_MAX, Order};
-pub use order_kind::{OrderKind, SubKind};
-pub use outcome::{Answer, Decided, Outcome, Posted, Said};
-pub use payment_meter::MeterReading;
-pub use plant::Plant;
-pub use product::{
+pub use model::amount::{AMOUNT_MAX, Amount, Currency};
+pub use model::annotation::{
+    Annotation, AnnotationError, BATCH_KEY, MEMO_BYTES_MAX, METADATA_BYTES_MAX, METADATA_PAIRS_MAX,
+};
+pub use model::batch::{
+    Attachments, Batch, BatchError, Command, Deferral, Deferred, Head, Leg, Request,
+};
+pub use model::blockers::{Blocker, Blockers};
+pub use model::event::{
+    Event, EventFilter, EventId, EventKey, EventPlace, Notice, REPORT_BYTES_MAX,
+};
+pub use model::id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
+pub use model::key::{KEY_SKEW_MS, Key, Operation, ReleasedOperation, ScopedKey};
+pub use model::order_kind::{OrderKind, SubKind};
+pub use model::outcome::{Answer, Decided, Outcome, Posted, Said};
+pub use model::rejection::{Limit, Rejection, ReleasedRejection};
+pub use model::service_order_state::ServiceOrderState;
+pub use model::service_stage::ServiceStage;
+pub use model::slots::{SHARDS_MAX, SLOTS, Shards, Slot};
+pub use orders::execution::{FinancedPayment, Financing};
+pub use orders::mailbox::{MESSAGE_BYTES_MAX, MESSAGES_MAX, OrderMessage};
+pub use orders::movement::{Clearing, Draw, Movement, Payout};
+pub use orders::order::{BODY_BYTES_MAX, Order};
+pub use orders::product::{
     EventRules, Input, Links, NoProducts, OrdersOfAccount, Present, Product, Products, Purpose,
     RefundWatch, Successor, Trigger,
 };
-pub use protection::{Debit, DebitId, Guard};
-pub use receivables::Receivables;
-pub use rejection::{Limit, Rejection, ReleasedRejection};
-pub use retention::RETENTION_MS;
-pub use risk_history::RiskRecord;
-pub use service_order_state::ServiceOrderState;
-pub use service_stage::ServiceStage;
-pub use slots::{SHARDS_MAX, SLOTS, Shards, Slot};
-pub use standing::{Disagreement, Standing, disagreements, parts};
-pub use step::{Effect, Making, NOTE_BYTES_MAX, Next, Report, Spending, Step};
+pub use orders::receivables::Receivables;
+pub use orders::step::{Effect, Making, NOTE_BYTES_MAX, Next, Report, Spending, Step};
+pub use plant::Plant;
+pub use query::risk_history::RiskRecord;
+pub use snapshot::consistency::{Disagreement, Standing, disagreements, parts};
+pub use snapshot::cut_image::{CUT_IMAGE_MS_MAX, CutImage, Recount};
+pub use snapshot::cuts::{CUT_MS_MAX, CUTS_MAX, Cut, Discrepancy, compare};
+pub use snapshot::image::{Image, ImagePage, Restore};

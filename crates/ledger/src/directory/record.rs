@@ -2,7 +2,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::id::{AccountId, TenantId, Time};
+use crate::model::id::{AccountId, TenantId, Time};
 
 /// Bytes of a table's, tenant's, key's or alias's name at the most.
 pub const NAME_BYTES_MAX: usize = 64;

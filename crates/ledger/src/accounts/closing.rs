@@ -1,0 +1,119 @@
+//! What the ledger does for the product that closes wallets.
+//!
+//! The *closing freeze* stops a wallet's payments while it waits for a forced close. Unlike other
+//! freezes, it lets the wallet pay its debts.
+
+use crate::accounts::account::{Account, AccountKind, Authority, Freezes};
+use crate::ledger::Ledger;
+use crate::model::batch::Leg;
+use crate::model::blockers::Blockers;
+use crate::model::id::{AccountId, OrderId};
+use crate::model::order_kind::SubKind;
+use crate::orders::mailbox::MessageKind;
+use crate::orders::movement::Payout;
+use crate::orders::order::Order;
+use crate::orders::product::Present;
+
+/// A change to a wallet that is being closed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Closing {
+    /// Places the closing freeze.
+    Freeze,
+    /// Lifts it.
+    Unfreeze,
+    /// Closes the wallet, if the step has emptied it.
+    Close,
+}
+
+impl Present<'_> {
+    /// What keeps an account open. Dormant orders count only if [`crate::Product::closes`] has named the account.
+    #[must_use]
+    pub fn blockers(self, account: &Account) -> Blockers {
+        self.ledger.blockers(account)
+    }
+}
+
+impl Freezes {
+    /// The freezes that stop an order from taking money. Only a court stops the sweep of a forced close.
+    pub(crate) fn against(self, order: &Order) -> Self {
+        if order.id.product() == Some(SubKind::Closure.into()) {
+            Self::default().with(Authority::Judicial, self.of(Authority::Judicial))
+        } else if order.kind() == AccountKind::CreditLine {
+            self.with_closing(false)
+        } else {
+            self
+        }
+    }
+}
+
+impl Ledger {
+    pub(crate) fn change_closing(&mut self, order: &Order, id: AccountId, change: Closing) {
+        let Some(account) = self.owned(&id, order.tenant).ok().filter(|it| !it.closed) else {
+            return;
+        };
+        let freezes = account.freezes.with_closing(change == Closing::Freeze);
+        let closed = change == Closing::Close && account.posted == 0;
+        self.write_account(Account { freezes, closed, ..account.changed() }, None);
+        if closed {
+            self.finish_close(&account);
+        }
+    }
+
+    /// Lists an account as closed. Each of its credit lines gets an empty message from itself, and cancels its limit.
+    pub(crate) fn finish_close(&mut self, account: &Account) {
+        self.list_account(&account.id);
+        let product = self.products.product(SubKind::CreditLine.into());
+        let Some(find) = product.and_then(|product| product.of_account()) else { return };
+        for id in find(&self.directory, account.tenant, account.id) {
+            if let Some(line) = self.orders.get(&id).cloned() {
+                self.send_message(&line, id, MessageKind::Sent, &[]);
+            }
+        }
+    }
+
+    /// Runs an order's transfer. If it pays a service order, the closing freeze is lifted meanwhile,
+    /// so that plain transfers need no check for this case.
+    pub(crate) fn past_closing_freeze<T>(
+        &mut self,
+        leg: Leg,
+        transfer: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let payee = OrderId::of_payee(leg.credit).and_then(OrderId::product);
+        let is_lifted =
+            payee == Some(SubKind::ServiceOrder.into()) && self.set_closing(leg.debit, false);
+        let result = transfer(self);
+        if is_lifted {
+            self.set_closing(leg.debit, true);
+        }
+        result
+    }
+
+    /// Returns whether that changed the account.
+    fn set_closing(&mut self, id: AccountId, is_closing: bool) -> bool {
+        let Ok(account) = self.payee(&id) else { return false };
+        let freezes = account.freezes.with_closing(is_closing);
+        self.write_account(Account { freezes, ..account }, None);
+        freezes != account.freezes
+    }
+
+    /// Gives a withdrawal that a bank declined back to the closure that made it, if one did.
+    /// The journal has credited their control account already.
+    pub(crate) fn return_to_closure(
+        &mut self,
+        from: &Order,
+        Payout { receiver, amount }: Payout,
+    ) -> bool {
+        let id =
+            OrderId::of_payee(receiver).filter(|id| id.product() == Some(SubKind::Closure.into()));
+        let is_its = |closure: &&Order| {
+            from.kind() == AccountKind::Repayment
+                && (from.tenant, from.currency) == (closure.tenant, closure.currency)
+        };
+        let Some(closure) = id.and_then(|id| self.orders.get(&id)).filter(is_its) else {
+            return false;
+        };
+        let Some(balance) = closure.balance.checked_add(amount.minor()) else { return false };
+        self.orders.put(Order { balance, ..closure.clone() });
+        true
+    }
+}

@@ -1,0 +1,99 @@
+//! Tenant isolation: which tenants may pay each other.
+//!
+//! The rules are directory records, which the meta group sends to every shard. Only the payee's
+//! shard knows the payee's tenant, so it decides, and a cross-shard payment carries its [`Origin`].
+//! A withdrawn permission keeps the time at which it ended, so that earlier holds and orders complete.
+//!
+//! Invariants:
+//! - A payee that the payer may not pay gives exactly the result of one that does not exist.
+//! - Refunds, returns and reversals are never refused because of a tenant.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::account::Account;
+use crate::directory::{Directory, LEVEL_2, Name, Record};
+use crate::ledger::Ledger;
+use crate::model::id::{AccountId, TenantId, Time};
+use crate::model::rejection::Rejection;
+
+/// The operator funds tenants' accounts and pays out unclaimed money, so it may pay anybody.
+pub(crate) const OPERATOR: TenantId = TenantId(0);
+
+/// The paying side of a payment, as tenant isolation sees it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct Origin {
+    /// The paying tenant.
+    pub tenant: TenantId,
+    /// When the hold or order that pays was opened. The end of time for a new payment.
+    pub agreed_at: Time,
+}
+
+impl Directory {
+    fn allows(&self, origin: Origin, payee: TenantId) -> bool {
+        let names = [Name::AllTenants, Name::tenant_pair(origin.tenant, payee)];
+        !self.isolates_tenants()
+            || names.iter().filter_map(|name| self.get(name)).any(|record| {
+                *record == Record::Allowed
+                    || matches!(record, Record::AllowedUntil(end) if origin.agreed_at <= *end)
+            })
+    }
+}
+
+impl Ledger {
+    /// The origin of a tenant's payment, or `None` if it may go to any tenant.
+    #[inline]
+    pub(crate) fn origin(&self, tenant: TenantId, agreed_at: Option<Time>) -> Option<Origin> {
+        let agreed_at = agreed_at.unwrap_or(Time(u64::MAX));
+        (tenant != OPERATOR && self.directory.isolates_tenants())
+            .then_some(Origin { tenant, agreed_at })
+    }
+
+    #[inline]
+    pub(crate) fn may_pay(&self, origin: Option<Origin>, payee: TenantId) -> bool {
+        origin.is_none_or(|origin| origin.tenant == payee || self.directory.allows(origin, payee))
+    }
+
+    /// Must come before every other check of the payee, which would reveal its state.
+    #[inline]
+    pub(crate) fn check_visible(
+        &self,
+        origin: Option<Origin>,
+        payee: &Account,
+    ) -> Result<(), Rejection> {
+        if self.may_pay(origin, payee.tenant) { Ok(()) } else { Err(Rejection::AccountNotFound) }
+    }
+
+    /// Rejects an isolated tenant's payout early if this shard knows that it would end up unclaimed.
+    pub(crate) fn check_receiver(
+        &self,
+        origin: Option<Origin>,
+        receiver: &AccountId,
+    ) -> Result<(), Rejection> {
+        if origin.is_none() || !self.is_here(receiver) {
+            return Ok(());
+        }
+        self.check_visible(origin, &self.payee(receiver)?)
+    }
+
+    /// Grants or withdraws a permission in the meta group. Repeating either changes nothing.
+    pub(crate) fn set_permission(&mut self, name: &Name, allow: bool) -> Result<(), Rejection> {
+        if self.directory.level() < LEVEL_2 {
+            return Err(Rejection::InvalidCommand);
+        }
+        let is_allowed = if *name == Name::AllTenants {
+            !self.directory.isolates_tenants()
+        } else {
+            self.directory.get(name) == Some(&Record::Allowed)
+        };
+        if is_allowed == allow {
+            return Ok(());
+        }
+        if !self.directory.has_room(name) {
+            return Err(Rejection::DirectoryFull);
+        }
+
+        let record = if allow { Record::Allowed } else { Record::AllowedUntil(self.now) };
+        self.write_record(name, &record);
+        Ok(())
+    }
+}

@@ -1,0 +1,151 @@
+//! Opening, freezing and closing accounts.
+
+use crate::accounts::account::{Account, AccountKind, Authority, FreezeScope, Side};
+use crate::accounts::buckets::Buckets;
+use crate::directory::LEVEL_2;
+use crate::history::journal::{Journal, JournalKind, PostedLeg};
+use crate::ledger::Ledger;
+use crate::model::amount::{Amount, Currency};
+use crate::model::blockers::{Blocker, Blockers};
+use crate::model::id::{AccountId, OrderId, TenantId};
+use crate::model::rejection::Rejection;
+
+impl Ledger {
+    /// Opens an account. An opening balance is owed to its owner and comes from outside: the shard's opening account
+    /// is debited.
+    pub(crate) fn open(
+        &mut self,
+        position: u16,
+        tenant: TenantId,
+        (id, currency, kind): (AccountId, Currency, AccountKind),
+        (opening, protected): (Option<Amount>, Option<bool>),
+    ) -> Result<(), Rejection> {
+        let is_reserved = AccountKind::reserves(id) || OrderId::of_payee(id).is_some();
+        if kind.is_system() || is_reserved || !self.is_here(&id) {
+            return Err(Rejection::InvalidCommand);
+        }
+        if self.accounts.contains(&id) {
+            return Err(Rejection::AccountExists);
+        }
+        let protected = protected.unwrap_or_else(|| self.directory.protects_by_default(tenant));
+        let account = Account { protected, ..Account::new(id, tenant, currency, kind, self.now) };
+        let Some(amount) = opening else {
+            self.write_account(account, None);
+            self.list_account(&id);
+            return Ok(());
+        };
+        let debit =
+            self.system_account(AccountKind::Opening, currency).moved(Side::Debit, amount)?;
+        let credit = account.after_credit(amount)?;
+
+        let legs = [PostedLeg::new(debit, credit, amount)];
+        self.write(position, &Journal::new(JournalKind::Opening, &legs));
+        self.list_account(&id);
+        Ok(())
+    }
+
+    pub(crate) fn freeze_account(
+        &mut self,
+        tenant: TenantId,
+        id: AccountId,
+        authority: Authority,
+        scope: FreezeScope,
+    ) -> Result<(), Rejection> {
+        let account = self.owned(&id, tenant)?;
+        account.check_open()?;
+
+        self.write_account(account.after_freeze(authority, Some(scope)), None);
+        Ok(())
+    }
+
+    pub(crate) fn unfreeze_account(
+        &mut self,
+        tenant: TenantId,
+        id: AccountId,
+        authority: Authority,
+    ) -> Result<(), Rejection> {
+        let account = self.owned(&id, tenant)?;
+        account.check_open()?;
+        account.freezes.of(authority).ok_or(Rejection::NotFrozen)?;
+        if authority == Authority::Risk && account.freezes.has_operator_risk() {
+            return Err(Rejection::AccountFrozen);
+        }
+
+        self.write_account(account.after_freeze(authority, None), None);
+        Ok(())
+    }
+
+    /// Sets or lifts a risk freeze as the operator. Level 1 does not record who placed it.
+    pub(crate) fn operator_freeze(
+        &mut self,
+        tenant: TenantId,
+        id: AccountId,
+        scope: Option<FreezeScope>,
+    ) -> Result<(), Rejection> {
+        let account = self.owned(&id, tenant)?;
+        account.check_open()?;
+        scope
+            .or(account.freezes.with_closing(false).of(Authority::Risk))
+            .ok_or(Rejection::NotFrozen)?;
+
+        let after = if self.directory.level() >= LEVEL_2 {
+            account.after_operator_freeze(scope)
+        } else {
+            account.after_freeze(Authority::Risk, scope)
+        };
+        self.write_account(after, None);
+        Ok(())
+    }
+
+    pub(crate) fn close(&mut self, tenant: TenantId, id: AccountId) -> Result<(), Rejection> {
+        let account = self.owned(&id, tenant)?;
+        account.check_open()?;
+        let blockers = self.blockers(&account);
+        if !blockers.is_empty() {
+            return Err(Rejection::AccountInUse { blockers });
+        }
+
+        self.write_account(account.after_close(), None);
+        self.finish_close(&account);
+        Ok(())
+    }
+
+    /// What keeps an account open. Of the orders on other shards only those are known here that it has sent, and what has just fallen due
+    /// counts until its turn comes.
+    pub(crate) fn blockers(&self, account: &Account) -> Blockers {
+        let awaits = |kind| self.orders.await_account(account, kind);
+        let found = Blocker::ALL.into_iter().filter(|blocker| match blocker {
+            Blocker::Balance => account.posted != 0,
+            Blocker::Holds => account.held != 0 || account.holds != 0,
+            Blocker::Payments => self.channels.has_pending(&account.id),
+            Blocker::Charges => awaits(AccountKind::Charge),
+            Blocker::Repayments => awaits(AccountKind::Repayment),
+            Blocker::Offers => awaits(AccountKind::Offer),
+            Blocker::Unclaimed => awaits(AccountKind::Unclaimed),
+            Blocker::Buckets => account.id.buckets() != Buckets::ONE,
+            Blocker::Sent => self.sent.has_any(&account.id),
+        });
+        let added = [
+            (AccountKind::CreditLine, Blockers::DEBT),
+            (AccountKind::ServiceOrder, Blockers::SERVICE_ORDERS),
+        ];
+        let added = added.into_iter().filter(|(kind, _)| awaits(*kind));
+        added.map(|(_, blocker)| blocker).fold(found.collect(), Blockers::union)
+    }
+
+    /// An account has paid an order, here or on another shard.
+    #[cold]
+    pub(crate) fn keep_payer(&mut self, payer: AccountId, order: OrderId) {
+        if self.products.of(order).is_some_and(|product| product.keeps_payer()) {
+            self.sent.paid(payer, order);
+        }
+    }
+
+    /// The shard's own account of a kind, as it is or as it will begin.
+    pub(crate) fn system_account(&self, kind: AccountKind, currency: Currency) -> Account {
+        let slot = self.books.shards.first_slot(self.books.shard);
+        let id = kind.system_id(currency, slot);
+        let begun = || Account::new(id, TenantId(0), currency, kind, self.now);
+        self.accounts.get(&id).map_or_else(begun, |stored| stored.account)
+    }
+}

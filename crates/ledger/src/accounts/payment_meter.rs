@@ -1,0 +1,80 @@
+//! The payment meter: a counter in an account, which a product reads like an odometer.
+//!
+//! A product that wants to know how often a customer pays starts the meter with
+//! [`crate::Effect::Meter`], and compares readings. A payment thus wakes no order and reads no disk.
+//! An account without a meter stores nothing, and its payments cost one branch.
+
+use crate::accounts::account::{Account, AccountKind};
+use crate::history::journal::{Journal, JournalKind, Posting};
+use crate::ledger::Ledger;
+use crate::model::id::{AccountId, OrderId};
+
+/// A meter's count, which wraps around. It is kept as bytes because an aligned `u16` would add 16 bytes to every account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MeterReading([u8; 2]);
+
+impl MeterReading {
+    pub(crate) const fn new(count: u16) -> Self {
+        Self(count.to_le_bytes())
+    }
+
+    /// The count.
+    #[must_use]
+    pub const fn count(self) -> u16 {
+        u16::from_le_bytes(self.0)
+    }
+}
+
+/// How a debit or a credit moves the meter. Money sent to a bank card is no payment, and one that
+/// another shard returns is taken back.
+fn meter_change(kind: JournalKind, is_credit: bool, counter: AccountId) -> i16 {
+    match kind {
+        JournalKind::Transfer | JournalKind::Post | JournalKind::Order => {
+            let order = OrderId::of_payee(counter).and_then(OrderId::kind);
+            i16::from(!is_credit && order != Some(AccountKind::Repayment))
+        }
+        JournalKind::Return if is_credit => -1,
+        JournalKind::Return
+        | JournalKind::Opening
+        | JournalKind::Reversal
+        | JournalKind::Refund => 0,
+    }
+}
+
+impl Posting {
+    /// What this posting adds to its account's payment meter, or would add if there were one.
+    #[must_use]
+    pub fn meter_change(&self) -> i16 {
+        meter_change(self.kind, self.key.is_credit(), self.counter)
+    }
+}
+
+impl Ledger {
+    /// Gives an account a meter that reads zero.
+    pub(crate) fn start_meter(&mut self, id: AccountId) {
+        self.set_meter(id, |_| Some(0));
+    }
+
+    /// Counts a journal that has been written. Its legs carry the readings from before it.
+    #[cold]
+    pub(crate) fn meter_journal(&mut self, journal: &Journal<'_>) {
+        for leg in journal.legs {
+            let payee = leg.remote.map_or(leg.credit.id, |remote| remote.account);
+            for (account, is_credit) in [(&leg.debit, false), (&leg.credit, true)] {
+                let change = meter_change(journal.kind, is_credit, payee);
+                if account.payments.is_some() && change != 0 {
+                    self.set_meter(account.id, |reading| {
+                        Some(reading?.wrapping_add_signed(change))
+                    });
+                }
+            }
+        }
+    }
+
+    fn set_meter(&mut self, id: AccountId, next: impl FnOnce(Option<u16>) -> Option<u16>) {
+        if let Some(account) = self.accounts.get(&id).map(|stored| stored.account) {
+            let payments = next(account.payments.map(MeterReading::count)).map(MeterReading::new);
+            self.write_account(Account { payments, ..account }, None);
+        }
+    }
+}

@@ -1,0 +1,214 @@
+//! Protected wallets: accounts whose every debit needs the approval of the business rules.
+//!
+//! The ledger knows only a flag on the account. The password, limits and authorizations are in one
+//! order, the wallet's *record*, which the [`Guard`] reads. [`Ledger::approve`] is the last check
+//! before a wallet's money is moved or held, whether a command or a product's step asks for it.
+//!
+//! Invariants:
+//! - A debit and the change to the record are one entry. A rejected request changes neither.
+//! - A protected wallet without a record cannot pay.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::account::Account;
+use crate::directory::{Directory, Name, Record};
+use crate::history::journal::PostedLeg;
+use crate::ledger::Ledger;
+use crate::model::amount::Amount;
+use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
+use crate::model::rejection::Rejection;
+use crate::orders::order::Order;
+use crate::orders::product::Present;
+use crate::orders::step::Report;
+
+/// How long after a debit its return from another shard is expected at the latest.
+const RETURN_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// The rules of protected wallets. Bodies must stay within [`crate::BODY_BYTES_MAX`].
+pub trait Guard {
+    /// The id of a wallet's record.
+    fn record(&self, tenant: TenantId, wallet: AccountId) -> OrderId;
+
+    /// The wallet whose record an order is, or may rewrite.
+    fn wallet(&self, order: &Order) -> Option<AccountId>;
+
+    /// Whether the record has itself approved whatever this order takes from a wallet.
+    fn has_approved(&self, order: &Order, wallet: AccountId) -> bool;
+
+    /// Approves and counts a debit. Returns the record's new body, and an event.
+    ///
+    /// # Errors
+    /// When the debit is not authorized, or is over a limit.
+    fn approve(
+        &self,
+        record: &Order,
+        debit: &Debit,
+        present: Present<'_>,
+    ) -> Result<(Vec<u8>, Option<Report>), Rejection>;
+
+    /// The record's new body after `minor` units of an approved debit came back, if it changes.
+    fn release(&self, record: &Order, debit: DebitId, minor: u64) -> Option<Vec<u8>>;
+}
+
+/// Money that is about to leave a protected wallet, or to be held in it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Debit {
+    /// The account or order that is paid.
+    pub payee: AccountId,
+    /// What the wallet pays.
+    pub amount: Amount,
+    /// The amount that the caller asked for. It is larger if an order pays a part itself.
+    pub requested: Amount,
+    /// The debit's name and until when it can come back, if it can.
+    pub revocable: Option<(DebitId, Time)>,
+}
+
+/// Names a debit that can come back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum DebitId {
+    /// A hold, whose rest is released.
+    Hold(HoldId),
+    /// A transfer's leg, which another shard may refuse.
+    Leg(TransferId, u8),
+}
+
+/// Whether a debit has yet to pass the guard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Approval {
+    Needed,
+    /// See [`Guard::has_approved`].
+    Given,
+}
+
+impl Debit {
+    pub(crate) const fn new(payee: AccountId, amount: Amount) -> Self {
+        Self { payee, amount, requested: amount, revocable: None }
+    }
+}
+
+impl Directory {
+    /// Whether a tenant's new accounts are protected unless the caller says otherwise.
+    #[must_use]
+    pub fn protects_by_default(&self, tenant: TenantId) -> bool {
+        self.get(&Name::ProtectedByDefault(tenant)) == Some(&Record::Switch(true))
+    }
+}
+
+impl Present<'_> {
+    /// Whether an account of this shard is a protected wallet.
+    #[must_use]
+    pub fn is_protected(self, account: AccountId) -> bool {
+        self.ledger.protected_wallet(account).is_some()
+    }
+}
+
+impl Ledger {
+    /// [`Self::approve`] for the legs of a journal.
+    #[inline]
+    pub(crate) fn approve_legs(
+        &mut self,
+        position: u16,
+        legs: &[PostedLeg],
+        approval: Approval,
+    ) -> Result<(), Rejection> {
+        if legs.iter().any(|leg| leg.debit.protected) && approval == Approval::Needed {
+            return self.approve(&self.debits(position, legs));
+        }
+        Ok(())
+    }
+
+    /// [`Self::approve`] for one debit.
+    #[inline]
+    pub(crate) fn approve_debit(
+        &mut self,
+        payer: &Account,
+        debit: Debit,
+        approval: Approval,
+    ) -> Result<(), Rejection> {
+        if payer.protected && approval == Approval::Needed {
+            return self.approve(&[(*payer, debit)]);
+        }
+        Ok(())
+    }
+
+    /// Whether an order needs approval to take money from an account.
+    pub(crate) fn approval_of(&self, order: &Order, payer: AccountId) -> Approval {
+        let guard = self.protected_wallet(payer).and(self.products.guard());
+        if guard.is_some_and(|guard| guard.has_approved(order, payer)) {
+            Approval::Given
+        } else {
+            Approval::Needed
+        }
+    }
+
+    #[cold]
+    fn debits(&self, position: u16, legs: &[PostedLeg]) -> Vec<(Account, Debit)> {
+        let debit = |(leg, number): (&PostedLeg, u8)| {
+            let payee = leg.remote.map_or(leg.credit.id, |remote| remote.account);
+            let id = DebitId::Leg(self.transfer_at(position), number);
+            let revocable = (!self.is_here(&payee)).then_some((id, self.now.plus_ms(RETURN_MS)));
+            (leg.debit, Debit { revocable, ..Debit::new(payee, leg.amount) })
+        };
+        legs.iter().zip(0..).filter(|(leg, _)| leg.debit.protected).map(debit).collect()
+    }
+
+    /// Approves all debits of a request, or none. Nothing may fail after it has succeeded.
+    ///
+    /// Each approval is written at once, because the next debit may count against the same limit.
+    #[cold]
+    fn approve(&mut self, debits: &[(Account, Debit)]) -> Result<(), Rejection> {
+        let mut approved = Vec::with_capacity(debits.len());
+        let result = debits.iter().try_for_each(|(wallet, debit)| {
+            let (guard, record) = self.record_of(wallet).ok_or(Rejection::PasswordNotSet)?;
+            let (body, event) = guard.approve(&record, debit, self.present())?;
+            self.orders.put(Order { body: body.into(), ..record.clone() });
+            approved.push((record, event));
+            Ok(())
+        });
+        if result.is_err() {
+            approved.into_iter().rev().for_each(|(before, _)| self.orders.put(before));
+            return result;
+        }
+        for (record, event) in &approved {
+            event.iter().for_each(|event| self.send_report(record, event));
+        }
+        Ok(())
+    }
+
+    /// Takes money that came back to an account off its limits, if it is protected.
+    pub(crate) fn release_debit(&mut self, payer: AccountId, debit: DebitId, minor: u64) {
+        if let Some(wallet) = self.protected_wallet(payer)
+            && let Some((guard, record)) = self.record_of(wallet)
+            && let Some(body) = guard.release(&record, debit, minor)
+        {
+            self.orders.put(Order { body: body.into(), ..record });
+        }
+    }
+
+    /// Expires a protected wallet's holds before its record is read, because that changes the record.
+    pub(crate) fn touch_record(&mut self, id: OrderId) {
+        if self.holds.first_due(self.now).is_some()
+            && let Some((guard, order)) = self.products.guard().zip(self.orders.get(&id))
+            && let Some(wallet) = guard.wallet(order)
+            && self.protected_wallet(wallet).is_some()
+        {
+            self.touch_account(wallet);
+        }
+    }
+
+    pub(crate) fn set_protected(&mut self, id: AccountId, protected: bool) {
+        if let Ok(account) = self.payee(&id) {
+            self.write_account(account.after_protect(protected), None);
+        }
+    }
+
+    fn protected_wallet(&self, id: AccountId) -> Option<&Account> {
+        self.accounts.get(&id).map(|stored| &stored.account).filter(|account| account.protected)
+    }
+
+    fn record_of(&self, wallet: &Account) -> Option<(&'static dyn Guard, Order)> {
+        let guard = self.products.guard()?;
+        let record = self.orders.get(&guard.record(wallet.tenant, wallet.id))?;
+        Some((guard, record.clone()))
+    }
+}

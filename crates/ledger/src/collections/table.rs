@@ -1,0 +1,252 @@
+//! A table of records by id, in pages that a checkpoint can keep while the ledger goes on.
+//!
+//! Records lie in pages of [`PAGE_ROWS`]; an image of the table is a copy of the pages' handles, so taking one of ten million accounts
+//! costs a few milliseconds. While an image holds a page, what is written to it is kept beside it ([`leaf`]).
+
+use std::hash::Hash;
+use std::hint::black_box;
+use std::sync::Arc;
+
+use crate::collections::index::{Index, Place};
+
+mod leaf;
+
+use leaf::Leaf;
+
+/// Rows in a page: 12 KiB of accounts.
+pub(crate) const PAGE_ROWS: usize = 128;
+
+/// One page: a row is empty after its record was removed.
+pub(crate) type Page<V> = Vec<Option<V>>;
+
+/// What has an id of its own.
+pub(crate) trait Record: Clone {
+    type Id: Hash + Eq + Copy;
+
+    fn id(&self) -> Self::Id;
+}
+
+/// Records by id. Its order is the order of insertion, never the hash's.
+#[derive(Clone, Debug)]
+pub(crate) struct Table<V> {
+    index: Index,
+    pages: Vec<Leaf<V>>,
+    free: Vec<u32>,
+    len: usize,
+}
+
+impl<V: Record> Table<V> {
+    pub(crate) fn new() -> Self {
+        Self { index: Index::new(0), pages: Vec::new(), free: Vec::new(), len: 0 }
+    }
+
+    /// With an index for so many records.
+    pub(crate) fn with_room(records: usize) -> Self {
+        Self { index: Index::grown_for(records), ..Self::new() }
+    }
+
+    pub(crate) const fn len(&self) -> usize {
+        self.len
+    }
+
+    pub(crate) fn contains(&self, id: &V::Id) -> bool {
+        self.get(id).is_some()
+    }
+
+    pub(crate) fn get(&self, id: &V::Id) -> Option<&V> {
+        self.find(id).map(|(_, record)| record)
+    }
+
+    /// Brings the records of some ids into the processor's cache, all of them before any is asked for. They lie all over the memory: a
+    /// processor that has only look-ups to do waits for many of them at once, and for each alone when it has other work between.
+    pub(crate) fn prefetch(&self, ids: &[Place])
+    where
+        V: Copy,
+    {
+        // Slots, pages, records: each is needed for the next.
+        self.index.prefetch(ids);
+        let mut rows = Vec::with_capacity(ids.len());
+        rows.extend(ids.iter().filter_map(|id| self.index.find(*id, |_| true)).map(place));
+        let mut cells: Vec<&Option<V>> = Vec::with_capacity(ids.len());
+        cells.extend(rows.into_iter().filter_map(|(page, row)| self.pages.get(page)?.cell(row)));
+        for cell in cells {
+            black_box(*cell);
+        }
+    }
+
+    /// Writes a record, new or not.
+    ///
+    /// # Panics
+    /// At 2^32 records.
+    pub(crate) fn put(&mut self, record: V) {
+        self.change(record.id(), |_| record);
+    }
+
+    /// Adds records that are certainly not there: nothing is looked up.
+    ///
+    /// # Panics
+    /// At 2^32 records.
+    pub(crate) fn append(&mut self, records: Vec<V>) {
+        let places: Vec<Place> = records.iter().map(|record| Place::of(&record.id())).collect();
+        self.index.prefetch(&places);
+        let mut records = records.into_iter().zip(places);
+        while records.len() > 0 {
+            let before = self.page_with_room().saturating_mul(PAGE_ROWS);
+            let page = self.pages.last_mut().expect("just made sure of one").page_mut();
+            let room = PAGE_ROWS.saturating_sub(page.len());
+            for (record, place) in records.by_ref().take(room) {
+                self.index.insert(place, row_number(before, page.len()));
+                self.len = self.len.saturating_add(1);
+                page.push(Some(record));
+            }
+        }
+    }
+
+    /// Writes what becomes of a record, which may not have been there: one look-up instead of two.
+    ///
+    /// # Panics
+    /// At 2^32 records.
+    pub(crate) fn change(&mut self, id: V::Id, becomes: impl FnOnce(Option<&V>) -> V) {
+        let row = self.row(&id).unwrap_or_else(|| {
+            let row = self.free_row();
+            self.index.insert(Place::of(&id), row);
+            self.len = self.len.saturating_add(1);
+            row
+        });
+        let cell = self.cell(row);
+        *cell = Some(becomes(cell.as_ref()));
+    }
+
+    pub(crate) fn remove(&mut self, id: &V::Id) -> Option<V> {
+        let row = self.row(id)?;
+        self.index.remove(Place::of(id), row);
+        self.free.push(row);
+        self.len = self.len.saturating_sub(1);
+        self.cell(row).take()
+    }
+
+    /// All records, in the order of their rows.
+    pub(crate) fn values(&self) -> impl Iterator<Item = &V> {
+        self.pages.iter().flat_map(Leaf::cells).flatten()
+    }
+
+    /// The pages as they are now: cheap, and unchanged by what is written later.
+    pub(crate) fn image(&mut self) -> Vec<Arc<Page<V>>> {
+        self.pages.iter_mut().map(Leaf::share).collect()
+    }
+
+    fn row(&self, id: &V::Id) -> Option<u32> {
+        self.find(id).map(|(row, _)| row)
+    }
+
+    pub(crate) fn in_row(&self, row: u32) -> Option<&V> {
+        let (page, inside) = place(row);
+        self.pages.get(page)?.cell(inside)?.as_ref()
+    }
+
+    /// A record and its row.
+    #[inline]
+    pub(crate) fn find(&self, id: &V::Id) -> Option<(u32, &V)> {
+        self.index.find_map(Place::of(id), |row| {
+            let (page, inside) = place(row);
+            let record = self.pages.get(page)?.cell(inside)?.as_ref()?;
+            (record.id() == *id).then_some((row, record))
+        })
+    }
+
+    fn free_row(&mut self) -> u32 {
+        if let Some(row) = self.free.pop() {
+            return row;
+        }
+        let before = self.page_with_room().saturating_mul(PAGE_ROWS);
+        let page = self.pages.last_mut().expect("just made sure of one").page_mut();
+        let row = row_number(before, page.len());
+        page.push(None);
+        row
+    }
+
+    /// Makes sure that the last page has room for a row, and says which page that is.
+    fn page_with_room(&mut self) -> usize {
+        let is_full = self.pages.last().is_none_or(|leaf| leaf.len() == PAGE_ROWS);
+        if is_full {
+            self.pages.push(Leaf::new());
+        }
+        self.pages.len().saturating_sub(1)
+    }
+
+    fn cell(&mut self, row: u32) -> &mut Option<V> {
+        let (page, row) = place(row);
+        let page = self.pages.get_mut(page).expect("a row lies in a page");
+        page.cell_mut(row)
+    }
+}
+
+/// The record in a row of an image.
+pub(crate) fn in_row<V>(image: &[Arc<Page<V>>], row: u32) -> Option<&V> {
+    let (page, row) = place(row);
+    image.get(page)?.get(row)?.as_ref()
+}
+
+/// The records of an image, each with its row.
+pub(crate) fn rows<V>(image: &[Arc<Page<V>>]) -> impl Iterator<Item = (u32, &V)> {
+    // Every page but the last one is full.
+    let rows = image.iter().flat_map(|page| page.iter());
+    (0_u32..).zip(rows).filter_map(|(row, record)| Some((row, record.as_ref()?)))
+}
+
+fn row_number(before: usize, in_page: usize) -> u32 {
+    let row = before.saturating_add(in_page);
+    u32::try_from(row).expect("a shard holds fewer than 2^32 records of a kind")
+}
+
+fn place(row: u32) -> (usize, usize) {
+    let row = usize::try_from(row).expect("32 bits fit");
+    (row / PAGE_ROWS, row % PAGE_ROWS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl Record for (u32, u32) {
+        type Id = u32;
+
+        fn id(&self) -> u32 {
+            self.0
+        }
+    }
+
+    #[test]
+    fn what_is_appended_is_found_like_what_is_put() {
+        let mut table = Table::new();
+        table.put((1_000, 0));
+        for first in [0, 100, 300] {
+            table.append((first..first + 90).map(|id| (id, id * 2)).collect());
+        }
+        assert_eq!((table.len(), table.values().count()), (271, 271));
+        assert_eq!((table.get(&1_000), table.get(&389)), (Some(&(1_000, 0)), Some(&(389, 778))));
+        table.put((389, 1));
+        assert_eq!((table.len(), table.get(&389), table.get(&390)), (271, Some(&(389, 1)), None));
+    }
+
+    #[test]
+    fn an_image_does_not_see_what_is_written_later() {
+        let mut table = Table::new();
+        for id in 0..300_u32 {
+            table.put((id, id));
+        }
+        let image = table.image();
+        table.put((7, 1_000));
+        table.remove(&200);
+        table.put((999, 999));
+        let seen = image.iter().flat_map(|page| page.iter().flatten().map(|(_, value)| *value));
+        assert_eq!(seen.collect::<Vec<_>>(), (0..300).collect::<Vec<_>>());
+        assert_eq!(table.get(&7), Some(&(7, 1_000)));
+        assert_eq!(table.get(&200), None);
+        assert_eq!(table.get(&999), Some(&(999, 999)));
+        let rows: usize = table.image().iter().map(|page| page.len()).sum();
+        assert_eq!(rows, 300, "the freed row is used again");
+        assert_eq!(table.len(), 300);
+        assert_eq!(table.values().count(), 300);
+    }
+}

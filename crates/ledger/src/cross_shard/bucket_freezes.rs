@@ -1,0 +1,99 @@
+//! Freezes of merchants whose charges live in buckets on other shards.
+//!
+//! A charge must know whether its merchant is frozen. From feature level 2 on, the merchant's shard
+//! sends each change to the shards of its buckets, which keep a copy and confirm it.
+//!
+//! Invariant: a freeze or unfreeze has no outcome until every one of those shards has confirmed it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::account::{Account, FreezeScope};
+use crate::cross_shard::channels::{Message, Pending};
+use crate::directory::LEVEL_2;
+use crate::ledger::Ledger;
+use crate::model::id::{AccountId, TenantId, TransferId};
+use crate::model::key::ScopedKey;
+
+/// A merchant's freeze, as sent to the shard of one of its buckets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct BucketFreeze {
+    /// The merchant's account.
+    pub merchant: AccountId,
+    /// The merchant's tenant.
+    pub tenant: TenantId,
+    /// The widest of its freezes; `None` when the last one was lifted.
+    pub scope: Option<FreezeScope>,
+    /// The request that waits for the confirmation, if one does.
+    pub request: Option<TransferId>,
+}
+
+impl Ledger {
+    /// The widest freeze that products must respect for an account of this shard, or for a merchant
+    /// with a bucket here.
+    pub(crate) fn freeze_of(&self, id: AccountId, tenant: TenantId) -> Option<FreezeScope> {
+        if !self.is_here(&id) {
+            return self.bucket_freezes.get(&(id, tenant)).copied();
+        }
+        let scope = self.owned(&id, tenant).ok()?.freezes.widest();
+        scope.filter(|_| self.directory.level() >= LEVEL_2)
+    }
+
+    /// Sends the freeze that a request has just changed. Returns whether its key now waits.
+    #[cold]
+    pub(crate) fn await_buckets(
+        &mut self,
+        position: u16,
+        (scoped, fingerprint): (ScopedKey, u128),
+    ) -> bool {
+        if self.directory.level() < LEVEL_2 {
+            return false;
+        }
+        let Ok(account) = self.payee(&AccountId::from_u128(scoped.subject)) else { return false };
+        let request = self.transfer_at(position);
+        let open = self.send_freeze(&account, Some(request));
+        if open != 0 {
+            let (returned, why, reverses, spent_by) = (0, None, None, None);
+            let pending = Pending { scoped, fingerprint, open, returned, why, reverses, spent_by };
+            self.channels.wait(request, pending);
+        }
+        open != 0
+    }
+
+    /// Sends the freezes that were placed at level 1. Runs once, when the shard reaches level 2.
+    pub(crate) fn send_earlier_freezes(&mut self) {
+        let accounts = self.accounts.values().map(|stored| stored.account);
+        let mut frozen: Vec<_> = accounts.filter(|account| account.freezes.stops_debit()).collect();
+        // The table's order differs between replicas.
+        frozen.sort_unstable_by_key(|account| account.id);
+        for account in &frozen {
+            self.send_freeze(account, None);
+        }
+    }
+
+    /// Returns the shards that it was sent to, a bit for each.
+    fn send_freeze(&mut self, account: &Account, request: Option<TransferId>) -> u64 {
+        let (merchant, tenant, scope) = (account.id, account.tenant, account.freezes.widest());
+        let away = merchant.all_buckets().filter(|bucket| !self.is_here(bucket));
+        let peers: BTreeSet<u16> = away.map(|bucket| self.shard_of(&bucket)).collect();
+        let freeze = BucketFreeze { merchant, tenant, scope, request };
+        for peer in &peers {
+            self.channels.send(*peer, Message::Freeze(freeze));
+        }
+        peers.into_iter().fold(0, |bits, peer| bits | 1_u64.checked_shl(peer.into()).unwrap_or(0))
+    }
+
+    pub(crate) fn take_freeze(&mut self, from: u16, freeze: &BucketFreeze) {
+        let BucketFreeze { merchant, tenant, scope, request } = *freeze;
+        let freezes = Arc::make_mut(&mut self.bucket_freezes);
+        match scope {
+            Some(scope) => freezes.insert((merchant, tenant), scope),
+            None => freezes.remove(&(merchant, tenant)),
+        };
+        if let Some(request) = request {
+            self.channels.send(from, Message::FreezeConfirmed(request));
+        }
+    }
+}

@@ -1,0 +1,317 @@
+//! Messages from other shards: money for accounts here, and what became of money from here.
+//!
+//! A message is applied when it is its turn, and then whole: its money, its cursor and its answer are one entry (A6).
+
+use crate::accounts::account::{Account, AccountKind, Side};
+use crate::accounts::protection::DebitId;
+use crate::accounts::transfer::Draft;
+use crate::cross_shard::channels::{Message, Payment, Pending, REFUSED_MAX, Refusal, Turn};
+use crate::history::cold::{Incoming, KeptOutcome};
+use crate::history::journal::{Journal, JournalKind, PostedLeg, Remote};
+use crate::ledger::Ledger;
+use crate::model::amount::Amount;
+use crate::model::id::{OrderId, TenantId, TransferId};
+use crate::model::outcome::{Answer, Outcome, Posted};
+use crate::model::rejection::Rejection;
+use crate::orders::movement::Payout;
+use crate::orders::product::Trigger;
+use crate::plant::Plant;
+use crate::snapshot::cuts::Extent;
+
+impl Ledger {
+    /// Takes a message in, or lets it lie: a duplicate is answered as `replayed`, and one that comes before its turn as
+    /// [`Rejection::InvalidCommand`]; neither changes anything.
+    pub(crate) fn deliver(
+        &mut self,
+        position: u16,
+        tenant: TenantId,
+        (from, acked): (u16, u64),
+        message: Option<&(u64, Message)>,
+    ) -> Answer {
+        let refused = Answer { outcome: Err(Rejection::InvalidCommand), replayed: false };
+        let is_peer = from != self.books.shard && from <= self.books.shards.meta();
+        if tenant != TenantId(0) || !is_peer {
+            return refused;
+        }
+        let posted = Posted { transfer: self.transfer_at(position), at: self.now };
+        let taken = Answer { outcome: Ok(posted), replayed: false };
+        #[cfg(feature = "planted")]
+        self.channels.peer(from).catch_up();
+        let Some((number, message)) = message else {
+            self.channels.peer(from).acknowledge(acked);
+            return taken;
+        };
+        match self.channels.peer(from).turn(*number) {
+            Turn::Gap if Plant::SkipGap.is_on() => {}
+            Turn::Gap => return refused,
+            Turn::Duplicate if Plant::ApplyTwice.is_on() => {}
+            Turn::Duplicate => return Answer { replayed: true, ..taken },
+            Turn::Next => {}
+        }
+        match message {
+            Message::Pay(payment) => {
+                let refusal = self.payment_arrived(position, from, payment);
+                self.unanswered.push((from, *number, refusal));
+            }
+            Message::Settled { from: first, to: last, refused: back } => {
+                let run = (*first, *last);
+                let Some(payments) = self.channels.peer(from).answered(run, back) else {
+                    return refused;
+                };
+                self.channels.peer(from).settle(*last, payments.len());
+                self.settle(position, from, &payments, back);
+            }
+            Message::Record { .. } | Message::Told(_) | Message::Heard { .. } => {
+                if self.take_word(from, message).is_err() {
+                    return refused;
+                }
+            }
+            Message::Notice(notice) => {
+                self.hear(notice);
+                self.unanswered.push((from, *number, None));
+            }
+            Message::Annotation(copy) => {
+                self.store_annotation(copy.0, &copy.1);
+                self.unanswered.push((from, *number, None));
+            }
+            Message::Order(message) => {
+                self.mailbox.0.push_back((**message).clone());
+                self.unanswered.push((from, *number, None));
+            }
+            Message::Freeze(freeze) => self.take_freeze(from, freeze),
+            Message::FreezeConfirmed(request) => {
+                if let Some(done) = self.channels.freeze_confirmed(request, from) {
+                    self.conclude(*request, &done);
+                }
+            }
+            Message::Marker(cut) => self.meet_cut(*cut, Extent::Sums, from),
+            Message::WholeMarker(cut) => self.meet_cut(*cut, Extent::Whole, from),
+            Message::StateMarker { cut, .. } => self.meet_cut(*cut, Extent::State, from),
+        }
+        self.channels.peer(from).applied(*number);
+        self.channels.peer(from).acknowledge(acked);
+        taken
+    }
+
+    /// Credits a payment, or returns why it is refused.
+    #[inline]
+    fn payment_arrived(&mut self, position: u16, from: u16, payment: &Payment) -> Option<Refusal> {
+        self.cuts.arrived(from, payment.currency, payment.amount.minor());
+        let why = self.take_payment(position, from, payment).err()?;
+        if let Some(order) =
+            OrderId::of_payee(payment.debit).filter(|_| payment.financing.is_none())
+        {
+            let payout = Payout { receiver: payment.credit, amount: payment.amount };
+            self.report_not_received(order, (payout, why.rejection().widen()));
+        }
+        Some(why)
+    }
+
+    /// Money from another shard: its shard owes us, and we owe the payee. Of a reversal the payee was the payer: he gets
+    /// his money even when he is frozen, and it stays frozen with the rest.
+    fn take_payment(&mut self, position: u16, from: u16, payment: &Payment) -> Result<(), Refusal> {
+        let Payment { transfer, debit, credit, amount, currency, kind, reverses, .. } = *payment;
+        if let Some(order) = OrderId::of_payee(credit).filter(|_| kind == JournalKind::Order) {
+            return self.take_paid(position, from, (order, payment)).map_err(refusal);
+        }
+        let payee = match OrderId::refunded_lender(credit, kind) {
+            Some(_) => self.system_account(AccountKind::CreditClearing, currency),
+            None => self.payee(&credit).map_err(refusal)?,
+        };
+        self.check_visible(payment.origin, &payee).map_err(refusal)?;
+        if payee.currency != currency {
+            return Err(Refusal::CurrencyMismatch);
+        }
+        let credited = credited(&payee, kind, amount).map_err(refusal)?;
+        let due = self.system_account(AccountKind::DueFrom(from), currency);
+        let due = due.moved(Side::Debit, amount).map_err(refusal)?;
+
+        let legs = [PostedLeg {
+            debit: due,
+            credit: credited,
+            amount,
+            remote: Some(Remote { account: debit, transfer: Some(transfer) }),
+        }];
+        let mut journal = Journal::new(kind, &legs);
+        journal.reverses = reverses;
+        self.write(position, &journal);
+        if payment.is_whole && kind.is_reversible() {
+            let at = self.now;
+            self.recent.keep_incoming(transfer, Incoming { debit, credit, amount, kind, at });
+        } else if kind == JournalKind::Refund
+            && let Some(order) = OrderId::of_payee(debit)
+        {
+            self.tell_refund((order, currency), Payout { receiver: credit, amount });
+        } else if let Some(order) = OrderId::of_payee(debit) {
+            self.report_received(order, Payout { receiver: credit, amount });
+        }
+        Ok(())
+    }
+
+    /// What became of payments from here: those refused go back to their payers, as the legs of one journal.
+    fn settle(
+        &mut self,
+        position: u16,
+        from: u16,
+        payments: &[(u64, Payment)],
+        refused: &[(u64, Refusal)],
+    ) {
+        if let Some((_, first)) = payments.first() {
+            let keys = self.channels.waiting().keys_from(&first.transfer, payments.len());
+            self.channels.waiting().prefetch(&keys);
+            self.recent.prefetch(&keys, None);
+        }
+        let mut returned = Vec::new();
+        let mut refused = refused.iter().peekable();
+        for (number, payment) in payments {
+            let refusal = refused.next_if(|(refused, _)| refused == number).map(|(_, why)| *why);
+            if let Some(refusal) = refusal {
+                self.cuts.returned(from, payment.currency, payment.amount.minor());
+                self.mark_returned(payment);
+                returned.push((*payment, refusal));
+            }
+            self.leg_settled(payment, refusal);
+        }
+        if !returned.is_empty() {
+            self.give_back(position, from, &returned);
+        }
+    }
+
+    /// A journal of its own: the due account is debited, and the payer, whatever has frozen him, gets his money back. A
+    /// payer who is gone does not: it waits in suspense. An order does not either: it waits for whom the order has paid.
+    fn give_back(&mut self, position: u16, from: u16, returned: &[(Payment, Refusal)]) {
+        let mut draft = Draft { ledger: self, accounts: Vec::new() };
+        let mut legs = Vec::with_capacity(returned.len());
+        let mut unclaimed = Vec::new();
+        for (payment, refusal) in returned {
+            let Payment { transfer, debit, credit, amount, currency, .. } = *payment;
+            let due = draft.system(AccountKind::DueTo(from), currency);
+            let due = due.moved(Side::Debit, amount).expect("a due account has no bound");
+            let due = draft.put(due);
+            let order = OrderId::of_payee(debit).filter(|_| payment.financing.is_none());
+            unclaimed.extend(order.map(|order| (order, *payment, refusal.rejection().widen())));
+            let payer = draft.account(&debit).and_then(|payer| back_to(&payer, payment));
+            let payee = payer.unwrap_or_else(|_| {
+                let kind = match (order, payment.financing) {
+                    (_, Some(_)) => AccountKind::CreditClearing,
+                    (Some(_), None) => AccountKind::Unclaimed,
+                    (None, None) => AccountKind::Suspense,
+                };
+                let waits = draft.system(kind, currency);
+                waits.moved(Side::Credit, amount).expect("a shard's own account has no bound")
+            });
+            let payee = draft.put(payee);
+            let remote = Some(Remote { account: credit, transfer: Some(transfer) });
+            legs.push(PostedLeg { debit: due, credit: payee, amount, remote });
+        }
+        self.write(position, &Journal::new(JournalKind::Return, &legs));
+        for (Payment { debit, credit, kind, transfer, leg, amount, .. }, _) in returned {
+            self.release_debit(*debit, DebitId::Leg(*transfer, *leg), amount.minor());
+            if let Some(order) = OrderId::of_payee(*credit).filter(|_| *kind == JournalKind::Order)
+            {
+                self.sent.refused(*debit, order);
+            }
+        }
+        for (order, payment, why) in unclaimed {
+            let Payment { transfer, leg, credit: receiver, amount, currency, .. } = payment;
+            let payout = Payout { receiver, amount };
+            self.keep_unclaimed((transfer, leg), (order, currency), (payout, why));
+        }
+    }
+
+    /// One leg of a request is settled; with the last one the request has its outcome.
+    fn leg_settled(&mut self, payment: &Payment, refused: Option<Refusal>) {
+        if let Some(done) = self.channels.leg_settled(payment, refused) {
+            self.conclude(payment.transfer, &done);
+        }
+    }
+
+    /// Gives a request that waited for other shards its outcome.
+    #[inline]
+    fn conclude(&mut self, transfer: TransferId, done: &Pending) {
+        let outcome = match done.why {
+            Some(why) => Err(Rejection::Returned { why, legs: done.returned }),
+            None => Ok(Posted { transfer, at: self.now }),
+        };
+        if let (Some(reversed), Ok(_)) = (done.reverses, outcome) {
+            self.recent.keep_reversal(self.now, reversed, transfer);
+        }
+        if let Some((order, note)) = done.spent_by.as_deref() {
+            self.orders.unpin(*order);
+            let refused = done.why.map(|why| why.rejection().widen());
+            self.notify_order(order, Trigger::Spent { note, refused });
+        }
+        self.keep_final(done, outcome);
+    }
+
+    /// Stores the outcome of a request that was pending.
+    #[inline]
+    pub(crate) fn keep_final(&mut self, done: &Pending, outcome: Outcome) {
+        let kept = KeptOutcome { fingerprint: done.fingerprint, outcome, at: self.now };
+        self.recent.keep_outcome(done.scoped, kept);
+        self.finals.push((done.scoped, outcome));
+    }
+
+    /// Answers the payments that this batch took in, each channel's in runs.
+    pub(crate) fn answer_peers(&mut self) {
+        let unanswered = std::mem::take(&mut self.unanswered);
+        let mut peers: Vec<u16> = unanswered.iter().map(|(peer, _, _)| *peer).collect();
+        peers.sort_unstable();
+        peers.dedup();
+        for peer in peers {
+            let mut run: Option<Run> = None;
+            for (_, number, refusal) in unanswered.iter().filter(|(from, _, _)| *from == peer) {
+                let open =
+                    run.get_or_insert(Run { from: *number, to: *number, refused: Vec::new() });
+                open.to = *number;
+                let refusal = refusal.filter(|_| !Plant::LoseRefusal.is_on());
+                open.refused.extend(refusal.map(|why| (*number, why)));
+                if open.refused.len() >= REFUSED_MAX {
+                    self.answer_run(peer, run.take());
+                }
+            }
+            self.answer_run(peer, run);
+        }
+    }
+
+    fn answer_run(&mut self, peer: u16, run: Option<Run>) {
+        if let Some(Run { from, to, refused }) = run {
+            self.channels.send(peer, Message::Settled { from, to, refused });
+        }
+    }
+}
+
+/// Payments that are answered together.
+struct Run {
+    from: u64,
+    to: u64,
+    refused: Vec<(u64, Refusal)>,
+}
+
+fn back_to(payer: &Account, payment: &Payment) -> Result<Account, Rejection> {
+    credited(payer, JournalKind::Return, payment.amount)
+}
+
+/// A payee after a payment. What was his before comes back to him whatever has frozen him.
+pub(crate) fn credited(
+    payee: &Account,
+    kind: JournalKind,
+    amount: Amount,
+) -> Result<Account, Rejection> {
+    match kind {
+        JournalKind::Reversal | JournalKind::Return | JournalKind::Refund => {
+            payee.check_open()?;
+            payee.moved(Side::Credit, amount)
+        }
+        JournalKind::Transfer | JournalKind::Post | JournalKind::Opening | JournalKind::Order => {
+            payee.after_credit(amount)
+        }
+    }
+}
+
+/// Why a payee cannot be paid, as its payer's shard hears it.
+fn refusal(rejection: Rejection) -> Refusal {
+    let all = Refusal::ALL.into_iter();
+    let mut same = all.filter(|refusal| refusal.rejection().widen() == rejection);
+    same.next().expect("a payee is refused for one of these reasons")
+}

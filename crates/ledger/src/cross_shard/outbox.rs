@@ -1,0 +1,57 @@
+//! What the shard transport reads: the messages to send, and how far each peer has come.
+
+use crate::cross_shard::channels::{Channel, Numbered, PeerSet};
+use crate::ledger::Ledger;
+
+impl Ledger {
+    /// The messages to a peer after a number that it is not known to have applied, the oldest first.
+    pub fn outbox(&self, peer: u16, after: u64) -> impl Iterator<Item = Numbered> {
+        self.channels.get(peer).into_iter().flat_map(move |channel| channel.after(after))
+    }
+
+    /// The peers that are not known to have applied everything that was sent to them.
+    #[must_use]
+    pub fn unread(&self) -> PeerSet {
+        let mut peers = PeerSet::default();
+        for (peer, channel) in self.channels.peers() {
+            if channel.cursors().acked < channel.last() {
+                peers.insert(peer);
+            }
+        }
+        peers
+    }
+
+    /// Messages to all peers together that they are not known to have applied.
+    #[must_use]
+    pub fn unread_len(&self) -> u64 {
+        let unread =
+            |(_, channel): (u16, &Channel)| channel.last().saturating_sub(channel.cursors().acked);
+        self.channels.peers().map(unread).fold(0, u64::saturating_add)
+    }
+
+    /// What a letter may say beside the message of a number to a peer: the last message of the peer's that was applied
+    /// here, or, before the marker of a state cut, that had been when the cut was made. Beside no message it is what may be
+    /// said beside number 0.
+    #[must_use]
+    pub fn acked_beside(&self, peer: u16, number: u64) -> u64 {
+        self.channels.get(peer).map_or(0, |channel| channel.acked_beside(number))
+    }
+
+    /// The number of the last message that was sent to a peer.
+    #[must_use]
+    pub fn last_sent(&self, peer: u16) -> u64 {
+        self.channels.get(peer).map_or(0, Channel::last)
+    }
+
+    /// The last message of a peer's that was applied here.
+    #[must_use]
+    pub fn inbox(&self, peer: u16) -> u64 {
+        self.channels.get(peer).map_or(0, |channel| channel.cursors().inbox)
+    }
+
+    /// How many payments and notices to a peer are not settled.
+    #[must_use]
+    pub fn unsettled(&self, peer: u16) -> u64 {
+        self.channels.get(peer).map_or(0, |channel| channel.backlog())
+    }
+}

@@ -1,0 +1,236 @@
+//! Stores the annotation of a request, and copies it to the shards that the request reaches.
+//!
+//! A copy enters a channel ahead of the request's money and notices. So a posting or an event has its
+//! annotation from the start, and reading a statement never needs another shard. The exception is the
+//! payer of a charge on another shard, whose copy comes back just ahead of the payment's outcome.
+
+use crate::codec;
+use crate::cross_shard::channels::Message;
+use crate::cross_shard::dispatch::Dispatch;
+use crate::directory::LEVEL_2;
+use crate::history::annotated::{
+    Annotated, IndexEntry, ObjectType, StoredAnnotation, metadata_index,
+};
+use crate::history::children::ChildScan;
+use crate::history::cold::ColdName;
+use crate::history::fetched::Fetched;
+use crate::history::journal::JournalKind;
+use crate::ledger::Ledger;
+use crate::model::annotation::Annotation;
+use crate::model::batch::{Attachments, Command, Request};
+use crate::model::id::{AccountId, OrderId, TenantId};
+use crate::model::rejection::Rejection;
+
+/// The annotation of the request that is being executed.
+pub(crate) struct Annotating {
+    object: Annotated,
+    stored: StoredAnnotation,
+    /// The index of a new annotation. `None` for an order's existing one, which is only copied.
+    index: Option<ObjectType>,
+}
+
+impl Command {
+    /// The object whose stored annotation a bare command needs.
+    #[inline]
+    fn annotation_source(&self) -> Option<Annotated> {
+        if let Self::Post { hold, .. } = self {
+            Some(Annotated::Hold(*hold))
+        } else if let Self::SetMetadata { account } = self {
+            Some(Annotated::Account(*account))
+        } else if let Self::Act { order, .. } = self {
+            Annotated::order(*order)
+        } else if let Self::Deliver { message: Some((_, Message::Pay(payment))), .. } = self
+            && payment.kind == JournalKind::Order
+        {
+            let is_charge = |id: &OrderId| ObjectType::of_order(*id) == Some(ObjectType::Charge);
+            OrderId::of_payee(payment.credit).filter(is_charge).map(Annotated::Order)
+        } else {
+            None
+        }
+    }
+
+    /// The annotation that it carries, including its batch name.
+    fn annotation(&self) -> Option<Annotation> {
+        let Attachments { annotation, batch, .. } = self.attachments()?;
+        let with_batch = batch.as_ref().and_then(|batch| annotation.with_batch(batch).ok());
+        with_batch.or_else(|| (!annotation.is_empty()).then(|| annotation.clone()))
+    }
+}
+
+impl Ledger {
+    /// Asks for the annotation that a command needs, unless memory has it.
+    #[inline]
+    pub(crate) fn missing_annotation(&self, command: &Command, ask: &mut impl FnMut(ColdName)) {
+        if let Some(source) = command.bare().annotation_source() {
+            self.missing_newest(source.parent(), ask);
+        }
+    }
+
+    fn stored_annotation(&self, of: Annotated, fetched: &Fetched) -> Option<StoredAnnotation> {
+        StoredAnnotation::read(self.newest_child(of.parent(), fetched)?)
+    }
+
+    /// Runs before a request is executed. The result must be passed to [`Self::end_annotation`].
+    #[inline]
+    pub(crate) fn begin_annotation(
+        &mut self,
+        position: u16,
+        request: &Request,
+        fetched: &Fetched,
+    ) -> Option<Box<Annotating>> {
+        if matches!(request.command, Command::Transfer { .. }) {
+            return None;
+        }
+        let annotating = self.annotation_of(position, request, fetched)?;
+        let copy = Box::new((annotating.object, annotating.stored.clone()));
+        self.channels.set_preface(Some(Message::Annotation(copy)));
+        Some(Box::new(annotating))
+    }
+
+    #[inline(never)]
+    fn annotation_of(
+        &self,
+        position: u16,
+        request: &Request,
+        fetched: &Fetched,
+    ) -> Option<Annotating> {
+        let command = request.command.bare();
+        let stored = if let Some(annotation) = request.command.annotation() {
+            StoredAnnotation { tenant: request.tenant, annotation }
+        } else {
+            let object = command.annotation_source()?;
+            let stored = self.stored_annotation(object, fetched)?;
+            if matches!(object, Annotated::Order(_)) {
+                return Some(Annotating { object, stored, index: None });
+            }
+            stored
+        };
+        let (object, index) = self.created_by(position, command, fetched)?;
+        (self.directory.level() >= LEVEL_2).then_some(Annotating {
+            object,
+            stored,
+            index: Some(index),
+        })
+    }
+
+    /// The object that a command creates if it succeeds.
+    fn created_by(
+        &self,
+        position: u16,
+        command: &Command,
+        fetched: &Fetched,
+    ) -> Option<(Annotated, ObjectType)> {
+        let transfer = Annotated::Transfer(self.transfer_at(position));
+        if let Command::Open { account, .. } = command {
+            Some((Annotated::Account(*account), ObjectType::Account))
+        } else if let Command::Hold { hold, .. } = command {
+            Some((Annotated::Hold(*hold), ObjectType::Hold))
+        } else if let Command::Make { order, .. } = command {
+            // Making an order again under another key may succeed, and must not change it.
+            let is_new = self.any_order(order, fetched).is_none();
+            is_new.then_some(Annotated::Order(*order)).zip(ObjectType::of_order(*order))
+        } else if let Command::Act { order, .. } = command {
+            let is_refund = ObjectType::of_order(*order) == Some(ObjectType::Charge);
+            Some((transfer, if is_refund { ObjectType::Refund } else { ObjectType::Transfer }))
+        } else {
+            let is_transfer = matches!(
+                command,
+                Command::Transfer { .. } | Command::MultiTransfer { .. } | Command::Post { .. }
+            );
+            is_transfer.then_some((transfer, ObjectType::Transfer))
+        }
+    }
+
+    /// Runs after a request was executed, and before its money is dispatched. A rejection stores nothing.
+    #[inline(never)]
+    pub(crate) fn end_annotation(
+        &mut self,
+        Annotating { object, stored, index }: &Annotating,
+        request: &Request,
+        executed: &Result<Option<Dispatch>, Rejection>,
+    ) {
+        if let Ok(Some(dispatch)) = executed {
+            for away in &dispatch.away {
+                self.channels.send_preface(self.shard_of(&away.credit));
+            }
+        }
+        self.channels.set_preface(None);
+        if let (Ok(_), Some(index)) = (executed, index) {
+            self.store_annotation(*object, stored);
+            let entry = IndexEntry { object: *object, subject: request.command.subject() };
+            self.index_pairs((stored.tenant, *index), entry, stored.annotation.metadata());
+        }
+    }
+
+    /// Sends a charge's annotation to the shard of its payer. Runs after a delivery that was applied.
+    #[inline]
+    pub(crate) fn annotate_payer(&mut self, from: u16, delivery: &Command, fetched: &Fetched) {
+        if let Some(charge) = delivery.annotation_source()
+            && let Some((_, _, None)) = self.unanswered.last()
+            && let Some(stored) = self.stored_annotation(charge, fetched)
+        {
+            self.channels.send(from, Message::Annotation(Box::new((charge, stored))));
+        }
+    }
+
+    /// Replaces an account's metadata, and keeps its memo.
+    #[cold]
+    pub(crate) fn set_metadata(
+        &mut self,
+        position: u16,
+        request: &Request,
+        fetched: &Fetched,
+    ) -> Result<(), Rejection> {
+        if self.directory.level() < LEVEL_2 {
+            return Err(Rejection::InvalidCommand);
+        }
+        let (tenant, subject) = (request.tenant, request.command.subject());
+        let account = self.owned(&AccountId::from_u128(subject), tenant)?;
+        account.check_open()?;
+
+        let object = Annotated::Account(account.id);
+        let old = self.stored_annotation(object, fetched).unwrap_or_else(|| {
+            // The first version is always the one that the account was opened with.
+            let opened = StoredAnnotation { tenant, annotation: Annotation::default() };
+            self.store_annotation(object, &opened);
+            opened
+        });
+        let annotation = request.command.annotation().unwrap_or_default();
+        let new = StoredAnnotation { tenant, annotation: annotation.with_memo_of(&old.annotation) };
+        self.store_annotation(object, &new);
+        // The update's event shows this version, whatever comes later.
+        self.store_annotation(Annotated::Transfer(self.transfer_at(position)), &new);
+        let pairs = new.annotation.metadata().iter();
+        let gained = pairs.filter(|(key, value)| old.annotation.get(key) != Some(value.as_str()));
+        let entry = IndexEntry { object, subject };
+        self.index_pairs((tenant, ObjectType::Account), entry, gained);
+        self.write_account(account.changed(), None);
+        Ok(())
+    }
+
+    pub(crate) fn store_annotation(&mut self, object: Annotated, stored: &StoredAnnotation) {
+        let mut value = Vec::with_capacity(64);
+        codec::put_cold(stored, &mut value);
+        self.add_child(object.parent(), &value);
+        let Some(span) = object.span() else { return };
+        // One mark for each entry is enough. Every replica has this entry's children in memory.
+        let marks = self.recent_children(&ChildScan::newest(span));
+        if marks.first().is_none_or(|mark| mark.sequence.index != self.index) {
+            self.add_child(span, &[]);
+        }
+    }
+
+    fn index_pairs<'a>(
+        &mut self,
+        (tenant, kind): (TenantId, ObjectType),
+        entry: IndexEntry,
+        pairs: impl IntoIterator<Item = (&'a String, &'a String)>,
+    ) {
+        let mut bytes = Vec::with_capacity(40);
+        codec::put_cold(&entry, &mut bytes);
+        for (key, value) in pairs {
+            let position = self.next_metadata_position(entry.object);
+            self.put_child(metadata_index(tenant, kind, key, value), position, &bytes);
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! How annotations are stored: as child records, so that no object grows in memory.
+//!
+//! | Family | Parent | Children |
+//! | --- | --- | --- |
+//! | Annotations | An [`Annotated`] object | Its [`StoredAnnotation`]. Only an account has several versions. |
+//! | Metadata index | A tenant, an [`ObjectType`], a key and a value | An [`IndexEntry`] for each object |
+//! | Spans | A span of one shard's log | Empty. They say that some transfer in the span is annotated. |
+//!
+//! Spans spare a statement of plain transfers one look-up for each line.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::account::AccountKind;
+use crate::codec;
+use crate::history::children::{ChildScan, Direction, Family, Parent};
+use crate::model::annotation::Annotation;
+use crate::model::id::{AccountId, HoldId, OrderId, TenantId, TransferId};
+
+const OF_TRANSFER: Family = Family(30);
+const OF_HOLD: Family = Family(31);
+/// Accounts and orders never share an id.
+const OF_PAYEE: Family = Family(32);
+const METADATA_INDEX: Family = Family(33);
+const SPANS: Family = Family(34);
+
+/// A span has 65,536 log entries, so that most pages of a statement lie in a few of them.
+const SPAN_BITS: u32 = 16;
+
+/// Something that can have an annotation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub enum Annotated {
+    /// A request, by its place in the log: a transfer, a posted hold, a refund or an update.
+    Transfer(TransferId),
+    /// A hold.
+    Hold(HoldId),
+    /// An account as it is now.
+    Account(AccountId),
+    /// An account as it was opened.
+    Opening(AccountId),
+    /// A charge or an envelope.
+    Order(OrderId),
+}
+
+impl Annotated {
+    /// An order, if it is of a kind that has annotations.
+    #[must_use]
+    pub fn order(order: OrderId) -> Option<Self> {
+        ObjectType::of_order(order).map(|_| Self::Order(order))
+    }
+
+    /// The parent of its annotation.
+    #[must_use]
+    pub fn parent(self) -> Parent {
+        let (family, owner) = match self {
+            Self::Transfer(transfer) => (OF_TRANSFER, packed(transfer)),
+            Self::Hold(hold) => (OF_HOLD, hold.to_u128()),
+            Self::Account(account) | Self::Opening(account) => (OF_PAYEE, account.to_u128()),
+            Self::Order(order) => (OF_PAYEE, order.to_u128()),
+        };
+        Parent { family, owner }
+    }
+
+    /// The scan that finds its annotation.
+    #[must_use]
+    pub fn scan(self) -> ChildScan {
+        let is_first = matches!(self, Self::Opening(_));
+        let direction = if is_first { Direction::OldestFirst } else { Direction::NewestFirst };
+        ChildScan::new(self.parent(), direction, 1)
+    }
+
+    /// A transfer's span. If that has no child, the transfer has no annotation.
+    #[must_use]
+    pub fn span(self) -> Option<Parent> {
+        let Self::Transfer(TransferId { shard, index, .. }) = self else { return None };
+        let owner = packed(TransferId { shard, index: index >> SPAN_BITS, position: 0 });
+        Some(Parent { family: SPANS, owner })
+    }
+}
+
+fn packed(TransferId { shard, index, position }: TransferId) -> u128 {
+    u128::from(shard) << 80 | u128::from(index) << 16 | u128::from(position)
+}
+
+/// An annotation and its author.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct StoredAnnotation {
+    /// The tenant that wrote it.
+    pub tenant: TenantId,
+    /// The memo and the metadata.
+    pub annotation: Annotation,
+}
+
+impl StoredAnnotation {
+    /// Decodes a child record.
+    #[must_use]
+    pub fn read(value: &[u8]) -> Option<Self> {
+        codec::get_cold(value).ok()
+    }
+
+    /// What a tenant may see: the memo is for both sides of a payment, the metadata for its author.
+    #[must_use]
+    pub fn seen_by(self, tenant: TenantId) -> Annotation {
+        if tenant == self.tenant { self.annotation } else { self.annotation.without_metadata() }
+    }
+}
+
+/// The kinds of object that can be found by their metadata.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum ObjectType {
+    /// An account. It has an entry for each time that it gained a pair, and may have lost the pair since.
+    Account,
+    /// A transfer of one or more legs, or a posted hold.
+    Transfer,
+    /// A hold.
+    Hold,
+    /// A charge.
+    Charge,
+    /// A refund of a charge.
+    Refund,
+    /// A red envelope.
+    Envelope,
+}
+
+impl ObjectType {
+    pub(crate) fn of_order(order: OrderId) -> Option<Self> {
+        let kind = order.kind()?;
+        let charge = (kind == AccountKind::Charge).then_some(Self::Charge);
+        charge.or((kind == AccountKind::Envelope).then_some(Self::Envelope))
+    }
+}
+
+/// The parent of the [`IndexEntry`] of every object with this pair.
+#[must_use]
+pub fn metadata_index(tenant: TenantId, kind: ObjectType, key: &str, value: &str) -> Parent {
+    Parent::named(METADATA_INDEX, &(tenant, kind, key, value))
+}
+
+/// An object in the metadata index. Only the shard that ran its request has the entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct IndexEntry {
+    /// The object.
+    pub object: Annotated,
+    /// The subject of its request: the payer or the hold of a transfer, or the charge of a refund.
+    pub subject: u128,
+}
+
+impl IndexEntry {
+    /// Decodes a child record.
+    #[must_use]
+    pub fn read(value: &[u8]) -> Option<Self> {
+        codec::get_cold(value).ok()
+    }
+}

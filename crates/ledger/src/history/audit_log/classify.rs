@@ -1,0 +1,141 @@
+//! Which commands are privileged, and how the audit log describes them.
+
+use super::{Attribution, AuditAction, AuditRecord, Privileged};
+use crate::accounts::account::{Authority, FreezeScope};
+use crate::directory::{LEVEL_2, Name, Placement, Record, TenantRecord};
+use crate::history::fetched::Fetched;
+use crate::ledger::Ledger;
+use crate::model::amount::{Amount, Currency};
+use crate::model::batch::{Command, Request};
+use crate::model::id::{AccountId, OrderId, TenantId};
+use crate::orders::product::Input;
+
+const CLUSTER: TenantId = TenantId(0);
+
+impl Ledger {
+    /// The privileged action that an executed request was, and the tenant that it concerns.
+    pub(super) fn classify(
+        &self,
+        Request { tenant, command, .. }: &Request,
+        is_attributed: bool,
+        fetched: &Fetched,
+    ) -> Option<(TenantId, Privileged)> {
+        let of_order = |id: &OrderId, input: Input<'_>| {
+            self.products.of(*id)?.privileged(self.any_order(id, fetched)?, input, is_attributed)
+        };
+        #[expect(clippy::wildcard_enum_match_arm, reason = "most commands are not privileged")]
+        let what = match command.bare() {
+            Command::Open { account, currency, opening: Some(amount), .. } => {
+                let money = money(*amount, *currency);
+                AuditAction::OpeningBalance.on(account.to_string(), money)
+            }
+            Command::Freeze { account, scope, authority } => {
+                freeze(*account, *authority, Some(*scope))
+            }
+            Command::Unfreeze { account, authority } => freeze(*account, *authority, None),
+            Command::OperatorFreeze { account, scope } => freeze(*account, Authority::Risk, *scope),
+            Command::Direct { name, record, .. } => return directory_change(name, record),
+            Command::Make { order, terms, .. } => of_order(order, Input::Terms(terms))?,
+            Command::Act { order, action } => of_order(order, Input::Action(action))?,
+            // The only transfer that a gateway attributes is the one that collects a debt in suspense.
+            Command::Transfer { debit, amount, currency, .. } if is_attributed => {
+                let money = money(*amount, *currency);
+                AuditAction::Suspense.on(debit.to_string(), format!("debited {money} to collect"))
+            }
+            _ => return None,
+        };
+        Some((*tenant, what))
+    }
+
+    /// Records the new members that a group's leader reports. The node that made the change records
+    /// its actor; this record exists even if that node died first.
+    pub(crate) fn audit_report(&mut self, name: &Name, record: &Record) {
+        if let (Name::Shard(group), Record::Placement(new)) = (name, record)
+            && let Some(Record::Placement(old)) = self.directory.get(name)
+            && (&old.voters, &old.learners) != (&new.voters, &new.learners)
+            && self.directory.level() >= LEVEL_2
+        {
+            let Placement { voters, learners, .. } = new;
+            let detail = format!("now has voters {} and learners {}", ids(voters), ids(learners));
+            let what = AuditAction::Membership.on(format!("shards/{group}"), detail);
+            self.record(&AuditRecord { tenant: CLUSTER, what, by: Attribution::default() });
+        }
+    }
+}
+
+fn money(amount: Amount, currency: Currency) -> String {
+    format!("{} {}", currency.display(amount.minor().into()), currency.code())
+}
+
+fn ids(nodes: &[u64]) -> String {
+    format!("[{}]", nodes.iter().map(u64::to_string).collect::<Vec<_>>().join(", "))
+}
+
+fn freeze(account: AccountId, authority: Authority, scope: Option<FreezeScope>) -> Privileged {
+    let authority = match authority {
+        Authority::User => "user",
+        Authority::Risk => "risk",
+        Authority::Judicial => "judicial",
+    };
+    let change = match scope {
+        Some(FreezeScope::Debit) => "placed on debits",
+        Some(FreezeScope::All) => "placed on debits and credits",
+        None => "lifted",
+    };
+    AuditAction::Freeze.on(account.to_string(), format!("{authority} freeze {change}"))
+}
+
+fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privileged)> {
+    let is_set = *record != Record::Gone;
+    let permission = if is_set { "allowed" } else { "forbidden" };
+    let of_tenant = |tenant: TenantId, detail: String| {
+        (tenant, AuditAction::Tenant.on(format!("tenants/{}", tenant.0), detail))
+    };
+    Some(match name {
+        Name::Node(_) | Name::Shard(_) | Name::Alias(..) => return None,
+        Name::ApiKey(name) => {
+            let (tenant, detail) = api_key(record);
+            (tenant, AuditAction::ApiKey.on(format!("keys/{name}"), detail))
+        }
+        Name::Table(name, from) => {
+            let change = if is_set { "published" } else { "withdrew" };
+            let detail = format!("{change} the version effective at {} ms", from.0);
+            (CLUSTER, AuditAction::Table.on(format!("tables/{name}"), detail))
+        }
+        Name::Tenant(tenant) => of_tenant(*tenant, tenant_settings(record)),
+        Name::TenantPair(one, other) => {
+            of_tenant(*one, format!("payments with tenant {} {permission}", other.0))
+        }
+        Name::ProtectedByDefault(tenant) => {
+            let switch = if *record == Record::Switch(true) { "on" } else { "off" };
+            of_tenant(*tenant, format!("protection of new wallets switched {switch}"))
+        }
+        Name::AllTenants => {
+            let detail = format!("payments between all tenants {permission}");
+            (CLUSTER, AuditAction::Tenant.on("cluster", detail))
+        }
+        Name::Level => {
+            let Record::Level(level) = record else { return None };
+            (CLUSTER, AuditAction::Level.on("cluster", format!("raised to {level}")))
+        }
+    })
+}
+
+fn api_key(record: &Record) -> (TenantId, String) {
+    let Record::ApiKey(key) = record else { return (CLUSTER, "revoked".to_owned()) };
+    // One bit for each scope; the widest has the highest.
+    let scope = match key.scopes {
+        0..=1 => "read",
+        2..=3 => "tenant",
+        4.. => "admin",
+    };
+    (key.tenant, format!("created with scope {scope}"))
+}
+
+fn tenant_settings(record: &Record) -> String {
+    let Record::Tenant(TenantRecord { label, rate }) = record else { return "removed".to_owned() };
+    match rate {
+        Some((rate, burst)) => format!("label '{label}', {rate} requests a second, burst {burst}"),
+        None => format!("label '{label}', no rate limit"),
+    }
+}

@@ -1,0 +1,224 @@
+//! Child records: immutable rows that belong to a parent, and leave memory with the rest of history.
+//!
+//! One mechanism serves three needs:
+//!
+//! | Need | Parent | Read |
+//! | --- | --- | --- |
+//! | Rows of an object, such as refunds | The object | A [`ChildScan`] |
+//! | An index | The indexed value ([`Parent::named`]) | A [`ChildScan`] |
+//! | A record that changes, such as a dormant order | The record | Its newest child |
+//!
+//! Nothing is overwritten, so volumes still merge as plain unions and the digest stays a sum.
+//! Child records exist from feature level 2 on.
+
+use std::sync::Arc;
+
+use bincode::{Decode, Encode};
+
+use crate::history::cold::ColdName;
+use crate::history::fetched::Fetched;
+use crate::ledger::Ledger;
+use crate::model::id::Time;
+use crate::{codec, hash};
+
+/// Maximum bytes of a child record that a product writes.
+pub const CHILD_BYTES_MAX: usize = 8 << 10;
+
+/// About how much memory a child takes beside its value: its key, its allocation and its share of the map.
+const CHILD_OVERHEAD_BYTES: usize = 128;
+
+/// What a parent's children are. The numbers are stored, and never reused. Products define further families.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct Family(pub u8);
+
+impl Family {
+    /// The versions of a dormant order.
+    pub const DORMANT: Self = Self(80);
+    /// A page of the dormant orders that fall due in one period.
+    pub const DEADLINES: Self = Self(81);
+    /// The dormant order that watches an order's refunds.
+    pub const WATCHERS: Self = Self(82);
+}
+
+/// What child records belong to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct Parent {
+    /// What the children are.
+    pub family: Family,
+    /// An id, or the hash of a name.
+    pub owner: u128,
+}
+
+impl Parent {
+    /// The parent with a name of any length. The hash is cryptographic because callers choose names,
+    /// and must not be able to reach another tenant's records through a collision.
+    #[must_use]
+    pub fn named(family: Family, name: &impl Encode) -> Self {
+        let mut bytes = Vec::with_capacity(64);
+        codec::put_cold(name, &mut bytes);
+        Self { family, owner: hash::name(&bytes) }
+    }
+}
+
+/// A child's place among its siblings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct Sequence {
+    /// The log time of the entry that wrote it, or an earlier time if it was backdated.
+    pub at: Time,
+    /// That entry's index.
+    pub index: u64,
+    /// Its number among all children of that entry.
+    pub number: u32,
+}
+
+impl Sequence {
+    /// Before every child.
+    pub const MIN: Self = Self::start_of(Time(0));
+    /// After every child.
+    pub const MAX: Self = Self::start_of(Time(u64::MAX));
+
+    /// Before every child of a time, and after all earlier ones.
+    #[must_use]
+    pub const fn start_of(at: Time) -> Self {
+        Self { at, index: 0, number: 0 }
+    }
+}
+
+/// A child record.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Child {
+    /// Its place.
+    pub sequence: Sequence,
+    /// Its content, in its family's encoding.
+    pub value: Arc<[u8]>,
+}
+
+/// The order of a scan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub enum Direction {
+    /// By rising sequence.
+    OldestFirst,
+    /// By falling sequence.
+    NewestFirst,
+}
+
+/// A read of one parent's children.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct ChildScan {
+    /// The parent.
+    pub parent: Parent,
+    /// The lower bound, excluded.
+    pub after: Sequence,
+    /// The upper bound, excluded.
+    pub before: Sequence,
+    /// Which end it starts at.
+    pub direction: Direction,
+    /// Maximum number of children. Fewer are returned only if there are no more.
+    pub limit: u16,
+}
+
+impl ChildScan {
+    /// A scan without bounds.
+    #[must_use]
+    pub const fn new(parent: Parent, direction: Direction, limit: u16) -> Self {
+        Self { parent, after: Sequence::MIN, before: Sequence::MAX, direction, limit }
+    }
+
+    /// A scan for the newest child.
+    #[must_use]
+    pub const fn newest(parent: Parent) -> Self {
+        Self::new(parent, Direction::NewestFirst, 1)
+    }
+
+    /// Its first key in a volume, and the first key past it.
+    #[must_use]
+    pub fn key_range(&self) -> (Vec<u8>, Vec<u8>) {
+        let mut lower = ColdName::Child(self.parent, self.after).key();
+        lower.push(0);
+        (lower, ColdName::Child(self.parent, self.before).key())
+    }
+
+    /// Adds the children of one more source to the result. A child that two sources have counts once.
+    pub fn merge(&self, found: &mut Vec<Child>, more: impl IntoIterator<Item = Child>) {
+        found.extend(more);
+        match self.direction {
+            Direction::OldestFirst => found.sort_by_key(|child| child.sequence),
+            Direction::NewestFirst => found.sort_by_key(|child| std::cmp::Reverse(child.sequence)),
+        }
+        found.dedup_by_key(|child| child.sequence);
+        found.truncate(self.limit.into());
+    }
+
+    /// The rest of the scan after its first children.
+    #[must_use]
+    pub fn continued(self, first: &[Child]) -> Self {
+        let limit = self.limit.saturating_sub(u16::try_from(first.len()).unwrap_or(u16::MAX));
+        match (first.last(), self.direction) {
+            (None, _) => self,
+            (Some(last), Direction::OldestFirst) => Self { after: last.sequence, limit, ..self },
+            (Some(last), Direction::NewestFirst) => Self { before: last.sequence, limit, ..self },
+        }
+    }
+
+    /// The part of the scan that can still change a result.
+    #[must_use]
+    pub fn narrowed(self, found: &[Child]) -> Self {
+        match (found.last().filter(|_| found.len() >= self.limit.into()), self.direction) {
+            (None, _) => self,
+            (Some(last), Direction::OldestFirst) => Self { before: last.sequence, ..self },
+            (Some(last), Direction::NewestFirst) => Self { after: last.sequence, ..self },
+        }
+    }
+}
+
+impl Ledger {
+    /// The result of a scan over memory alone. That differs between replicas, so apply must not use it.
+    #[must_use]
+    pub fn recent_children(&self, scan: &ChildScan) -> Vec<Child> {
+        self.recent.children(scan)
+    }
+
+    /// Writes a child record. The caller has checked the feature level.
+    pub(crate) fn add_child(&mut self, parent: Parent, value: &[u8]) -> Sequence {
+        self.add_child_at(parent, self.now, value)
+    }
+
+    /// Writes a backdated child record. [`Self::newest_child`] must not be used on such a parent.
+    pub(crate) fn add_child_at(&mut self, parent: Parent, at: Time, value: &[u8]) -> Sequence {
+        let sequence = self.next_sequence(at);
+        self.put_child(parent, sequence, value);
+        sequence
+    }
+
+    /// Writes a child record under a sequence that the caller derives. Its time must not be in the
+    /// future, and the parent must never get the same sequence twice: volumes could not be merged.
+    pub(crate) fn put_child(&mut self, parent: Parent, sequence: Sequence, value: &[u8]) {
+        let bytes = value.len().saturating_add(CHILD_OVERHEAD_BYTES);
+        self.child_bytes = self.child_bytes.saturating_add(bytes);
+        self.recent.keep_child(self.now, (parent, sequence), value.into());
+    }
+
+    /// Takes a sequence that no other call returns.
+    pub(crate) fn next_sequence(&mut self, at: Time) -> Sequence {
+        let (index, number) = (self.index, self.children_written);
+        let sequence = Sequence { at: at.min(self.now), index, number };
+        self.children_written = number.saturating_add(1);
+        sequence
+    }
+
+    /// Asks for a parent's newest child, unless memory has it.
+    pub(crate) fn missing_newest(&self, parent: Parent, ask: &mut impl FnMut(ColdName)) {
+        if self.recent.newest_child(parent).is_none() {
+            ask(ColdName::Newest(parent));
+        }
+    }
+
+    /// The value of a parent's newest child. The batch must have named it in [`Self::missing_newest`].
+    pub(crate) fn newest_child<'a>(
+        &'a self,
+        parent: Parent,
+        fetched: &'a Fetched,
+    ) -> Option<&'a [u8]> {
+        self.recent.newest_child(parent).or_else(|| fetched.newest_child(parent))
+    }
+}

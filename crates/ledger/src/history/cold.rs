@@ -1,0 +1,469 @@
+//! Records that may leave memory: what each is called, and how it is written into a volume.
+//!
+//! Outcomes, ended holds and orders, marks of reversals and the lines of journals never change again. After a checkpoint has them
+//! durably they leave memory; a batch that names one of them is given it back ([`crate::Fetched`]). Names are ordered
+//! so that an account's postings lie together, oldest first.
+//!
+//! ```text
+//! o tenant subject operation key     an outcome
+//! e account index number     an event: what an order has reported to an account
+//! h hold                             an ended hold
+//! r shard index position             the mark of a reversed transfer
+//! j shard index position             the legs of a transfer that has several
+//! p account index position line      a posting: one line of a journal on its account
+//! i shard index position             a transfer that came from another shard, by its name there
+//! s order                            an ended order
+//! x family owner time index number   a child record
+//! ```
+
+use std::sync::Arc;
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::hold::Hold;
+use crate::codec;
+use crate::hash;
+use crate::history::children::{Child, Family, Parent, Sequence};
+use crate::history::journal::{JournalKind, Posting, PostingKey};
+use crate::model::amount::Amount;
+use crate::model::batch::Leg;
+use crate::model::event::{Event, EventFilter, EventKey, EventPlace};
+use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
+use crate::model::key::{Key, ScopedKey};
+use crate::model::outcome::Outcome;
+use crate::orders::order::Order;
+
+/// Stored bytes that are not what they should be. The node that reads them stops.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("stored {what} cannot be read: {why}")]
+pub struct Corrupt {
+    /// What was being read.
+    pub what: &'static str,
+    /// What is wrong with it.
+    pub why: String,
+}
+
+impl Corrupt {
+    pub(crate) fn new(what: &'static str, why: impl Into<String>) -> Self {
+        Self { what, why: why.into() }
+    }
+}
+
+/// The name of a record that may lie in a volume.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum ColdName {
+    /// The outcome of a key.
+    Outcome(ScopedKey),
+    /// An ended hold.
+    Hold(HoldId),
+    /// The mark that a transfer was reversed.
+    Reversal(TransferId),
+    /// The legs of a transfer that has several.
+    Legs(TransferId),
+    /// A posting.
+    Posting(PostingKey),
+    /// A transfer that came from another shard, by its name there.
+    Incoming(TransferId),
+    /// An ended order.
+    Order(OrderId),
+    /// An event.
+    Event(EventKey),
+    /// A child record.
+    Child(Parent, Sequence),
+    /// Whichever child of a parent is the newest. Its key is the prefix that all of them share.
+    Newest(Parent),
+}
+
+impl ColdName {
+    /// Its bytes: the key in a volume.
+    #[must_use]
+    pub fn key(&self) -> Vec<u8> {
+        let mut key = Vec::with_capacity(40);
+        self.put_key(&mut key);
+        key
+    }
+
+    #[inline]
+    fn put_key(&self, key: &mut Vec<u8>) {
+        match self {
+            Self::Outcome(scoped) => {
+                key.push(b'o');
+                key.extend_from_slice(&scoped.tenant.0.to_be_bytes());
+                key.extend_from_slice(&scoped.subject.to_be_bytes());
+                codec::put_cold(&scoped.operation, key);
+                key.extend_from_slice(&scoped.key.to_u128().to_be_bytes());
+            }
+            Self::Hold(hold) => {
+                key.push(b'h');
+                key.extend_from_slice(&hold.to_u128().to_be_bytes());
+            }
+            Self::Order(order) => {
+                key.push(b's');
+                key.extend_from_slice(&order.to_u128().to_be_bytes());
+            }
+            Self::Newest(parent) => put_parent(*parent, key),
+            Self::Child(parent, Sequence { at, index, number }) => {
+                put_parent(*parent, key);
+                key.extend_from_slice(&at.0.to_be_bytes());
+                key.extend_from_slice(&index.to_be_bytes());
+                key.extend_from_slice(&number.to_be_bytes());
+            }
+            Self::Reversal(transfer) => put_transfer(b'r', *transfer, key),
+            Self::Legs(transfer) => put_transfer(b'j', *transfer, key),
+            Self::Incoming(transfer) => put_transfer(b'i', *transfer, key),
+            Self::Event(EventKey { account, place: EventPlace { index, number } }) => {
+                key.push(b'e');
+                key.extend_from_slice(&account.to_u128().to_be_bytes());
+                key.extend_from_slice(&index.to_be_bytes());
+                key.extend_from_slice(&number.to_be_bytes());
+            }
+            Self::Posting(posting) => {
+                key.push(b'p');
+                key.extend_from_slice(&posting.account.to_u128().to_be_bytes());
+                key.extend_from_slice(&posting.index.to_be_bytes());
+                key.extend_from_slice(&posting.position.to_be_bytes());
+                key.push(posting.line);
+            }
+        }
+    }
+
+    /// Reads a name back from its bytes.
+    ///
+    /// # Errors
+    /// When the bytes are no name.
+    pub fn parse(key: &[u8]) -> Result<Self, Corrupt> {
+        let corrupt = || Corrupt::new("name", "it has another shape");
+        let (kind, rest) = key.split_first().ok_or_else(corrupt)?;
+        let mut fields = Fields(rest);
+        let name = match kind {
+            b'o' => Self::Outcome(ScopedKey {
+                tenant: TenantId(u32::from_be_bytes(fields.take().ok_or_else(corrupt)?)),
+                subject: u128::from_be_bytes(fields.take().ok_or_else(corrupt)?),
+                operation: get("operation", &fields.take::<1>().ok_or_else(corrupt)?)?,
+                key: Key::from_u128(u128::from_be_bytes(fields.take().ok_or_else(corrupt)?)),
+            }),
+            b'h' => Self::Hold(HoldId::from_u128(u128::from_be_bytes(
+                fields.take().ok_or_else(corrupt)?,
+            ))),
+            b's' => Self::Order(OrderId::from_u128(u128::from_be_bytes(
+                fields.take().ok_or_else(corrupt)?,
+            ))),
+            b'r' => Self::Reversal(fields.transfer().ok_or_else(corrupt)?),
+            b'j' => Self::Legs(fields.transfer().ok_or_else(corrupt)?),
+            b'i' => Self::Incoming(fields.transfer().ok_or_else(corrupt)?),
+            b'e' => Self::Event(EventKey {
+                account: AccountId::from_u128(u128::from_be_bytes(
+                    fields.take().ok_or_else(corrupt)?,
+                )),
+                place: EventPlace {
+                    index: u64::from_be_bytes(fields.take().ok_or_else(corrupt)?),
+                    number: u32::from_be_bytes(fields.take().ok_or_else(corrupt)?),
+                },
+            }),
+            b'p' => Self::Posting(PostingKey {
+                account: AccountId::from_u128(u128::from_be_bytes(
+                    fields.take().ok_or_else(corrupt)?,
+                )),
+                index: u64::from_be_bytes(fields.take().ok_or_else(corrupt)?),
+                position: u16::from_be_bytes(fields.take().ok_or_else(corrupt)?),
+                line: u8::from_be_bytes(fields.take().ok_or_else(corrupt)?),
+            }),
+            b'x' => fields.child().ok_or_else(corrupt)?,
+            _ => return Err(corrupt()),
+        };
+        if fields.0.is_empty() { Ok(name) } else { Err(corrupt()) }
+    }
+}
+
+/// The bytes of a name that are still to be read.
+struct Fields<'a>(&'a [u8]);
+
+impl Fields<'_> {
+    fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
+        let (field, rest) = self.0.split_first_chunk::<N>()?;
+        self.0 = rest;
+        Some(*field)
+    }
+
+    fn child(&mut self) -> Option<ColdName> {
+        let family = Family(u8::from_be_bytes(self.take()?));
+        let parent = Parent { family, owner: u128::from_be_bytes(self.take()?) };
+        let sequence = Sequence {
+            at: Time(u64::from_be_bytes(self.take()?)),
+            index: u64::from_be_bytes(self.take()?),
+            number: u32::from_be_bytes(self.take()?),
+        };
+        Some(ColdName::Child(parent, sequence))
+    }
+
+    fn transfer(&mut self) -> Option<TransferId> {
+        Some(TransferId {
+            shard: u16::from_be_bytes(self.take()?),
+            index: u64::from_be_bytes(self.take()?),
+            position: u16::from_be_bytes(self.take()?),
+        })
+    }
+}
+
+fn put_parent(parent: Parent, key: &mut Vec<u8>) {
+    key.extend_from_slice(&[b'x', parent.family.0]);
+    key.extend_from_slice(&parent.owner.to_be_bytes());
+}
+
+/// The part of a child record's key that names its parent. `None` for other records.
+#[must_use]
+pub fn parent_key(key: &[u8]) -> Option<&[u8]> {
+    const BYTES: usize = 2 + size_of::<u128>();
+    key.get(..BYTES).filter(|prefix| prefix.starts_with(b"x"))
+}
+
+fn put_transfer(kind: u8, transfer: TransferId, key: &mut Vec<u8>) {
+    key.push(kind);
+    key.extend_from_slice(&transfer.shard.to_be_bytes());
+    key.extend_from_slice(&transfer.index.to_be_bytes());
+    key.extend_from_slice(&transfer.position.to_be_bytes());
+}
+
+/// When the idempotency key in a name was made, by its maker's clock, if it tells. What all names of a volume are older than is
+/// not in it.
+#[must_use]
+pub fn made_at(name: &[u8]) -> Option<Time> {
+    let key = name.strip_prefix(b"o")?.last_chunk::<16>()?;
+    Key::from_u128(u128::from_be_bytes(*key)).time()
+}
+
+/// What a filter knows an account's postings by: all of them share one item, so that a statement can skip volumes.
+#[must_use]
+pub fn posting_filter(account: AccountId) -> u64 {
+    hash::filter_item(&account.to_u128().to_be_bytes())
+}
+
+/// The first name of an account's postings, and the first name after them.
+#[must_use]
+pub fn posting_range(account: AccountId) -> (Vec<u8>, Vec<u8>) {
+    let first = PostingKey { account, index: 0, position: 0, line: 0 };
+    let last = PostingKey { account, index: u64::MAX, position: u16::MAX, line: u8::MAX };
+    let mut upper = ColdName::Posting(last).key();
+    upper.push(0);
+    (ColdName::Posting(first).key(), upper)
+}
+
+/// Where an account's events lie that are after one place and before another: its reports, and its postings if they are wanted. Each range is
+/// its first name and the first name after it; none is empty.
+#[must_use]
+pub fn event_ranges(
+    account: AccountId,
+    (after, before): (EventPlace, EventPlace),
+    filter: EventFilter,
+) -> Vec<(Vec<u8>, Vec<u8>)> {
+    let ends = [after.next(), before];
+    let reports = ends.map(|place| ColdName::Event(EventKey { account, place }));
+    let postings = ends.map(|place| ColdName::Posting(place.first_posting(account)));
+    let wanted = std::iter::once(reports).chain((filter == EventFilter::All).then_some(postings));
+    let ranges = wanted.map(|[lower, upper]| (lower.key(), upper.key()));
+    ranges.filter(|(lower, upper)| lower < upper).collect()
+}
+
+/// A record on its way into a volume.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ColdRecord {
+    /// Its name.
+    pub key: Vec<u8>,
+    /// Its content.
+    pub value: Vec<u8>,
+}
+
+impl ColdRecord {
+    /// Writes a record in the place of this one. Its value carries no version byte of its own: a volume has one.
+    #[inline]
+    pub(crate) fn set(&mut self, name: &ColdName, content: &impl Encode) {
+        self.key.clear();
+        self.value.clear();
+        name.put_key(&mut self.key);
+        codec::put_cold(content, &mut self.value);
+    }
+
+    pub(crate) fn set_child(&mut self, (parent, sequence): (Parent, Sequence), value: &[u8]) {
+        self.set(&ColdName::Child(parent, sequence), &());
+        self.value.extend_from_slice(value);
+    }
+
+    /// Writes a posting. The name of a transfer that has it from elsewhere follows the rest, where there is one.
+    pub(crate) fn set_posting(&mut self, posting: &Posting) {
+        self.set(&ColdName::Posting(posting.key), &PostingBody::of(posting));
+        if let Some(part_of) = posting.part_of {
+            codec::put_cold(&part_of, &mut self.value);
+        }
+    }
+}
+
+/// A cold record's part in the digest, from its bytes.
+///
+/// # Errors
+/// When the bytes are no cold record.
+pub fn cold_digest(key: &[u8], value: &[u8]) -> Result<u128, Corrupt> {
+    let name = ColdName::parse(key)?;
+    Ok(match ColdValue::read(&name, value)? {
+        ColdValue::Posting(posting) => posting_part(&posting),
+        ColdValue::Child(value) => child_part(name, &value),
+        other @ (ColdValue::Outcome(_)
+        | ColdValue::Hold(_)
+        | ColdValue::Reversal(_)
+        | ColdValue::Legs(..)
+        | ColdValue::Incoming(_)
+        | ColdValue::Order(_)
+        | ColdValue::Event(_)) => hash::part(&(name, other)),
+    })
+}
+
+/// A posting's part in the digest. Its name is in it, so it is hashed once only: there are two for every transfer.
+pub(crate) fn posting_part(posting: &Posting) -> u128 {
+    hash::part(&(b'p', posting))
+}
+
+/// A child record's part in the digest. Its value may be long, and is hashed by itself.
+pub(crate) fn child_part(name: ColdName, value: &[u8]) -> u128 {
+    hash::part(&(name, xxhash_rust::xxh3::xxh3_64(value)))
+}
+
+/// What is kept of an executed request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
+pub struct KeptOutcome {
+    /// What the request's business fields hashed to.
+    pub fingerprint: u128,
+    /// What became of it.
+    pub outcome: Outcome,
+    /// When, in log time.
+    pub at: Time,
+}
+
+/// What is kept of a transfer of one leg that came from another shard: what undoing it takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
+pub struct Incoming {
+    /// Who paid, on the other shard.
+    pub debit: AccountId,
+    /// Who was paid.
+    pub credit: AccountId,
+    /// How much.
+    pub amount: Amount,
+    /// Why.
+    pub kind: JournalKind,
+    /// When, in this shard's log time.
+    pub at: Time,
+}
+
+/// The content of a posting, beside its name.
+#[derive(Clone, Copy, Debug, Encode, Decode)]
+pub(crate) struct PostingBody {
+    counter: AccountId,
+    amount: u64,
+    balance: i128,
+    at: Time,
+    kind: JournalKind,
+    reverses: Option<TransferId>,
+}
+
+impl PostingBody {
+    pub(crate) const fn of(posting: &Posting) -> Self {
+        Self {
+            counter: posting.counter,
+            amount: posting.amount,
+            balance: posting.balance,
+            at: posting.at,
+            kind: posting.kind,
+            reverses: posting.reverses,
+        }
+    }
+}
+
+impl Posting {
+    /// Reads a posting out of a volume.
+    ///
+    /// # Errors
+    /// When the bytes are no posting.
+    pub fn from_cold(key: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
+        let ColdName::Posting(key) = ColdName::parse(key)? else {
+            return Err(Corrupt::new("posting", "its name is of another kind"));
+        };
+        let corrupt =
+            |error: bincode::error::DecodeError| Corrupt::new("posting", error.to_string());
+        let (body, length): (PostingBody, _) = codec::take_cold(value).map_err(corrupt)?;
+        let part_of = match value.get(length..) {
+            None | Some([]) => None,
+            Some(name) => Some(codec::get_cold(name).map_err(corrupt)?),
+        };
+        Ok(Self {
+            key,
+            counter: body.counter,
+            amount: body.amount,
+            balance: body.balance,
+            at: body.at,
+            kind: body.kind,
+            reverses: body.reverses,
+            part_of,
+        })
+    }
+}
+
+impl Child {
+    /// Reads a child record out of a volume.
+    ///
+    /// # Errors
+    /// When the key is not a child's.
+    pub fn from_cold(key: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
+        let ColdName::Child(_, sequence) = ColdName::parse(key)? else {
+            return Err(Corrupt::new("child record", "its name is of another kind"));
+        };
+        Ok(Self { sequence, value: value.into() })
+    }
+}
+
+/// What a cold record says, once read.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum ColdValue {
+    /// An outcome.
+    Outcome(KeptOutcome),
+    /// An ended hold.
+    Hold(Hold),
+    /// The transfer that reversed this one.
+    Reversal(TransferId),
+    /// The legs of a transfer, when, and of which kind.
+    Legs(Vec<Leg>, Time, JournalKind),
+    /// A posting.
+    Posting(Posting),
+    /// A transfer that came from another shard.
+    Incoming(Incoming),
+    /// An ended order.
+    Order(Order),
+    /// An event.
+    Event(Event),
+    /// The value of a child record.
+    Child(Arc<[u8]>),
+}
+
+impl ColdValue {
+    /// Reads the content of a record by its name.
+    ///
+    /// # Errors
+    /// When the bytes are no such record.
+    pub fn read(name: &ColdName, value: &[u8]) -> Result<Self, Corrupt> {
+        Ok(match name {
+            ColdName::Outcome(_) => Self::Outcome(get("outcome", value)?),
+            ColdName::Hold(_) => Self::Hold(get("hold", value)?),
+            ColdName::Reversal(_) => Self::Reversal(get("reversal", value)?),
+            ColdName::Legs(_) => {
+                let (legs, at, kind) = get("legs", value)?;
+                Self::Legs(legs, at, kind)
+            }
+            ColdName::Posting(_) => Self::Posting(Posting::from_cold(&name.key(), value)?),
+            ColdName::Incoming(_) => Self::Incoming(get("incoming", value)?),
+            ColdName::Order(_) => Self::Order(get("order", value)?),
+            ColdName::Event(_) => Self::Event(get("event", value)?),
+            ColdName::Child(..) | ColdName::Newest(_) => Self::Child(value.into()),
+        })
+    }
+}
+
+fn get<T: Decode<()>>(what: &'static str, value: &[u8]) -> Result<T, Corrupt> {
+    codec::get_cold(value).map_err(|error| Corrupt::new(what, error.to_string()))
+}

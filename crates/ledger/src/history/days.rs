@@ -1,0 +1,182 @@
+//! The ends of business days, and their seals.
+//!
+//! Apply hashes nothing. The first entry of a new day only writes a [`DayEnd`]: the place in the
+//! log, and the trial balance there. Replicas hash the day in the background, and the leader
+//! proposes the result as a [`Seal`].
+//!
+//! Days are numbered from 1. A date without a log entry gets no number, so a clock that jumps years
+//! costs one seal. The end of day 0 has the balances with which feature level 2 began.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::account::AccountKind;
+use crate::directory::LEVEL_2;
+use crate::history::children::{Family, Parent, Sequence};
+use crate::ledger::Ledger;
+use crate::model::amount::Currency;
+use crate::model::id::{AccountId, Time};
+use crate::model::rejection::Rejection;
+use crate::{codec, hash};
+
+const DAY_ENDS: Family = Family(66);
+
+const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// The business day is that of UTC+8, as in bills and limits.
+const OFFSET_MS: u64 = 8 * 60 * 60 * 1_000;
+
+/// Totals in one child record, which then has at most 6 KiB.
+const TOTALS_PER_CHILD: usize = 128;
+
+/// A business date, as days since 1970-01-01.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct Date(pub u64);
+
+impl Date {
+    /// The date at a log time.
+    #[must_use]
+    pub const fn at(time: Time) -> Self {
+        Self(time.0.saturating_add(OFFSET_MS) / DAY_MS)
+    }
+
+    /// The log time at which it begins.
+    #[must_use]
+    pub const fn start(self) -> Time {
+        Time(self.0.saturating_mul(DAY_MS).saturating_sub(OFFSET_MS))
+    }
+}
+
+/// One line of a trial balance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Total {
+    /// The currency.
+    pub currency: Currency,
+    /// The kind of account.
+    pub kind: AccountKind,
+    /// The shard's own account of that kind; `None` for the sum of the customers' accounts.
+    pub account: Option<AccountId>,
+    /// In minor units, on the kind's normal side.
+    pub balance: i128,
+}
+
+/// The end of a day. Everything before its [`Sequence`] belongs to that day or an earlier one.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct DayEnd {
+    /// The date that ended.
+    pub date: Date,
+    /// The date that began.
+    pub next: Date,
+    /// The trial balance. A long one continues in the parent's further children.
+    pub totals: Vec<Total>,
+}
+
+impl DayEnd {
+    /// The parent of the end of the day with this number.
+    #[must_use]
+    pub const fn parent(number: u64) -> Parent {
+        Parent { family: DAY_ENDS, owner: number as u128 }
+    }
+}
+
+/// A day's link in the hash chain.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Seal {
+    /// The day's number.
+    pub number: u64,
+    /// Its date.
+    pub date: Date,
+    /// The SHA-256 hash, which covers the seal before it.
+    pub hash: [u8; 32],
+}
+
+impl Seal {
+    /// The parent of all seals. Each is backdated to the start of its date.
+    pub const PARENT: Parent = Parent { family: Family(67), owner: 0 };
+}
+
+/// How far a group's books are closed and sealed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct Chain {
+    /// The open day's date. `None` before feature level 2.
+    pub today: Option<Date>,
+    /// The open day's number.
+    pub open: u64,
+    /// The number of the last sealed day.
+    pub sealed: u64,
+    /// The leader's state of the hash of the first unsealed day, or empty. A restarted replica
+    /// resumes there, and need not read a busy day again.
+    pub progress: Vec<u8>,
+    /// The newest audit record.
+    pub last_record: Option<Sequence>,
+}
+
+impl Chain {
+    /// Whether there is nothing to store, as at feature level 1.
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    pub(crate) fn digest(&self) -> u128 {
+        if self.is_empty() { 0 } else { hash::part(self) }
+    }
+}
+
+impl Ledger {
+    /// How far the books are closed and sealed.
+    #[must_use]
+    pub const fn chain(&self) -> &Chain {
+        &self.chain
+    }
+
+    /// Whether an entry of this time would begin a new day.
+    #[must_use]
+    pub fn is_new_day(&self, now: Time) -> bool {
+        self.chain.today < Some(Date::at(now)) && self.directory.level() >= LEVEL_2
+    }
+
+    /// Ends the open day if log time has left it. Runs before an entry writes anything else.
+    pub(crate) fn pass_day(&mut self) {
+        if self.is_new_day(self.now) {
+            self.end_day(Date::at(self.now));
+        }
+    }
+
+    #[cold]
+    fn end_day(&mut self, next: Date) {
+        let totals = self.totals.iter().map(|(&(currency, kind), &balance)| {
+            let account = kind.is_system().then(|| self.system_account(kind, currency).id);
+            Total { currency, kind, account, balance }
+        });
+        let totals: Vec<Total> = totals.collect();
+        let date = self.chain.today.unwrap_or(next);
+        let mut parts = totals.chunks(TOTALS_PER_CHILD);
+        for part in std::iter::once(parts.next().unwrap_or_default()).chain(parts) {
+            let mut bytes = Vec::new();
+            codec::put_cold(&DayEnd { date, next, totals: part.to_vec() }, &mut bytes);
+            self.add_child(DayEnd::parent(self.chain.open), &bytes);
+        }
+        self.chain.today = Some(next);
+        self.chain.open = self.chain.open.saturating_add(1);
+    }
+
+    /// Days are sealed in order, after their end, and once.
+    pub(crate) fn keep_seal(&mut self, seal: &Seal) -> Result<(), Rejection> {
+        if seal.number != self.chain.sealed.saturating_add(1) || seal.number >= self.chain.open {
+            return Err(Rejection::InvalidCommand);
+        }
+        let mut bytes = Vec::new();
+        codec::put_cold(seal, &mut bytes);
+        self.add_child_at(Seal::PARENT, seal.date.start(), &bytes);
+        self.chain.sealed = seal.number;
+        self.chain.progress.clear();
+        Ok(())
+    }
+
+    pub(crate) fn keep_progress(&mut self, number: u64, state: Vec<u8>) -> Result<(), Rejection> {
+        if number != self.chain.sealed.saturating_add(1) {
+            return Err(Rejection::InvalidCommand);
+        }
+        self.chain.progress = state;
+        Ok(())
+    }
+}

@@ -1,0 +1,67 @@
+//! What never changes again and no volume has yet: outcomes, postings, events, ended holds and orders, reversals.
+//!
+//! It is frozen in a moment and written at leisure, with an image or without one. Once a volume has it, it leaves memory.
+
+use std::sync::Arc;
+
+use crate::history::recent::Chunk;
+use crate::ledger::Ledger;
+use crate::model::id::Time;
+
+mod grouping;
+mod records;
+
+/// The records of one volume: all that memory had at a log index.
+#[derive(Debug)]
+pub struct History {
+    shard: u16,
+    number: u64,
+    chunks: Vec<Arc<Chunk>>,
+}
+
+impl Ledger {
+    /// Freezes all history that memory has. What happens from now on gathers in a new chunk.
+    ///
+    /// What was frozen before and is not [evicted](Self::evict) is part of it again: whoever has written a volume evicts before he freezes.
+    pub fn freeze_history(&mut self) -> History {
+        let number = self.recent.open_number();
+        History { shard: self.books.shard, number, chunks: self.recent.freeze() }
+    }
+
+    /// Lets go of a history by its [number](History::number), once look-ups find it in a volume.
+    pub fn evict(&mut self, history: u64) {
+        self.evictions = self.evictions.saturating_add(1);
+        self.sealed = self.sealed.wrapping_add(self.recent.evict(history));
+    }
+}
+
+impl History {
+    pub(crate) fn take(&mut self) -> Self {
+        Self { chunks: std::mem::take(&mut self.chunks), ..*self }
+    }
+
+    /// What to tell [`Ledger::evict`].
+    #[must_use]
+    pub const fn number(&self) -> u64 {
+        self.number
+    }
+
+    /// The digest of its records.
+    #[must_use]
+    pub fn digest(&self) -> u128 {
+        self.chunks.iter().fold(0, |sum: u128, chunk| sum.wrapping_add(chunk.digest))
+    }
+
+    /// A bound on its records: there are never more.
+    #[must_use]
+    pub fn records_max(&self) -> u64 {
+        self.chunks.iter().map(|chunk| chunk.records_max()).fold(0, u64::saturating_add)
+    }
+
+    /// The log times of its first and its last record; `None` when it has none.
+    #[must_use]
+    pub fn times(&self) -> Option<(Time, Time)> {
+        let times = self.chunks.iter().filter_map(|chunk| chunk.times);
+        times.reduce(|(first, _), (_, last)| (first, last))
+    }
+}

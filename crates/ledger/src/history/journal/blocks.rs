@@ -1,0 +1,203 @@
+//! The journal in log order, from feature level 2 on.
+//!
+//! A record for each transfer would cost too much. So apply packs an entry's journals into *blocks*,
+//! and writes each block as a child record. Blocks are keyed without their time, because a transfer's
+//! name has none.
+//!
+//! Each tenant of the entry also gets one *pointer*, keyed by time, that lists the blocks with its
+//! postings. A small tenant's list therefore never reads through a large tenant's history.
+
+use std::sync::Arc;
+
+use super::Journal;
+use super::booked::{BookedJournal, BookedLeg};
+use crate::codec;
+use crate::directory::LEVEL_2;
+use crate::history::children::{Child, ChildScan, Direction, Family, Parent, Sequence};
+use crate::history::cold::Corrupt;
+use crate::ledger::Ledger;
+use crate::model::id::{TenantId, Time, TransferId};
+
+/// A block is closed at this size, about 64 legs. Four then fit into a block of a volume.
+const BLOCK_BYTES: usize = 3_900;
+
+impl Parent {
+    /// The blocks of the journal. Each is written by the entry that its sequence names.
+    pub const JOURNAL: Self = Self { family: Family(70), owner: 0 };
+
+    /// The pointers to the entries that debit an account of the tenant.
+    #[must_use]
+    pub fn paid_by(tenant: TenantId) -> Self {
+        Self { family: Family(71), owner: tenant.0.into() }
+    }
+
+    /// The pointers to the entries that only credit accounts of the tenant.
+    #[must_use]
+    pub fn received_by(tenant: TenantId) -> Self {
+        Self { family: Family(72), owner: tenant.0.into() }
+    }
+}
+
+/// Consecutive journals of one log entry. Its bytes are the same on every replica.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JournalBlock {
+    /// The entry's log time.
+    pub at: Time,
+    /// The entry's index.
+    pub index: u64,
+    /// The position of its first journal.
+    pub position: u16,
+    bytes: Arc<[u8]>,
+}
+
+impl JournalBlock {
+    /// A scan for the blocks that begin at a log index and position, or later.
+    #[must_use]
+    pub fn scan_from(place: (u64, u16), limit: u16) -> ChildScan {
+        let first = Sequence::of_journal(Time(0), place);
+        ChildScan {
+            after: Sequence { number: first.number.saturating_sub(1), ..first },
+            before: Sequence { index: u64::MAX, ..first },
+            ..ChildScan::new(Parent::JOURNAL, Direction::OldestFirst, limit)
+        }
+    }
+
+    /// A scan for the only block that can hold the journal at a log index and position.
+    #[must_use]
+    pub fn scan_holding(place: (u64, u16)) -> ChildScan {
+        let own = Sequence::of_journal(Time(0), place);
+        ChildScan {
+            after: Sequence { number: 0, ..own },
+            before: Sequence { number: own.number.saturating_add(1), ..own },
+            ..ChildScan::newest(Parent::JOURNAL)
+        }
+    }
+
+    /// Reads a child of [`Parent::JOURNAL`].
+    ///
+    /// # Errors
+    /// When it is not a block.
+    pub fn read(child: Child) -> Result<Self, Corrupt> {
+        let (index, position) = child.sequence.journal();
+        let at = take(&mut child.value.as_ref())?;
+        Ok(Self { at, index, position, bytes: child.value })
+    }
+
+    /// The positions of the blocks that a tenant's pointer lists. A backfilled pointer lists none.
+    pub fn positions(pointer: &Child) -> impl Iterator<Item = u16> {
+        pointer.value.as_chunks().0.iter().copied().map(u16::from_be_bytes)
+    }
+
+    /// The stored form: the time, then each journal's position, kind, reversed transfer and legs.
+    #[must_use]
+    pub fn bytes(&self) -> &[u8] {
+        &self.bytes
+    }
+
+    /// Decodes its journals.
+    ///
+    /// # Errors
+    /// When the bytes are not a block.
+    pub fn journals(&self, shard: u16) -> Result<Vec<BookedJournal>, Corrupt> {
+        let (mut rest, mut journals) = (self.bytes(), Vec::new());
+        let at = take(&mut rest)?;
+        while !rest.is_empty() {
+            let (position, kind, reverses, legs) = take(&mut rest)?;
+            let id = TransferId { shard, index: self.index, position };
+            journals.push(BookedJournal { id, at, kind, reverses, legs });
+        }
+        Ok(journals)
+    }
+}
+
+pub(super) fn take<T: bincode::Decode<()>>(bytes: &mut &[u8]) -> Result<T, Corrupt> {
+    let (value, length) =
+        codec::take_cold(bytes).map_err(|error| Corrupt::new("journal", error.to_string()))?;
+    *bytes = bytes.get(length..).unwrap_or_default();
+    Ok(value)
+}
+
+/// A tenant has a posting in a block.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Mention {
+    tenant: TenantId,
+    block: u16,
+    is_debit: bool,
+}
+
+/// The buffers of the entry that is being applied. They are empty between entries.
+#[derive(Debug, Default)]
+pub(crate) struct BlockWriter {
+    /// Whether the entry began at level 2. The entry that raises the level is left to the backfill.
+    pub(super) is_on: bool,
+    block: Vec<u8>,
+    position: u16,
+    mentions: Vec<Mention>,
+}
+
+impl BlockWriter {
+    #[inline]
+    fn mention(&mut self, owner: Option<TenantId>, is_debit: bool) {
+        let Some(tenant) = owner else { return };
+        let block = self.position;
+        match self.mentions.last_mut() {
+            Some(last) if (last.tenant, last.block) == (tenant, block) => last.is_debit |= is_debit,
+            Some(_) | None => self.mentions.push(Mention { tenant, block, is_debit }),
+        }
+    }
+}
+
+impl Ledger {
+    pub(crate) fn begin_blocks(&mut self) {
+        self.blocks.is_on = self.directory.level() >= LEVEL_2;
+    }
+
+    pub(crate) fn append_to_block(&mut self, position: u16, journal: &Journal<'_>) {
+        let writer = &mut self.blocks;
+        if !writer.is_on {
+            return;
+        }
+        if writer.block.is_empty() {
+            writer.position = position;
+            codec::put_cold(&self.now, &mut writer.block);
+        }
+        let head = (position, journal.kind, journal.reverses, journal.legs.len());
+        codec::put_cold(&head, &mut writer.block);
+        for leg in journal.legs.iter().map(BookedLeg::of) {
+            codec::put_cold(&leg, &mut writer.block);
+            writer.mention(leg.debit.owner(), true);
+            writer.mention(leg.credit.owner(), false);
+        }
+        if writer.block.len() >= BLOCK_BYTES {
+            self.close_block();
+        }
+    }
+
+    /// Writes the open block and the pointers: at the end of an entry, and before a state cut within one.
+    pub(crate) fn flush_blocks(&mut self) {
+        if !self.blocks.block.is_empty() {
+            self.close_block();
+        }
+        let BlockWriter { block: positions, mentions, .. } = &mut self.blocks;
+        mentions.sort_unstable();
+        for own in mentions.chunk_by(|one, next| one.tenant == next.tenant) {
+            let Some(&Mention { tenant, block, .. }) = own.first() else { continue };
+            let has_paid = own.iter().any(|mention| mention.is_debit);
+            let parent =
+                if has_paid { Parent::paid_by(tenant) } else { Parent::received_by(tenant) };
+            let blocks = own.chunk_by(|one, next| one.block == next.block).filter_map(<[_]>::first);
+            positions.extend(blocks.flat_map(|mention| mention.block.to_be_bytes()));
+            let sequence = Sequence::of_journal(self.now, (self.index, block));
+            self.recent.keep_child(self.now, (parent, sequence), positions.as_slice().into());
+            positions.clear();
+        }
+        mentions.clear();
+    }
+
+    fn close_block(&mut self) {
+        let BlockWriter { block, position, .. } = &mut self.blocks;
+        let sequence = Sequence::of_journal(Time(0), (self.index, *position));
+        self.recent.keep_child(self.now, (Parent::JOURNAL, sequence), block.as_slice().into());
+        block.clear();
+    }
+}

@@ -1,0 +1,133 @@
+//! A journal as it was booked: every leg with both accounts, their tenants and their balances.
+
+use bincode::{Decode, Encode};
+
+use super::{JournalKind, PostedLeg, Posting, PostingKey};
+use crate::accounts::account::{Account, AccountKind};
+use crate::history::children::Sequence;
+use crate::model::amount::{Amount, Currency};
+use crate::model::event::EventPlace;
+use crate::model::id::{AccountId, TenantId, Time, TransferId};
+
+/// The debited or the credited account of a leg.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct BookedSide {
+    /// An account of this shard, possibly a system account.
+    pub account: AccountId,
+    /// Its tenant. System accounts have the operator's number.
+    pub tenant: TenantId,
+    /// Its balance after the leg, in minor units on its normal side.
+    pub balance: i128,
+}
+
+impl BookedSide {
+    const fn of(account: &Account) -> Self {
+        Self { account: account.id, tenant: account.tenant, balance: account.posted }
+    }
+
+    /// The tenant that owns the account. `None` for a system account.
+    #[must_use]
+    pub const fn owner(&self) -> Option<TenantId> {
+        if AccountKind::reserves(self.account) { None } else { Some(self.tenant) }
+    }
+}
+
+/// One debit and one credit of the same amount.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct BookedLeg {
+    /// The debited account.
+    pub debit: BookedSide,
+    /// The credited account.
+    pub credit: BookedSide,
+    /// The amount.
+    pub amount: Amount,
+    /// Its currency.
+    pub currency: Currency,
+    /// The order, or the account of another shard, that a system account stands for.
+    pub counterparty: Option<AccountId>,
+    /// The transfer that the leg continues: money from another shard, or returned by one.
+    pub part_of: Option<TransferId>,
+}
+
+impl BookedLeg {
+    #[inline]
+    pub(super) fn of(leg: &PostedLeg) -> Self {
+        Self {
+            debit: BookedSide::of(&leg.debit),
+            credit: BookedSide::of(&leg.credit),
+            amount: leg.amount,
+            currency: leg.debit.currency,
+            counterparty: leg.remote.map(|remote| remote.account),
+            part_of: leg.remote.and_then(|remote| remote.transfer),
+        }
+    }
+
+    /// A side as statements name it: a system account is replaced by the counterparty.
+    #[must_use]
+    pub fn party(&self, side: &BookedSide) -> AccountId {
+        self.counterparty.filter(|_| side.owner().is_none()).unwrap_or(side.account)
+    }
+}
+
+/// A balanced set of postings at one place in a shard's log.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct BookedJournal {
+    /// Its place.
+    pub id: TransferId,
+    /// Its log time.
+    pub at: Time,
+    /// Why the money moved.
+    pub kind: JournalKind,
+    /// The transfer that it reverses.
+    pub reverses: Option<TransferId>,
+    /// Its legs, in order.
+    pub legs: Vec<BookedLeg>,
+}
+
+impl BookedJournal {
+    /// Its postings in order, each with its account's owner and its currency.
+    pub fn postings(&self) -> impl Iterator<Item = (Posting, Option<TenantId>, Currency)> {
+        let TransferId { index, position, .. } = self.id;
+        let legs = self.legs.iter();
+        let sides =
+            legs.flat_map(|leg| [(leg, leg.debit, leg.credit), (leg, leg.credit, leg.debit)]);
+        sides.zip(0..=u8::MAX).map(move |((leg, own, other), line)| {
+            let posting = Posting {
+                key: PostingKey { account: own.account, index, position, line },
+                counter: leg.party(&other),
+                amount: leg.amount.minor(),
+                balance: own.balance,
+                at: self.at,
+                kind: self.kind,
+                reverses: self.reverses,
+                part_of: leg.part_of,
+            };
+            (posting, own.owner(), leg.currency)
+        })
+    }
+}
+
+impl Posting {
+    /// Its place in lists. The number is that of its event.
+    #[must_use]
+    pub fn sequence(&self) -> Sequence {
+        let EventPlace { index, number } = EventPlace::of_posting(self.key);
+        Sequence { at: self.at, index, number }
+    }
+}
+
+impl Sequence {
+    /// The sequence of the first posting of the journal at a log index and position.
+    #[must_use]
+    pub fn of_journal(at: Time, (index, position): (u64, u16)) -> Self {
+        let key = PostingKey { account: AccountId::from_u128(0), index, position, line: 0 };
+        Self { at, index, number: EventPlace::of_posting(key).number }
+    }
+
+    /// The log index and position of the journal that a posting's sequence belongs to.
+    #[must_use]
+    pub const fn journal(self) -> (u64, u16) {
+        let [high, low, ..] = self.number.to_be_bytes();
+        (self.index, u16::from_be_bytes([high, low]).saturating_sub(1))
+    }
+}

@@ -1,0 +1,97 @@
+//! What became of a transfer after it was booked: its legs to other shards, and its reversal.
+//!
+//! A leg that arrives costs no record. It is pending while its channel holds it, returned if it has
+//! a mark, and posted otherwise.
+
+use super::booked::BookedLeg;
+use crate::codec;
+use crate::cross_shard::channels::Payment;
+use crate::history::children::{Child, Family, Parent, Sequence};
+use crate::ledger::Ledger;
+use crate::model::id::{AccountId, TenantId, Time, TransferId};
+
+impl Parent {
+    /// A [`ReturnedLeg`] for each leg of the transfer that another shard refused.
+    #[must_use]
+    pub fn returns_of(transfer: TransferId) -> Self {
+        let owner = u128::from(transfer.index) << u16::BITS | u128::from(transfer.position);
+        Self { family: Family(73), owner }
+    }
+
+    /// An empty child for each returned leg of the tenant, keyed by its transfer's place in the log.
+    #[must_use]
+    pub fn returned_to(tenant: TenantId) -> Self {
+        Self { family: Family(74), owner: tenant.0.into() }
+    }
+}
+
+/// The mark of a returned leg. It has no leg number, because level-1 history has none.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReturnedLeg {
+    /// The account that could not be credited.
+    pub payee: AccountId,
+    /// The amount, in minor units.
+    pub amount: u64,
+}
+
+impl ReturnedLeg {
+    /// The mark that a leg has if it was returned.
+    #[must_use]
+    pub fn of(leg: &BookedLeg) -> Self {
+        Self { payee: leg.party(&leg.credit), amount: leg.amount.minor() }
+    }
+
+    /// Whether a child of [`Parent::returns_of`] is this mark.
+    #[must_use]
+    pub fn is(self, child: &Child) -> bool {
+        *child.value == self.bytes()
+    }
+
+    pub(super) fn bytes(self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        codec::put_cold(&(self.payee, self.amount), &mut bytes);
+        bytes
+    }
+}
+
+/// The sequence of a child of [`Parent::returned_to`].
+pub(super) fn returned_sequence(transfer: TransferId, leg: u8) -> Sequence {
+    let first = Sequence::of_journal(Time(0), (transfer.index, transfer.position));
+    Sequence { number: first.number | u32::from(leg), ..first }
+}
+
+impl Ledger {
+    /// Whether a leg that this shard sent to a peer still waits for its answer.
+    #[must_use]
+    pub fn is_leg_pending(&self, peer: u16, transfer: TransferId, leg: u8) -> bool {
+        // A channel settles its payments in log order.
+        let oldest = self.channels.get(peer).and_then(|channel| channel.unsettled().next());
+        oldest.is_some_and(|(_, oldest)| (oldest.transfer, oldest.leg) <= (transfer, leg))
+    }
+
+    /// The tenant's transfers that wait for another shard, in log order.
+    pub fn pending_transfers(&self, tenant: TenantId) -> impl Iterator<Item = TransferId> {
+        self.channels.waiting().iter().filter_map(move |(transfer, pending)| {
+            let key = pending.scoped;
+            (key.tenant == tenant && !key.operation.changes_freeze()).then_some(*transfer)
+        })
+    }
+
+    /// The transfer that reversed this one, if memory has the mark. The payee's shard keeps it.
+    #[must_use]
+    pub fn reversal(&self, transfer: &TransferId) -> Option<TransferId> {
+        self.recent.reversal(transfer).copied()
+    }
+
+    pub(crate) fn mark_returned(&mut self, payment: &Payment) {
+        if !self.blocks.is_on {
+            return;
+        }
+        let mark = ReturnedLeg { payee: payment.credit, amount: payment.amount.minor() };
+        self.add_child(Parent::returns_of(payment.transfer), &mark.bytes());
+        if let Ok(payer) = self.payee(&payment.debit) {
+            let sequence = returned_sequence(payment.transfer, payment.leg);
+            self.put_child(Parent::returned_to(payer.tenant), sequence, &[]);
+        }
+    }
+}

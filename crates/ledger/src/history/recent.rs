@@ -1,0 +1,609 @@
+//! What has happened since the last volumes, still in memory: outcomes, rows of history, events, ended holds and
+//! orders, reversals.
+//!
+//! Records here never change. They gather in an open *chunk*; somebody freezes it, writes it into a volume, and
+//! then lets it go. A look-up asks the open chunk, then the frozen ones; what none of them has may be in a volume.
+//!
+//! Outcomes, ended holds and ended orders that are forgotten before any volume has them are taken out, so that their names can be used
+//! anew and no volume ever has a name twice.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::num::NonZeroU32;
+use std::ops::{Bound, RangeInclusive};
+use std::sync::Arc;
+
+use hashbrown::HashMap;
+
+use crate::accounts::account::AccountKind;
+use crate::accounts::hold::Hold;
+use crate::collections::index::{Index, Place};
+use crate::collections::list::List;
+use crate::hash::{self, Fixed};
+use crate::history::children::{Child, ChildScan, Direction, Parent, Sequence};
+use crate::history::cold::{ColdName, ColdValue, Incoming, KeptOutcome, child_part, posting_part};
+use crate::history::journal::{JournalKind, LinePlace, Links, PostingKey, Remote, Row};
+use crate::history::retention::Retention;
+use crate::model::event::{Event, EventKey, EventPlace};
+use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
+use crate::model::key::{Key, Operation, ScopedKey};
+use crate::model::outcome::Outcome;
+use crate::orders::order::Order;
+
+/// Rows that are looked at for an account's line near by.
+const ROWS_NEAR: usize = 4_096;
+
+/// A key with its outcome, laid out without gaps: there are millions.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OutcomeRow {
+    key: Key,
+    subject: u128,
+    fingerprint: u128,
+    outcome: Outcome,
+    at: Time,
+    tenant: TenantId,
+    operation: Operation,
+}
+
+impl OutcomeRow {
+    const fn new(scoped: ScopedKey, kept: KeptOutcome) -> Self {
+        let ScopedKey { key, subject, tenant, operation } = scoped;
+        let KeptOutcome { fingerprint, outcome, at } = kept;
+        Self { key, subject, fingerprint, outcome, at, tenant, operation }
+    }
+
+    pub(crate) const fn scoped(&self) -> ScopedKey {
+        let Self { key, subject, tenant, operation, .. } = *self;
+        ScopedKey { key, subject, tenant, operation }
+    }
+
+    pub(crate) const fn kept(&self) -> KeptOutcome {
+        let Self { fingerprint, outcome, at, .. } = *self;
+        KeptOutcome { fingerprint, outcome, at }
+    }
+
+    fn digest(&self) -> u128 {
+        cold_part(ColdName::Outcome(self.scoped()), ColdValue::Outcome(self.kept()))
+    }
+}
+
+/// The outcomes of one chunk, in order of execution, and an index of them.
+#[derive(Clone, Debug)]
+struct Outcomes {
+    rows: List<OutcomeRow>,
+    /// Rows before this one are forgotten.
+    first: usize,
+    index: Index,
+    /// When the youngest key was made, of those that tell.
+    newest: Option<Time>,
+}
+
+impl Outcomes {
+    /// With room for `expected` keys in the index: growing means hashing all anew.
+    fn new(expected: usize) -> Self {
+        Self { rows: List::new(), first: 0, index: Index::new(expected), newest: None }
+    }
+
+    /// Whether a key that was made then, or does not tell, may be here. Of a frozen chunk that is hardly ever so for a new key, which then
+    /// need not wait for its index.
+    fn may_have(&self, made: Option<Time>) -> bool {
+        made <= self.newest
+    }
+
+    /// The outcome of a key, whose place in any index this is.
+    fn get(&self, scoped: &ScopedKey, place: Place) -> Option<KeptOutcome> {
+        if !self.may_have(scoped.key.time()) {
+            return None;
+        }
+        let is_it = |row| self.row(row).is_some_and(|row| row.scoped() == *scoped);
+        let row = self.index.find(place, is_it)?;
+        self.row(row).map(OutcomeRow::kept)
+    }
+
+    fn insert(&mut self, row: OutcomeRow) {
+        let place = Place::of(&row.scoped());
+        self.newest = self.newest.max(row.key.time());
+        let number = u32::try_from(self.rows.push(row)).expect("a chunk is far below 2^32 rows");
+        self.index.insert(place, number);
+    }
+
+    /// Takes out the rows that are forgotten, which are the first ones, and returns their parts of the digest.
+    fn forget(&mut self, retention: &Retention) -> u128 {
+        let end = self.rows.partition_point(|row| retention.forgets(row.at));
+        let forgotten = self.iter().take(end.saturating_sub(self.first));
+        let digest = forgotten.fold(0_u128, |sum, row| sum.wrapping_add(row.digest()));
+        self.first = end;
+        digest
+    }
+
+    fn iter(&self) -> impl Iterator<Item = &OutcomeRow> {
+        self.rows.iter().skip(self.first)
+    }
+
+    fn row(&self, number: u32) -> Option<&OutcomeRow> {
+        let number = usize::try_from(number).expect("32 bits fit");
+        self.rows.get(number).filter(|_| number >= self.first)
+    }
+}
+
+fn cold_part(name: ColdName, value: ColdValue) -> u128 {
+    hash::part(&(name, value))
+}
+
+fn order_part(order: &Order) -> u128 {
+    cold_part(ColdName::Order(order.id), ColdValue::Order(order.clone()))
+}
+
+/// Payments from other shards, by their names there. Each shard's come in the order of their names, which is that of its log,
+/// so they need no index; one that did not would be kept apart.
+#[derive(Clone, Debug, Default)]
+struct Arrivals {
+    in_order: BTreeMap<u16, List<(TransferId, Incoming)>>,
+    others: HashMap<TransferId, Incoming, Fixed>,
+}
+
+impl Arrivals {
+    fn insert(&mut self, transfer: TransferId, incoming: Incoming) {
+        let before = self.in_order.entry(transfer.shard).or_default();
+        let last = before.len().checked_sub(1).and_then(|last| before.get(last));
+        if last.is_none_or(|(last, _)| *last < transfer) {
+            before.push((transfer, incoming));
+        } else {
+            self.others.insert(transfer, incoming);
+        }
+    }
+
+    fn get(&self, transfer: &TransferId) -> Option<&Incoming> {
+        let in_order = self.in_order.get(&transfer.shard).and_then(|arrived| {
+            let number = arrived.partition_point(|(name, _)| name < transfer);
+            arrived.get(number).filter(|(name, _)| name == transfer).map(|(_, incoming)| incoming)
+        });
+        self.others.get(transfer).or(in_order)
+    }
+
+    fn len(&self) -> usize {
+        let in_order = self.in_order.values().map(List::len);
+        in_order.fold(self.others.len(), usize::saturating_add)
+    }
+
+    fn iter(&self) -> impl Iterator<Item = (TransferId, &Incoming)> {
+        let others = self.others.iter().map(|(transfer, incoming)| (*transfer, incoming));
+        let is_newest =
+            |(transfer, _): &&(TransferId, Incoming)| !self.others.contains_key(transfer);
+        let in_order = self.in_order.values().flat_map(List::iter).filter(is_newest);
+        in_order.map(|(transfer, incoming)| (*transfer, incoming)).chain(others)
+    }
+}
+
+/// What happened between two freezes.
+#[derive(Clone, Debug)]
+pub(crate) struct Chunk {
+    pub(crate) number: u64,
+    pub(crate) first_row: u64,
+    pub(crate) rows: List<Row>,
+    reverses: HashMap<(u64, u16), TransferId, Fixed>,
+    pub(crate) holds: HashMap<HoldId, Hold, Fixed>,
+    pub(crate) orders: HashMap<OrderId, Order, Fixed>,
+    pub(crate) reversals: HashMap<TransferId, TransferId, Fixed>,
+    pub(crate) events: BTreeMap<EventKey, Event>,
+    pub(crate) children: BTreeMap<(Parent, Sequence), Arc<[u8]>>,
+    incoming: Arrivals,
+    /// What due accounts stand for, as their rows number it.
+    remotes: List<Remote>,
+    pub(crate) times: Option<(Time, Time)>,
+    pub(crate) digest: u128,
+    outcomes: Outcomes,
+}
+
+impl Chunk {
+    fn new(number: u64, first_row: u64, outcomes: usize) -> Self {
+        Self {
+            number,
+            first_row,
+            rows: List::new(),
+            reverses: HashMap::with_hasher(Fixed),
+            holds: HashMap::with_hasher(Fixed),
+            orders: HashMap::with_hasher(Fixed),
+            reversals: HashMap::with_hasher(Fixed),
+            events: BTreeMap::new(),
+            children: BTreeMap::new(),
+            incoming: Arrivals::default(),
+            remotes: List::new(),
+            times: None,
+            digest: 0,
+            outcomes: Outcomes::new(outcomes),
+        }
+    }
+
+    /// A bound on its records: a row has two postings, and its journal perhaps a record of its legs.
+    pub(crate) fn records_max(&self) -> u64 {
+        let rows = self.rows.len().saturating_mul(3);
+        let others = [
+            self.holds.len(),
+            self.orders.len(),
+            self.reversals.len(),
+            self.events.len(),
+            self.children.len(),
+            self.incoming.len(),
+        ];
+        let records = others.into_iter().fold(rows, usize::saturating_add);
+        u64::try_from(records.saturating_add(self.outcomes.rows.len())).unwrap_or(u64::MAX)
+    }
+
+    /// The outcomes that are not forgotten, in the order of their execution.
+    pub(crate) fn outcomes(&self) -> impl Iterator<Item = &OutcomeRow> {
+        self.outcomes.iter()
+    }
+
+    pub(crate) fn outcomes_len(&self) -> usize {
+        self.outcomes.rows.len().saturating_sub(self.outcomes.first)
+    }
+
+    /// One of [`Self::outcomes`], by its place among them.
+    pub(crate) fn outcome_at(&self, place: usize) -> Option<&OutcomeRow> {
+        self.outcomes.rows.get(self.outcomes.first.checked_add(place)?)
+    }
+
+    /// What a row of this chunk knows of elsewhere.
+    pub(crate) fn links(&self, row: &Row) -> Links {
+        let reverses = match row.kind {
+            JournalKind::Reversal => self.reverses.get(&(row.index, row.position)).copied(),
+            JournalKind::Opening
+            | JournalKind::Transfer
+            | JournalKind::Post
+            | JournalKind::Return
+            | JournalKind::Order
+            | JournalKind::Refund => None,
+        };
+        let remote = row.remote.and_then(|number| {
+            self.remotes.get(usize::try_from(number.get()).ok()?.checked_sub(1)?).copied()
+        });
+        Links { reverses, remote }
+    }
+
+    /// Payments that other shards sent, by their names there, in no order that means anything.
+    pub(crate) fn incoming(&self) -> impl Iterator<Item = (TransferId, &Incoming)> {
+        self.incoming.iter()
+    }
+
+    /// The rows of one transfer.
+    pub(crate) fn legs(&self, index: u64, position: u16) -> impl Iterator<Item = &Row> {
+        let at = (index, position);
+        let first = self.rows.partition_point(|row| (row.index, row.position) < at);
+        (first..)
+            .map_while(|number| self.rows.get(number))
+            .take_while(move |row| (row.index, row.position) == at)
+    }
+
+    fn is_empty(&self) -> bool {
+        self.outcomes.rows.len() == 0
+            && self.rows.len() == 0
+            && self.holds.is_empty()
+            && self.orders.is_empty()
+            && self.reversals.is_empty()
+            && self.events.is_empty()
+            && self.children.is_empty()
+    }
+
+    fn has_forgotten(&self, retention: &Retention) -> bool {
+        self.times.is_some_and(|(first, _)| retention.forgets(first))
+    }
+
+    /// Takes out outcomes, holds and orders that are forgotten, and returns their parts of the digest. Postings and
+    /// events stay: they are history, and are looked up no more.
+    fn forget(&mut self, retention: &Retention) -> u128 {
+        let mut digest = self.outcomes.forget(retention);
+        self.holds.retain(|id, hold| {
+            let is_forgotten = hold.ended_at.is_some_and(|at| retention.forgets(at));
+            if is_forgotten {
+                digest =
+                    digest.wrapping_add(cold_part(ColdName::Hold(*id), ColdValue::Hold(*hold)));
+            }
+            !is_forgotten
+        });
+        self.orders.retain(|_, order| {
+            let is_forgotten = order.ended_at.is_some_and(|at| retention.forgets(at));
+            if is_forgotten {
+                digest = digest.wrapping_add(order_part(order));
+            }
+            !is_forgotten
+        });
+        self.digest = self.digest.wrapping_sub(digest);
+        digest
+    }
+
+    fn count(&mut self, at: Time, part: u128) {
+        self.digest = self.digest.wrapping_add(part);
+        let first = self.times.map_or(at, |(first, _)| first);
+        self.times = Some((first, at));
+    }
+}
+
+/// The recent records.
+#[derive(Debug)]
+pub(crate) struct Recent {
+    frozen: VecDeque<Arc<Chunk>>,
+    open: Chunk,
+    /// Lines of customers' accounts that came in, wherever they are now.
+    lines: u64,
+}
+
+impl Recent {
+    pub(crate) fn new() -> Self {
+        Self { frozen: VecDeque::new(), open: Chunk::new(0, 0, 0), lines: 0 }
+    }
+
+    pub(crate) const fn lines(&self) -> u64 {
+        self.lines
+    }
+
+    pub(crate) fn outcome(&self, scoped: &ScopedKey) -> Option<KeptOutcome> {
+        let place = Place::of(scoped);
+        self.chunks().find_map(|chunk| chunk.outcomes.get(scoped, place))
+    }
+
+    /// Brings near where some keys are looked for, and where they will be kept. `oldest` is when the oldest was made, if all tell.
+    pub(crate) fn prefetch(&self, keys: &[Place], oldest: Option<Time>) {
+        self.open.outcomes.index.prefetch(keys);
+        for chunk in self.frozen.iter().filter(|chunk| chunk.outcomes.may_have(oldest)) {
+            chunk.outcomes.index.prefetch(keys);
+        }
+    }
+
+    pub(crate) fn hold(&self, hold: &HoldId) -> Option<&Hold> {
+        self.chunks().find_map(|chunk| chunk.holds.get(hold))
+    }
+
+    pub(crate) fn order(&self, order: &OrderId) -> Option<&Order> {
+        self.chunks().find_map(|chunk| chunk.orders.get(order))
+    }
+
+    pub(crate) fn reversal(&self, transfer: &TransferId) -> Option<&TransferId> {
+        self.chunks().find_map(|chunk| chunk.reversals.get(transfer))
+    }
+
+    pub(crate) fn incoming(&self, transfer: &TransferId) -> Option<&Incoming> {
+        self.chunks().find_map(|chunk| chunk.incoming.get(transfer))
+    }
+
+    /// The rows of one transfer, if memory has them.
+    pub(crate) fn legs(&self, transfer: &TransferId) -> Vec<Row> {
+        let legs = |chunk: &Chunk| {
+            let legs: Vec<Row> = chunk.legs(transfer.index, transfer.position).copied().collect();
+            (!legs.is_empty()).then_some(legs)
+        };
+        self.chunks().find_map(legs).unwrap_or_default()
+    }
+
+    /// A row of history by its number, while memory has it.
+    pub(crate) fn row(&self, number: u64) -> Option<(&Row, Links)> {
+        let chunk = self.chunks().find(|chunk| chunk.first_row <= number)?;
+        let inside = number.checked_sub(chunk.first_row)?;
+        let row = chunk.rows.get(usize::try_from(inside).ok()?)?;
+        Some((row, chunk.links(row)))
+    }
+
+    /// The rows from a log index and position on, as far as memory has them.
+    pub(crate) fn rows_from(&self, place: (u64, u16)) -> impl Iterator<Item = (&Row, Links)> {
+        let first = self.first_at(|row| (row.index, row.position) >= place);
+        let numbers = first.map_or(self.next_row(), |(number, _)| number)..self.next_row();
+        numbers.map_while(|number| self.row(number))
+    }
+
+    /// The newest line of an account before a place in its statement, as far as memory has it. Where the place is one of its lines, that
+    /// says which came before; else one near by does. `None` where neither is: then the account has few lines there, and they are
+    /// followed from the newest on.
+    pub(crate) fn line_before(&self, before: &PostingKey) -> Option<LinePlace> {
+        let PostingKey { account, index, position, line } = *before;
+        let (number, chunk) =
+            self.first_at(|row| (row.index, row.position) >= (index, position))?;
+        let inside = usize::try_from(number.checked_sub(chunk.first_row)?).ok()?;
+        let mut same = (inside..)
+            .map_while(|row| chunk.rows.get(row))
+            .take_while(|row| (row.index, row.position) == (index, position));
+        let own = same.find(|row| row.leg == line / 2);
+        let own = own.filter(|row| account == if line % 2 == 1 { row.credit } else { row.debit });
+        if let Some(row) = own {
+            return Some(row.line_before(line % 2 == 1));
+        }
+        if self.row(number.wrapping_sub(1)).is_none() {
+            // What came before lies in volumes.
+            return Some(LinePlace::NOWHERE);
+        }
+        let near = (0..number).rev().take(ROWS_NEAR);
+        near.map_while(|number| self.row(number)).zip((0..number).rev()).find_map(
+            |((row, _), number)| {
+                if row.credit == account {
+                    Some(LinePlace::credit(number))
+                } else {
+                    (row.debit == account).then_some(LinePlace::debit(number))
+                }
+            },
+        )
+    }
+
+    /// The place in the log of the first row in memory at or after a log time, and whether there are rows before it.
+    pub(crate) fn place_at(&self, at: Time) -> Option<((u64, u16), bool)> {
+        let (number, chunk) = self.first_at(|row| row.at >= at)?;
+        let inside = usize::try_from(number.checked_sub(chunk.first_row)?).ok()?;
+        let row = chunk.rows.get(inside)?;
+        Some(((row.index, row.position), self.row(number.wrapping_sub(1)).is_some()))
+    }
+
+    /// The number of the first row of which this is so, as it then is of all after it, and its chunk.
+    fn first_at(&self, is_after: impl Fn(&Row) -> bool) -> Option<(u64, &Chunk)> {
+        let chunks = self.frozen.iter().map(Arc::as_ref).chain([&self.open]);
+        chunks.into_iter().find_map(|chunk| {
+            let inside = chunk.rows.partition_point(|row| !is_after(row));
+            let number = chunk.first_row.saturating_add(u64::try_from(inside).ok()?);
+            (inside < chunk.rows.len()).then_some((number, chunk))
+        })
+    }
+
+    /// The number that the next row of history will have.
+    pub(crate) fn next_row(&self) -> u64 {
+        let rows = u64::try_from(self.open.rows.len()).expect("a length fits");
+        self.open.first_row.saturating_add(rows)
+    }
+
+    /// The sum of the records' parts of the digest.
+    pub(crate) fn digest(&self) -> u128 {
+        self.chunks().fold(0, |sum: u128, chunk| sum.wrapping_add(chunk.digest))
+    }
+
+    pub(crate) fn keep_outcome(&mut self, scoped: ScopedKey, kept: KeptOutcome) {
+        let row = OutcomeRow::new(scoped, kept);
+        self.open.count(kept.at, row.digest());
+        self.open.outcomes.insert(row);
+    }
+
+    pub(crate) fn keep_hold(&mut self, at: Time, hold: Hold) {
+        self.open.count(at, cold_part(ColdName::Hold(hold.id), ColdValue::Hold(hold)));
+        self.open.holds.insert(hold.id, hold);
+    }
+
+    pub(crate) fn keep_order(&mut self, at: Time, order: Order) {
+        self.open.count(at, order_part(&order));
+        self.open.orders.insert(order.id, order);
+    }
+
+    pub(crate) fn keep_reversal(&mut self, at: Time, transfer: TransferId, by: TransferId) {
+        self.open.count(at, cold_part(ColdName::Reversal(transfer), ColdValue::Reversal(by)));
+        self.open.reversals.insert(transfer, by);
+    }
+
+    pub(crate) fn keep_event(&mut self, key: EventKey, event: Event) {
+        let part = cold_part(ColdName::Event(key), ColdValue::Event(event.clone()));
+        self.open.count(event.at, part);
+        self.open.events.insert(key, event);
+    }
+
+    /// An account's events after a place that memory has, the oldest first.
+    pub(crate) fn events(
+        &self,
+        account: AccountId,
+        after: EventPlace,
+    ) -> impl Iterator<Item = (EventPlace, &Event)> {
+        let first = EventKey { account, place: after };
+        let chunks = self.frozen.iter().map(Arc::as_ref).chain([&self.open]);
+        let events = chunks.flat_map(move |chunk| {
+            let later = chunk.events.range((Bound::Excluded(first), Bound::Unbounded));
+            later.take_while(move |(key, _)| key.account == account)
+        });
+        events.map(|(key, event)| (key.place, event))
+    }
+
+    /// The events in a range of one account's keys, oldest first.
+    pub(crate) fn events_in(
+        &self,
+        keys: RangeInclusive<EventKey>,
+    ) -> impl DoubleEndedIterator<Item = (&EventKey, &Event)> {
+        let is_empty = keys.is_empty();
+        let chunks = self.frozen.iter().map(Arc::as_ref).chain([&self.open]);
+        chunks.filter(move |_| !is_empty).flat_map(move |chunk| chunk.events.range(keys.clone()))
+    }
+
+    pub(crate) fn keep_child(&mut self, now: Time, key: (Parent, Sequence), value: Arc<[u8]>) {
+        self.open.count(now, child_part(ColdName::Child(key.0, key.1), &value));
+        self.open.children.insert(key, value);
+    }
+
+    pub(crate) fn newest_child(&self, parent: Parent) -> Option<&[u8]> {
+        let all = || (parent, Sequence::MIN)..(parent, Sequence::MAX);
+        self.chunks().find_map(|chunk| Some(chunk.children.range(all()).next_back()?.1.as_ref()))
+    }
+
+    pub(crate) fn children(&self, scan: &ChildScan) -> Vec<Child> {
+        let bound = |sequence| Bound::Excluded((scan.parent, sequence));
+        let (mut found, limit) = (Vec::new(), usize::from(scan.limit));
+        for chunk in self.chunks().filter(|_| scan.after < scan.before) {
+            let range = chunk.children.range((bound(scan.after), bound(scan.before)));
+            let all = range.map(|(&(_, sequence), value)| Child { sequence, value: value.clone() });
+            match scan.direction {
+                Direction::OldestFirst => scan.merge(&mut found, all.take(limit)),
+                Direction::NewestFirst => scan.merge(&mut found, all.rev().take(limit)),
+            }
+        }
+        found
+    }
+
+    pub(crate) fn keep_incoming(&mut self, transfer: TransferId, incoming: Incoming) {
+        let (name, value) = (ColdName::Incoming(transfer), ColdValue::Incoming(incoming));
+        self.open.count(incoming.at, cold_part(name, value));
+        self.open.incoming.insert(transfer, incoming);
+    }
+
+    pub(crate) fn keep_row(&mut self, mut row: Row, links: Links) {
+        for posting in [row.debit_posting(links), row.credit_posting(links)] {
+            self.open.count(row.at, posting_part(&posting));
+        }
+        for side in [row.debit, row.credit] {
+            self.lines = self.lines.wrapping_add(u64::from(!AccountKind::reserves(side)));
+        }
+        if let Some(transfer) = links.reverses {
+            self.open.reverses.insert((row.index, row.position), transfer);
+        }
+        if let Some(remote) = links.remote {
+            self.open.remotes.push(remote);
+            let number = u32::try_from(self.open.remotes.len());
+            row.remote = NonZeroU32::new(number.expect("a chunk is far below 2^32 rows"));
+        }
+        self.open.rows.push(row);
+    }
+
+    /// Counts the record that a journal of several legs will have of its own.
+    pub(crate) fn keep_legs(&mut self, at: Time, name: ColdName, value: ColdValue) {
+        self.open.count(at, cold_part(name, value));
+    }
+
+    /// Freezes the open chunk, and says which chunks the next volume must have.
+    pub(crate) fn freeze(&mut self) -> Vec<Arc<Chunk>> {
+        // The next one will hold about as much as this one.
+        let outcomes = self.open.outcomes.rows.len();
+        let next = Chunk::new(self.open.number.saturating_add(1), self.next_row(), outcomes);
+        let full = std::mem::replace(&mut self.open, next);
+        if !full.is_empty() {
+            self.frozen.push_back(Arc::new(full));
+        }
+        self.frozen.iter().cloned().collect()
+    }
+
+    /// Lets go of the frozen chunks up to `number`, and says what they were worth in the digest.
+    pub(crate) fn evict(&mut self, number: u64) -> u128 {
+        let mut digest = 0_u128;
+        while let Some(chunk) = self.frozen.front().filter(|chunk| chunk.number <= number) {
+            digest = digest.wrapping_add(chunk.digest);
+            self.frozen.pop_front();
+        }
+        digest
+    }
+
+    /// Takes out what is forgotten, and says what it was worth in the digest. An image that is being written keeps what
+    /// it had.
+    pub(crate) fn forget(&mut self, retention: &Retention) -> u128 {
+        let mut digest = self.open.forget(retention);
+        for chunk in self.frozen.iter_mut().filter(|chunk| chunk.has_forgotten(retention)) {
+            digest = digest.wrapping_add(Arc::make_mut(chunk).forget(retention));
+        }
+        digest
+    }
+
+    /// The log time of the oldest record.
+    pub(crate) fn oldest(&self) -> Option<Time> {
+        self.chunks().filter_map(|chunk| chunk.times).map(|(first, _)| first).min()
+    }
+
+    /// The number of the chunk that is gathering.
+    pub(crate) const fn open_number(&self) -> u64 {
+        self.open.number
+    }
+
+    /// Begins the numbers of chunks where an image left off.
+    pub(crate) fn begin_at(&mut self, number: u64) {
+        self.open.number = number;
+    }
+
+    /// Newest first.
+    fn chunks(&self) -> impl Iterator<Item = &Chunk> {
+        std::iter::once(&self.open).chain(self.frozen.iter().rev().map(Arc::as_ref))
+    }
+}

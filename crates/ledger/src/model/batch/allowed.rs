@@ -1,0 +1,118 @@
+//! A payment with the verdict that let it pass. The verdict is no part of its fingerprint: a retry may be judged otherwise, or not at all.
+
+use bincode::de::Decoder;
+use bincode::de::read::Reader;
+use bincode::error::DecodeError;
+use bincode::{Decode, Encode};
+
+use crate::model::batch::attachments::ATTACHED;
+use crate::model::batch::{Command, Request};
+use crate::model::key::Operation;
+
+/// The number of [`Command::Allow`].
+const ALLOW: u32 = 20;
+
+/// Bytes between a record's name and the command that is allowed: number, subject, operation and verdict.
+pub(super) const HEAD_BYTES: usize = 25;
+
+/// A command that the risk department has let pass.
+#[derive(Clone, Debug, PartialEq, Eq, Encode)]
+pub struct Allowed {
+    pub(super) subject: u128,
+    pub(super) operation: Operation,
+    is_default: bool,
+    pub(super) command: Command,
+}
+
+impl Allowed {
+    /// Whether the engine said nothing in time, and the configured default counted.
+    #[must_use]
+    pub const fn is_default(&self) -> bool {
+        self.is_default
+    }
+
+    fn new(command: Command, is_default: bool) -> Self {
+        Self { subject: command.subject(), operation: command.operation(), is_default, command }
+    }
+}
+
+impl Request {
+    /// The same request with the verdict that allows it. What nobody judges stays as it is.
+    #[must_use]
+    pub fn allowed(self, is_default: bool) -> Self {
+        Self { command: allow(self.command, is_default), ..self }
+    }
+}
+
+fn allow(command: Command, is_default: bool) -> Command {
+    if let Command::Attached(mut attached) = command {
+        attached.command = allow(attached.command, is_default);
+        Command::Attached(attached)
+    } else if is_judged(&command) {
+        Command::Allow(Box::new(Allowed::new(command, is_default)))
+    } else {
+        command
+    }
+}
+
+impl<C> Decode<C> for Allowed {
+    fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        let (subject, operation, is_default) = Decode::decode(decoder)?;
+        // Looked at before it is read: strange bytes must not decide how deep the stack gets.
+        let is_wrapper = |number: &[u8]| number == ALLOW.to_le_bytes() || number == ATTACHED;
+        if decoder.reader().peek_read(4).is_none_or(is_wrapper) {
+            return Err(DecodeError::Other("a verdict on a verdict"));
+        }
+        let read = Self::new(Command::decode(decoder)?, is_default);
+        if !is_judged(&read.command) || (read.subject, read.operation) != (subject, operation) {
+            return Err(DecodeError::Other("a verdict on something else"));
+        }
+        Ok(read)
+    }
+}
+
+bincode::impl_borrow_decode!(Allowed);
+
+const fn is_judged(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Transfer { .. }
+            | Command::MultiTransfer { .. }
+            | Command::Hold { .. }
+            | Command::Act { .. }
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{AccountId, Batch, Key, OrderId, TenantId, Time, codec};
+
+    fn request() -> Request {
+        let command = Command::Act { order: OrderId::from_u128(7), action: vec![1] };
+        Request { key: Key::from_u128(1), tenant: TenantId(2), command }
+    }
+
+    #[test]
+    fn a_verdict_changes_neither_key_nor_fingerprint() {
+        let requests = vec![request(), request().allowed(false), request().allowed(true)];
+        let batch = Batch::new(Time(1), requests).unwrap();
+        assert_eq!(Batch::decode(&batch.encode().unwrap()).unwrap(), batch);
+        let names: Vec<_> = batch.items().map(|(one, print)| (one.scoped_key(), print)).collect();
+        assert_eq!(names, [names[0]; 3]);
+    }
+
+    #[test]
+    fn a_verdict_hides_nothing_from_a_door() {
+        let internal = Command::ForgetKeys { books: AccountId::from_u128(7), before: Time(1) };
+        for (allowed, why) in [
+            (Allowed::new(request().allowed(true).command, true), "on a verdict"),
+            (Allowed::new(internal, true), "something else"),
+            (Allowed { subject: 8, ..Allowed::new(request().command, true) }, "something else"),
+        ] {
+            let mut bytes = Vec::new();
+            codec::put_hot(&Command::Allow(Box::new(allowed)), &mut bytes);
+            assert!(codec::get_hot::<Command>(&bytes).unwrap_err().to_string().contains(why));
+        }
+    }
+}

@@ -1,0 +1,226 @@
+//! Optional data that travels with a command, from feature level 2 on.
+//!
+//! Attachments wrap the command, so a request without them keeps its bytes, its size in memory and
+//! its fingerprint. The wrapper is always the outermost layer: `Attached(Allow(command))`.
+//!
+//! Only the annotation and `protected` are part of the fingerprint. A retry may differ in every other attachment.
+
+use bincode::de::Decoder;
+use bincode::de::read::Reader;
+use bincode::error::DecodeError;
+use bincode::{Decode, Encode};
+
+use crate::directory::{LEVEL_2, LEVEL_FIRST};
+use crate::history::audit_log::Attribution;
+use crate::model::annotation::Annotation;
+use crate::model::batch::{Command, Request};
+use crate::model::id::AccountId;
+use crate::model::key::Operation;
+use crate::{codec, hash};
+
+/// The number of [`Command::Attached`], as a record has it.
+pub(super) const ATTACHED: [u8; 4] = 23_u32.to_le_bytes();
+
+/// What a request may carry beside its command.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Attachments {
+    /// The caller's memo and metadata.
+    pub annotation: Annotation,
+    /// The payroll or import that the request is a line of. It is stored as metadata.
+    pub batch: Option<String>,
+    /// Whether a new account is a protected wallet, in place of its tenant's default.
+    pub protected: Option<bool>,
+    /// The actor and reason of a privileged request.
+    pub attribution: Option<Attribution>,
+}
+
+impl Attachments {
+    /// The feature level that a shard needs for them.
+    ///
+    /// A batch name or an attribution must not fail a request while the level is being raised. Gateways
+    /// attach them only once the cluster is at level 2, and a shard that has not heard of that ignores them.
+    pub(crate) fn level(&self) -> u32 {
+        let others = Self { batch: None, attribution: None, ..self.clone() };
+        if others == Self::default() && *self != others { LEVEL_FIRST } else { LEVEL_2 }
+    }
+}
+
+/// A command with its attachments. [`Request::attach`] makes one.
+#[derive(Clone, Debug, PartialEq, Eq, Encode)]
+pub struct Attached {
+    pub(super) subject: u128,
+    pub(super) operation: Operation,
+    pub(super) attachments: Attachments,
+    pub(super) command: Command,
+}
+
+impl Attached {
+    const fn new(attachments: Attachments, command: Command) -> Self {
+        Self { subject: command.subject(), operation: command.operation(), attachments, command }
+    }
+
+    /// The fingerprint of the bare command, combined with the annotation and `protected` if either is set.
+    #[cold]
+    pub(super) fn fingerprint(&self) -> u128 {
+        let mut bytes = Vec::with_capacity(256);
+        codec::put_hot(&self.command, &mut bytes);
+        let plain = super::command_fingerprint(&self.command, &bytes);
+        let Attachments { annotation, protected, .. } = &self.attachments;
+        if annotation.is_empty() && protected.is_none() {
+            return plain;
+        }
+        bytes.clear();
+        codec::put_hot(&(ATTACHED, plain, annotation, protected), &mut bytes);
+        hash::fingerprint(&bytes)
+    }
+}
+
+impl Command {
+    /// The attachments, if it has any.
+    #[must_use]
+    pub const fn attachments(&self) -> Option<&Attachments> {
+        if let Self::Attached(attached) = self { Some(&attached.attachments) } else { None }
+    }
+
+    /// The command without its attachments, but with its risk verdict.
+    #[must_use]
+    pub const fn detached(&self) -> &Self {
+        if let Self::Attached(attached) = self { &attached.command } else { self }
+    }
+
+    /// [`Self::bare`], to be changed in place. Its subject and operation must stay the same.
+    pub fn bare_mut(&mut self) -> &mut Self {
+        if let Self::Attached(attached) = self {
+            attached.command.bare_mut()
+        } else if let Self::Allow(allowed) = self {
+            &mut allowed.command
+        } else {
+            self
+        }
+    }
+
+    const fn takes_attachments(&self) -> bool {
+        !matches!(
+            self,
+            Self::Deliver { .. } | Self::Report { .. } | Self::Backfill { .. } | Self::Deny { .. }
+        )
+    }
+}
+
+impl Request {
+    /// Changes the request's attachments. It has a wrapper only while one of them is set.
+    /// Denials and messages between shards take no attachments, and stay as they are.
+    pub fn attach(&mut self, change: impl FnOnce(&mut Attachments)) {
+        let placeholder = Command::Close { account: AccountId::from_u128(0) };
+        let command = std::mem::replace(&mut self.command, placeholder);
+        let (mut attachments, command) = if let Command::Attached(attached) = command {
+            (attached.attachments, attached.command)
+        } else {
+            (Attachments::default(), command)
+        };
+        change(&mut attachments);
+        self.command = if command.takes_attachments() && attachments != Attachments::default() {
+            Command::Attached(Box::new(Attached::new(attachments, command)))
+        } else {
+            command
+        };
+    }
+}
+
+impl<C> Decode<C> for Attached {
+    fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        let (subject, operation, attachments) = Decode::decode(decoder)?;
+        // Checked before decoding, so that input cannot choose the depth of the recursion.
+        if decoder.reader().peek_read(4).is_none_or(|number| number == ATTACHED) {
+            return Err(DecodeError::Other("nested attachments"));
+        }
+        let read = Self::new(attachments, Command::decode(decoder)?);
+        let is_same = (read.subject, read.operation) == (subject, operation);
+        if !is_same || !read.command.takes_attachments() {
+            return Err(DecodeError::Other("attachments on the wrong command"));
+        }
+        Ok(read)
+    }
+}
+
+bincode::impl_borrow_decode!(Attached);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::batch::{BatchError, Head, put_record};
+    use crate::{Batch, Currency, Key, OrderId, TenantId, Time};
+
+    const ORDER: OrderId = OrderId::from_u128(7);
+
+    fn request(command: Command) -> Request {
+        Request { key: Key::from_u128(1), tenant: TenantId(2), command }
+    }
+
+    fn act() -> Request {
+        request(Command::Act { order: ORDER, action: vec![1] })
+    }
+
+    fn with_memo(mut request: Request, memo: &str) -> Request {
+        request.attach(|it| it.annotation = Annotation::new(memo.into(), [].into()).unwrap());
+        request
+    }
+
+    fn fingerprint(request: Request) -> u128 {
+        let batch = Batch::new(Time(1), vec![request]).unwrap();
+        assert_eq!(Batch::decode(&batch.encode().unwrap()).unwrap(), batch);
+        batch.fingerprints[0]
+    }
+
+    #[test]
+    fn only_the_annotation_is_in_the_fingerprint() {
+        let rent = || with_memo(act(), "rent");
+        assert_ne!(fingerprint(rent()), fingerprint(act()));
+        assert_ne!(fingerprint(rent()), fingerprint(with_memo(act(), "tea")));
+        assert_eq!(fingerprint(rent()), fingerprint(rent().allowed(true)));
+        assert_eq!(fingerprint(rent()), fingerprint(rent().denied().unwrap()));
+        for plain in [act(), rent()] {
+            let mut line = plain.clone();
+            line.attach(|it| it.batch = Some("may".into()));
+            assert_eq!(fingerprint(line), fingerprint(plain));
+        }
+        let make = |chance| {
+            let make =
+                Command::Make { order: ORDER, currency: Currency::CNY, terms: vec![], chance };
+            fingerprint(with_memo(request(make), "rent"))
+        };
+        assert_eq!(make([1; 32]), make([2; 32]));
+    }
+
+    #[test]
+    fn the_wrapper_is_outermost_and_keeps_the_head() {
+        let wrapped = with_memo(act().allowed(true), "rent");
+        assert_eq!(wrapped, with_memo(act(), "rent").allowed(true));
+        assert_eq!(wrapped.command.bare(), &act().command);
+        let mut record = Vec::new();
+        put_record(&wrapped, &mut record).unwrap();
+        assert_eq!(Head::peek(&record[2..]).unwrap().subject, ORDER.to_u128());
+        assert_eq!(record[22..26], ATTACHED);
+        assert_eq!(with_memo(wrapped, ""), act().allowed(true));
+    }
+
+    #[test]
+    fn a_malformed_wrapper_does_not_decode() {
+        let wrap = |request: Request| Attached::new(Attachments::default(), request.command);
+        for (attached, why) in [
+            (wrap(with_memo(act(), "rent")), "nested"),
+            (wrap(act().denied().unwrap()), "wrong command"),
+            (Attached { subject: 8, ..wrap(act()) }, "wrong command"),
+        ] {
+            let mut bytes = Vec::new();
+            codec::put_hot(&Command::Attached(Box::new(attached)), &mut bytes);
+            assert!(codec::get_hot::<Command>(&bytes).unwrap_err().to_string().contains(why));
+        }
+    }
+
+    #[test]
+    fn a_record_without_attachments_keeps_the_released_limit() {
+        let long = request(Command::Act { order: ORDER, action: vec![1; 4_096] });
+        assert_eq!(put_record(&long, &mut Vec::new()), Err(BatchError::TooLarge));
+    }
+}

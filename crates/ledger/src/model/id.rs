@@ -1,0 +1,309 @@
+//! Names of things: 16 bytes, shaped like a UUIDv7, the owner's slot in the last 12 bits.
+//!
+//! Routing reads the id and nothing else: id → slot → shard. An owner's accounts and holds share the slot, so they
+//! share the shard, and what concerns one owner is one entry on one log.
+
+use std::fmt;
+use std::str::FromStr;
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::account::AccountKind;
+use crate::model::order_kind::{OrderKind, SubKind};
+use crate::model::slots::{SLOT_BITS, Slot};
+
+/// Log time: milliseconds since 1970-01-01 UTC, as stamped by leaders and decided by apply.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct Time(pub u64);
+
+impl Time {
+    /// This time and `ms` milliseconds; the end of time when that overflows.
+    #[must_use]
+    pub const fn plus_ms(self, ms: u64) -> Self {
+        Self(self.0.saturating_add(ms))
+    }
+
+    /// This time less `ms` milliseconds; the beginning of time when that underflows.
+    #[must_use]
+    pub const fn minus_ms(self, ms: u64) -> Self {
+        Self(self.0.saturating_sub(ms))
+    }
+}
+
+/// Identifies a tenant. Tenant 0 is the operator.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct TenantId(pub u32);
+
+/// Why a text is not a valid id.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum IdError {
+    /// Write the prefix of the kind of thing that is meant, such as `acc_`.
+    #[error("the id must begin with `{0}`")]
+    Prefix(&'static str),
+    /// After the prefix stand 32 hexadecimal digits; hyphens are allowed.
+    #[error("the id must have 32 hexadecimal digits after its prefix")]
+    Digits,
+    /// A transfer's id has three numbers: shard, log index, position.
+    #[error("a transfer id must have the form `tr_SHARD-INDEX-POSITION`")]
+    Transfer,
+    /// An event's id has four numbers: shard, log index, its number among the events of that entry, and its time.
+    #[error("an event id must have the form `evt_SHARD-INDEX-NUMBER-TIME`")]
+    Event,
+}
+
+macro_rules! id {
+    ($(#[$doc:meta])* $name:ident, $prefix:literal) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+        pub struct $name(u128);
+
+        impl $name {
+            /// Takes the 16 bytes as they are. Any value is an id; which exist, the ledger knows.
+            #[must_use]
+            pub const fn from_u128(bits: u128) -> Self {
+                Self(bits)
+            }
+
+            /// Gives a fresh UUIDv7's bits the owner's slot.
+            #[must_use]
+            pub fn in_slot(uuid: u128, slot: Slot) -> Self {
+                Self(uuid & !((1 << SLOT_BITS) - 1) | u128::from(slot.number()))
+            }
+
+            /// The 16 bytes as a number.
+            #[must_use]
+            pub const fn to_u128(self) -> u128 {
+                self.0
+            }
+
+            /// Where it lives.
+            #[must_use]
+            pub fn slot(self) -> Slot {
+                Slot::of(self.0)
+            }
+        }
+
+        impl fmt::Display for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                write!(f, concat!($prefix, "{:032x}"), self.0)
+            }
+        }
+
+        impl fmt::Debug for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                fmt::Display::fmt(self, f)
+            }
+        }
+
+        impl FromStr for $name {
+            type Err = IdError;
+
+            fn from_str(text: &str) -> Result<Self, IdError> {
+                let digits = text.strip_prefix($prefix).ok_or(IdError::Prefix($prefix))?;
+                read_hex(digits).map(Self)
+            }
+        }
+    };
+}
+
+id! {
+    /// An account.
+    AccountId, "acc_"
+}
+id! {
+    /// A hold. It shares its debit account's slot.
+    HoldId, "hold_"
+}
+
+id! {
+    /// An order. Whoever pays it names it as the payee, so it has the shape of no account: that of a UUIDv8 ("custom").
+    OrderId, "ord_"
+}
+
+/// The version digit and the variant of a UUIDv8, and where they stand.
+const ORDER_MARK: u128 = 8 << 76 | 0b10 << 62;
+const ORDER_MARK_BITS: u128 = 0xf << 76 | 0b11 << 62;
+
+/// Behind the version stands the number of the control account that has the order's money.
+const CONTROL_SHIFT: u32 = 72;
+const CONTROL_BITS: u128 = 0xf << CONTROL_SHIFT;
+
+/// In the place of a charge's control number: the money is a share that comes back. No control account has this number.
+const RETURN_MARK: u128 = CONTROL_BITS;
+
+/// The same where a merchant funds a refund.
+const REFUND_MARK: u128 = 0xe << CONTROL_SHIFT;
+
+/// In the place of a control number: a [`SubKind`] follows.
+const SUB_KIND_MARK: u128 = 0xd << CONTROL_SHIFT;
+const SUB_KIND_SHIFT: u32 = 64;
+const SUB_KIND_BITS: u128 = 0xff << SUB_KIND_SHIFT;
+
+impl OrderId {
+    /// The id of an order of this kind that is made of these bits, in a slot.
+    ///
+    /// # Panics
+    /// When no order is of this kind ([`AccountKind::control`]).
+    #[must_use]
+    pub fn new(kind: AccountKind, bits: u128, slot: Slot) -> Self {
+        let control = kind.control().expect("only control accounts have orders");
+        let bits = bits & !(ORDER_MARK_BITS | CONTROL_BITS);
+        Self::in_slot(bits | ORDER_MARK | u128::from(control) << CONTROL_SHIFT, slot)
+    }
+
+    /// As [`Self::new`], for any product.
+    #[must_use]
+    pub fn of_kind(kind: OrderKind, bits: u128, slot: Slot) -> Self {
+        let id = Self::new(kind.control(), bits, slot);
+        let OrderKind::Sub(sub) = kind else { return id };
+        let marks = SUB_KIND_MARK | u128::from(sub as u8) << SUB_KIND_SHIFT;
+        Self(id.0 & !(CONTROL_BITS | SUB_KIND_BITS) | marks)
+    }
+
+    /// Its product. `None` if no order can have this id.
+    #[must_use]
+    pub fn product(self) -> Option<OrderKind> {
+        let is_it = |kind: &OrderKind| Self::of_kind(*kind, self.0, self.slot()) == self;
+        let sub = || SubKind::ALL.into_iter().map(OrderKind::Sub).find(is_it);
+        self.kind().map(OrderKind::Main).or_else(sub)
+    }
+
+    /// The order that a payee's id names, if it is none of an account.
+    #[must_use]
+    pub fn of_payee(payee: AccountId) -> Option<Self> {
+        let is_order = payee.0 & ORDER_MARK_BITS == ORDER_MARK && !AccountKind::reserves(payee);
+        if is_order && matches!(payee.0 & CONTROL_BITS, RETURN_MARK | REFUND_MARK) {
+            return Some(Self::new(AccountKind::Charge, payee.0, payee.slot()));
+        }
+        is_order.then_some(Self(payee.0))
+    }
+
+    /// What a transfer names as its payee that gives a share back to this charge. So what money is for travels with it to any shard.
+    #[must_use]
+    pub const fn return_payee(self) -> AccountId {
+        AccountId(self.0 | RETURN_MARK)
+    }
+
+    /// The same of a transfer by which its merchant funds a refund.
+    #[must_use]
+    pub const fn refund_payee(self) -> AccountId {
+        AccountId(self.0 & !CONTROL_BITS | REFUND_MARK)
+    }
+
+    /// The payee of a transfer by which its merchant deposits money for a refund. It has the control number 0.
+    #[must_use]
+    pub const fn deposit_payee(self) -> AccountId {
+        AccountId(self.0 & !CONTROL_BITS)
+    }
+
+    /// As [`Self::of_payee`], but it also knows [`Self::deposit_payee`], which names no order at feature level 1.
+    #[must_use]
+    pub fn credited_by(payee: AccountId) -> Option<Self> {
+        let order = Self::of_payee(payee)?;
+        let is_deposit = payee == order.deposit_payee();
+        Some(if is_deposit { Self::new(AccountKind::Charge, payee.0, payee.slot()) } else { order })
+    }
+
+    /// What a transfer that pays it names as its payee.
+    #[must_use]
+    pub const fn payee(self) -> AccountId {
+        AccountId(self.0)
+    }
+
+    /// Its product, if that is an [`OrderKind::Main`].
+    #[must_use]
+    pub fn kind(self) -> Option<AccountKind> {
+        Self::of_payee(self.payee())?;
+        let control = u8::try_from((self.0 & CONTROL_BITS) >> CONTROL_SHIFT).ok()?;
+        AccountKind::CONTROLS.into_iter().find(|kind| kind.control() == Some(control))
+    }
+}
+
+fn read_hex(text: &str) -> Result<u128, IdError> {
+    let digits: String = text.chars().filter(|c| *c != '-').collect();
+    if digits.len() != 32 || !digits.bytes().all(|b| b.is_ascii_hexdigit()) {
+        return Err(IdError::Digits);
+    }
+    u128::from_str_radix(&digits, 16).map_err(|_| IdError::Digits)
+}
+
+/// A transfer, named by where its journal stands: it says itself which shard's log to ask, and where.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct TransferId {
+    /// The shard whose log holds the journal.
+    pub shard: u16,
+    /// The log index of the batch.
+    pub index: u64,
+    /// The request's place in the batch.
+    pub position: u16,
+}
+
+impl fmt::Display for TransferId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "tr_{}-{}-{}", self.shard, self.index, self.position)
+    }
+}
+
+impl FromStr for TransferId {
+    type Err = IdError;
+
+    fn from_str(text: &str) -> Result<Self, IdError> {
+        let numbers = text.strip_prefix("tr_").ok_or(IdError::Prefix("tr_"))?;
+        let mut parts = numbers.split('-');
+        let mut next = || parts.next().ok_or(IdError::Transfer);
+        let (shard, index, position) = (next()?, next()?, next()?);
+        let id = Self {
+            shard: shard.parse().map_err(|_| IdError::Transfer)?,
+            index: index.parse().map_err(|_| IdError::Transfer)?,
+            position: position.parse().map_err(|_| IdError::Transfer)?,
+        };
+        if parts.next().is_some() {
+            return Err(IdError::Transfer);
+        }
+        Ok(id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_order_is_no_account() {
+        let slot = Slot::new(7).unwrap();
+        for bits in [0, u128::MAX, 0x0192_0000_0000_7000_8000_0000_dead_beef] {
+            for kind in AccountKind::CONTROLS {
+                let order = OrderId::new(kind, bits, slot);
+                assert_eq!(OrderId::of_payee(order.payee()), Some(order));
+                assert_eq!((order.kind(), order.slot()), (Some(kind), slot));
+            }
+        }
+        let account = AccountId::in_slot(0x0192_0000_0000_7000_8000_0000_dead_beef, slot);
+        assert_eq!(OrderId::of_payee(account), None);
+        let system = AccountKind::Suspense.system_id(crate::model::amount::Currency::CNY, slot);
+        assert_eq!(OrderId::of_payee(system), None);
+    }
+
+    #[test]
+    fn ids_are_read_as_they_are_written() {
+        let id = AccountId::in_slot(
+            0x0192_0000_0000_7000_8000_0000_dead_beef,
+            Slot::new(0x123).unwrap(),
+        );
+        assert_eq!(id.to_string(), "acc_019200000000700080000000deadb123");
+        assert_eq!(id.to_string().parse(), Ok(id));
+        assert_eq!(id.slot().number(), 0x123);
+        assert_eq!("acc_12".parse::<AccountId>(), Err(IdError::Digits));
+        assert_eq!(
+            "acc_+1920000000070008000000000deadb1".parse::<AccountId>(),
+            Err(IdError::Digits)
+        );
+        assert_eq!("hold_12".parse::<AccountId>(), Err(IdError::Prefix("acc_")));
+        let transfer = TransferId { shard: 3, index: 1042, position: 7 };
+        assert_eq!(transfer.to_string(), "tr_3-1042-7");
+        assert_eq!("tr_3-1042-7".parse(), Ok(transfer));
+        for bad in ["tr_3-1042", "tr_3-1042-7-1", "tr_3-1042-99999", "tr_--", "3-1042-7"] {
+            assert!(bad.parse::<TransferId>().is_err(), "{bad}");
+        }
+    }
+}

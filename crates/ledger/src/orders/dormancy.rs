@@ -1,0 +1,263 @@
+//! Dormant orders: open orders that wait on disk.
+//!
+//! A settled charge can be refunded for a year, and nearly never is. An order that its product
+//! [allows to](crate::Product::may_sleep), and that is not due soon, becomes a child record at the end
+//! of an entry. It is woken at the start of an entry that names it or has a message for it, and at its deadline.
+//! Everything in between sees an ordinary open order.
+//!
+//! Invariants:
+//! - An order is dormant exactly if its newest [`Family::DORMANT`] child is not empty.
+//! - A dormant order has no money, so control accounts are still audited from memory.
+//! - An order that watches another one's refunds is awake while that one is. If it slept before that one
+//!   was made, it is woken by the first entry that names that one.
+//! - An order is awake while its transfer to another shard, or a request that it must answer, is pending.
+
+mod deadlines;
+
+use std::collections::BTreeSet;
+
+use bincode::{Decode, Encode};
+
+use self::deadlines::Deadline;
+pub(crate) use self::deadlines::Deadlines;
+use crate::apply::TIMERS_PER_BATCH_MAX;
+use crate::codec;
+use crate::cross_shard::channels::Message;
+use crate::directory::LEVEL_2;
+use crate::history::children::{Family, Parent};
+use crate::history::cold::{ColdName, Corrupt};
+use crate::history::fetched::Fetched;
+use crate::history::journal::JournalKind;
+use crate::ledger::Ledger;
+use crate::model::batch::{Batch, Command};
+use crate::model::id::{AccountId, OrderId, Time};
+use crate::model::order_kind::SubKind;
+use crate::orders::order::Order;
+use crate::orders::product::Input;
+use crate::query::lists::LiveEntry;
+
+/// An order stays awake if it is due within 30 seconds. One that waits a minute for a full channel does not.
+const AWAKE_MS: u64 = 30 * 1_000;
+
+/// A request or a deadline usually leaves at most two orders idle: a charge and its watcher.
+const SLEEPS_PER_STEP: usize = 2;
+
+impl OrderId {
+    /// The parent of the order's dormant versions.
+    #[must_use]
+    pub const fn dormant(self) -> Parent {
+        Parent { family: Family::DORMANT, owner: self.to_u128() }
+    }
+
+    /// The parent under which the watcher of this order's refunds is kept a second time, so that a
+    /// refund fetches it in one round.
+    const fn dormant_watcher(self) -> Parent {
+        Parent { family: Family::WATCHERS, owner: self.to_u128() }
+    }
+
+    /// Whether this can be the charge of a service order, which is made after the payment that watches it.
+    /// A few other charges have such an id by chance, which costs them one read.
+    fn may_be_younger_than_watcher(self) -> bool {
+        let maker = Self::of_kind(SubKind::ServiceOrder.into(), self.to_u128(), self.slot());
+        self == Self::new(crate::AccountKind::Charge, maker.to_u128(), self.slot())
+    }
+}
+
+/// A dormant order as it is stored.
+#[derive(Encode, Decode)]
+struct Sleeper {
+    order: Order,
+    /// Its entry in a list, if it has left memory too.
+    listed: Option<LiveEntry>,
+}
+
+impl Sleeper {
+    fn read(value: &[u8]) -> Result<Option<Self>, Corrupt> {
+        let sleeper = (!value.is_empty()).then(|| codec::get_cold(value)).transpose();
+        sleeper.map_err(|error| Corrupt::new("dormant order", error.to_string()))
+    }
+}
+
+impl Order {
+    /// Reads a child of [`OrderId::dormant`]. `None` if it says that the order was woken.
+    ///
+    /// # Errors
+    /// When the bytes are no order.
+    pub fn from_dormant(value: &[u8]) -> Result<Option<Self>, Corrupt> {
+        Ok(Sleeper::read(value)?.map(|sleeper| sleeper.order))
+    }
+}
+
+impl Ledger {
+    /// The numbers of open orders that are in memory, and that are dormant.
+    #[must_use]
+    pub fn open_orders(&self) -> (u64, u64) {
+        (u64::try_from(self.orders.len()).unwrap_or(u64::MAX), self.dormant_orders)
+    }
+
+    /// Asks for everything that [`Self::wake_orders`] reads.
+    pub(crate) fn missing_dormant(&self, batch: &Batch, ask: &mut impl FnMut(ColdName)) {
+        for parent in self.named_sleepers(batch).into_iter().chain(self.due_sleepers(batch)) {
+            self.missing_newest(parent, ask);
+        }
+    }
+
+    /// Wakes a bounded number of due orders, and those that a batch names. Returns the deadlines of the
+    /// latter, which stay filed.
+    pub(crate) fn wake_orders(
+        &mut self,
+        batch: &Batch,
+        budget: usize,
+        fetched: &Fetched,
+    ) -> BTreeSet<Deadline> {
+        let named = self.named_sleepers(batch);
+        self.wake_due(budget, fetched);
+        named.into_iter().filter_map(|parent| self.wake_at(parent, fetched)).collect()
+    }
+
+    /// Where the orders that a batch can reach would be, if they were dormant.
+    fn named_sleepers(&self, batch: &Batch) -> Vec<Parent> {
+        let mut parents = Vec::new();
+        if self.dormant_orders == 0 {
+            return parents;
+        }
+        let mut name = |id: AccountId| {
+            let Some(id) = OrderId::credited_by(id) else { return };
+            if self.orders.get(&id).is_none() {
+                parents.extend([id.dormant(), id.dormant_watcher()]);
+            } else if id.may_be_younger_than_watcher() {
+                parents.push(id.dormant_watcher());
+            }
+        };
+        self.orders_of_closing_accounts(batch).for_each(|id| name(id.payee()));
+        self.mailbox.front().for_each(|message| name(message.to.payee()));
+        for request in batch.requests() {
+            let command = request.command.bare();
+            if let Command::Transfer { credit, .. } = command {
+                name(*credit);
+            } else if let Command::Deliver { message: Some((_, Message::Pay(paid))), .. } = command
+            {
+                name(if paid.kind == JournalKind::Refund { paid.debit } else { paid.credit });
+            } else if let Command::Deliver { message: Some((_, Message::Order(sent))), .. } =
+                command
+            {
+                name(sent.to.payee());
+            } else if let Command::Defer(deferred) = command {
+                name(deferred.payer);
+            } else if let Command::Make { order, terms, .. } = command {
+                name(order.payee());
+                if let Some(product) = self.products.of(*order) {
+                    self.name_reached(product, (request.tenant, Input::Terms(terms)), &mut name);
+                }
+            } else if let Command::Act { order, action } = command {
+                name(order.payee());
+                if let Some(product) = self.products.of(*order) {
+                    self.name_reached(product, (request.tenant, Input::Action(action)), &mut name);
+                }
+            }
+        }
+        parents
+    }
+
+    /// The orders that may block an account which this entry tries to close.
+    fn orders_of_closing_accounts(&self, batch: &Batch) -> impl Iterator<Item = OrderId> {
+        let closed_by = move |order, input: &[u8]| self.products.of(order)?.closes(input);
+        let messages = self
+            .mailbox
+            .front()
+            .filter_map(move |it| Some((it.tenant, closed_by(it.to, &it.bytes)?)));
+        let requests = batch.requests().iter().filter_map(move |request| {
+            if let Command::Act { order, action } = request.command.bare() {
+                return Some((request.tenant, closed_by(*order, action)?));
+            }
+            let Command::Close { account } = request.command.bare() else { return None };
+            Some((request.tenant, *account))
+        });
+        messages.chain(requests).flat_map(move |(tenant, account)| {
+            let finder = move |kind: SubKind| self.products.product(kind.into())?.of_account();
+            let finders = SubKind::ALL.into_iter().filter_map(finder);
+            finders.flat_map(move |find| find(&self.directory, tenant, account))
+        })
+    }
+
+    fn name_reached(
+        &self,
+        product: &dyn crate::Product,
+        (tenant, input): (crate::TenantId, Input<'_>),
+        name: &mut impl FnMut(AccountId),
+    ) {
+        product.recipients(input, name);
+        product
+            .consults(tenant, input, self.present())
+            .into_iter()
+            .map(OrderId::payee)
+            .for_each(name);
+    }
+
+    fn sleeper(&self, parent: Parent, fetched: &Fetched) -> Option<Sleeper> {
+        Sleeper::read(self.newest_child(parent, fetched)?).expect("the ledger wrote it")
+    }
+
+    /// Wakes the order under a parent, if there is one, and returns its deadline.
+    fn wake_at(&mut self, parent: Parent, fetched: &Fetched) -> Option<Deadline> {
+        let sleeper = self.sleeper(parent, fetched)?;
+        let deadline = sleeper.order.due.zip(Some(sleeper.order.id));
+        self.wake(sleeper);
+        deadline
+    }
+
+    fn wake(&mut self, Sleeper { order, listed }: Sleeper) {
+        self.write_dormant(&order, &[]);
+        self.dormant_orders = self.dormant_orders.saturating_sub(1);
+        self.count_dormant_debt(&order, i128::saturating_sub);
+        // An order that another one has made may have taken the id of this empty one.
+        if self.orders.get(&order.id).is_none() {
+            self.orders.put(order);
+            if let Some(entry) = listed {
+                self.live_index.insert(entry);
+            }
+        }
+    }
+
+    /// Makes a bounded number of idle orders dormant, and returns how many. After an upgrade, this
+    /// is also how the orders of feature level 1 leave memory.
+    pub(crate) fn sleep_orders(&mut self, steps: usize, filed: &BTreeSet<Deadline>) -> u16 {
+        let mut slept = 0_u16;
+        for _ in 0..steps.saturating_add(TIMERS_PER_BATCH_MAX).saturating_mul(SLEEPS_PER_STEP) {
+            let Some(order) = self.next_sleeper().cloned() else { break };
+            self.orders.remove(&order.id);
+            let sleeper = Sleeper { listed: self.store_live_entry(&order), order: order.clone() };
+            self.write_dormant(&order, &encode(&sleeper));
+            self.dormant_orders = self.dormant_orders.saturating_add(1);
+            self.count_dormant_debt(&order, i128::saturating_add);
+            if let Some(deadline) = order.due.zip(Some(order.id)).filter(|it| !filed.contains(it)) {
+                self.file_deadline(deadline);
+            }
+            slept = slept.saturating_add(1);
+        }
+        slept
+    }
+
+    fn next_sleeper(&self) -> Option<&Order> {
+        let order = self.orders.idle_beyond(self.now.plus_ms(AWAKE_MS))?;
+        (self.directory.level() >= LEVEL_2 && !self.is_migrating()).then_some(order)
+    }
+
+    fn write_dormant(&mut self, order: &Order, value: &[u8]) {
+        self.add_child(order.id.dormant(), value);
+        if let Some(watch) = self.products.of(order.id).and_then(|it| it.links(order).watches) {
+            self.add_child(watch.of.dormant_watcher(), value);
+        }
+    }
+
+    /// When an order is next to be made dormant or woken.
+    pub(crate) fn next_dormancy_timer(&self) -> Option<Time> {
+        self.next_sleeper().map(|_| self.now).or_else(|| self.deadlines.first_period())
+    }
+}
+
+fn encode(record: &impl Encode) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(256);
+    codec::put_cold(record, &mut bytes);
+    bytes
+}

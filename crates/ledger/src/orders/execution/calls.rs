@@ -1,0 +1,176 @@
+//! The commands that create an order and act on it.
+
+use crate::accounts::account::AccountKind;
+use crate::cross_shard::dispatch::Dispatch;
+use crate::history::children::Parent;
+use crate::history::cold::ColdName;
+use crate::history::fetched::Fetched;
+use crate::ledger::Ledger;
+use crate::model::amount::Currency;
+use crate::model::batch::{Command, Request};
+use crate::model::id::{OrderId, TenantId};
+use crate::model::rejection::Rejection;
+use crate::orders::order::Order;
+use crate::orders::product::{Input, Present, Products, Trigger};
+use crate::orders::step::{Effect, Step};
+
+impl Ledger {
+    /// Sets the products whose orders this ledger keeps.
+    #[must_use]
+    pub fn with_products(mut self, products: &'static dyn Products) -> Self {
+        self.products = products;
+        self.orders.set_products(products);
+        self
+    }
+
+    /// An order, if memory has it: an open one unless it is dormant, an ended one until it is in a volume.
+    /// That moment differs between replicas, so apply decides by [`Self::any_order`].
+    #[must_use]
+    pub fn order(&self, id: &OrderId) -> Option<&Order> {
+        self.orders.get(id).or_else(|| self.recent.order(id))
+    }
+
+    /// An order from memory or a volume, unless its retention is over.
+    pub(crate) fn any_order<'a>(&'a self, id: &OrderId, fetched: &'a Fetched) -> Option<&'a Order> {
+        let is_known =
+            |order: &&Order| order.ended_at.is_some_and(|at| !self.retention.forgets(at));
+        self.order(id).or_else(|| fetched.order(id).filter(is_known))
+    }
+
+    /// Asks for an order, and for the child records that its product reads for an input.
+    pub(crate) fn missing_order(
+        &self,
+        id: OrderId,
+        input: Input<'_>,
+        ask: &mut impl FnMut(ColdName),
+    ) {
+        if self.order(&id).is_none() {
+            ask(ColdName::Order(id));
+        }
+        for parent in self.reads(id, input) {
+            self.missing_newest(parent, ask);
+        }
+    }
+
+    fn reads(&self, id: OrderId, input: Input<'_>) -> Vec<Parent> {
+        let mut parents = Vec::new();
+        if let Some(product) = self.products.of(id) {
+            product.reads(id, input, &mut |parent| parents.push(parent));
+        }
+        parents
+    }
+
+    /// A product sees only the children that it named, because memory differs between replicas.
+    fn read_children<'a>(
+        &'a self,
+        id: OrderId,
+        input: Input<'_>,
+        fetched: &'a Fetched,
+    ) -> Vec<(Parent, &'a [u8])> {
+        let read = |parent| Some((parent, self.newest_child(parent, fetched)?));
+        self.reads(id, input).into_iter().filter_map(read).collect()
+    }
+
+    pub(crate) fn make_order(
+        &mut self,
+        (position, tenant): (u16, TenantId),
+        (id, currency): (OrderId, Currency),
+        (terms, chance): (&[u8], &[u8; 32]),
+        fetched: &Fetched,
+    ) -> Result<Option<Dispatch>, Rejection> {
+        let is_products = id.product().is_some_and(|kind| kind != AccountKind::Unclaimed.into());
+        if !is_products || !self.is_here(&id.payee()) {
+            return Err(Rejection::InvalidCommand);
+        }
+        let children = &self.read_children(id, Input::Terms(terms), fetched);
+        let present = Present { position, children, ..self.present() };
+        let terms = self.terms_in_force(id, terms);
+        if let Some(order) = self.any_order(&id, fetched) {
+            if order.tenant != tenant {
+                return Err(Rejection::OrderExists);
+            }
+            return self
+                .product(order)?
+                .made_again(order, (currency, terms), present)
+                .map(|()| None);
+        }
+        let order = Order::new(id, tenant, currency);
+        let step = self.decide_in(present, &order, Trigger::Made { terms, chance })?;
+
+        self.write_order(order, &step);
+        Ok(step.answers_later().then(|| Dispatch::until_answered(currency)))
+    }
+
+    /// Runs an action. Returns its transfer to another shard, if it makes one.
+    pub(crate) fn ask_order(
+        &mut self,
+        position: u16,
+        tenant: TenantId,
+        (id, action): (OrderId, &[u8]),
+        fetched: &Fetched,
+    ) -> Result<Option<Dispatch>, Rejection> {
+        let order = self.any_order(&id, fetched).filter(|order| order.tenant == tenant);
+        let order = order.ok_or(Rejection::OrderNotFound)?.clone();
+        let step = self.decide_action(position, &order, action, fetched)?;
+        if let Some(Effect::Post(movement)) = step.exclusive() {
+            self.check_movement(&order, movement)?;
+        }
+        let is_open = order.ended_at.is_none();
+        let dispatch = if is_open { self.run_step(position, &order, &step)? } else { None };
+        let dispatch = dispatch
+            .or_else(|| step.answers_later().then(|| Dispatch::until_answered(order.currency)));
+
+        self.say_share(position, &step);
+        if let Some(Effect::Reject(why)) = step.exclusive() { Err(*why) } else { Ok(dispatch) }
+    }
+
+    fn decide_action(
+        &self,
+        position: u16,
+        order: &Order,
+        action: &[u8],
+        fetched: &Fetched,
+    ) -> Result<Step, Rejection> {
+        let children = &self.read_children(order.id, Input::Action(action), fetched);
+        let present = Present { position, children, ..self.present() };
+        self.decide_in(present, order, Trigger::Asked(self.action_in_force(order.id, action)))
+    }
+
+    /// The rejection of an action on an ended order. No log entry can change it, so it may be returned
+    /// without one. `None` if the order is open, the action succeeds, or the key was used before.
+    /// Only memory is searched for the key: the caller must search the volumes.
+    #[must_use]
+    pub fn refusal_for_ever(&self, request: &Request) -> Option<Rejection> {
+        let Command::Act { order, action } = request.command.detached() else { return None };
+        let order = self.order(order).filter(|order| order.tenant == request.tenant)?;
+        if order.ended_at.is_none() || self.outcome(&request.scoped_key()).is_some() {
+            return None;
+        }
+        if !self.reads(order.id, Input::Action(action)).is_empty() {
+            return None;
+        }
+        self.decide_action(0, order, action, &self.begin_fetch()).err()
+    }
+
+    /// A share is not stored with its key's outcome, so a retry asks the order again.
+    pub(crate) fn say_share_again(
+        &mut self,
+        position: u16,
+        (id, action): (OrderId, &[u8]),
+        fetched: &Fetched,
+    ) {
+        if let Some(order) = self.any_order(&id, fetched)
+            && let Ok(step) = self.decide_action(position, order, action, fetched)
+        {
+            self.say_share(position, &step);
+        }
+    }
+
+    fn say_share(&mut self, position: u16, step: &Step) {
+        for effect in &step.effects {
+            if let Effect::Share(share) = effect {
+                self.shares.push((position, *share));
+            }
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! Payments that a credit line makes for its borrower.
+//!
+//! The money comes out of the shard's credit clearing account, and whatever comes back goes there:
+//! a payment that another shard refuses, and a refund. The line is told of both, and books them
+//! against its receivables. So it never holds money, and may be dormant when a refund arrives.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::account::{Account, AccountKind, Side};
+use crate::accounts::transfer::Draft;
+use crate::cross_shard::dispatch::{Away, Dispatch};
+use crate::history::journal::{JournalKind, PostedLeg, Remote};
+use crate::model::amount::Amount;
+use crate::model::id::{AccountId, OrderId, TenantId};
+use crate::model::order_kind::SubKind;
+use crate::model::rejection::Rejection;
+use crate::orders::order::Order;
+use crate::orders::product::Present;
+use crate::orders::step::Step;
+
+/// A payment with credit. A payee on this shard takes it, or the step is rejected. For any other, the
+/// caller's key waits as for a transfer, and the line gets [`crate::Trigger::Spent`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FinancedPayment {
+    /// The wallet that a paid order sees as its payer.
+    pub borrower: AccountId,
+    /// An account or an order, on any shard.
+    pub payee: AccountId,
+    /// The amount.
+    pub amount: Amount,
+    /// As in [`crate::Purpose::Financed`].
+    pub fee: u64,
+    /// As in [`crate::Spending::note`].
+    pub note: Vec<u8>,
+}
+
+/// What a payment with credit carries to its payee. The fields are bytes, because padding would enlarge every command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct Financing {
+    borrower: [u8; 16],
+    tenant: [u8; 4],
+    fee: [u8; 8],
+}
+
+impl Financing {
+    const fn new(borrower: AccountId, TenantId(tenant): TenantId, fee: u64) -> Self {
+        let borrower = borrower.to_u128().to_be_bytes();
+        Self { borrower, tenant: tenant.to_be_bytes(), fee: fee.to_be_bytes() }
+    }
+
+    /// The fee that a tenant's order bears. A line cannot charge another tenant.
+    pub(crate) fn fee_for(self, TenantId(payee): TenantId) -> Result<u64, Rejection> {
+        let fee = u64::from_be_bytes(self.fee);
+        (fee == 0 || self.tenant == payee.to_be_bytes())
+            .then_some(fee)
+            .ok_or(Rejection::OrderNotPayable)
+    }
+
+    pub(crate) const fn borrower(self) -> AccountId {
+        AccountId::from_u128(u128::from_be_bytes(self.borrower))
+    }
+}
+
+/// What is left to do once a financed payment's leg is written.
+#[derive(Debug, Default)]
+pub(crate) struct Financed {
+    pub(crate) paid: Option<(Order, Step)>,
+    pub(crate) dispatch: Option<Dispatch>,
+}
+
+impl OrderId {
+    /// Whether it is a credit line's.
+    #[must_use]
+    pub fn is_lender(self) -> bool {
+        Self::of_kind(SubKind::CreditLine.into(), self.to_u128(), self.slot()) == self
+    }
+
+    /// The credit line that a payment refunds, if it does.
+    pub(crate) fn refunded_lender(payee: AccountId, kind: JournalKind) -> Option<Self> {
+        (kind == JournalKind::Refund).then(|| Self::of_payee(payee))?.filter(|id| id.is_lender())
+    }
+}
+
+impl Present<'_> {
+    /// Whether an account or an order belongs on this shard.
+    #[must_use]
+    pub fn is_here(self, id: AccountId) -> bool {
+        self.ledger.is_here(&id)
+    }
+}
+
+impl Draft<'_> {
+    /// Checks a financed payment, and appends its leg.
+    pub(crate) fn finance(
+        &mut self,
+        line: &Order,
+        payment: &FinancedPayment,
+        legs: &mut Vec<PostedLeg>,
+    ) -> Result<Financed, Rejection> {
+        let FinancedPayment { borrower, payee, amount, fee, ref note } = *payment;
+        let (ledger, tenant, currency) = (self.ledger, line.tenant, line.currency);
+        let (own, origin) = (line.id.payee(), ledger.origin(tenant, None));
+        let financing = Some(Financing::new(borrower, tenant, fee));
+        let debit = self.book(Side::Debit, AccountKind::CreditClearing, amount, currency)?;
+        let leg_to = |credit: Account, account| PostedLeg {
+            debit,
+            credit,
+            amount,
+            remote: Some(Remote { account, transfer: None }),
+        };
+        let mut financed = Financed::default();
+        if !ledger.is_here(&payee) {
+            let leg = u8::try_from(legs.len()).map_err(|_| Rejection::InvalidCommand)?;
+            let due = self.system(AccountKind::DueTo(ledger.shard_of(&payee)), currency);
+            legs.push(ledger.leg_away(debit, &due, amount, payee)?);
+            financed.dispatch = Some(Dispatch {
+                away: vec![Away { leg, debit: own, credit: payee, amount }],
+                spent_by: Some(Box::new((line.id, note.clone()))),
+                origin,
+                financing,
+                ..Dispatch::until_answered(currency)
+            });
+        } else if let Some(id) = OrderId::of_payee(payee) {
+            let (order, step) =
+                ledger.paid((id, payee), (own, financing), (amount, currency), origin)?;
+            legs.push(leg_to(self.book(Side::Credit, order.kind(), amount, currency)?, payee));
+            financed.paid = Some((order, step));
+        } else {
+            let account = self.account(&payee)?;
+            ledger.check_visible(origin, &account)?;
+            if account.currency != currency {
+                return Err(Rejection::CurrencyMismatch);
+            }
+            legs.push(leg_to(account.after_credit(amount)?, own));
+        }
+        Ok(financed)
+    }
+}

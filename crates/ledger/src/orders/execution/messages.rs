@@ -1,0 +1,135 @@
+//! Sends messages between orders, and runs the steps that they trigger.
+
+use crate::cross_shard::channels::Message;
+use crate::directory::LEVEL_2;
+use crate::history::cold::ColdName;
+use crate::history::fetched::Fetched;
+use crate::ledger::Ledger;
+use crate::model::id::OrderId;
+use crate::model::order_kind::OrderKind;
+use crate::model::rejection::Rejection;
+use crate::orders::mailbox::{MessageKind, OrderMessage, Round};
+use crate::orders::order::Order;
+use crate::orders::product::{Present, Trigger};
+use crate::orders::step::Effect;
+
+impl Ledger {
+    /// How many messages between orders are in this shard's mailbox, or on their way from it.
+    #[must_use]
+    pub fn order_messages(&self) -> u64 {
+        let here = u64::try_from(self.mailbox.0.len()).unwrap_or(u64::MAX);
+        self.channels.peers().map(|(_, it)| it.order_messages()).fold(here, u64::saturating_add)
+    }
+
+    /// Whether messages wait for the next entry. Those of a peer that reached level 2 first wait for the level.
+    #[must_use]
+    pub fn has_messages(&self) -> bool {
+        !self.mailbox.0.is_empty() && self.directory.level() >= LEVEL_2
+    }
+
+    pub(crate) fn send_message(
+        &mut self,
+        from: &Order,
+        to: OrderId,
+        kind: MessageKind,
+        bytes: &[u8],
+    ) {
+        let Order { id: from, tenant, currency, .. } = *from;
+        self.route_message(OrderMessage { from, to, tenant, currency, kind, bytes: bytes.into() });
+    }
+
+    /// Runs [`Effect::Tell`]. Of the products that are told anything, only sub-kinds can be dormant.
+    pub(super) fn tell_order(&mut self, from: &Order, to: OrderId, bytes: &[u8]) {
+        let may_be_dormant = matches!(to.product(), Some(OrderKind::Sub(_)))
+            && self.directory.level() >= LEVEL_2
+            && self.is_here(&to.payee())
+            && self.orders.get(&to).is_none();
+        if may_be_dormant {
+            self.send_message(from, to, MessageKind::Told, bytes);
+        } else {
+            self.notify_order(&to, Trigger::Told(bytes));
+        }
+    }
+
+    pub(crate) fn route_message(&mut self, message: OrderMessage) {
+        let shard = self.shard_of(&message.to.payee());
+        if shard == self.books.shard {
+            self.mailbox.0.push_back(message);
+        } else {
+            self.channels.send(shard, Message::Order(Box::new(message)));
+        }
+    }
+
+    /// Asks for what the messages at the front of the mailbox need, besides their dormant targets.
+    pub(crate) fn missing_for_messages(&self, ask: &mut impl FnMut(ColdName)) {
+        for message in self.mailbox.front() {
+            if self.may_make_target(message) && self.order(&message.to).is_none() {
+                ask(ColdName::Order(message.to));
+            }
+        }
+    }
+
+    /// Delivers one message at a position. Returns whether there was one.
+    pub(super) fn deliver_next(
+        &mut self,
+        position: u16,
+        round: &mut Round,
+        fetched: &Fetched,
+    ) -> bool {
+        if !self.has_messages() {
+            return false;
+        }
+        let needs_fetch = |message: &OrderMessage| {
+            self.orders.get(&message.to).is_none()
+                || self
+                    .products
+                    .of(message.to)
+                    .is_some_and(|it| it.closes(&message.bytes).is_some())
+        };
+        let Some(message) = self.mailbox.take(round, needs_fetch) else { return false };
+        if let Err(why) = self.receive(position, &message, fetched) {
+            let is_returned = message.kind == MessageKind::Sent;
+            if why == Rejection::InvalidCommand || !(is_returned || why == Rejection::OrderNotFound)
+            {
+                self.note_failed_step(message.to, why);
+            }
+            if is_returned {
+                self.route_message(message.returned(why));
+            }
+        }
+        true
+    }
+
+    fn receive(
+        &mut self,
+        position: u16,
+        message: &OrderMessage,
+        fetched: &Fetched,
+    ) -> Result<(), Rejection> {
+        self.touch_record(message.to);
+        let order = self.target(message, fetched).ok_or(Rejection::OrderNotFound)?;
+        let present = Present { position, ..self.present() };
+        let step = self.decide_in(present, &order, message.trigger())?;
+        if let Some(Effect::Post(movement)) = step.exclusive()
+            && movement.is_strict
+        {
+            self.check_movement(&order, movement)?;
+        }
+        self.run_unasked(position, &order, &step)
+    }
+
+    fn target(&self, message: &OrderMessage, fetched: &Fetched) -> Option<Order> {
+        let OrderMessage { to, tenant, currency, .. } = *message;
+        if let Some(order) = self.orders.get(&to) {
+            return (order.tenant == tenant || message.kind == MessageKind::Refund)
+                .then(|| order.clone());
+        }
+        let is_new = self.may_make_target(message) && self.any_order(&to, fetched).is_none();
+        is_new.then(|| Order::new(to, tenant, currency))
+    }
+
+    fn may_make_target(&self, message: &OrderMessage) -> bool {
+        message.kind == MessageKind::Sent
+            && self.products.of(message.to).is_some_and(|product| product.is_made_by_message())
+    }
+}

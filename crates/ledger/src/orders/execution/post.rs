@@ -1,0 +1,227 @@
+//! Posts a step's movement as one journal, and delivers its payouts.
+
+use super::financing::Financed;
+use crate::accounts::account::{Account, AccountKind, Side};
+use crate::accounts::isolation::{OPERATOR, Origin};
+use crate::accounts::protection::Debit;
+use crate::accounts::transfer::Draft;
+use crate::codec;
+use crate::cross_shard::channels::Payment;
+use crate::cross_shard::deliver::credited;
+use crate::cross_shard::dispatch::Dispatch;
+use crate::history::journal::{Journal, JournalKind, PostedLeg, Remote};
+use crate::ledger::Ledger;
+use crate::model::amount::{Amount, Currency};
+use crate::model::id::OrderId;
+use crate::model::rejection::Rejection;
+use crate::orders::mailbox::{MessageKind, OrderMessage};
+use crate::orders::movement::{Clearing, Draw, Movement, Payout};
+use crate::orders::order::Order;
+use crate::orders::product::Trigger;
+
+/// A journal that is not written yet, and where its payouts go.
+#[derive(Default)]
+struct Routed {
+    legs: Vec<PostedLeg>,
+    credited: Vec<Payout>,
+    /// Payouts to other shards, by the number of their leg.
+    away: Vec<(u8, Payout)>,
+    /// Payouts that their receivers cannot take, likewise.
+    unclaimed: Vec<(u8, (Payout, Rejection))>,
+    financed: Financed,
+}
+
+impl Ledger {
+    /// Checks the payer, and the receivers on this shard.
+    pub(super) fn check_movement(
+        &mut self,
+        order: &Order,
+        movement: &Movement,
+    ) -> Result<(), Rejection> {
+        if let Some(draw) = movement.draw {
+            self.touch_account(draw.payer);
+            self.drawn(order, draw)?;
+        }
+        if movement.is_strict {
+            return self.check_credits(order, movement);
+        }
+        let origin = self.payout_origin(order, movement);
+        movement.payouts.iter().try_for_each(|payout| self.check_receiver(origin, &payout.receiver))
+    }
+
+    /// Checks that every receiver on this shard can be credited.
+    pub(crate) fn check_credits(
+        &self,
+        order: &Order,
+        movement: &Movement,
+    ) -> Result<(), Rejection> {
+        let draft = Draft { ledger: self, accounts: Vec::new() };
+        let mut here = movement.payouts.iter().filter(|payout| self.is_here(&payout.receiver));
+        here.try_for_each(|payout| draft.receiver(order, movement, *payout).map(drop))
+    }
+
+    /// The payer's account after a draw.
+    pub(super) fn drawn(&self, order: &Order, draw: Draw) -> Result<Account, Rejection> {
+        let payer = self.owned(&draw.payer, order.tenant)?;
+        if payer.currency != order.currency {
+            return Err(Rejection::CurrencyMismatch);
+        }
+        let after =
+            Account { freezes: payer.freezes.against(order), ..payer }.after_debit(draw.amount)?;
+        Ok(Account { freezes: payer.freezes, ..after })
+    }
+
+    /// Refunds have no origin: they reach any tenant.
+    fn payout_origin(&self, order: &Order, movement: &Movement) -> Option<Origin> {
+        self.origin(order.tenant, movement.agreed_at).filter(|_| !movement.is_refund)
+    }
+
+    pub(super) fn post_movement(
+        &mut self,
+        position: u16,
+        order: &Order,
+        movement: &Movement,
+    ) -> Result<Option<Dispatch>, Rejection> {
+        if let Some(draw) = movement.draw {
+            self.touch_account(draw.payer);
+        }
+        let Routed { legs, credited, away, unclaimed, financed } = self.route(order, movement)?;
+        let (kind, transfer) = (movement.journal_kind(), self.transfer_at(position));
+        if let Some((Draw { payer, amount }, leg)) = movement.draw.zip(legs.first()) {
+            let debit = Debit {
+                requested: movement.requested(amount),
+                ..Debit::new(order.id.payee(), amount)
+            };
+            self.approve_debit(&leg.debit, debit, self.approval_of(order, payer))?;
+        }
+
+        if !legs.is_empty() {
+            self.write(position, &Journal::new(kind, &legs));
+        }
+        for (leg, refused) in unclaimed {
+            if movement.is_refund && self.return_to_closure(order, refused.0) {
+                continue;
+            }
+            self.keep_unclaimed((transfer, leg), (order.id, order.currency), refused);
+            self.report_not_received(order.id, refused);
+        }
+        // No key waits for these. One that is refused comes back as unclaimed money.
+        for (leg, Payout { receiver, amount }) in away {
+            let payment = Payment {
+                transfer,
+                debit: order.id.payee(),
+                credit: receiver,
+                amount,
+                currency: order.currency,
+                kind,
+                leg,
+                is_whole: false,
+                reverses: None,
+                financing: None,
+                origin: self.payout_origin(order, movement),
+            };
+            self.channels.pay(self.shard_of(&receiver), payment);
+        }
+        for payout in credited {
+            if movement.is_refund {
+                self.tell_refund((order.id, order.currency), payout);
+            } else {
+                self.report_received(order.id, payout);
+            }
+        }
+        if let Some((paid, step)) = financed.paid {
+            self.write_order(paid, &step);
+        }
+        Ok(financed.dispatch)
+    }
+
+    fn route(&self, order: &Order, movement: &Movement) -> Result<Routed, Rejection> {
+        let (control, currency, own) = (order.kind(), order.currency, order.id.payee());
+        let remote = |account| Some(Remote { account, transfer: None });
+        let mut draft = Draft { ledger: self, accounts: Vec::new() };
+        let mut routed = Routed { legs: Vec::with_capacity(movement.legs()), ..Routed::default() };
+        if let Some(draw @ Draw { amount, .. }) = movement.draw {
+            let debit = draft.put(self.drawn(order, draw)?);
+            let credit = draft.book(Side::Credit, control, amount, currency)?;
+            routed.legs.push(PostedLeg { debit, credit, amount, remote: remote(own) });
+        }
+        for &Clearing { debit, credit, amount } in &movement.clearings {
+            let debit = draft.book(Side::Debit, debit.unwrap_or(control), amount, currency)?;
+            let credit = draft.book(Side::Credit, credit.unwrap_or(control), amount, currency)?;
+            routed.legs.push(PostedLeg { debit, credit, amount, remote: remote(own) });
+        }
+        for (&payout, leg) in movement.payouts.iter().zip((0_u8..).skip(routed.legs.len())) {
+            let Payout { receiver, amount } = payout;
+            let debit = draft.book(Side::Debit, control, amount, currency)?;
+            let here = self.is_here(&receiver).then(|| draft.receiver(order, movement, payout));
+            let (credit, counter) = match here {
+                Some(Ok(account)) => {
+                    routed.credited.push(payout);
+                    (draft.put(account), own)
+                }
+                Some(Err(why)) => {
+                    routed.unclaimed.push((leg, (payout, why)));
+                    (draft.book(Side::Credit, AccountKind::Unclaimed, amount, currency)?, own)
+                }
+                None => {
+                    routed.away.push((leg, payout));
+                    let due = AccountKind::DueTo(self.shard_of(&receiver));
+                    (draft.book(Side::Credit, due, amount, currency)?, receiver)
+                }
+            };
+            routed.legs.push(PostedLeg { debit, credit, amount, remote: remote(counter) });
+        }
+        if let Some(payment) = &movement.financed {
+            routed.financed = draft.finance(order, payment, &mut routed.legs)?;
+        }
+        Ok(routed)
+    }
+
+    /// Tells the credit line that is refunded, or the order that watches for this refund.
+    pub(crate) fn tell_refund(
+        &mut self,
+        (of, currency): (OrderId, Currency),
+        Payout { receiver, amount }: Payout,
+    ) {
+        let mut message = Vec::with_capacity(8);
+        codec::put_hot(&amount, &mut message);
+        if let Some(to) = OrderId::refunded_lender(receiver, JournalKind::Refund) {
+            let (tenant, kind, bytes) = (OPERATOR, MessageKind::Refund, message.into());
+            self.mailbox.0.push_back(OrderMessage { from: of, to, tenant, currency, kind, bytes });
+        } else if let Some(watcher) = self.orders.watcher(of, receiver) {
+            self.notify_order(&watcher, Trigger::Told(&message));
+        }
+    }
+}
+
+impl Draft<'_> {
+    /// Debits or credits a system account.
+    pub(super) fn book(
+        &mut self,
+        side: Side,
+        kind: AccountKind,
+        amount: Amount,
+        currency: Currency,
+    ) -> Result<Account, Rejection> {
+        Ok(self.put(self.system(kind, currency).moved(side, amount)?))
+    }
+
+    /// The receiver's account after a payout.
+    fn receiver(
+        &self,
+        order: &Order,
+        movement: &Movement,
+        payout: Payout,
+    ) -> Result<Account, Rejection> {
+        if OrderId::refunded_lender(payout.receiver, movement.journal_kind()).is_some() {
+            let clearing = self.system(AccountKind::CreditClearing, order.currency);
+            return clearing.moved(Side::Credit, payout.amount);
+        }
+        let receiver = self.account(&payout.receiver)?;
+        self.ledger.check_visible(self.ledger.payout_origin(order, movement), &receiver)?;
+        if receiver.currency != order.currency {
+            return Err(Rejection::CurrencyMismatch);
+        }
+        credited(&receiver, movement.journal_kind(), payout.amount)
+    }
+}

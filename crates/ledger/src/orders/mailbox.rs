@@ -1,0 +1,128 @@
+//! Messages between orders, and the queue in which they wait on their target's shard.
+//!
+//! A message joins its target's mailbox in the entry that sends it, or in the entry that takes it from
+//! a channel. Channels and mailboxes are replicated state, so it is always in exactly one place.
+//!
+//! Apply cannot read the disk. A message whose target is not in memory therefore waits for the next
+//! entry, which fetches the targets at the front of the mailbox before it begins.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use bincode::{Decode, Encode};
+
+use crate::hash;
+use crate::model::amount::Currency;
+use crate::model::id::{OrderId, TenantId};
+use crate::model::rejection::Rejection;
+use crate::orders::product::Trigger;
+
+/// Maximum bytes of a message: with its envelope, it fits into one record of the log.
+pub const MESSAGE_BYTES_MAX: usize = 2 << 10;
+
+/// Messages in a shard's mailbox and channels at which its leader refuses requests that may add more.
+/// Answers still pass, or two shards could wait for each other. Half of a channel stays free for payments.
+pub const MESSAGES_MAX: u64 = 32_768;
+
+/// Messages that one entry delivers: twice as many as it can take from channels.
+const MESSAGES_PER_ENTRY: usize = 4_096;
+
+/// A message from one order to another.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct OrderMessage {
+    pub(crate) from: OrderId,
+    pub(crate) to: OrderId,
+    pub(crate) tenant: TenantId,
+    pub(crate) currency: Currency,
+    pub(crate) kind: MessageKind,
+    pub(crate) bytes: Arc<[u8]>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub(crate) enum MessageKind {
+    Sent,
+    /// On its way back to the sender. It is never returned again.
+    Returned(Rejection),
+    /// An [`crate::Effect::Tell`] whose target may be dormant.
+    Told,
+    /// The amount of a refund that waits in credit clearing. It reaches a line of any tenant.
+    Refund,
+}
+
+impl OrderMessage {
+    pub(crate) fn trigger(&self) -> Trigger<'_> {
+        let message = &self.bytes;
+        match self.kind {
+            MessageKind::Sent | MessageKind::Refund => {
+                Trigger::Received { from: self.from, message }
+            }
+            MessageKind::Returned(why) => Trigger::Undelivered { to: self.from, message, why },
+            MessageKind::Told => Trigger::Told(message),
+        }
+    }
+
+    pub(crate) fn returned(self, why: Rejection) -> Self {
+        Self { from: self.to, to: self.from, kind: MessageKind::Returned(why), ..self }
+    }
+}
+
+/// The messages for a shard's orders, oldest first.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Mailbox(pub(crate) VecDeque<OrderMessage>);
+
+/// One entry's way through the mailbox.
+#[derive(Debug)]
+pub(crate) struct Round {
+    /// How many messages at the front had their records fetched for this entry.
+    fetched: usize,
+    /// How many more it may look at.
+    budget: usize,
+    postponed: Vec<OrderMessage>,
+    /// The targets of postponed messages. Later ones to them must not overtake.
+    blocked: BTreeSet<OrderId>,
+}
+
+impl Mailbox {
+    /// The messages for which the next entry fetches records.
+    pub(crate) fn front(&self) -> impl ExactSizeIterator<Item = &OrderMessage> {
+        self.0.iter().take(MESSAGES_PER_ENTRY)
+    }
+
+    /// Begins an entry, before it adds any message.
+    pub(crate) fn begin_round(&self) -> Round {
+        Round {
+            fetched: self.front().len(),
+            budget: MESSAGES_PER_ENTRY,
+            postponed: Vec::new(),
+            blocked: BTreeSet::new(),
+        }
+    }
+
+    /// Takes out the next message that this entry can deliver.
+    pub(crate) fn take(
+        &mut self,
+        round: &mut Round,
+        needs_fetch: impl Fn(&OrderMessage) -> bool,
+    ) -> Option<OrderMessage> {
+        while let Some(budget) = round.budget.checked_sub(1) {
+            let message = self.0.pop_front()?;
+            let is_fetched = round.fetched > 0;
+            (round.budget, round.fetched) = (budget, round.fetched.saturating_sub(1));
+            if is_fetched || !(round.blocked.contains(&message.to) || needs_fetch(&message)) {
+                return Some(message);
+            }
+            round.blocked.insert(message.to);
+            round.postponed.push(message);
+        }
+        None
+    }
+
+    /// Puts the postponed messages back at the front.
+    pub(crate) fn end_round(&mut self, round: Round) {
+        round.postponed.into_iter().rev().for_each(|message| self.0.push_front(message));
+    }
+
+    pub(crate) fn digest(&self) -> u128 {
+        (0_u64..).zip(&self.0).map(|placed| hash::part(&placed)).fold(0, u128::wrapping_add)
+    }
+}

@@ -1,0 +1,351 @@
+//! The orders that have not ended: what falls due of them, in log time, and whose accounts have to stay open for them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+use std::sync::Arc;
+
+use hashbrown::hash_map::Entry;
+use hashbrown::{HashMap, HashSet};
+
+use crate::accounts::account::{Account, AccountKind};
+use crate::accounts::buckets::Unsettled;
+use crate::collections::table::{Page, Record, Table};
+use crate::hash::{self, Fixed};
+use crate::model::amount::Currency;
+use crate::model::id::{AccountId, OrderId, TenantId, Time};
+use crate::orders::order::Order;
+use crate::orders::product::{Links, NoProducts, Products, RefundWatch};
+
+/// An order in memory: beside what it is, its part of the digest, so that a change need not hash what was before.
+#[derive(Clone, Debug)]
+pub(crate) struct Kept {
+    pub(crate) order: Order,
+    part: u64,
+}
+
+impl Record for Kept {
+    type Id = OrderId;
+
+    fn id(&self) -> OrderId {
+        self.order.id
+    }
+}
+
+/// An account that orders wait for, whose they are, and of which kind.
+type Awaited = (AccountId, TenantId, AccountKind);
+
+/// How many orders wait for each account, and with how much: memory for each account that has some, and none for each order.
+type Counts = HashMap<Awaited, Unsettled, Fixed>;
+
+/// The orders that have not ended. The order by deadline and the accounts that they wait for are derived from the table and always agree
+/// with it.
+#[derive(Debug)]
+pub(crate) struct Orders {
+    open: Table<Kept>,
+    by_deadline: BTreeSet<(Time, OrderId)>,
+    linked: Linked,
+    /// Those that hold unclaimed money, so that listing them scans no others.
+    unclaimed: BTreeSet<OrderId>,
+    /// Those that may become dormant, by deadline.
+    idle: BTreeSet<(Time, OrderId)>,
+    /// Those that stay awake for pending requests, and how many each has: derived from the channels.
+    pinned: HashMap<OrderId, u32, Fixed>,
+    products: &'static dyn Products,
+    digest: u128,
+    /// What they have together, in minor units: added up from the orders, and not from what was posted.
+    balances: Balances,
+}
+
+/// The indexes over the open orders' [`Links`].
+#[derive(Debug, Default, PartialEq)]
+struct Linked {
+    awaited: Counts,
+    watching: BTreeSet<(RefundWatch, OrderId)>,
+    grouped: BTreeSet<(u128, OrderId)>,
+    followed: HashSet<AccountId, Fixed>,
+}
+
+impl Linked {
+    /// Replaces the entries of one order.
+    fn update(&mut self, products: &dyn Products, before: Option<&Order>, after: Option<&Order>) {
+        let Some(order) = before.or(after) else { return };
+        let Some(product) = products.of(order.id) else { return };
+        let [old, new] =
+            [before, after].map(|it| it.map_or_else(Links::default, |it| product.links(it)));
+        let awaited = |(account, it): (_, &Order)| ((account, it.tenant, it.kind()), it.balance);
+        change(
+            &mut self.awaited,
+            old.awaits.zip(before).map(awaited),
+            new.awaits.zip(after).map(awaited),
+        );
+        if let Some(watch) = old.watches {
+            self.watching.remove(&(watch, order.id));
+        }
+        if let Some(name) = old.group {
+            self.grouped.remove(&(name, order.id));
+        }
+        if let Some(account) = old.follows {
+            self.followed.remove(&account);
+        }
+        self.watching.extend(new.watches.map(|watch| (watch, order.id)));
+        self.grouped.extend(new.group.map(|name| (name, order.id)));
+        self.followed.extend(new.follows);
+    }
+}
+
+type Balances = BTreeMap<(Currency, AccountKind), i128>;
+
+/// Counts an order's money and receivables in, or out.
+fn count_balance(balances: &mut Balances, order: &Order, count: fn(i128, i128) -> i128) {
+    order.count_debt(balances, count);
+    if order.balance > 0 {
+        let sum = balances.entry((order.currency, order.kind())).or_default();
+        *sum = count(*sum, order.balance.into());
+    }
+}
+
+impl Orders {
+    pub(crate) fn new() -> Self {
+        Self {
+            open: Table::new(),
+            by_deadline: BTreeSet::new(),
+            linked: Linked::default(),
+            unclaimed: BTreeSet::new(),
+            idle: BTreeSet::new(),
+            pinned: HashMap::default(),
+            products: &NoProducts,
+            digest: 0,
+            balances: Balances::new(),
+        }
+    }
+
+    pub(crate) fn set_products(&mut self, products: &'static dyn Products) {
+        self.products = products;
+        self.linked = self.link_all();
+        self.idle = self.all_idle();
+    }
+
+    fn all_idle(&self) -> BTreeSet<(Time, OrderId)> {
+        self.values().filter(|order| self.is_idle(order)).map(idle_key).collect()
+    }
+
+    fn is_idle(&self, order: &Order) -> bool {
+        let product = self.products.of(order.id);
+        product.filter(|product| order.balance == 0 && product.may_sleep(order)).is_some_and(
+            |product| {
+                let Links { awaits, follows, group, watches, .. } = product.links(order);
+                (awaits.is_none() || product.of_account().is_some())
+                    && follows.is_none()
+                    && group.is_none()
+                    && !self.pinned.contains_key(&order.id)
+                    && watches.is_none_or(|it| !it.is_pending && !self.open.contains(&it.of))
+            },
+        )
+    }
+
+    /// Keeps an order awake until [`Self::unpin`].
+    pub(crate) fn pin(&mut self, id: OrderId) {
+        let pins = self.pinned.entry(id).or_default();
+        *pins = pins.saturating_add(1);
+        if let Some(key) = self.get(&id).map(idle_key) {
+            self.idle.remove(&key);
+        }
+    }
+
+    pub(crate) fn unpin(&mut self, id: OrderId) {
+        if let Some(pins) = self.pinned.remove(&id).filter(|pins| *pins > 1) {
+            self.pinned.insert(id, pins.saturating_sub(1));
+        }
+        self.idle.extend(self.get(&id).filter(|order| self.is_idle(order)).map(idle_key));
+    }
+
+    /// An order has entered or left memory, which decides whether its watchers may sleep.
+    fn review_watchers(&mut self, of: OrderId) {
+        let first = RefundWatch { of, to: AccountId::from_u128(0), is_pending: false };
+        let later = self.linked.watching.range((first, OrderId::from_u128(0))..);
+        for (_, id) in later.take_while(|(watch, _)| watch.of == of) {
+            let Some(Kept { order, .. }) = self.open.get(id) else { continue };
+            if self.is_idle(order) {
+                self.idle.insert(idle_key(order));
+            } else {
+                self.idle.remove(&idle_key(order));
+            }
+        }
+    }
+
+    /// An order that may become dormant, and is not due by a time.
+    pub(crate) fn idle_beyond(&self, time: Time) -> Option<&Order> {
+        self.idle.last().filter(|(due, _)| *due > time).and_then(|(_, id)| self.get(id))
+    }
+
+    pub(crate) const fn len(&self) -> usize {
+        self.open.len()
+    }
+
+    fn link_all(&self) -> Linked {
+        let mut linked = Linked::default();
+        self.values().for_each(|order| linked.update(self.products, None, Some(order)));
+        linked
+    }
+
+    #[inline]
+    pub(crate) fn is_followed(&self, account: &AccountId) -> bool {
+        !self.linked.followed.is_empty() && self.linked.followed.contains(account)
+    }
+
+    pub(crate) fn group(&self, name: u128) -> impl Iterator<Item = &Order> {
+        let all = (name, OrderId::from_u128(0))..=(name, OrderId::from_u128(u128::MAX));
+        self.linked.grouped.range(all).filter_map(|(_, id)| self.get(id))
+    }
+
+    /// The order that is told when another refunds an account.
+    pub(crate) fn watcher(&self, of: OrderId, to: AccountId) -> Option<OrderId> {
+        let first = (RefundWatch { of, to, is_pending: false }, OrderId::from_u128(0));
+        let (watch, id) = self.linked.watching.range(first..).next()?;
+        (watch.of == of && watch.to == to).then_some(*id)
+    }
+
+    /// Whether orders of a kind wait for an account.
+    pub(crate) fn await_account(&self, account: &Account, kind: AccountKind) -> bool {
+        // What somebody could not take is kept by the ledger itself.
+        let is_own = kind == AccountKind::Unclaimed;
+        let tenant = if is_own { TenantId(0) } else { account.tenant };
+        self.linked.awaited.contains_key(&(account.id, tenant, kind))
+    }
+
+    pub(crate) fn unsettled(&self, awaited: &Awaited) -> Unsettled {
+        self.linked.awaited.get(awaited).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn get(&self, id: &OrderId) -> Option<&Order> {
+        self.open.get(id).map(|kept| &kept.order)
+    }
+
+    pub(crate) fn values(&self) -> impl Iterator<Item = &Order> {
+        self.open.values().map(|kept| &kept.order)
+    }
+
+    /// What the orders of each currency and kind have together, in minor units.
+    pub(crate) const fn balances(&self) -> &Balances {
+        &self.balances
+    }
+
+    pub(crate) fn unclaimed(&self, after: OrderId) -> impl Iterator<Item = &Order> {
+        let ids = self.unclaimed.range((Bound::Excluded(after), Bound::Unbounded));
+        ids.filter_map(|id| self.get(id))
+    }
+
+    pub(crate) fn image(&mut self) -> Vec<Arc<Page<Kept>>> {
+        self.open.image()
+    }
+
+    /// Writes an order that has not ended.
+    pub(crate) fn put(&mut self, order: Order) {
+        let (id, len, is_idle) = (order.id, self.len(), self.is_idle(&order));
+        let Self { open, idle, by_deadline, linked, unclaimed, products, digest, balances, .. } =
+            self;
+        count_balance(balances, &order, i128::saturating_add);
+        if order.id.kind() == Some(AccountKind::Unclaimed) {
+            unclaimed.insert(order.id);
+        }
+        open.change(order.id, |before| {
+            linked.update(*products, before.map(|before| &before.order), Some(&order));
+            if let Some(before) = before {
+                idle.remove(&idle_key(&before.order));
+                count_balance(balances, &before.order, i128::saturating_sub);
+                *digest = digest.wrapping_sub(before.part.into());
+                if let Some(due) = before.order.due.filter(|due| Some(*due) != order.due) {
+                    by_deadline.remove(&(due, order.id));
+                }
+            }
+            by_deadline.extend(order.due.map(|due| (due, order.id)));
+            idle.extend(is_idle.then(|| idle_key(&order)));
+            let part = hash::word(&order);
+            *digest = digest.wrapping_add(part.into());
+            Kept { order, part }
+        });
+        if self.len() > len {
+            self.review_watchers(id);
+        }
+    }
+
+    /// Takes out an order that ends or becomes dormant.
+    pub(crate) fn remove(&mut self, id: &OrderId) {
+        if let Some(Kept { order, part }) = self.open.remove(id) {
+            count_balance(&mut self.balances, &order, i128::saturating_sub);
+            self.unclaimed.remove(id);
+            self.digest = self.digest.wrapping_sub(part.into());
+            self.linked.update(self.products, Some(&order), None);
+            self.idle.remove(&idle_key(&order));
+            self.review_watchers(*id);
+            if let Some(due) = order.due {
+                self.by_deadline.remove(&(due, order.id));
+            }
+        }
+    }
+
+    /// An order whose deadline has come, the oldest first.
+    pub(crate) fn first_due(&self, now: Time) -> Option<OrderId> {
+        let (deadline, id) = self.by_deadline.first()?;
+        (*deadline <= now).then_some(*id)
+    }
+
+    /// Whether more than so many orders are due.
+    pub(crate) fn has_more_due(&self, count: usize, now: Time) -> bool {
+        self.by_deadline.iter().take_while(|(due, _)| *due <= now).nth(count).is_some()
+    }
+
+    /// The next deadline and order, in that order.
+    pub(crate) fn next_after(&self, last: (Time, OrderId)) -> Option<(Time, OrderId)> {
+        self.by_deadline.range((Bound::Excluded(last), Bound::Unbounded)).next().copied()
+    }
+
+    /// When the next order falls due.
+    pub(crate) fn next_deadline(&self) -> Option<Time> {
+        self.by_deadline.first().map(|(deadline, _)| *deadline)
+    }
+
+    /// Whether each deadline is in its place, and no other.
+    pub(crate) fn is_in_order(&self) -> bool {
+        let mut deadlines = 0_usize;
+        let is_there = self.values().filter_map(|order| Some((order.due?, order.id))).all(|due| {
+            deadlines = deadlines.saturating_add(1);
+            self.by_deadline.contains(&due)
+        });
+        is_there && deadlines == self.by_deadline.len()
+    }
+
+    /// Whether each account that they wait for or follow, each group and each refund that they watch is counted, and no other.
+    pub(crate) fn are_counted(&self) -> bool {
+        self.linked == self.link_all() && self.idle == self.all_idle()
+    }
+
+    /// Their part in the digest.
+    pub(crate) const fn digest(&self) -> u128 {
+        self.digest
+    }
+}
+
+fn idle_key(order: &Order) -> (Time, OrderId) {
+    (order.due.unwrap_or(Time(u64::MAX)), order.id)
+}
+
+/// An order has waited for one account, and now waits for another, or for none.
+fn change(counts: &mut Counts, before: Option<(Awaited, u64)>, after: Option<(Awaited, u64)>) {
+    if before == after {
+        return;
+    }
+    if let Some((before, had)) = before
+        && let Entry::Occupied(mut entry) = counts.entry(before)
+    {
+        let Unsettled { orders, balance } = entry.get_mut();
+        (*orders, *balance) = (orders.saturating_sub(1), balance.saturating_sub(had.into()));
+        if *orders == 0 {
+            entry.remove();
+        }
+    }
+    if let Some((after, has)) = after {
+        let Unsettled { orders, balance } = counts.entry(after).or_default();
+        (*orders, *balance) = (orders.saturating_add(1), balance.saturating_add(has.into()));
+    }
+}

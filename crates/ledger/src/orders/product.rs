@@ -1,0 +1,400 @@
+//! The interface between the ledger and the business rules.
+//!
+//! Every replica calls these methods, so their results may depend on their arguments only.
+
+use std::fmt::Debug;
+
+use crate::accounts::account::{AccountKind, FreezeScope};
+use crate::accounts::hold::{Hold, HoldChange};
+use crate::accounts::protection::Guard;
+use crate::directory::{Directory, LEVEL_FIRST};
+use crate::history::audit_log::Privileged;
+use crate::history::children::{Family, Parent};
+use crate::history::journal::Posting;
+use crate::ledger::Ledger;
+use crate::model::amount::{Amount, Currency};
+use crate::model::batch::Command;
+use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
+use crate::model::order_kind::OrderKind;
+use crate::model::outcome::Posted;
+use crate::model::rejection::Rejection;
+use crate::orders::movement::Payout;
+use crate::orders::order::Order;
+use crate::orders::step::{Report, Step};
+use crate::orders::unclaimed::Unclaimed;
+use crate::query::lists::Listing;
+
+/// The rules for one kind of order.
+pub trait Product {
+    /// The order's next step.
+    ///
+    /// # Errors
+    /// When a rule forbids it. Nothing changes, and a deadline is retried a day later.
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection>;
+
+    /// The feature level that an input needs. Below it, the product is given undecodable bytes instead.
+    /// Bytes that cannot be decoded need the first level.
+    fn level(&self, input: Input<'_>) -> u32;
+
+    /// Calls `each` with the accounts that an input says will be paid or notified. The leader holds
+    /// the request back while the channel to one of their shards is full.
+    fn recipients(&self, _input: Input<'_>, _each: &mut dyn FnMut(AccountId)) {}
+
+    /// Calls `each` with the parents whose newest child the decision on an input needs. They are
+    /// fetched before apply, and read with [`Present::newest`].
+    fn reads(&self, _order: OrderId, _input: Input<'_>, _each: &mut dyn FnMut(Parent)) {}
+
+    /// Whether a message to an order that does not exist creates it, with the sender's tenant and
+    /// currency. The order gets [`Trigger::Received`] with an empty body; a rejection creates nothing.
+    fn is_made_by_message(&self) -> bool {
+        false
+    }
+
+    /// For a sub-kind whose ids derive from the account that it keeps open ([`Links::awaits`]): how to find
+    /// them. Closing the account wakes these orders, so they may be dormant meanwhile.
+    fn of_account(&self) -> Option<OrdersOfAccount> {
+        None
+    }
+
+    /// The account that an action or a message may close. Its dormant orders are woken first, as for
+    /// [`Command::Close`], so such a message waits for the next entry.
+    fn closes(&self, _input: &[u8]) -> Option<AccountId> {
+        None
+    }
+
+    /// The other orders that the decision on an input reads with [`Present::open_order`]. They are woken
+    /// first. `present` is the state before the entry, so its time must not be used.
+    fn consults(
+        &self,
+        _tenant: TenantId,
+        _input: Input<'_>,
+        _present: Present<'_>,
+    ) -> Vec<OrderId> {
+        Vec::new()
+    }
+
+    /// What the ledger indexes an open order by.
+    fn links(&self, _order: &Order) -> Links {
+        Links::default()
+    }
+
+    /// Where an order appears in its tenant's lists. An order that has ended must be in a final state.
+    fn listing(&self, _order: &Order) -> Option<Listing> {
+        None
+    }
+
+    /// Where an order's child records of a family are listed, in a final state. The order is as it was before the step.
+    fn child_listing(&self, _order: &Order, _family: Family) -> Option<Listing> {
+        None
+    }
+
+    /// When a listed order of feature level 1 was created, as far as its body tells.
+    fn level_1_time(&self, _order: &Order) -> Option<Time> {
+        None
+    }
+
+    /// Whether the order may become dormant, once it has no money, no deadline soon, and no link but a
+    /// [`RefundWatch`] or its own account ([`Self::of_account`]). A request, a payment, a message, a watched
+    /// refund or its deadline wakes it; a payment by an order of the same shard does not.
+    /// Of the watchers of one order, at most one may sleep.
+    fn may_sleep(&self, _order: &Order) -> bool {
+        false
+    }
+
+    /// The result of creating an existing order under another idempotency key. Nothing changes.
+    ///
+    /// # Errors
+    /// Unless the product takes the currency and terms for a repetition.
+    fn made_again(
+        &self,
+        _order: &Order,
+        _asked: (Currency, &[u8]),
+        _present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        Err(Rejection::OrderExists)
+    }
+
+    /// The order that takes over this one's money, if its next [`crate::Effect::Make`] creates one.
+    fn successor(&self, _order: &Order) -> Option<Successor> {
+        None
+    }
+
+    /// The audit record for an input that succeeded, if only an operator may send it. `is_attributed`
+    /// says that the request names its actor.
+    fn privileged(
+        &self,
+        _order: &Order,
+        _input: Input<'_>,
+        _is_attributed: bool,
+    ) -> Option<Privileged> {
+        None
+    }
+
+    /// Whether the payer's account, on any shard, stays open until the order ends. Such an order must
+    /// end by itself, and report that to the payer ([`EventRules::is_last`]) with its last payout.
+    fn keeps_payer(&self) -> bool {
+        false
+    }
+}
+
+/// Every id that a product may have derived from a tenant's account.
+pub type OrdersOfAccount = fn(&Directory, TenantId, AccountId) -> Vec<OrderId>;
+
+/// The registry from order kind to product.
+pub trait Products: EventRules + Debug + Send + Sync {
+    /// The product that is registered for a kind.
+    fn product(&self, kind: OrderKind) -> Option<&dyn Product>;
+
+    /// The rules of protected wallets. Without any, such a wallet cannot pay.
+    fn guard(&self) -> Option<&dyn Guard> {
+        None
+    }
+
+    /// The product of an order. The one for unclaimed money is built in.
+    fn of(&self, order: OrderId) -> Option<&dyn Product> {
+        let kind = order.product()?;
+        if kind == AccountKind::Unclaimed.into() { Some(&Unclaimed) } else { self.product(kind) }
+    }
+
+    /// [`Product::level`] for an order's product.
+    fn level(&self, order: OrderId, input: Input<'_>) -> u32 {
+        self.of(order).map_or(LEVEL_FIRST, |product| product.level(input))
+    }
+}
+
+/// Reads events for the ledger, and writes those that no step reports. All products share one encoding.
+pub trait EventRules {
+    /// The feature level that an event needs. Below it, the ledger drops the report.
+    fn event_level(&self, _event: &[u8]) -> u32 {
+        LEVEL_FIRST
+    }
+
+    /// Whether an event says that its order has ended. See [`Product::keeps_payer`].
+    fn is_last(&self, _event: &[u8]) -> bool {
+        false
+    }
+
+    /// The events of a successful command, besides those of the order that it names.
+    fn done(&self, _command: &Command, _posted: Posted, _order: Option<&Order>) -> Vec<Report> {
+        Vec::new()
+    }
+
+    /// The event of a payout that was credited. Refunds have none.
+    fn received(&self, _order: OrderId, _payout: Payout) -> Option<Report> {
+        None
+    }
+
+    /// The event of a payout that its receiver could not take.
+    fn not_received(&self, _order: OrderId, _payout: Payout) -> Option<Report> {
+        None
+    }
+
+    /// The event of a change to a hold.
+    fn held(&self, _hold: &Hold, _change: HoldChange, _amount: Amount) -> Option<Report> {
+        None
+    }
+
+    /// A transfer's posting as an event. It is made on each read, and never stored.
+    fn posted(&self, _posting: &Posting, _transfer: TransferId) -> Vec<u8> {
+        Vec::new()
+    }
+}
+
+/// The empty registry.
+#[derive(Clone, Copy, Debug)]
+pub struct NoProducts;
+
+impl EventRules for NoProducts {}
+
+impl Products for NoProducts {
+    fn product(&self, _: OrderKind) -> Option<&dyn Product> {
+        None
+    }
+}
+
+/// The bytes of a command that only its product can decode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Input<'a> {
+    /// The terms of [`Command::Make`].
+    Terms(&'a [u8]),
+    /// The action of [`Command::Act`].
+    Action(&'a [u8]),
+}
+
+/// Why an order takes a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Trigger<'a> {
+    /// It is created, and has neither money nor a body yet.
+    Made {
+        /// Its encoded terms.
+        terms: &'a [u8],
+        /// A random seed. All zeros if another order creates it.
+        chance: &'a [u8; 32],
+    },
+    /// It is paid. The money is not in its balance yet.
+    Paid {
+        /// The paying account.
+        payer: AccountId,
+        /// The amount.
+        amount: Amount,
+        /// What the money is for.
+        purpose: Purpose,
+    },
+    /// A caller sends an encoded action. This is the only trigger of an order that has ended.
+    Asked(&'a [u8]),
+    /// A message comes from [`crate::Effect::Tell`] or a [`RefundWatch`]. Callers cannot send one.
+    Told(&'a [u8]),
+    /// Another order of the tenant has sent a message with [`crate::Effect::Send`].
+    Received {
+        /// The sender. Callers cannot forge it.
+        from: OrderId,
+        /// The message.
+        message: &'a [u8],
+    },
+    /// A message that it sent has changed nothing, and comes back.
+    Undelivered {
+        /// The target.
+        to: OrderId,
+        /// The message.
+        message: &'a [u8],
+        /// The rejection of the target's step, or [`Rejection::OrderNotFound`] if the target is missing or has ended.
+        why: Rejection,
+    },
+    /// Its deadline has come.
+    Due,
+    /// The step at its deadline was dropped, because its transfer or its new order was rejected.
+    Refused(Rejection),
+    /// A transfer that it made is final. This comes once for each [`crate::Effect::Spend`].
+    Spent {
+        /// The transfer's [`crate::Spending::note`].
+        note: &'a [u8],
+        /// Why the money was returned, if it was.
+        refused: Option<Rejection>,
+    },
+}
+
+/// Which of an order's payee ids a transfer names. Only charges have more than the first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// [`OrderId::payee`].
+    Payment,
+    /// [`OrderId::return_payee`].
+    ShareReturn,
+    /// [`OrderId::refund_payee`].
+    RefundFunding,
+    /// [`OrderId::deposit_payee`].
+    RefundDeposit,
+    /// [`OrderId::payee`], paid by a credit line for the payer.
+    Financed {
+        /// The line. Refunds go to it, and not to the payer.
+        lender: OrderId,
+        /// An instalment fee that the payee bears, in minor units. Zero unless it has the line's tenant.
+        fee: u64,
+    },
+}
+
+/// An order that is created with its maker's money, as if the original payer had paid it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Successor {
+    /// Its id, which the payer may know in advance. It gets the kind that is made, and its maker's slot.
+    pub id: OrderId,
+    /// The account that the money came from.
+    pub payer: AccountId,
+    /// How that account paid.
+    pub purpose: Purpose,
+}
+
+/// An open order's entries in the ledger's indexes. They are derived from the order, and never stored.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Links {
+    /// An account or bucket of the order's shard and tenant that must not be closed yet.
+    pub awaits: Option<AccountId>,
+    /// An account whose postings count as [`crate::Decided::reported`]. No two orders follow the same one.
+    pub follows: Option<AccountId>,
+    /// The group in which other orders can read this one ([`Present::group`]).
+    pub group: Option<u128>,
+    /// The refunds that the order is told of.
+    pub watches: Option<RefundWatch>,
+}
+
+/// A subscription to refunds. Each [`Amount`] comes as [`Trigger::Told`], in the entry that credits it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RefundWatch {
+    /// The order that refunds, on any shard.
+    pub of: OrderId,
+    /// The account that is refunded, on the watching order's shard.
+    pub to: AccountId,
+    /// Whether the watcher's own payment may still be refused. Only one watcher is told, and these come last.
+    pub is_pending: bool,
+}
+
+/// What a product may read besides its order.
+#[derive(Clone, Copy, Debug)]
+pub struct Present<'a> {
+    /// Log time.
+    pub now: Time,
+    /// The tables that the operator has published, as far as the shard was told.
+    pub directory: &'a Directory,
+    pub(crate) ledger: &'a Ledger,
+    pub(crate) position: u16,
+    pub(crate) children: &'a [(Parent, &'a [u8])],
+}
+
+impl<'a> Present<'a> {
+    /// The feature level in force. A new rule, timer or stored field applies only from its level on.
+    #[must_use]
+    pub fn level(self) -> u32 {
+        self.directory.level()
+    }
+
+    /// The name of the request and of its journal. It has a meaning only for a caller's terms or action, a
+    /// deadline, [`Trigger::Received`] and [`Trigger::Undelivered`].
+    #[must_use]
+    pub fn transfer(self) -> TransferId {
+        self.ledger.transfer_at(self.position)
+    }
+
+    /// The value of a parent's newest child, if [`Product::reads`] named the parent for the caller's input.
+    #[must_use]
+    pub fn newest(self, parent: Parent) -> Option<&'a [u8]> {
+        self.children.iter().find(|(read, _)| *read == parent).map(|(_, value)| *value)
+    }
+
+    /// An account of this shard, of any tenant.
+    #[must_use]
+    pub fn account(self, id: AccountId) -> Option<&'a crate::Account> {
+        self.ledger.accounts.get(&id).map(|stored| &stored.account)
+    }
+
+    /// An open order of this shard, of any tenant, unless it is dormant.
+    #[must_use]
+    pub fn open_order(self, id: OrderId) -> Option<&'a Order> {
+        self.ledger.orders.get(&id)
+    }
+
+    /// The shard's open orders of a group ([`Links::group`]), in the order of their ids.
+    pub fn group(self, name: u128) -> impl Iterator<Item = &'a Order> {
+        self.ledger.orders.group(name)
+    }
+
+    /// The widest freeze of a tenant's account on this shard, or of a merchant with a bucket here.
+    /// Always `None` at feature level 1, where products ignore freezes.
+    #[must_use]
+    pub fn freeze(self, account: AccountId, tenant: TenantId) -> Option<FreezeScope> {
+        self.ledger.freeze_of(account, tenant)
+    }
+
+    /// Checks an account that a tenant's new order will pay later.
+    ///
+    /// # Errors
+    /// [`Rejection::AccountNotFound`] if tenants are isolated, and this shard knows that the account
+    /// is missing or hidden from the tenant.
+    pub fn check_receiver(self, receiver: AccountId, tenant: TenantId) -> Result<(), Rejection> {
+        self.ledger.check_receiver(self.ledger.origin(tenant, None), &receiver)
+    }
+}

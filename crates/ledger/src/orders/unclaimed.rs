@@ -1,0 +1,151 @@
+//! Unclaimed money: what an order paid to an account that could not take it.
+//!
+//! It waits in an order of the ledger's own, whose body is the receiver. While he is frozen or full it stays his, and is offered again each
+//! day. If he can never take it, the operator may release it to another account. That ends the order, so it is paid once.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::account::AccountKind;
+use crate::accounts::isolation::OPERATOR;
+use crate::codec;
+use crate::directory::LEVEL_FIRST;
+use crate::hash;
+use crate::history::audit_log::{AuditAction, Privileged};
+use crate::ledger::Ledger;
+use crate::model::amount::{Amount, Currency};
+use crate::model::id::{AccountId, OrderId, Time, TransferId};
+use crate::model::rejection::Rejection;
+use crate::orders::movement::{Movement, Payout};
+use crate::orders::order::{Order, RETRY_MS};
+use crate::orders::product::{Input, Links, Present, Product, Trigger};
+use crate::orders::step::Step;
+
+/// What the operator asks of unclaimed money. Encoded: it only grows at the end (A10).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Action {
+    /// To pay all of it to this account.
+    Release(AccountId),
+}
+
+impl Action {
+    /// As a command carries it.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        codec::put_hot(self, &mut bytes);
+        bytes
+    }
+}
+
+impl Ledger {
+    /// The orders that hold unclaimed money, in the order of their ids, from behind `after` on.
+    pub fn unclaimed(&self, after: OrderId) -> impl Iterator<Item = &Order> {
+        self.orders.unclaimed(after)
+    }
+
+    /// Keeps a refused payout in an order of its own.
+    pub(crate) fn keep_unclaimed(
+        &mut self,
+        (transfer, leg): (TransferId, u8),
+        (from, currency): (OrderId, Currency),
+        (Payout { receiver, amount }, why): (Payout, Rejection),
+    ) {
+        let mut name = Vec::with_capacity(24);
+        codec::put_hot(&(transfer, leg), &mut name);
+        let mut body = Vec::with_capacity(16);
+        codec::put_hot(&receiver, &mut body);
+        let id = OrderId::new(AccountKind::Unclaimed, hash::fingerprint(&name), from.slot());
+        let (balance, due, body) = (amount.minor(), retry_at(why, self.now), body.into());
+        self.orders.put(Order { balance, due, body, ..Order::new(id, OPERATOR, currency) });
+    }
+}
+
+/// Whom an action pays.
+#[must_use]
+pub fn payee(action: &[u8]) -> Option<AccountId> {
+    codec::get_hot(action).ok().map(|Action::Release(payee)| payee)
+}
+
+/// Who could not take the money of an unclaimed order.
+#[must_use]
+pub fn receiver(order: &Order) -> Option<AccountId> {
+    codec::get_hot(&order.body).ok()
+}
+
+/// The ledger's own product.
+pub(crate) struct Unclaimed;
+
+impl Product for Unclaimed {
+    fn decide(
+        &self,
+        order: &Order,
+        trigger: Trigger<'_>,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
+        match trigger {
+            Trigger::Asked(action) => release(order, action),
+            Trigger::Due => retry(order, present),
+            Trigger::Made { .. }
+            | Trigger::Paid { .. }
+            | Trigger::Told(_)
+            | Trigger::Received { .. }
+            | Trigger::Undelivered { .. }
+            | Trigger::Refused(_)
+            | Trigger::Spent { .. } => Err(Rejection::InvalidCommand),
+        }
+    }
+
+    fn level(&self, input: Input<'_>) -> u32 {
+        let Input::Action(action) = input else { return LEVEL_FIRST };
+        match codec::get_hot(action) {
+            Ok(Action::Release(_)) | Err(_) => LEVEL_FIRST,
+        }
+    }
+
+    fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
+        if let Input::Action(action) = input {
+            payee(action).into_iter().for_each(each);
+        }
+    }
+
+    /// Money with no retry scheduled does not keep its receiver's account open.
+    fn links(&self, order: &Order) -> Links {
+        Links { awaits: order.due.and_then(|_| receiver(order)), ..Links::default() }
+    }
+
+    fn privileged(&self, order: &Order, input: Input<'_>, _: bool) -> Option<Privileged> {
+        let Input::Action(action) = input else { return None };
+        let Action::Release(account) = codec::get_hot(action).ok()?;
+        Some(AuditAction::Suspense.on(order.id.to_string(), format!("released to {account}")))
+    }
+}
+
+/// Only a temporary refusal is retried. A closed account stays closed, and a missing one may be opened by a stranger.
+fn retry_at(why: Rejection, now: Time) -> Option<Time> {
+    matches!(why, Rejection::AccountFrozen | Rejection::BalanceLimit).then(|| now.plus_ms(RETRY_MS))
+}
+
+fn retry(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
+    let receiver = receiver(order).ok_or(Rejection::AccountNotFound)?;
+    let all = Movement::pay([Payout { receiver, amount: Amount::from_minor(order.balance)? }]);
+    Ok(match present.ledger.check_credits(order, &all) {
+        Ok(()) => Step::END.post(all),
+        Err(why) => Step::wait(retry_at(why, present.now)),
+    })
+}
+
+fn release(order: &Order, action: &[u8]) -> Result<Step, Rejection> {
+    let receiver = payee(action).ok_or(Rejection::InvalidCommand)?;
+    if order.ended_at.is_some() {
+        return Err(Rejection::OrderNotFound);
+    }
+    // A release must not be a way around a freeze.
+    if order.due.is_some() {
+        return Err(Rejection::UnclaimedStillOwed);
+    }
+    if AccountKind::reserves(receiver) || OrderId::of_payee(receiver).is_some() {
+        return Err(Rejection::AccountNotFound);
+    }
+    let all = Movement::pay([Payout { receiver, amount: Amount::from_minor(order.balance)? }]);
+    Ok(Step::END.post(all.strict()))
+}

@@ -1,0 +1,90 @@
+//! An account's events: what was reported to it, and its postings, as one sequence.
+//!
+//! Reports are records of their own. A posting is one already, so its event is made when somebody asks for it, and a transfer writes nothing
+//! for it.
+
+use std::collections::VecDeque;
+use std::ops::RangeInclusive;
+
+use crate::accounts::account::Account;
+use crate::history::journal::{Posting, PostingKey};
+use crate::ledger::Ledger;
+use crate::model::event::{Event, EventFilter, EventKey, EventPlace};
+use crate::model::id::{AccountId, OrderId};
+use crate::query::lists::{Slice, Window};
+
+/// Rows that are looked at one after the other in about the time of one that is jumped to.
+const ROWS_PER_JUMP: usize = 8;
+
+impl Ledger {
+    /// Up to `limit` of an account's events after a place, the oldest first, as far as memory has them. Those that lie in volumes are older
+    /// than all of these.
+    #[must_use]
+    pub fn events(
+        &self,
+        account: AccountId,
+        after: EventPlace,
+        (filter, limit): (EventFilter, usize),
+    ) -> Vec<(EventPlace, Event)> {
+        let reports = self.recent.events(account, after).take(limit);
+        let mut events: Vec<_> = reports.map(|(place, event)| (place, event.clone())).collect();
+        if filter == EventFilter::All {
+            let postings = self.postings_from(after.next().first_posting(account), limit);
+            events.extend(postings.iter().map(|posting| self.event_of(posting)));
+            events.sort_by_key(|(place, _)| *place);
+            events.truncate(limit);
+        }
+        events
+    }
+
+    /// The stored events in a range of one account's keys that memory has, in a window's order and up to its limit.
+    #[must_use]
+    pub fn reports(&self, keys: RangeInclusive<EventKey>, window: Window) -> Slice<Event> {
+        let events = self.recent.events_in(keys);
+        window.take(events.map(|(key, event)| (key.place.position(event.at), event.clone())))
+    }
+
+    /// The event that a posting of these books is.
+    #[must_use]
+    pub fn event_of(&self, posting: &Posting) -> (EventPlace, Event) {
+        let what = self.products.posted(posting, posting.transfer(self.books.shard)).into();
+        let order = OrderId::from_u128(posting.key.account.to_u128());
+        (EventPlace::of_posting(posting.key), Event { order, at: posting.at, what })
+    }
+
+    /// Up to `limit` of an account's postings in memory from one on, the oldest first.
+    ///
+    /// An account's lines are linked from the newest back, which is a long way where it has many; and all rows from the first on are a long
+    /// way where it has few. So both are gone in turns, until one ends.
+    #[must_use]
+    pub fn postings_from(&self, first: PostingKey, limit: usize) -> Vec<Posting> {
+        let account = first.account;
+        let mut back = self.lines_from(self.last_line(&account)).take_while(|it| it.key >= first);
+        let mut rows = self.recent.rows_from((first.index, first.position));
+        let (mut found_back, mut found) = (VecDeque::new(), Vec::new());
+        while found.len() < limit {
+            let Some(older) = back.next() else { return found_back.into() };
+            found_back.push_front(older);
+            found_back.truncate(limit);
+
+            for (row, links) in rows.by_ref().take(ROWS_PER_JUMP) {
+                let debit = (row.debit == account).then(|| row.debit_posting(links));
+                let credit = (row.credit == account).then(|| row.credit_posting(links));
+                found.extend(debit.into_iter().chain(credit).filter(|it| it.key >= first));
+            }
+        }
+        found.truncate(limit);
+        found
+    }
+
+    /// Tells the leader of a new posting, if the account or its tenant has a webhook endpoint for postings.
+    pub(crate) fn note_posting(&mut self, account: &Account) {
+        if self.orders.is_followed(&account.id) {
+            self.reported.push((account.tenant, account.id));
+        }
+        let all = (account.tenant, AccountId::all_of(account.tenant));
+        if self.orders.is_followed(&all.1) && self.reported.last() != Some(&all) {
+            self.reported.push(all);
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! The index of holds and orders whose state can still change.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+
+use bincode::{Decode, Encode};
+
+use super::listing::{ListKind, Listing, Scope};
+use super::window::{Slice, Window};
+use crate::collections::table::{Page, Record, Table};
+use crate::hash;
+use crate::history::children::Sequence;
+use crate::model::id::TenantId;
+
+/// An object's position and listing.
+#[derive(Clone, Copy, Debug, Hash, Encode, Decode)]
+pub(crate) struct LiveEntry {
+    pub(super) id: u128,
+    pub(super) tenant: TenantId,
+    pub(super) position: Sequence,
+    pub(super) listing: Listing,
+    /// The live states under which it is on disk, a bit for each, because it was dormant in them. `None` if
+    /// its accounts have changed since: it stays in memory then, because no child may be written twice.
+    pub(super) stored_states: Option<u32>,
+}
+
+impl LiveEntry {
+    fn keys(self) -> impl Iterator<Item = (u64, Sequence)> {
+        self.listing.scopes(self.tenant).map(move |scope| (hash::word(&scope), self.position))
+    }
+}
+
+impl Record for LiveEntry {
+    type Id = (ListKind, u128);
+
+    fn id(&self) -> Self::Id {
+        (self.listing.kind, self.id)
+    }
+}
+
+/// The entries are replicated state, and their order by scope is derived from them.
+#[derive(Debug)]
+pub(crate) struct LiveIndex {
+    entries: Table<LiveEntry>,
+    /// Keyed by the scope's hash to save memory. Readers check each object, so a collision is harmless.
+    by_scope: BTreeMap<(u64, Sequence), u128>,
+    digest: u128,
+}
+
+impl LiveIndex {
+    pub(crate) fn new() -> Self {
+        Self { entries: Table::new(), by_scope: BTreeMap::new(), digest: 0 }
+    }
+
+    pub(super) fn get(&self, kind: ListKind, id: u128) -> Option<LiveEntry> {
+        self.entries.get(&(kind, id)).copied()
+    }
+
+    /// Adds an object that has no entry.
+    pub(crate) fn insert(&mut self, entry: LiveEntry) {
+        self.by_scope.extend(entry.keys().map(|key| (key, entry.id)));
+        self.digest = self.digest.wrapping_add(hash::part(&entry));
+        self.entries.put(entry);
+    }
+
+    pub(super) fn remove(&mut self, entry: &LiveEntry) {
+        for key in entry.keys() {
+            self.by_scope.remove(&key);
+        }
+        self.digest = self.digest.wrapping_sub(hash::part(entry));
+        self.entries.remove(&entry.id());
+    }
+
+    pub(super) fn scan(&self, scope: Scope, window: Window) -> Slice<u128> {
+        if window.after >= window.before {
+            return Slice::EMPTY;
+        }
+        let bound = |position| Bound::Excluded((hash::word(&scope), position));
+        let range = self.by_scope.range((bound(window.after), bound(window.before)));
+        window.take(range.map(|(&(_, position), &id)| (position, id)))
+    }
+
+    pub(crate) fn image(&mut self) -> Vec<Arc<Page<LiveEntry>>> {
+        self.entries.image()
+    }
+
+    pub(crate) const fn digest(&self) -> u128 {
+        self.digest
+    }
+}

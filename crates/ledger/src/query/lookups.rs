@@ -1,0 +1,82 @@
+//! Reads of one account, hold, outcome or statement, as far as memory has it.
+
+use crate::accounts::account::Account;
+use crate::accounts::hold::{Hold, HoldState};
+use crate::history::journal::{LinePlace, Posting, PostingKey};
+use crate::ledger::Ledger;
+use crate::model::id::{AccountId, HoldId, Time, TransferId};
+use crate::model::key::ScopedKey;
+use crate::model::outcome::Outcome;
+use crate::plant::Plant;
+
+impl Ledger {
+    /// An account as of log time: what has expired is no longer held.
+    #[must_use]
+    pub fn account(&self, id: &AccountId) -> Option<Account> {
+        let mut account = self.accounts.get(id)?.account;
+        if account.holds > 0 {
+            for hold in self.holds.due_of(*id, self.now) {
+                account = account.after_release(hold.remaining, true);
+            }
+        }
+        Some(account)
+    }
+
+    /// A hold as of log time, if memory has it: an active one always, an ended one until it lies in a volume.
+    #[must_use]
+    pub fn hold(&self, id: &HoldId) -> Option<Hold> {
+        let hold = *self.holds.get(id).or_else(|| self.recent.hold(id))?;
+        let expired = hold.state == HoldState::Active
+            && hold.expires_at <= self.now
+            && !Plant::DeadlineByTimer.is_on();
+        Some(if expired { hold.ended(HoldState::Expired, hold.expires_at) } else { hold })
+    }
+
+    /// The outcome of a key, if memory has it.
+    #[must_use]
+    pub fn outcome(&self, scoped: &ScopedKey) -> Option<Outcome> {
+        self.recent.outcome(scoped).map(|kept| kept.outcome)
+    }
+
+    /// The transfer under way that a key names, if its outcome waits for other shards.
+    #[must_use]
+    pub fn pending(&self, scoped: &ScopedKey) -> Option<TransferId> {
+        self.channels.by_key(scoped).map(|(transfer, _)| transfer)
+    }
+
+    /// An account's postings that memory has, newest first, older than `before`. The rest lie in volumes, and all of
+    /// them are older than these.
+    #[must_use]
+    pub fn postings(
+        &self,
+        account: &AccountId,
+        before: Option<PostingKey>,
+        limit: usize,
+    ) -> Vec<Posting> {
+        let place = before.and_then(|before| self.recent.line_before(&before));
+        let lines = self.lines_from(place.unwrap_or_else(|| self.last_line(account)));
+        let older = lines.filter(|posting| before.is_none_or(|before| posting.key < before));
+        older.take(limit).collect()
+    }
+
+    pub(crate) fn last_line(&self, account: &AccountId) -> LinePlace {
+        self.accounts.get(account).map_or(LinePlace::NOWHERE, |stored| stored.last_line)
+    }
+
+    /// A line, and those of its account before it that memory has.
+    pub(crate) fn lines_from(&self, mut place: LinePlace) -> impl Iterator<Item = Posting> {
+        std::iter::from_fn(move || {
+            let (number, is_credit) = place.row()?;
+            let (row, links) = self.recent.row(number)?;
+            place = row.line_before(is_credit);
+            Some(if is_credit { row.credit_posting(links) } else { row.debit_posting(links) })
+        })
+    }
+
+    /// The place in the log of the first journal in memory at or after a log time: log index and position; and whether memory has any from
+    /// before it. `None` when all are older.
+    #[must_use]
+    pub fn place_at(&self, at: Time) -> Option<((u64, u16), bool)> {
+        self.recent.place_at(at)
+    }
+}

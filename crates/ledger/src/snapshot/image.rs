@@ -1,0 +1,580 @@
+//! An image of the ledger at one log index, taken in a moment and written at leisure.
+//!
+//! It has two parts. The *generation* is what still changes: accounts, active holds, and the ledger's own facts, in
+//! pages. Its [`History`] is what never changes again, and no volume has yet. An image shares its pages with the ledger, which
+//! writes beside a page that an image holds.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::account::{AccountKind, FreezeScope};
+use crate::accounts::hold::Hold;
+use crate::codec;
+use crate::collections::table::{Page, Table};
+use crate::cross_shard::channels::{Channel, Cursors, Message, Pending};
+use crate::directory::{Directory, Head, Row};
+use crate::hash;
+use crate::history::backfill::Backfill;
+use crate::history::cold::Corrupt;
+use crate::history::days::Chain;
+use crate::history::frozen::History;
+use crate::history::journal::LinePlace;
+use crate::history::retention::Retention;
+use crate::ledger::{Books, Ledger, Stored, Totals};
+use crate::model::amount::Currency;
+use crate::model::id::{AccountId, TenantId, Time, TransferId};
+use crate::model::slots::Shards;
+use crate::orders::dormancy::Deadlines;
+use crate::orders::mailbox::{Mailbox, OrderMessage};
+use crate::orders::open_orders::Kept;
+use crate::orders::order::Order;
+use crate::orders::sent::Gift;
+use crate::query::lists::{LiveEntry, Migration};
+use crate::snapshot::cuts::Cuts;
+
+mod accounts;
+mod lists;
+
+/// The ledger's own facts, beside its records.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+struct Facts {
+    shard: u16,
+    shards: u16,
+    index: u64,
+    now: Time,
+    retention: Retention,
+    totals: Vec<(Currency, AccountKind, i128)>,
+    accounts: u64,
+    holds: u64,
+    sealed: u128,
+    next_chunk: u64,
+    digest: u128,
+}
+
+const FACTS: &[u8] = b"f";
+
+/// Pages of the ledger's table of accounts in one page: about 40 KiB, and 200 KiB at the most. Smaller ones cost sled half as much again.
+const PAGE_ACCOUNT_PAGES: usize = 16;
+
+/// Messages, or waiting requests, in one page.
+const PAGE_MESSAGES: usize = 128;
+
+/// Orders in one page: with the longest bodies it takes three quarters of a mebibyte.
+const PAGE_ORDERS: usize = 32;
+
+/// Rows of the directory in one page: with the longest tables it takes a fifth of a mebibyte.
+const PAGE_ROWS: usize = 64;
+
+/// Accounts for which room is made before they are read, at the most: their number is a claim until then.
+const ROOM_MAX: u64 = 1 << 26;
+
+/// The ledger at one log index.
+#[derive(Debug)]
+pub struct Image {
+    facts: Facts,
+    accounts: Vec<Arc<Page<Stored>>>,
+    holds: Vec<Arc<Page<Hold>>>,
+    live_index: Vec<Arc<Page<LiveEntry>>>,
+    migration: Migration,
+    orders: Vec<Arc<Page<Kept>>>,
+    dormant_orders: u64,
+    deadlines: Deadlines,
+    mailbox: Mailbox,
+    sent: Vec<Arc<Page<Gift>>>,
+    bucket_freezes: Arc<BTreeMap<(AccountId, TenantId), FreezeScope>>,
+    channels: Vec<(u16, Channel)>,
+    pending: Vec<(TransferId, Pending)>,
+    cuts: Cuts,
+    chain: Chain,
+    dormant_debt: Totals,
+    backfill: Option<Backfill>,
+    directory: Arc<Directory>,
+    history: History,
+}
+
+impl Ledger {
+    /// Takes an image. What happens from now on gathers in a new chunk.
+    pub fn freeze(&mut self) -> Image {
+        let digest = self.digest();
+        let history = self.freeze_history();
+        let totals = self.totals.iter().map(|((currency, kind), sum)| (*currency, *kind, *sum));
+        let count = |len: usize| u64::try_from(len).expect("a length fits");
+        let facts = Facts {
+            shard: self.books.shard,
+            shards: self.books.shards.count(),
+            index: self.index,
+            now: self.now,
+            retention: self.retention.clone(),
+            totals: totals.collect(),
+            accounts: count(self.accounts.len()),
+            holds: count(self.holds.len()),
+            sealed: self.sealed.wrapping_add(history.digest()),
+            next_chunk: self.recent.open_number(),
+            digest,
+        };
+        Image {
+            facts,
+            accounts: self.accounts.image(),
+            holds: self.holds.image(),
+            live_index: self.live_index.image(),
+            migration: self.migration.clone(),
+            orders: self.orders.image(),
+            dormant_orders: self.dormant_orders,
+            deadlines: self.deadlines.clone(),
+            mailbox: self.mailbox.clone(),
+            sent: self.sent.image(),
+            bucket_freezes: Arc::clone(&self.bucket_freezes),
+            channels: self
+                .channels
+                .peers()
+                .map(|(peer, channel)| (peer, channel.clone()))
+                .collect(),
+            pending: self.channels.all_pending(),
+            cuts: self.cuts.clone(),
+            chain: self.chain.clone(),
+            dormant_debt: self.dormant_debt.clone(),
+            backfill: self.backfill.clone(),
+            directory: Arc::clone(&self.directory),
+            history,
+        }
+    }
+}
+
+impl Image {
+    /// The log index at which it was taken.
+    #[must_use]
+    pub const fn index(&self) -> u64 {
+        self.facts.index
+    }
+
+    /// What its volume will have.
+    #[must_use]
+    pub const fn history(&self) -> &History {
+        &self.history
+    }
+
+    /// As [`Self::history`], for whoever writes it first: the image lets go of it, and is good for its pages only.
+    pub fn take_history(&mut self) -> History {
+        self.history.take()
+    }
+
+    /// How many records the generation has.
+    #[must_use]
+    pub const fn records(&self) -> u64 {
+        self.facts.accounts.saturating_add(self.facts.holds).saturating_add(1)
+    }
+
+    /// The feature level by which it was written: a release that does not know it must not read its pages.
+    #[must_use]
+    pub fn level(&self) -> u32 {
+        self.directory.level()
+    }
+
+    /// The digest of the whole ledger, wherever its records lie.
+    #[must_use]
+    pub const fn digest(&self) -> u128 {
+        self.facts.digest
+    }
+
+    /// What was decided before this log time has been forgotten when the image was taken.
+    #[must_use]
+    pub const fn cut_off(&self) -> Time {
+        self.facts.retention.cut_off()
+    }
+
+    /// The digest of the records that lay in volumes when it was taken: what is neither in its generation nor in its
+    /// volume.
+    #[must_use]
+    pub fn sealed_before(&self) -> u128 {
+        self.facts.sealed.wrapping_sub(self.history.digest())
+    }
+
+    /// Log time when it was taken.
+    #[must_use]
+    pub const fn now(&self) -> Time {
+        self.facts.now
+    }
+
+    /// The pages of the generation, in the order of their names.
+    pub fn pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        account_pages(self.accounts.clone()).chain(self.other_pages())
+    }
+
+    /// As [`Self::pages`], for whoever reads them once: the image lets go of its accounts as they are read, so that the ledger need not
+    /// write beside them any more. Afterwards it has none, and its pages are not to be asked for again.
+    pub fn take_pages(&mut self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        account_pages(std::mem::take(&mut self.accounts)).chain(self.other_pages())
+    }
+
+    fn other_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let holds = (0_u32..).zip(&self.holds).map(|(number, page)| {
+            let rows: Vec<Hold> = page.iter().flatten().copied().collect();
+            (page_name(b'h', number), page_bytes(&rows))
+        });
+        let facts = std::iter::once_with(|| (FACTS.to_vec(), page_bytes(&self.facts)));
+        let waiting = (0_u32..)
+            .zip(self.pending.chunks(PAGE_MESSAGES))
+            .map(|(number, waiting)| (page_name(b'w', number), page_bytes(&waiting.to_vec())));
+        let cuts = Some(&self.cuts).filter(|cuts| !cuts.is_empty());
+        let cuts = cuts.map(|cuts| (page_name(b'k', 0), page_bytes(cuts)));
+        let debt = Some(&self.dormant_debt).filter(|debt| !debt.is_empty());
+        self.channel_pages()
+            .chain(self.directory_pages())
+            .chain((!self.chain.is_empty()).then(|| (page_name(b'e', 0), page_bytes(&self.chain))))
+            .chain(facts)
+            .chain(holds)
+            .chain(self.backfill.iter().map(|backfill| (page_name(b'j', 0), page_bytes(backfill))))
+            .chain(cuts)
+            .chain(self.list_pages())
+            .chain(self.freeze_pages())
+            .chain(self.order_pages())
+            .chain(self.mailbox_pages())
+            .chain(self.sent_pages())
+            .chain(waiting)
+            .chain(debt.map(|debt| (page_name(b'x', 0), page_bytes(debt))))
+            .chain(self.dormancy_pages())
+    }
+
+    /// The number of dormant orders, then their deadlines.
+    fn dormancy_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let count = Some(self.dormant_orders).filter(|count| *count > 0);
+        let mut periods = self.deadlines.periods();
+        let deadlines = (0_u32..).map_while(move |number| {
+            let page: Vec<_> = periods.by_ref().take(PAGE_ROWS).collect();
+            (!page.is_empty()).then(|| (page_name(b'z', number), page_bytes(&page)))
+        });
+        count.map(|count| (page_name(b'y', 0), page_bytes(&count))).into_iter().chain(deadlines)
+    }
+
+    fn mailbox_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let mut messages = self.mailbox.0.iter();
+        (0_u32..).map_while(move |number| {
+            let page: Vec<_> = messages.by_ref().take(PAGE_MESSAGES).collect();
+            (!page.is_empty()).then(|| (page_name(b'q', number), page_bytes(&page)))
+        })
+    }
+
+    fn freeze_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let mut freezes = self.bucket_freezes.iter();
+        (0_u32..).map_while(move |number| {
+            let page: Vec<_> = freezes.by_ref().take(PAGE_MESSAGES).collect();
+            (!page.is_empty()).then(|| (page_name(b'm', number), page_bytes(&page)))
+        })
+    }
+
+    /// Their bodies may be long: fewer of them make a page.
+    fn order_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let orders = self.orders.iter().flat_map(|page| page.iter().flatten());
+        let mut orders = orders.map(|kept| &kept.order);
+        let pages = std::iter::from_fn(move || {
+            let page: Vec<&Order> = orders.by_ref().take(PAGE_ORDERS).collect();
+            (!page.is_empty()).then(|| page_bytes(&page))
+        });
+        (0_u32..).zip(pages).map(|(number, page)| (page_name(b'o', number), page))
+    }
+
+    fn sent_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        (0_u32..).zip(&self.sent).filter_map(|(number, page)| {
+            let rows: Vec<Gift> = page.iter().flatten().copied().collect();
+            (!rows.is_empty()).then(|| (page_name(b's', number), page_bytes(&rows)))
+        })
+    }
+
+    /// First the head, then the rows; nothing, as long as nothing was ever known.
+    fn directory_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let known = Some(&self.directory).filter(|directory| !directory.is_empty());
+        known.into_iter().flat_map(|directory| {
+            let head = (page_name(b'd', 0), page_bytes(directory.head()));
+            let rows: Vec<Row> = directory.rows().collect();
+            let pages: Vec<_> = (1_u32..)
+                .zip(rows.chunks(PAGE_ROWS))
+                .map(|(number, rows)| (page_name(b'd', number), page_bytes(&rows.to_vec())))
+                .collect();
+            std::iter::once(head).chain(pages)
+        })
+    }
+
+    /// Of each channel first its cursors, then its messages.
+    fn channel_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        self.channels.iter().flat_map(|(peer, channel)| {
+            let cursors = (channel_name(*peer, 0), page_bytes(&channel.cursors()));
+            let messages: Vec<&Message> = channel.kept().iter().collect();
+            let pages: Vec<_> = (1_u32..)
+                .zip(messages.chunks(PAGE_MESSAGES))
+                .map(|(number, messages)| (channel_name(*peer, number), page_bytes(&messages)))
+                .collect();
+            std::iter::once(cursors).chain(pages)
+        })
+    }
+}
+
+fn account_pages(pages: Vec<Arc<Page<Stored>>>) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+    let mut pages = pages.into_iter();
+    let written = std::iter::from_fn(move || {
+        let some: Vec<_> = pages.by_ref().take(PAGE_ACCOUNT_PAGES).collect();
+        let stored = some.iter().flat_map(|page| page.iter().flatten());
+        (!some.is_empty()).then(|| accounts::write(stored.map(|stored| &stored.account)))
+    });
+    (0_u32..).zip(written).map(|(number, page)| (page_name(b'a', number), page))
+}
+
+fn page_name(kind: u8, number: u32) -> Vec<u8> {
+    let mut name = vec![kind];
+    name.extend_from_slice(&number.to_be_bytes());
+    name
+}
+
+fn channel_name(peer: u16, number: u32) -> Vec<u8> {
+    let mut name = vec![b'c'];
+    name.extend_from_slice(&peer.to_be_bytes());
+    name.extend_from_slice(&number.to_be_bytes());
+    name
+}
+
+/// A page is a whole that is stored by itself: a version byte stands in front.
+fn page_bytes(content: &impl Encode) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(16 << 10);
+    bytes.push(codec::FORMAT);
+    codec::put_cold(content, &mut bytes);
+    bytes
+}
+
+fn read_page<T: Decode<()>>(value: &[u8]) -> Result<T, Corrupt> {
+    let (version, content) =
+        value.split_first().ok_or_else(|| Corrupt::new("page", "it is empty"))?;
+    if *version != codec::FORMAT {
+        return Err(Corrupt::new("page", format!("it is of format {version}")));
+    }
+    codec::get_cold(content).map_err(|error| Corrupt::new("page", error.to_string()))
+}
+
+/// A page of an image that was read. Reading does not need the ledger that it becomes a part of.
+#[derive(Debug)]
+pub struct ImagePage(Content);
+
+#[derive(Debug)]
+enum Content {
+    /// Nearly all of a large image.
+    Accounts(Vec<Stored>),
+    Other {
+        name: Vec<u8>,
+        value: Vec<u8>,
+    },
+}
+
+impl ImagePage {
+    /// The cluster's shard count, if this is the page that records it.
+    #[must_use]
+    pub fn shard_count(name: &[u8], value: &[u8]) -> Option<u16> {
+        (name == FACTS).then(|| read_page::<Facts>(value).ok())?.map(|facts| facts.shards)
+    }
+
+    /// Reads a page as [`Image::pages`] wrote it.
+    ///
+    /// # Errors
+    /// When it is no page of ours.
+    pub fn read(name: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
+        if name.first() != Some(&b'a') {
+            return Ok(Self(Content::Other { name: name.to_vec(), value: value.to_vec() }));
+        }
+        let stored = accounts::read(value)?.into_iter().map(|account| {
+            let part = hash::word(&account);
+            Stored { account, last_line: LinePlace::NOWHERE, part }
+        });
+        Ok(Self(Content::Accounts(stored.collect())))
+    }
+}
+
+/// A ledger on its way back from a generation's pages.
+#[derive(Debug)]
+pub struct Restore {
+    ledger: Ledger,
+    facts: Option<Facts>,
+    cursors: BTreeMap<u16, Cursors>,
+    messages: BTreeMap<(u16, u32), Vec<Message>>,
+    /// By the names of their pages.
+    mailbox: BTreeMap<Vec<u8>, Vec<OrderMessage>>,
+    directory_head: Head,
+}
+
+impl Restore {
+    /// Begins with nothing.
+    #[must_use]
+    pub fn new(books: Books) -> Self {
+        Self {
+            ledger: Ledger::new(books),
+            facts: None,
+            cursors: BTreeMap::new(),
+            messages: BTreeMap::new(),
+            mailbox: BTreeMap::new(),
+            directory_head: Head::default(),
+        }
+    }
+
+    /// The same, with room in its index for the [`Image::records`] that will come: growing takes as long again, and leaves as much behind.
+    #[must_use]
+    pub fn with_room(books: Books, records: u64) -> Self {
+        let mut restore = Self::new(books);
+        let records = usize::try_from(records.min(ROOM_MAX)).unwrap_or_default();
+        restore.ledger.accounts = Table::with_room(records);
+        restore
+    }
+
+    /// Reads a page and takes it in.
+    ///
+    /// # Errors
+    /// When it is no page of ours.
+    pub fn page(&mut self, name: &[u8], value: &[u8]) -> Result<(), Corrupt> {
+        self.take(ImagePage::read(name, value)?)
+    }
+
+    /// Takes in a page that was read, in the order in which they were written.
+    ///
+    /// # Errors
+    /// When it is no page of ours.
+    pub fn take(&mut self, page: ImagePage) -> Result<(), Corrupt> {
+        match page.0 {
+            // Were one there twice, the digest would say so in the end.
+            Content::Accounts(accounts) => {
+                let parts = accounts.iter().map(|stored| u128::from(stored.part));
+                self.ledger.counted = parts.fold(self.ledger.counted, u128::wrapping_add);
+                let first =
+                    u32::try_from(self.ledger.accounts.len()).expect("a table has fewer rows");
+                self.ledger
+                    .account_index
+                    .extend(first, accounts.iter().map(|stored| &stored.account));
+                self.ledger.accounts.append(accounts);
+                Ok(())
+            }
+            Content::Other { name, value } => self.other_page(&name, &value),
+        }
+    }
+
+    fn other_page(&mut self, name: &[u8], value: &[u8]) -> Result<(), Corrupt> {
+        match name.first() {
+            Some(b'h') => {
+                for hold in read_page::<Vec<Hold>>(value)? {
+                    if hold.state != crate::accounts::hold::HoldState::Active {
+                        return Err(Corrupt::new("hold", "it has ended"));
+                    }
+                    self.ledger.counted = self.ledger.counted.wrapping_add(hash::part(&hold));
+                    self.ledger.holds.put(hold);
+                }
+            }
+            Some(b'o') => {
+                for order in read_page::<Vec<Order>>(value)? {
+                    if order.ended_at.is_some() {
+                        return Err(Corrupt::new("order", "it has ended"));
+                    }
+                    self.ledger.orders.put(order);
+                }
+            }
+            Some(b's') => {
+                for gift in read_page::<Vec<Gift>>(value)? {
+                    self.ledger.sent.put(gift);
+                }
+            }
+            Some(b'm') => {
+                let freezes: Vec<((AccountId, TenantId), FreezeScope)> = read_page(value)?;
+                Arc::make_mut(&mut self.ledger.bucket_freezes).extend(freezes);
+            }
+            Some(b'y') => self.ledger.dormant_orders = read_page(value)?,
+            Some(b'z') => {
+                for (start, stack) in read_page::<Vec<_>>(value)? {
+                    self.ledger.deadlines.put(start, stack);
+                }
+            }
+            Some(b'x') => self.ledger.dormant_debt = read_page(value)?,
+            Some(b'q') => {
+                self.mailbox.insert(name.to_vec(), read_page(value)?);
+            }
+            Some(b'c') => self.channel_page(name, value)?,
+            Some(b'w') => {
+                for (transfer, pending) in read_page::<Vec<(TransferId, Pending)>>(value)? {
+                    if !self.ledger.channels.all_wait_before(&transfer) {
+                        return Err(Corrupt::new("waiting requests", "they are out of order"));
+                    }
+                    self.ledger.keep_pending(transfer, pending);
+                }
+            }
+            Some(b'd') => self.directory_page(name, value)?,
+            Some(b'j') => self.ledger.backfill = Some(read_page(value)?),
+            Some(b'l') => self.list_page(value)?,
+            Some(b'e') => self.ledger.chain = read_page(value)?,
+            Some(b'k') => self.ledger.cuts = read_page(value)?,
+            Some(b'f') => self.facts = Some(read_page(value)?),
+            Some(_) | None => return Err(Corrupt::new("page", "its name is of no known kind")),
+        }
+        Ok(())
+    }
+
+    fn directory_page(&mut self, name: &[u8], value: &[u8]) -> Result<(), Corrupt> {
+        if name == page_name(b'd', 0) {
+            self.directory_head = read_page(value)?;
+            return Ok(());
+        }
+        let directory = Arc::make_mut(&mut self.ledger.directory);
+        for (name, version, record) in read_page::<Vec<Row>>(value)? {
+            directory.take(name, version, record);
+        }
+        Ok(())
+    }
+
+    fn channel_page(&mut self, name: &[u8], value: &[u8]) -> Result<(), Corrupt> {
+        let corrupt = || Corrupt::new("page", "its name is no channel's");
+        let (peer, number) = name
+            .get(1..)
+            .and_then(|rest| rest.split_first_chunk::<2>())
+            .and_then(|(peer, number)| Some((*peer, <[u8; 4]>::try_from(number).ok()?)))
+            .ok_or_else(corrupt)?;
+        let (peer, number) = (u16::from_be_bytes(peer), u32::from_be_bytes(number));
+        if number == 0 {
+            self.cursors.insert(peer, read_page(value)?);
+        } else {
+            self.messages.insert((peer, number), read_page(value)?);
+        }
+        Ok(())
+    }
+
+    /// The ledger, once every page was taken.
+    ///
+    /// # Errors
+    /// When pages are missing, are another shard's, or do not add up to the digest they were written with.
+    pub fn finish(self) -> Result<Ledger, Corrupt> {
+        let Self { mut ledger, facts, cursors, messages, mailbox, directory_head } = self;
+        ledger.mailbox = Mailbox(mailbox.into_values().flatten().collect());
+        Arc::make_mut(&mut ledger.directory).restore_head(directory_head);
+        for (peer, cursors) in cursors {
+            let pages = messages.range((peer, 0)..=(peer, u32::MAX));
+            let sent = pages.flat_map(|(_, page)| page.iter().cloned()).collect();
+            ledger.channels.put(peer, Channel::restored(cursors, sent));
+        }
+        let facts =
+            facts.ok_or_else(|| Corrupt::new("generation", "the page of facts is missing"))?;
+        let shards = Shards::new(facts.shards).ok_or_else(|| Corrupt::new("facts", "no shards"))?;
+        if ledger.books != (Books { shard: facts.shard, shards }) {
+            return Err(Corrupt::new("generation", "it belongs to another shard"));
+        }
+        let count = |len: usize| u64::try_from(len).expect("a length fits");
+        if count(ledger.accounts.len()) != facts.accounts
+            || count(ledger.holds.len()) != facts.holds
+        {
+            return Err(Corrupt::new("generation", "records are missing, or there are too many"));
+        }
+        ledger.index = facts.index;
+        ledger.now = facts.now;
+        ledger.retention = facts.retention;
+        ledger.sealed = facts.sealed;
+        ledger.recent.begin_at(facts.next_chunk);
+        for (currency, kind, sum) in facts.totals {
+            ledger.totals.insert((currency, kind), sum);
+        }
+        if ledger.digest() != facts.digest {
+            return Err(Corrupt::new("generation", "its records do not add up to its digest"));
+        }
+        ledger.audit().map_err(|violation| Corrupt::new("generation", violation.to_string()))?;
+        Ok(ledger)
+    }
+}
