@@ -14,7 +14,6 @@ use crate::history::cold::{ColdName, KeptOutcome};
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::batch::{Batch, Command, Request};
-use crate::model::event::Numbering;
 use crate::model::id::{AccountId, HoldId, OrderId, Time};
 use crate::model::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
 use crate::model::outcome::{Answer, Decided, Posted, Said};
@@ -61,8 +60,6 @@ impl Ledger {
             "records left memory between fetch and apply"
         );
         self.index = index;
-        self.numbering = Numbering::default();
-        self.children_written = 0;
         let wake_budget = self.wake_budget(batch);
         // A stamp is a proposal: a new leader may stamp below an entry it has not applied yet (A7).
         self.now = self.now.max(batch.at());
@@ -101,23 +98,8 @@ impl Ledger {
         if let Err(violation) = self.audit_controls() {
             panic!("entry {index}: {violation}");
         }
-        let finals = std::mem::take(&mut self.finals);
-        let shares = std::mem::take(&mut self.shares);
-        let errands = std::mem::take(&mut self.errands);
-        let reported = std::mem::take(&mut self.reported);
         let sent_to = self.channels.take_sent_to();
-        let child_bytes = std::mem::take(&mut self.child_bytes);
-        Ok(Decided {
-            answers,
-            finals,
-            sent_to,
-            shares,
-            settled,
-            child_bytes,
-            errands,
-            reported,
-            failed_step: self.failed_step.take(),
-        })
+        Ok(std::mem::take(&mut self.output).into_decided(answers, sent_to, settled))
     }
 
     /// Calls `ask` for every record that the batch names and memory lacks. The caller looks them up in the volumes and

@@ -8,8 +8,9 @@ use crate::accounts::active_holds::Holds;
 use crate::accounts::hold::Hold;
 use crate::accounts::protection::DebitId;
 use crate::collections::table::{Record, Table};
-use crate::cross_shard::channels::{Channels, Refusal};
+use crate::cross_shard::channels::Channels;
 use crate::directory::{Directory, LevelUnknown};
+use crate::entry_output::EntryOutput;
 use crate::hash;
 use crate::history::backfill::Backfill;
 use crate::history::cold::{ColdName, ColdValue, KeptOutcome};
@@ -19,10 +20,8 @@ use crate::history::journal::{BlockWriter, Journal, LinePlace, Links, PostingKey
 use crate::history::recent::Recent;
 use crate::history::retention::Retention;
 use crate::model::amount::Currency;
-use crate::model::event::Numbering;
-use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
+use crate::model::id::{AccountId, TenantId, Time, TransferId};
 use crate::model::key::ScopedKey;
-use crate::model::outcome::Outcome;
 use crate::model::rejection::Rejection;
 use crate::model::slots::Shards;
 use crate::orders::dormancy::Deadlines;
@@ -102,31 +101,13 @@ pub struct Ledger {
     pub(crate) chain: Chain,
     /// Shared with images until it changes, which is seldom.
     pub(crate) directory: Arc<Directory>,
-    /// Whether the batch that is being applied has heard from the meta group.
-    pub(crate) heard_meta: bool,
     /// The level that stopped apply, because this release does not know it. Not part of the state.
     pub(crate) unknown_level: Option<LevelUnknown>,
     /// Memory, and no state: not in the digest, not in an image of the ledger.
     pub(crate) cut_image: Option<Arc<CutImage>>,
     /// What the last state cut found, until somebody takes it. Memory, and no state.
     pub(crate) state_image: Option<(u64, Image)>,
-    /// What became final in the batch that is being applied, and had waited for other shards.
-    pub(crate) finals: Vec<(ScopedKey, Outcome)>,
-    /// The payments that this batch took in, by channel and number, and why those refused were.
-    pub(crate) unanswered: Vec<(u16, u64, Option<Refusal>)>,
-    /// What orders gave in it, by the place of the request.
-    pub(crate) shares: Vec<(u16, u32)>,
-    /// Whose errands it brought.
-    pub(crate) errands: Vec<OrderId>,
-    /// Who has new events in it.
-    pub(crate) reported: Vec<(TenantId, AccountId)>,
-    pub(crate) numbering: Numbering,
-    /// How many child records it has written.
-    pub(crate) children_written: u32,
-    /// See [`crate::Decided::child_bytes`].
-    pub(crate) child_bytes: usize,
-    /// See [`crate::Decided::failed_step`].
-    pub(crate) failed_step: Option<(OrderId, Rejection)>,
+    pub(crate) output: EntryOutput,
     /// A metric, and not part of the state.
     pub(crate) failed_steps: u64,
 }
@@ -164,19 +145,10 @@ impl Ledger {
             cuts: Cuts::default(),
             chain: Chain::default(),
             directory: Arc::default(),
-            heard_meta: false,
             unknown_level: None,
             cut_image: None,
             state_image: None,
-            finals: Vec::new(),
-            unanswered: Vec::new(),
-            shares: Vec::new(),
-            errands: Vec::new(),
-            reported: Vec::new(),
-            numbering: Numbering::default(),
-            children_written: 0,
-            child_bytes: 0,
-            failed_step: None,
+            output: EntryOutput::default(),
             failed_steps: 0,
         }
     }
@@ -320,7 +292,7 @@ impl Ledger {
         if journal.legs.iter().any(|leg| leg.debit.payments.or(leg.credit.payments).is_some()) {
             self.meter_journal(journal);
         }
-        self.numbering.pass(position);
+        self.output.numbering.pass(position);
         self.keep_legs(position, journal);
         self.append_to_block(position, journal);
     }

@@ -46,6 +46,7 @@ pub mod codec;
 mod collections;
 mod cross_shard;
 pub mod directory;
+mod entry_output;
 mod hash;
 mod history;
 mod ledger;

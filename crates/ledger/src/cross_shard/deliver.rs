@@ -51,7 +51,7 @@ impl Ledger {
         match message {
             Message::Pay(payment) => {
                 let refusal = self.payment_arrived(position, from, payment);
-                self.unanswered.push((from, *number, refusal));
+                self.output.unanswered.push((from, *number, refusal));
             }
             Message::Settled { from: first, to: last, refused: back } => {
                 let run = (*first, *last);
@@ -68,15 +68,15 @@ impl Ledger {
             }
             Message::Notice(notice) => {
                 self.hear(notice);
-                self.unanswered.push((from, *number, None));
+                self.output.unanswered.push((from, *number, None));
             }
             Message::Annotation(copy) => {
                 self.store_annotation(copy.0, &copy.1);
-                self.unanswered.push((from, *number, None));
+                self.output.unanswered.push((from, *number, None));
             }
             Message::Order(message) => {
                 self.mailbox.0.push_back((**message).clone());
-                self.unanswered.push((from, *number, None));
+                self.output.unanswered.push((from, *number, None));
             }
             Message::Freeze(freeze) => self.take_freeze(from, freeze),
             Message::FreezeConfirmed(request) => {
@@ -249,12 +249,12 @@ impl Ledger {
     pub(crate) fn keep_final(&mut self, done: &Pending, outcome: Outcome) {
         let kept = KeptOutcome { fingerprint: done.fingerprint, outcome, at: self.now };
         self.recent.keep_outcome(done.scoped, kept);
-        self.finals.push((done.scoped, outcome));
+        self.output.finals.push((done.scoped, outcome));
     }
 
     /// Answers the payments that this batch took in, each channel's in runs.
     pub(crate) fn answer_peers(&mut self) {
-        let unanswered = std::mem::take(&mut self.unanswered);
+        let unanswered = std::mem::take(&mut self.output.unanswered);
         let mut peers: Vec<u16> = unanswered.iter().map(|(peer, _, _)| *peer).collect();
         peers.sort_unstable();
         peers.dedup();

@@ -212,7 +212,7 @@ impl Ledger {
 
     /// Says to the meta group what this batch has heard of it: once, however much it was.
     pub(crate) fn answer_meta(&mut self) {
-        if std::mem::take(&mut self.heard_meta) {
+        if std::mem::take(&mut self.output.heard_meta) {
             let (at, version) = (self.directory.told(), self.directory.version());
             self.channels.send(self.books.shards.meta(), Message::Heard { at, version });
         }
@@ -238,11 +238,11 @@ impl Ledger {
                     self.begin_migration();
                 }
                 self.note_level(record);
-                self.heard_meta = true;
+                self.output.heard_meta = true;
             }
             (Message::Told(at), true) => {
                 Arc::make_mut(&mut self.directory).tell(*at);
-                self.heard_meta = true;
+                self.output.heard_meta = true;
             }
             (Message::Heard { at, version }, false) if self.is_meta() => {
                 let heard = Heard { at: *at, version: *version };

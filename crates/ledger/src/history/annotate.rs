@@ -166,7 +166,7 @@ impl Ledger {
     #[inline]
     pub(crate) fn annotate_payer(&mut self, from: u16, delivery: &Command, fetched: &Fetched) {
         if let Some(charge) = delivery.annotation_source()
-            && let Some((_, _, None)) = self.unanswered.last()
+            && let Some((_, _, None)) = self.output.unanswered.last()
             && let Some(stored) = self.stored_annotation(charge, fetched)
         {
             self.channels.send(from, Message::Annotation(Box::new((charge, stored))));

@@ -194,15 +194,15 @@ impl Ledger {
     /// future, and the parent must never get the same sequence twice: volumes could not be merged.
     pub(crate) fn put_child(&mut self, parent: Parent, sequence: Sequence, value: &[u8]) {
         let bytes = value.len().saturating_add(CHILD_OVERHEAD_BYTES);
-        self.child_bytes = self.child_bytes.saturating_add(bytes);
+        self.output.child_bytes = self.output.child_bytes.saturating_add(bytes);
         self.recent.keep_child(self.now, (parent, sequence), value.into());
     }
 
     /// Takes a sequence that no other call returns.
     pub(crate) fn next_sequence(&mut self, at: Time) -> Sequence {
-        let (index, number) = (self.index, self.children_written);
+        let (index, number) = (self.index, self.output.children_written);
         let sequence = Sequence { at: at.min(self.now), index, number };
-        self.children_written = number.saturating_add(1);
+        self.output.children_written = number.saturating_add(1);
         sequence
     }
 

@@ -129,12 +129,12 @@ impl Ledger {
         if !self.owned(to, *tenant).is_ok_and(|account| account.currency == *currency) {
             return;
         }
-        let place = EventPlace { index: self.index, number: self.numbering.take() };
+        let place = EventPlace { index: self.index, number: self.output.numbering.take() };
         let event = Event { order: *order, at: self.now, what: Arc::clone(what) };
         let key = EventKey { account: *to, place };
         self.recent.keep_event(key, event);
         self.list_event(*tenant, key);
-        self.reported.push((*tenant, *to));
+        self.output.reported.push((*tenant, *to));
     }
 
     fn report_here(&mut self, order: OrderId, Report { to, what, .. }: Report) {

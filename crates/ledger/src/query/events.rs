@@ -80,11 +80,11 @@ impl Ledger {
     /// Tells the leader of a new posting, if the account or its tenant has a webhook endpoint for postings.
     pub(crate) fn note_posting(&mut self, account: &Account) {
         if self.orders.is_followed(&account.id) {
-            self.reported.push((account.tenant, account.id));
+            self.output.reported.push((account.tenant, account.id));
         }
         let all = (account.tenant, AccountId::all_of(account.tenant));
-        if self.orders.is_followed(&all.1) && self.reported.last() != Some(&all) {
-            self.reported.push(all);
+        if self.orders.is_followed(&all.1) && self.output.reported.last() != Some(&all) {
+            self.output.reported.push(all);
         }
     }
 }

@@ -169,7 +169,7 @@ impl Ledger {
     fn say_share(&mut self, position: u16, step: &Step) {
         for effect in &step.effects {
             if let Effect::Share(share) = effect {
-                self.shares.push((position, *share));
+                self.output.shares.push((position, *share));
             }
         }
     }

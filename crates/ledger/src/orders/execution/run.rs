@@ -130,7 +130,7 @@ impl Ledger {
     /// Records the failure of a step that no caller waits for.
     pub(super) fn note_failed_step(&mut self, order: OrderId, why: Rejection) {
         self.failed_steps = self.failed_steps.saturating_add(1);
-        self.failed_step.get_or_insert((order, why));
+        self.output.failed_step.get_or_insert((order, why));
     }
 
     /// How many steps without a caller have failed since this value was created or restored.
@@ -160,7 +160,7 @@ impl Ledger {
             } else if let Effect::Meter(account) = *effect {
                 self.start_meter(account);
             } else if matches!(effect, Effect::ExternalCall) {
-                self.errands.push(order.id);
+                self.output.external_calls.push(order.id);
             } else if let Effect::Child(parent, value) = effect
                 && self.directory.level() >= LEVEL_2
             {

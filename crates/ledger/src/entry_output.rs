@@ -1,0 +1,54 @@
+//! What the ledger collects while it applies one log entry.
+
+use crate::cross_shard::channels::{PeerSet, Refusal};
+use crate::model::event::Numbering;
+use crate::model::id::{AccountId, OrderId, TenantId};
+use crate::model::key::ScopedKey;
+use crate::model::outcome::{Decided, Outcome, Said};
+use crate::model::rejection::Rejection;
+
+/// Empty between entries, and therefore in neither the digest nor an image.
+#[derive(Debug, Default)]
+pub(crate) struct EntryOutput {
+    /// See [`Decided::finals`].
+    pub(crate) finals: Vec<(ScopedKey, Outcome)>,
+    /// See [`Decided::shares`].
+    pub(crate) shares: Vec<(u16, u32)>,
+    /// The orders whose external calls the leader must make.
+    pub(crate) external_calls: Vec<OrderId>,
+    /// See [`Decided::reported`].
+    pub(crate) reported: Vec<(TenantId, AccountId)>,
+    /// See [`Decided::child_bytes`].
+    pub(crate) child_bytes: usize,
+    /// See [`Decided::failed_step`].
+    pub(crate) failed_step: Option<(OrderId, Rejection)>,
+    /// The messages to answer at the end of the entry: peer, number, and the reason if it was refused.
+    pub(crate) unanswered: Vec<(u16, u64, Option<Refusal>)>,
+    /// Whether the meta group is owed an acknowledgement.
+    pub(crate) heard_meta: bool,
+    /// Numbers the entry's events.
+    pub(crate) numbering: Numbering,
+    /// Numbers the entry's child records.
+    pub(crate) children_written: u32,
+}
+
+impl EntryOutput {
+    pub(crate) fn into_decided(
+        self,
+        answers: Vec<Said>,
+        sent_to: PeerSet,
+        settled: u16,
+    ) -> Decided {
+        Decided {
+            answers,
+            finals: self.finals,
+            sent_to,
+            shares: self.shares,
+            settled,
+            child_bytes: self.child_bytes,
+            errands: self.external_calls,
+            reported: self.reported,
+            failed_step: self.failed_step,
+        }
+    }
+}
