@@ -69,9 +69,9 @@ impl Ledger {
         }
         self.retention.passes(self.now, index);
         let funding = self.funding_due();
-        self.pass_day();
+        self.roll_day();
         self.cuts.pass(self.now);
-        self.pass_image();
+        self.expire_cut_image();
         self.begin_blocks();
         let filed = self.wake_orders(batch, wake_budget, fetched);
         let round = self.mailbox.begin_round();
@@ -90,7 +90,7 @@ impl Ledger {
         let settled = self.settle_due(batch.requests().len(), round, fetched);
         let steps = batch.requests().len().saturating_add(settled.into());
         let settled = settled.saturating_add(self.sleep_orders(steps, &filed));
-        self.tell_due();
+        self.send_due_heartbeat();
         self.answer_peers();
         self.answer_meta();
         self.post_funding(&funding);
@@ -243,7 +243,7 @@ impl Ledger {
                 if let (Command::Act { order, action }, Ok(_)) =
                     (request.command.bare(), &kept.outcome)
                 {
-                    self.say_share_again(position, (*order, action), fetched);
+                    self.replay_share(position, (*order, action), fetched);
                 }
                 Said::Now(Answer { outcome: kept.outcome, replayed: true })
             }
@@ -352,7 +352,7 @@ impl Ledger {
                 return self.make_order((position, *tenant), order, (terms, chance), fetched);
             }
             Command::Act { order, action } => {
-                return self.ask_order(position, *tenant, (*order, action), fetched);
+                return self.run_action(position, *tenant, (*order, action), fetched);
             }
             Command::Backfill { .. } => return Err(Rejection::InvalidCommand),
             Command::Audit { entry, .. } => self.write_audit_entry(*tenant, entry)?,

@@ -50,13 +50,13 @@ pub struct Books {
 /// An account in memory: beside what it is, where its newest line lies, and its part of the digest, so that a change
 /// need not hash what was before.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Stored {
+pub(crate) struct StoredAccount {
     pub(crate) account: Account,
     pub(crate) last_line: LinePlace,
     pub(crate) part: u64,
 }
 
-impl Record for Stored {
+impl Record for StoredAccount {
     type Id = AccountId;
 
     fn id(&self) -> AccountId {
@@ -71,7 +71,7 @@ pub struct Ledger {
     pub(crate) index: u64,
     pub(crate) now: Time,
     pub(crate) retention: Retention,
-    pub(crate) accounts: Table<Stored>,
+    pub(crate) accounts: Table<StoredAccount>,
     pub(crate) holds: Holds,
     pub(crate) account_index: AccountIndex,
     pub(crate) live_index: LiveIndex,
@@ -93,7 +93,7 @@ pub struct Ledger {
     /// The receivables of the dormant orders. The audit ties them to the accounts, so the digest leaves them out.
     pub(crate) dormant_debt: Totals,
     /// The accounts' and active holds' part of the digest.
-    pub(crate) counted: u128,
+    pub(crate) accounts_digest: u128,
     pub(crate) sealed: u128,
     pub(crate) evictions: u64,
     pub(crate) channels: Channels,
@@ -138,7 +138,7 @@ impl Ledger {
             backfill: None,
             totals: BTreeMap::new(),
             dormant_debt: Totals::new(),
-            counted: 0,
+            accounts_digest: 0,
             sealed: 0,
             evictions: 0,
             channels: Channels::default(),
@@ -231,14 +231,14 @@ impl Ledger {
             .chain(self.orders.next_deadline())
             .chain(self.next_dormancy_timer())
             .chain(self.has_messages().then_some(self.now))
-            .chain(self.next_telling());
+            .chain(self.next_heartbeat());
         timers.min()
     }
 
     /// The digest of everything that can change an answer, wherever it lies: equal on all replicas at equal index.
     #[must_use]
     pub fn digest(&self) -> u128 {
-        self.counted.wrapping_add(self.rest_digest())
+        self.accounts_digest.wrapping_add(self.rest_digest())
     }
 
     /// The digest of everything but accounts and active holds.
@@ -300,16 +300,16 @@ impl Ledger {
     /// Writes an account, and returns where its newest line was. With a `line` its newest line is now that; without, it
     /// stays.
     pub(crate) fn write_account(&mut self, account: Account, line: Option<LinePlace>) -> LinePlace {
-        let Self { accounts, counted, .. } = self;
+        let Self { accounts, accounts_digest, .. } = self;
         let mut line_before = LinePlace::NOWHERE;
         accounts.change(account.id, |before| {
             if let Some(before) = before {
                 line_before = before.last_line;
-                *counted = counted.wrapping_sub(before.part.into());
+                *accounts_digest = accounts_digest.wrapping_sub(before.part.into());
             }
             let part = hash::word(&account);
-            *counted = counted.wrapping_add(part.into());
-            Stored { account, last_line: line.unwrap_or(line_before), part }
+            *accounts_digest = accounts_digest.wrapping_add(part.into());
+            StoredAccount { account, last_line: line.unwrap_or(line_before), part }
         });
         line_before
     }
@@ -318,16 +318,16 @@ impl Ledger {
     pub(crate) fn write_hold(&mut self, hold: Hold) {
         self.list_hold(&hold);
         if let Some(before) = self.holds.get(&hold.id) {
-            self.counted = self.counted.wrapping_sub(hash::part(before));
+            self.accounts_digest = self.accounts_digest.wrapping_sub(hash::part(before));
         }
-        self.counted = self.counted.wrapping_add(hash::part(&hold));
+        self.accounts_digest = self.accounts_digest.wrapping_add(hash::part(&hold));
         self.holds.put(hold);
     }
 
     /// Ends a hold: it becomes history.
     pub(crate) fn end_hold(&mut self, before: &Hold, ended: Hold) {
         self.list_hold(&ended);
-        self.counted = self.counted.wrapping_sub(hash::part(before));
+        self.accounts_digest = self.accounts_digest.wrapping_sub(hash::part(before));
         self.holds.remove(before);
         let released = ended.amount.minor().saturating_sub(ended.posted);
         self.release_debit(ended.debit, DebitId::Hold(ended.id), released);

@@ -57,7 +57,7 @@ impl Holds {
 
     /// Takes a hold out of both orders, before it is written with another deadline.
     #[cfg(next_level)]
-    pub(crate) fn take_from_orders(&mut self, hold: &Hold) {
+    pub(crate) fn unindex(&mut self, hold: &Hold) {
         self.by_account.remove(&(hold.debit, hold.expires_at, hold.id));
         self.by_deadline.remove(&(hold.expires_at, hold.id));
     }

@@ -31,7 +31,7 @@ impl Ledger {
         }
         let hold = self.active_hold(tenant, &id, fetched)?;
 
-        self.holds.take_from_orders(&hold);
+        self.holds.unindex(&hold);
         self.write_hold(Hold { expires_at: self.now.plus_ms(timeout_ms), ..hold });
         self.report_hold(&hold, HoldChange::Extended, hold.remaining);
         Ok(())

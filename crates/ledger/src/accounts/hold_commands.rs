@@ -3,7 +3,7 @@
 use crate::accounts::account::AccountKind;
 use crate::accounts::hold::{Hold, HoldChange, HoldState};
 use crate::accounts::protection::{Approval, Debit, DebitId};
-use crate::cross_shard::dispatch::{Away, Dispatch};
+use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
 use crate::history::fetched::Fetched;
 use crate::history::journal::{Journal, JournalKind, PostedLeg};
 use crate::ledger::Ledger;
@@ -98,7 +98,7 @@ impl Ledger {
             PostedLeg::new(debit, self.payee(&hold.credit)?.after_credit(amount)?, amount)
         } else {
             let due = self.due_to(&hold.credit, hold.currency);
-            self.leg_away(debit, &due, amount, hold.credit)?
+            self.remote_leg(debit, &due, amount, hold.credit)?
         };
 
         let kind = JournalKind::Post;
@@ -115,7 +115,7 @@ impl Ledger {
         }
         let Hold { debit, credit, currency, .. } = hold;
         let origin = hold.agreed_at.and_then(|at| self.origin(tenant, Some(at)));
-        let away = vec![Away { leg: 0, debit, credit, amount }];
+        let away = vec![RemoteLeg { leg: 0, debit, credit, amount }];
         Ok(Some(Dispatch {
             currency,
             kind,

@@ -3,7 +3,7 @@
 use crate::accounts::account::{AccountKind, Side};
 use crate::accounts::protection::Approval;
 use crate::accounts::transfer::Draft;
-use crate::cross_shard::dispatch::{Away, Dispatch};
+use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
 use crate::history::cold::{ColdName, ColdValue, Incoming};
 use crate::history::fetched::Fetched;
 use crate::history::journal::{Journal, JournalKind, PostedLeg, Row};
@@ -98,12 +98,12 @@ impl Ledger {
         let payee = self.payee(&credit)?;
         let currency = payee.currency;
         let debited = payee.after_debit(amount)?;
-        let leg = self.leg_away(debited, &self.due_to(&payer, currency), amount, payer)?;
+        let leg = self.remote_leg(debited, &self.due_to(&payer, currency), amount, payer)?;
         self.approve_legs(position, &[leg], Approval::Needed)?;
 
         let (kind, legs, reverses) = (JournalKind::Reversal, [leg], Some(transfer));
         self.write(position, &Journal { kind, legs: &legs, reverses });
-        let away = vec![Away { leg: 0, debit: credit, credit: payer, amount }];
+        let away = vec![RemoteLeg { leg: 0, debit: credit, credit: payer, amount }];
         Ok(Dispatch {
             currency,
             kind,

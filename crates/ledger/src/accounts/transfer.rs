@@ -3,7 +3,7 @@
 use crate::accounts::account::{Account, AccountKind};
 use crate::accounts::isolation::Origin;
 use crate::accounts::protection::Approval;
-use crate::cross_shard::dispatch::{Away, Dispatch};
+use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
 use crate::history::journal::{Journal, JournalKind, PostedLeg};
 use crate::ledger::Ledger;
 use crate::model::amount::{Amount, Currency};
@@ -28,7 +28,7 @@ impl Ledger {
         let origin = self.origin(tenant, agreed_at);
         if !self.is_here(&credit) {
             return self
-                .transfer_away(position, currency, (payer, origin, approval), (credit, amount))
+                .transfer_remote(position, currency, (payer, origin, approval), (credit, amount))
                 .map(Some);
         }
         if let Some(order) = OrderId::of_payee(credit) {
@@ -51,7 +51,7 @@ impl Ledger {
     }
 
     /// The payee is on another shard, which will say whether he can be paid.
-    fn transfer_away(
+    fn transfer_remote(
         &mut self,
         position: u16,
         currency: Currency,
@@ -62,7 +62,7 @@ impl Ledger {
             return Err(Rejection::CurrencyMismatch);
         }
         let debit = payer.after_debit(amount)?;
-        let legs = [self.leg_away(debit, &self.due_to(&credit, currency), amount, credit)?];
+        let legs = [self.remote_leg(debit, &self.due_to(&credit, currency), amount, credit)?];
         self.approve_legs(position, &legs, approval)?;
 
         let kind = if let Some(order) = OrderId::of_payee(credit) {
@@ -72,7 +72,7 @@ impl Ledger {
             JournalKind::Transfer
         };
         self.write(position, &Journal::new(kind, &legs));
-        let away = vec![Away { leg: 0, debit: payer.id, credit, amount }];
+        let away = vec![RemoteLeg { leg: 0, debit: payer.id, credit, amount }];
         Ok(Dispatch {
             currency,
             kind,
@@ -117,10 +117,10 @@ impl Ledger {
                 let debited = draft.put(payer.after_debit(*amount)?);
                 let peer = draft.ledger.shard_of(credit);
                 let due = draft.system(AccountKind::DueTo(peer), currency);
-                let sent = draft.ledger.leg_away(debited, &due, *amount, *credit)?;
+                let sent = draft.ledger.remote_leg(debited, &due, *amount, *credit)?;
                 draft.put(sent.credit);
                 posted.push(sent);
-                away.push(Away { leg, debit: *debit, credit: *credit, amount: *amount });
+                away.push(RemoteLeg { leg, debit: *debit, credit: *credit, amount: *amount });
                 continue;
             }
             let payee = draft.account(credit)?;

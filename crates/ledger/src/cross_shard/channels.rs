@@ -262,7 +262,7 @@ pub(crate) struct Cursors {
 
 /// What a message is to this end of its channel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Turn {
+pub(crate) enum MessageOrdering {
     /// Apply it.
     Next,
     /// It was applied before.
@@ -361,14 +361,14 @@ impl Channel {
     }
 
     /// Whether it is a message's turn.
-    pub(crate) const fn turn(&self, number: u64) -> Turn {
+    pub(crate) const fn turn(&self, number: u64) -> MessageOrdering {
         let due = self.cursors.inbox.saturating_add(1);
         if number == due {
-            Turn::Next
+            MessageOrdering::Next
         } else if number < due {
-            Turn::Duplicate
+            MessageOrdering::Duplicate
         } else {
-            Turn::Gap
+            MessageOrdering::Gap
         }
     }
 

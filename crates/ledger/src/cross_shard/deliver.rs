@@ -5,7 +5,9 @@
 use crate::accounts::account::{Account, AccountKind, Side};
 use crate::accounts::protection::DebitId;
 use crate::accounts::transfer::Draft;
-use crate::cross_shard::channels::{Message, Payment, Pending, REFUSED_MAX, Refusal, Turn};
+use crate::cross_shard::channels::{
+    Message, MessageOrdering, Payment, Pending, REFUSED_MAX, Refusal,
+};
 use crate::history::cold::{Incoming, KeptOutcome};
 use crate::history::journal::{Journal, JournalKind, PostedLeg, Remote};
 use crate::ledger::Ledger;
@@ -42,11 +44,11 @@ impl Ledger {
             return taken;
         };
         match self.channels.peer(from).turn(*number) {
-            Turn::Gap if Plant::SkipGap.is_on() => {}
-            Turn::Gap => return refused,
-            Turn::Duplicate if Plant::ApplyTwice.is_on() => {}
-            Turn::Duplicate => return Answer { replayed: true, ..taken },
-            Turn::Next => {}
+            MessageOrdering::Gap if Plant::SkipGap.is_on() => {}
+            MessageOrdering::Gap => return refused,
+            MessageOrdering::Duplicate if Plant::ApplyTwice.is_on() => {}
+            MessageOrdering::Duplicate => return Answer { replayed: true, ..taken },
+            MessageOrdering::Next => {}
         }
         match message {
             Message::Pay(payment) => {
@@ -62,12 +64,12 @@ impl Ledger {
                 self.settle(position, from, &payments, back);
             }
             Message::Record { .. } | Message::Told(_) | Message::Heard { .. } => {
-                if self.take_word(from, message).is_err() {
+                if self.apply_directory_message(from, message).is_err() {
                     return refused;
                 }
             }
             Message::Notice(notice) => {
-                self.hear(notice);
+                self.store_event(notice);
                 self.output.unanswered.push((from, *number, None));
             }
             Message::Annotation(copy) => {
@@ -84,9 +86,9 @@ impl Ledger {
                     self.conclude(*request, &done);
                 }
             }
-            Message::Marker(cut) => self.meet_cut(*cut, Extent::Sums, from),
-            Message::WholeMarker(cut) => self.meet_cut(*cut, Extent::Whole, from),
-            Message::StateMarker { cut, .. } => self.meet_cut(*cut, Extent::State, from),
+            Message::Marker(cut) => self.receive_marker(*cut, Extent::Sums, from),
+            Message::WholeMarker(cut) => self.receive_marker(*cut, Extent::Whole, from),
+            Message::StateMarker { cut, .. } => self.receive_marker(*cut, Extent::State, from),
         }
         self.channels.peer(from).applied(*number);
         self.channels.peer(from).acknowledge(acked);
@@ -141,7 +143,7 @@ impl Ledger {
         } else if kind == JournalKind::Refund
             && let Some(order) = OrderId::of_payee(debit)
         {
-            self.tell_refund((order, currency), Payout { receiver: credit, amount });
+            self.notify_refund((order, currency), Payout { receiver: credit, amount });
         } else if let Some(order) = OrderId::of_payee(debit) {
             self.report_received(order, Payout { receiver: credit, amount });
         }
@@ -173,13 +175,13 @@ impl Ledger {
             self.leg_settled(payment, refusal);
         }
         if !returned.is_empty() {
-            self.give_back(position, from, &returned);
+            self.return_payments(position, from, &returned);
         }
     }
 
     /// A journal of its own: the due account is debited, and the payer, whatever has frozen him, gets his money back. A
     /// payer who is gone does not: it waits in suspense. An order does not either: it waits for whom the order has paid.
-    fn give_back(&mut self, position: u16, from: u16, returned: &[(Payment, Refusal)]) {
+    fn return_payments(&mut self, position: u16, from: u16, returned: &[(Payment, Refusal)]) {
         let mut draft = Draft { ledger: self, accounts: Vec::new() };
         let mut legs = Vec::with_capacity(returned.len());
         let mut unclaimed = Vec::new();

@@ -19,7 +19,7 @@ pub(crate) struct Dispatch {
     pub(crate) kind: JournalKind,
     /// How many legs the request has, those on this shard included.
     pub(crate) legs: usize,
-    pub(crate) away: Vec<Away>,
+    pub(crate) away: Vec<RemoteLeg>,
     /// The transfer that they undo, by its name on the payees' shard.
     pub(crate) reverses: Option<TransferId>,
     /// The order that pays, if one does.
@@ -49,7 +49,7 @@ impl Dispatch {
 
 /// One leg whose payee is on another shard.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Away {
+pub(crate) struct RemoteLeg {
     pub(crate) leg: u8,
     pub(crate) debit: AccountId,
     pub(crate) credit: AccountId,
@@ -63,7 +63,7 @@ impl Ledger {
     }
 
     /// A leg to an account of another shard: the due account is credited in its place.
-    pub(crate) fn leg_away(
+    pub(crate) fn remote_leg(
         &self,
         debit: Account,
         due: &Account,
@@ -95,7 +95,7 @@ impl Ledger {
         let Dispatch { currency, kind, legs, away, reverses, spent_by, origin, financing } =
             dispatch;
         let mut open = 0_u64;
-        for Away { leg, debit, credit, amount } in away {
+        for RemoteLeg { leg, debit, credit, amount } in away {
             open |= 1_u64.checked_shl(u32::from(leg)).unwrap_or(0);
             let is_whole = legs == 1;
             let payment = Payment {

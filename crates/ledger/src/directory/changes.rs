@@ -23,7 +23,7 @@ impl Ledger {
     }
 
     /// When the meta group is next to tell the shards the time; never, in a shard.
-    pub(crate) fn next_telling(&self) -> Option<Time> {
+    pub(crate) fn next_heartbeat(&self) -> Option<Time> {
         self.is_meta().then(|| match self.directory.told() {
             Time(0) => Time(0),
             told => told.plus_ms(TELL_EVERY_MS),
@@ -197,16 +197,16 @@ impl Ledger {
         self.note_level(record);
         if name.is_for_shards() {
             let (name, record) = (name.clone(), record.clone());
-            self.tell_shards(&Message::Record { name, version, record });
+            self.broadcast(&Message::Record { name, version, record });
         }
     }
 
     /// The meta group tells the shards the time, when it is due.
-    pub(crate) fn tell_due(&mut self) {
-        if self.next_telling().is_some_and(|due| due <= self.now) && self.now > Time(0) {
+    pub(crate) fn send_due_heartbeat(&mut self) {
+        if self.next_heartbeat().is_some_and(|due| due <= self.now) && self.now > Time(0) {
             self.note_creation();
-            Arc::make_mut(&mut self.directory).tell(self.now);
-            self.tell_shards(&Message::Told(self.now));
+            Arc::make_mut(&mut self.directory).record_heartbeat(self.now);
+            self.broadcast(&Message::Told(self.now));
         }
     }
 
@@ -218,14 +218,18 @@ impl Ledger {
         }
     }
 
-    fn tell_shards(&mut self, message: &Message) {
+    fn broadcast(&mut self, message: &Message) {
         for shard in 0..self.books.shards.count() {
             self.channels.send(shard, message.clone());
         }
     }
 
     /// Takes what came over a channel. Whoever it is not meant for is told nothing by anybody.
-    pub(crate) fn take_word(&mut self, from: u16, message: &Message) -> Result<(), Rejection> {
+    pub(crate) fn apply_directory_message(
+        &mut self,
+        from: u16,
+        message: &Message,
+    ) -> Result<(), Rejection> {
         let is_from_meta = from == self.books.shards.meta();
         match (message, is_from_meta) {
             (Message::Record { name, version, record }, true) => {
@@ -241,12 +245,12 @@ impl Ledger {
                 self.output.heard_meta = true;
             }
             (Message::Told(at), true) => {
-                Arc::make_mut(&mut self.directory).tell(*at);
+                Arc::make_mut(&mut self.directory).record_heartbeat(*at);
                 self.output.heard_meta = true;
             }
             (Message::Heard { at, version }, false) if self.is_meta() => {
                 let heard = Heard { at: *at, version: *version };
-                Arc::make_mut(&mut self.directory).hear(from, heard);
+                Arc::make_mut(&mut self.directory).record_ack(from, heard);
             }
             // A word that is not for this group, or from one that has none to give.
             _ => return Err(Rejection::InvalidCommand),

@@ -213,19 +213,19 @@ impl Directory {
     }
 
     /// The meta group has told the time.
-    pub(crate) fn tell(&mut self, at: Time) {
+    pub(crate) fn record_heartbeat(&mut self, at: Time) {
         self.head.told = self.head.told.max(at);
     }
 
     /// A shard has said what it has heard.
-    pub(crate) fn hear(&mut self, shard: u16, heard: Heard) {
+    pub(crate) fn record_ack(&mut self, shard: u16, heard: Heard) {
         self.head.heard.insert(shard, heard);
     }
 
     /// What the meta group told and heard, as its followers learn it.
     pub fn follow(&mut self, told: Time, heard: impl IntoIterator<Item = (u16, Heard)>) {
-        self.tell(told);
-        heard.into_iter().for_each(|(shard, heard)| self.hear(shard, heard));
+        self.record_heartbeat(told);
+        heard.into_iter().for_each(|(shard, heard)| self.record_ack(shard, heard));
     }
 
     pub(crate) const fn head(&self) -> &Head {

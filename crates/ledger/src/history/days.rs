@@ -135,7 +135,7 @@ impl Ledger {
     }
 
     /// Ends the open day if log time has left it. Runs before an entry writes anything else.
-    pub(crate) fn pass_day(&mut self) {
+    pub(crate) fn roll_day(&mut self) {
         if self.is_new_day(self.now) {
             self.end_day(Date::at(self.now));
         }

@@ -99,7 +99,13 @@ impl Ledger {
             && self.is_event_in_force(&what)
         {
             let (order, what) = (OrderId::from_u128(to.to_u128()), what.into());
-            self.hear(&Notice { order, tenant: hold.tenant, currency: hold.currency, to, what });
+            self.store_event(&Notice {
+                order,
+                tenant: hold.tenant,
+                currency: hold.currency,
+                to,
+                what,
+            });
         }
     }
 
@@ -113,7 +119,7 @@ impl Ledger {
         for &to in std::iter::once(to).chain(copy_to) {
             let notice = Notice { order, tenant, currency, to, what: Arc::clone(&what) };
             if self.is_here(&to) {
-                self.hear(&notice);
+                self.store_event(&notice);
             } else {
                 self.channels.send(self.shard_of(&to), Message::Notice(notice));
             }
@@ -122,7 +128,7 @@ impl Ledger {
 
     /// Stores an event for an account of this shard, unless its tenant or currency differs from the order's.
     /// Even then, an order's last event lets the account that paid it be closed.
-    pub(crate) fn hear(&mut self, Notice { order, tenant, currency, to, what }: &Notice) {
+    pub(crate) fn store_event(&mut self, Notice { order, tenant, currency, to, what }: &Notice) {
         if self.sent.has(*to, *order) && self.products.is_last(what) {
             self.sent.remove(*to, *order);
         }
@@ -143,6 +149,6 @@ impl Ledger {
         }
         let Ok(account) = self.payee(&to) else { return };
         let (tenant, currency) = (account.tenant, account.currency);
-        self.hear(&Notice { order, tenant, currency, to, what: what.into() });
+        self.store_event(&Notice { order, tenant, currency, to, what: what.into() });
     }
 }

@@ -49,7 +49,7 @@ pub const RECORD_BYTES_MAX: usize = 8_192;
 pub(crate) const PLAIN_RECORD_BYTES_MAX: usize = 4_096;
 
 /// Bytes of chance that an order is made with. They are the last of its record.
-const CHANCE_BYTES: usize = 32;
+const SEED_BYTES: usize = 32;
 
 /// How long a hold may last at the most: as long as keys are remembered.
 pub const HOLD_MS_MAX: u64 = RETENTION_MS;
@@ -225,7 +225,7 @@ pub enum Command {
         /// On which terms, as the product writes them.
         terms: Vec<u8>,
         /// 32 bytes of an operating system's chance. A retry may draw anew: the first one's count.
-        chance: [u8; CHANCE_BYTES],
+        chance: [u8; SEED_BYTES],
     },
     /// Asks something of an order.
     Act {
@@ -769,7 +769,7 @@ fn command_fingerprint(command: &Command, encoded: &[u8]) -> u128 {
         codec::put_hot(&plain, &mut bytes);
         return hash::fingerprint(&bytes);
     }
-    let drawn = if matches!(command, Command::Make { .. }) { CHANCE_BYTES } else { 0 };
+    let drawn = if matches!(command, Command::Make { .. }) { SEED_BYTES } else { 0 };
     let end = encoded.len().saturating_sub(drawn);
     hash::fingerprint(encoded.get(..end).unwrap_or(&[]))
 }

@@ -65,16 +65,16 @@ impl OrderId {
 
 /// A dormant order as it is stored.
 #[derive(Encode, Decode)]
-struct Sleeper {
+struct DormantOrder {
     order: Order,
     /// Its entry in a list, if it has left memory too.
     listed: Option<LiveEntry>,
 }
 
-impl Sleeper {
+impl DormantOrder {
     fn read(value: &[u8]) -> Result<Option<Self>, Corrupt> {
-        let sleeper = (!value.is_empty()).then(|| codec::get_cold(value)).transpose();
-        sleeper.map_err(|error| Corrupt::new("dormant order", error.to_string()))
+        let dormant = (!value.is_empty()).then(|| codec::get_cold(value)).transpose();
+        dormant.map_err(|error| Corrupt::new("dormant order", error.to_string()))
     }
 }
 
@@ -84,7 +84,7 @@ impl Order {
     /// # Errors
     /// When the bytes are no order.
     pub fn from_dormant(value: &[u8]) -> Result<Option<Self>, Corrupt> {
-        Ok(Sleeper::read(value)?.map(|sleeper| sleeper.order))
+        Ok(DormantOrder::read(value)?.map(|dormant| dormant.order))
     }
 }
 
@@ -97,7 +97,9 @@ impl Ledger {
 
     /// Asks for everything that [`Self::wake_orders`] reads.
     pub(crate) fn missing_dormant(&self, batch: &Batch, ask: &mut impl FnMut(ColdName)) {
-        for parent in self.named_sleepers(batch).into_iter().chain(self.due_sleepers(batch)) {
+        for parent in
+            self.named_dormant_orders(batch).into_iter().chain(self.due_dormant_orders(batch))
+        {
             self.missing_newest(parent, ask);
         }
     }
@@ -110,13 +112,13 @@ impl Ledger {
         budget: usize,
         fetched: &Fetched,
     ) -> BTreeSet<Deadline> {
-        let named = self.named_sleepers(batch);
+        let named = self.named_dormant_orders(batch);
         self.wake_due(budget, fetched);
         named.into_iter().filter_map(|parent| self.wake_at(parent, fetched)).collect()
     }
 
     /// Where the orders that a batch can reach would be, if they were dormant.
-    fn named_sleepers(&self, batch: &Batch) -> Vec<Parent> {
+    fn named_dormant_orders(&self, batch: &Batch) -> Vec<Parent> {
         let mut parents = Vec::new();
         if self.dormant_orders == 0 {
             return parents;
@@ -194,19 +196,19 @@ impl Ledger {
             .for_each(name);
     }
 
-    fn sleeper(&self, parent: Parent, fetched: &Fetched) -> Option<Sleeper> {
-        Sleeper::read(self.newest_child(parent, fetched)?).expect("the ledger wrote it")
+    fn read_dormant(&self, parent: Parent, fetched: &Fetched) -> Option<DormantOrder> {
+        DormantOrder::read(self.newest_child(parent, fetched)?).expect("the ledger wrote it")
     }
 
     /// Wakes the order under a parent, if there is one, and returns its deadline.
     fn wake_at(&mut self, parent: Parent, fetched: &Fetched) -> Option<Deadline> {
-        let sleeper = self.sleeper(parent, fetched)?;
-        let deadline = sleeper.order.due.zip(Some(sleeper.order.id));
-        self.wake(sleeper);
+        let dormant = self.read_dormant(parent, fetched)?;
+        let deadline = dormant.order.due.zip(Some(dormant.order.id));
+        self.wake(dormant);
         deadline
     }
 
-    fn wake(&mut self, Sleeper { order, listed }: Sleeper) {
+    fn wake(&mut self, DormantOrder { order, listed }: DormantOrder) {
         self.write_dormant(&order, &[]);
         self.dormant_orders = self.dormant_orders.saturating_sub(1);
         self.count_dormant_debt(&order, i128::saturating_sub);
@@ -224,10 +226,11 @@ impl Ledger {
     pub(crate) fn sleep_orders(&mut self, steps: usize, filed: &BTreeSet<Deadline>) -> u16 {
         let mut slept = 0_u16;
         for _ in 0..steps.saturating_add(TIMERS_PER_BATCH_MAX).saturating_mul(SLEEPS_PER_STEP) {
-            let Some(order) = self.next_sleeper().cloned() else { break };
+            let Some(order) = self.next_to_sleep().cloned() else { break };
             self.orders.remove(&order.id);
-            let sleeper = Sleeper { listed: self.store_live_entry(&order), order: order.clone() };
-            self.write_dormant(&order, &encode(&sleeper));
+            let dormant =
+                DormantOrder { listed: self.store_live_entry(&order), order: order.clone() };
+            self.write_dormant(&order, &encode(&dormant));
             self.dormant_orders = self.dormant_orders.saturating_add(1);
             self.count_dormant_debt(&order, i128::saturating_add);
             if let Some(deadline) = order.due.zip(Some(order.id)).filter(|it| !filed.contains(it)) {
@@ -238,7 +241,7 @@ impl Ledger {
         slept
     }
 
-    fn next_sleeper(&self) -> Option<&Order> {
+    fn next_to_sleep(&self) -> Option<&Order> {
         let order = self.orders.idle_beyond(self.now.plus_ms(AWAKE_MS))?;
         (self.directory.level() >= LEVEL_2 && !self.is_migrating()).then_some(order)
     }
@@ -252,7 +255,7 @@ impl Ledger {
 
     /// When an order is next to be made dormant or woken.
     pub(crate) fn next_dormancy_timer(&self) -> Option<Time> {
-        self.next_sleeper().map(|_| self.now).or_else(|| self.deadlines.first_period())
+        self.next_to_sleep().map(|_| self.now).or_else(|| self.deadlines.first_period())
     }
 }
 

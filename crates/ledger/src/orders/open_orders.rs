@@ -18,12 +18,12 @@ use crate::orders::product::{Links, NoProducts, Products, RefundWatch};
 
 /// An order in memory: beside what it is, its part of the digest, so that a change need not hash what was before.
 #[derive(Clone, Debug)]
-pub(crate) struct Kept {
+pub(crate) struct StoredOrder {
     pub(crate) order: Order,
     part: u64,
 }
 
-impl Record for Kept {
+impl Record for StoredOrder {
     type Id = OrderId;
 
     fn id(&self) -> OrderId {
@@ -41,7 +41,7 @@ type Counts = HashMap<Awaited, Unsettled, Fixed>;
 /// with it.
 #[derive(Debug)]
 pub(crate) struct Orders {
-    open: Table<Kept>,
+    open: Table<StoredOrder>,
     by_deadline: BTreeSet<(Time, OrderId)>,
     linked: Linked,
     /// Those that hold unclaimed money, so that listing them scans no others.
@@ -164,7 +164,7 @@ impl Orders {
         let first = RefundWatch { of, to: AccountId::from_u128(0), is_pending: false };
         let later = self.linked.watching.range((first, OrderId::from_u128(0))..);
         for (_, id) in later.take_while(|(watch, _)| watch.of == of) {
-            let Some(Kept { order, .. }) = self.open.get(id) else { continue };
+            let Some(StoredOrder { order, .. }) = self.open.get(id) else { continue };
             if self.is_idle(order) {
                 self.idle.insert(idle_key(order));
             } else {
@@ -235,7 +235,7 @@ impl Orders {
         ids.filter_map(|id| self.get(id))
     }
 
-    pub(crate) fn image(&mut self) -> Vec<Arc<Page<Kept>>> {
+    pub(crate) fn image(&mut self) -> Vec<Arc<Page<StoredOrder>>> {
         self.open.image()
     }
 
@@ -262,7 +262,7 @@ impl Orders {
             idle.extend(is_idle.then(|| idle_key(&order)));
             let part = hash::word(&order);
             *digest = digest.wrapping_add(part.into());
-            Kept { order, part }
+            StoredOrder { order, part }
         });
         if self.len() > len {
             self.review_watchers(id);
@@ -271,7 +271,7 @@ impl Orders {
 
     /// Takes out an order that ends or becomes dormant.
     pub(crate) fn remove(&mut self, id: &OrderId) {
-        if let Some(Kept { order, part }) = self.open.remove(id) {
+        if let Some(StoredOrder { order, part }) = self.open.remove(id) {
             count_balance(&mut self.balances, &order, i128::saturating_sub);
             self.unclaimed.remove(id);
             self.digest = self.digest.wrapping_sub(part.into());

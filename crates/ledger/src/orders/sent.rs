@@ -16,14 +16,14 @@ use crate::model::id::{AccountId, OrderId};
 
 /// An order that an account has paid, and of whose end it has not heard.
 #[derive(Clone, Copy, Debug, Hash, Encode, Decode)]
-pub(crate) struct Gift {
+pub(crate) struct SentOrder {
     sender: AccountId,
     order: OrderId,
     /// His payments of it that were not refused so far: the refusal of a second one must not strike out the first.
     payments: u32,
 }
 
-impl Record for Gift {
+impl Record for SentOrder {
     type Id = (AccountId, OrderId);
 
     fn id(&self) -> Self::Id {
@@ -31,10 +31,10 @@ impl Record for Gift {
     }
 }
 
-/// The gifts of a shard's accounts.
+/// The open orders that a shard's accounts have paid.
 #[derive(Debug)]
 pub(crate) struct Sent {
-    gifts: Table<Gift>,
+    sent_orders: Table<SentOrder>,
     /// How many each sender has: derived.
     by_sender: HashMap<AccountId, u32, Fixed>,
     digest: u128,
@@ -42,7 +42,7 @@ pub(crate) struct Sent {
 
 impl Sent {
     pub(crate) fn new() -> Self {
-        Self { gifts: Table::new(), by_sender: HashMap::default(), digest: 0 }
+        Self { sent_orders: Table::new(), by_sender: HashMap::default(), digest: 0 }
     }
 
     /// Whether an account has any.
@@ -52,55 +52,56 @@ impl Sent {
 
     /// Whether an account has this one.
     pub(crate) fn has(&self, sender: AccountId, order: OrderId) -> bool {
-        self.gifts.contains(&(sender, order))
+        self.sent_orders.contains(&(sender, order))
     }
 
     /// A payment has reached the order, or is on its way there.
     pub(crate) fn paid(&mut self, sender: AccountId, order: OrderId) {
-        let before = self.gifts.get(&(sender, order)).map_or(0, |gift| gift.payments);
-        self.put(Gift { sender, order, payments: before.saturating_add(1) });
+        let before =
+            self.sent_orders.get(&(sender, order)).map_or(0, |sent_order| sent_order.payments);
+        self.put(SentOrder { sender, order, payments: before.saturating_add(1) });
     }
 
     /// The order's shard has refused a payment.
     pub(crate) fn refused(&mut self, sender: AccountId, order: OrderId) {
-        if let Some(gift) = self.remove(sender, order)
-            && gift.payments > 1
+        if let Some(sent_order) = self.remove(sender, order)
+            && sent_order.payments > 1
         {
-            self.put(Gift { payments: gift.payments.saturating_sub(1), ..gift });
+            self.put(SentOrder { payments: sent_order.payments.saturating_sub(1), ..sent_order });
         }
     }
 
     /// Writes one, new or not.
-    pub(crate) fn put(&mut self, gift: Gift) {
-        self.remove(gift.sender, gift.order);
-        let count = self.by_sender.entry(gift.sender).or_default();
+    pub(crate) fn put(&mut self, sent_order: SentOrder) {
+        self.remove(sent_order.sender, sent_order.order);
+        let count = self.by_sender.entry(sent_order.sender).or_default();
         *count = count.saturating_add(1);
-        self.digest = self.digest.wrapping_add(hash::part(&gift));
-        self.gifts.put(gift);
+        self.digest = self.digest.wrapping_add(hash::part(&sent_order));
+        self.sent_orders.put(sent_order);
     }
 
     /// Strikes one out, if it is there.
-    pub(crate) fn remove(&mut self, sender: AccountId, order: OrderId) -> Option<Gift> {
-        let gift = self.gifts.remove(&(sender, order))?;
-        self.digest = self.digest.wrapping_sub(hash::part(&gift));
+    pub(crate) fn remove(&mut self, sender: AccountId, order: OrderId) -> Option<SentOrder> {
+        let sent_order = self.sent_orders.remove(&(sender, order))?;
+        self.digest = self.digest.wrapping_sub(hash::part(&sent_order));
         if let Entry::Occupied(mut count) = self.by_sender.entry(sender) {
             *count.get_mut() = count.get().saturating_sub(1);
             if *count.get() == 0 {
                 count.remove();
             }
         }
-        Some(gift)
+        Some(sent_order)
     }
 
-    pub(crate) fn image(&mut self) -> Vec<Arc<Page<Gift>>> {
-        self.gifts.image()
+    pub(crate) fn image(&mut self) -> Vec<Arc<Page<SentOrder>>> {
+        self.sent_orders.image()
     }
 
     /// Whether each is counted for its sender, and no other.
     pub(crate) fn are_counted(&self) -> bool {
         let mut counts: HashMap<AccountId, u32, Fixed> = HashMap::default();
-        for gift in self.gifts.values() {
-            let count = counts.entry(gift.sender).or_default();
+        for sent_order in self.sent_orders.values() {
+            let count = counts.entry(sent_order.sender).or_default();
             *count = count.saturating_add(1);
         }
         counts == self.by_sender

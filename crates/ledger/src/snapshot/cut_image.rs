@@ -16,7 +16,7 @@ use std::sync::{Arc, OnceLock};
 use crate::accounts::account::{Account, AccountKind};
 use crate::accounts::hold::Hold;
 use crate::collections::table::{Page, in_row, rows};
-use crate::ledger::Stored;
+use crate::ledger::StoredAccount;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, HoldId, Time};
 use crate::snapshot::cuts::{Cut, Discrepancy};
@@ -30,7 +30,7 @@ pub const CUT_IMAGE_MS_MAX: u64 = 60_000;
 pub struct CutImage {
     number: u64,
     at: Time,
-    accounts: Vec<Arc<Page<Stored>>>,
+    accounts: Vec<Arc<Page<StoredAccount>>>,
     holds: Vec<Arc<Page<Hold>>>,
     order: OnceLock<Order>,
 }
@@ -47,7 +47,7 @@ struct Order {
 impl CutImage {
     pub(crate) const fn new(
         (number, at): (u64, Time),
-        accounts: Vec<Arc<Page<Stored>>>,
+        accounts: Vec<Arc<Page<StoredAccount>>>,
         holds: Vec<Arc<Page<Hold>>>,
     ) -> Self {
         Self { number, at, accounts, holds, order: OnceLock::new() }

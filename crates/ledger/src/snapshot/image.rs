@@ -22,15 +22,15 @@ use crate::history::days::Chain;
 use crate::history::frozen::History;
 use crate::history::journal::LinePlace;
 use crate::history::retention::Retention;
-use crate::ledger::{Books, Ledger, Stored, Totals};
+use crate::ledger::{Books, Ledger, StoredAccount, Totals};
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, TenantId, Time, TransferId};
 use crate::model::slots::Shards;
 use crate::orders::dormancy::Deadlines;
 use crate::orders::mailbox::{Mailbox, OrderMessage};
-use crate::orders::open_orders::Kept;
+use crate::orders::open_orders::StoredOrder;
 use crate::orders::order::Order;
-use crate::orders::sent::Gift;
+use crate::orders::sent::SentOrder;
 use crate::query::lists::{LiveEntry, Migration};
 use crate::snapshot::cuts::Cuts;
 
@@ -39,7 +39,7 @@ mod lists;
 
 /// The ledger's own facts, beside its records.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-struct Facts {
+struct ImageHeader {
     shard: u16,
     shards: u16,
     index: u64,
@@ -53,7 +53,7 @@ struct Facts {
     digest: u128,
 }
 
-const FACTS: &[u8] = b"f";
+const HEADER: &[u8] = b"f";
 
 /// Pages of the ledger's table of accounts in one page: about 40 KiB, and 200 KiB at the most. Smaller ones cost sled half as much again.
 const PAGE_ACCOUNT_PAGES: usize = 16;
@@ -73,16 +73,16 @@ const ROOM_MAX: u64 = 1 << 26;
 /// The ledger at one log index.
 #[derive(Debug)]
 pub struct Image {
-    facts: Facts,
-    accounts: Vec<Arc<Page<Stored>>>,
+    facts: ImageHeader,
+    accounts: Vec<Arc<Page<StoredAccount>>>,
     holds: Vec<Arc<Page<Hold>>>,
     live_index: Vec<Arc<Page<LiveEntry>>>,
     migration: Migration,
-    orders: Vec<Arc<Page<Kept>>>,
+    orders: Vec<Arc<Page<StoredOrder>>>,
     dormant_orders: u64,
     deadlines: Deadlines,
     mailbox: Mailbox,
-    sent: Vec<Arc<Page<Gift>>>,
+    sent: Vec<Arc<Page<SentOrder>>>,
     bucket_freezes: Arc<BTreeMap<(AccountId, TenantId), FreezeScope>>,
     channels: Vec<(u16, Channel)>,
     pending: Vec<(TransferId, Pending)>,
@@ -101,7 +101,7 @@ impl Ledger {
         let history = self.freeze_history();
         let totals = self.totals.iter().map(|((currency, kind), sum)| (*currency, *kind, *sum));
         let count = |len: usize| u64::try_from(len).expect("a length fits");
-        let facts = Facts {
+        let facts = ImageHeader {
             shard: self.books.shard,
             shards: self.books.shards.count(),
             index: self.index,
@@ -213,7 +213,7 @@ impl Image {
             let rows: Vec<Hold> = page.iter().flatten().copied().collect();
             (page_name(b'h', number), page_bytes(&rows))
         });
-        let facts = std::iter::once_with(|| (FACTS.to_vec(), page_bytes(&self.facts)));
+        let facts = std::iter::once_with(|| (HEADER.to_vec(), page_bytes(&self.facts)));
         let waiting = (0_u32..)
             .zip(self.pending.chunks(PAGE_MESSAGES))
             .map(|(number, waiting)| (page_name(b'w', number), page_bytes(&waiting.to_vec())));
@@ -277,7 +277,7 @@ impl Image {
 
     fn sent_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         (0_u32..).zip(&self.sent).filter_map(|(number, page)| {
-            let rows: Vec<Gift> = page.iter().flatten().copied().collect();
+            let rows: Vec<SentOrder> = page.iter().flatten().copied().collect();
             (!rows.is_empty()).then(|| (page_name(b's', number), page_bytes(&rows)))
         })
     }
@@ -310,7 +310,7 @@ impl Image {
     }
 }
 
-fn account_pages(pages: Vec<Arc<Page<Stored>>>) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+fn account_pages(pages: Vec<Arc<Page<StoredAccount>>>) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
     let mut pages = pages.into_iter();
     let written = std::iter::from_fn(move || {
         let some: Vec<_> = pages.by_ref().take(PAGE_ACCOUNT_PAGES).collect();
@@ -357,7 +357,7 @@ pub struct ImagePage(Content);
 #[derive(Debug)]
 enum Content {
     /// Nearly all of a large image.
-    Accounts(Vec<Stored>),
+    Accounts(Vec<StoredAccount>),
     Other {
         name: Vec<u8>,
         value: Vec<u8>,
@@ -368,7 +368,7 @@ impl ImagePage {
     /// The cluster's shard count, if this is the page that records it.
     #[must_use]
     pub fn shard_count(name: &[u8], value: &[u8]) -> Option<u16> {
-        (name == FACTS).then(|| read_page::<Facts>(value).ok())?.map(|facts| facts.shards)
+        (name == HEADER).then(|| read_page::<ImageHeader>(value).ok())?.map(|facts| facts.shards)
     }
 
     /// Reads a page as [`Image::pages`] wrote it.
@@ -381,7 +381,7 @@ impl ImagePage {
         }
         let stored = accounts::read(value)?.into_iter().map(|account| {
             let part = hash::word(&account);
-            Stored { account, last_line: LinePlace::NOWHERE, part }
+            StoredAccount { account, last_line: LinePlace::NOWHERE, part }
         });
         Ok(Self(Content::Accounts(stored.collect())))
     }
@@ -391,7 +391,7 @@ impl ImagePage {
 #[derive(Debug)]
 pub struct Restore {
     ledger: Ledger,
-    facts: Option<Facts>,
+    facts: Option<ImageHeader>,
     cursors: BTreeMap<u16, Cursors>,
     messages: BTreeMap<(u16, u32), Vec<Message>>,
     /// By the names of their pages.
@@ -439,7 +439,8 @@ impl Restore {
             // Were one there twice, the digest would say so in the end.
             Content::Accounts(accounts) => {
                 let parts = accounts.iter().map(|stored| u128::from(stored.part));
-                self.ledger.counted = parts.fold(self.ledger.counted, u128::wrapping_add);
+                self.ledger.accounts_digest =
+                    parts.fold(self.ledger.accounts_digest, u128::wrapping_add);
                 let first =
                     u32::try_from(self.ledger.accounts.len()).expect("a table has fewer rows");
                 self.ledger
@@ -459,7 +460,8 @@ impl Restore {
                     if hold.state != crate::accounts::hold::HoldState::Active {
                         return Err(Corrupt::new("hold", "it has ended"));
                     }
-                    self.ledger.counted = self.ledger.counted.wrapping_add(hash::part(&hold));
+                    self.ledger.accounts_digest =
+                        self.ledger.accounts_digest.wrapping_add(hash::part(&hold));
                     self.ledger.holds.put(hold);
                 }
             }
@@ -472,8 +474,8 @@ impl Restore {
                 }
             }
             Some(b's') => {
-                for gift in read_page::<Vec<Gift>>(value)? {
-                    self.ledger.sent.put(gift);
+                for sent_order in read_page::<Vec<SentOrder>>(value)? {
+                    self.ledger.sent.put(sent_order);
                 }
             }
             Some(b'm') => {

@@ -27,7 +27,7 @@ impl Ledger {
     }
 
     /// A peer's marker has come, perhaps as the first that is heard of its cut.
-    pub(crate) fn meet_cut(&mut self, number: u64, extent: Extent, from: u16) {
+    pub(crate) fn receive_marker(&mut self, number: u64, extent: Extent, from: u16) {
         match self.cuts.marked(number, from) {
             Marked::Begins => self.begin_cut(number, extent, Some(from)),
             Marked::Noted => {}
@@ -83,7 +83,7 @@ impl Ledger {
     }
 
     /// Lets go of an image that has been there long enough.
-    pub(crate) fn pass_image(&mut self) {
+    pub(crate) fn expire_cut_image(&mut self) {
         if self.cut_image.as_ref().is_some_and(|kept| kept.is_over(self.now)) {
             self.cut_image = None;
         }

@@ -14,7 +14,7 @@ use crate::hash::Fixed;
 const GROUPS_MAX: usize = 1 << 17;
 
 /// How many records are looked up one after the other, with nothing between them.
-const AT_ONCE: usize = 256;
+const PREFETCH_BATCH: usize = 256;
 
 /// A 128-bit id in halves: as one number it would be aligned to 16 bytes, and make what holds it a third larger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -113,8 +113,8 @@ pub(super) fn prefetched<T: Copy, R>(
     read: impl Fn(T) -> R,
 ) -> impl Iterator<Item = T> {
     let gather = std::iter::from_fn(move || {
-        let mut some = Vec::with_capacity(AT_ONCE);
-        some.extend(things.by_ref().take(AT_ONCE));
+        let mut some = Vec::with_capacity(PREFETCH_BATCH);
+        some.extend(things.by_ref().take(PREFETCH_BATCH));
         for thing in &some {
             black_box(read(*thing));
         }

@@ -18,7 +18,7 @@ use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::batch::Batch;
 use crate::model::id::{OrderId, Time};
-use crate::orders::execution::due_beside;
+use crate::orders::execution::timer_budget;
 use crate::{codec, hash};
 
 /// An hour, a minute and a second.
@@ -137,7 +137,9 @@ impl Ledger {
         match requests {
             0 if elapsed_ms >= IDLE_MS => TIMERS_PER_BATCH_MAX,
             0 => paced.max(EMPTY_ENTRY_WAKES_MIN),
-            _ => paced.saturating_add(requests / REQUESTS_PER_WAKE).clamp(1, due_beside(requests)),
+            _ => {
+                paced.saturating_add(requests / REQUESTS_PER_WAKE).clamp(1, timer_budget(requests))
+            }
         }
     }
 
@@ -161,7 +163,7 @@ impl Ledger {
     }
 
     /// What [`Self::wake_due`] reads.
-    pub(super) fn due_sleepers(&self, batch: &Batch) -> Vec<Parent> {
+    pub(super) fn due_dormant_orders(&self, batch: &Batch) -> Vec<Parent> {
         let (mut parents, now) = (Vec::new(), self.now.max(batch.at()));
         for Portion { start, taken, next_page, .. } in
             self.due_portions(now, self.wake_budget(batch))
@@ -181,10 +183,10 @@ impl Ledger {
             for (due, id) in self.deadlines.pop(start, left) {
                 if due > self.now {
                     self.file_deadline((due, id));
-                } else if let Some(sleeper) = self.sleeper(id.dormant(), fetched)
-                    && sleeper.order.due == Some(due)
+                } else if let Some(dormant) = self.read_dormant(id.dormant(), fetched)
+                    && dormant.order.due == Some(due)
                 {
-                    self.wake(sleeper);
+                    self.wake(dormant);
                     self.wake_at(id.dormant_watcher(), fetched);
                 }
             }

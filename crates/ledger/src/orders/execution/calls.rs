@@ -102,7 +102,7 @@ impl Ledger {
     }
 
     /// Runs an action. Returns its transfer to another shard, if it makes one.
-    pub(crate) fn ask_order(
+    pub(crate) fn run_action(
         &mut self,
         position: u16,
         tenant: TenantId,
@@ -120,7 +120,7 @@ impl Ledger {
         let dispatch = dispatch
             .or_else(|| step.answers_later().then(|| Dispatch::until_answered(order.currency)));
 
-        self.say_share(position, &step);
+        self.record_share(position, &step);
         if let Some(Effect::Reject(why)) = step.exclusive() { Err(*why) } else { Ok(dispatch) }
     }
 
@@ -153,7 +153,7 @@ impl Ledger {
     }
 
     /// A share is not stored with its key's outcome, so a retry asks the order again.
-    pub(crate) fn say_share_again(
+    pub(crate) fn replay_share(
         &mut self,
         position: u16,
         (id, action): (OrderId, &[u8]),
@@ -162,11 +162,11 @@ impl Ledger {
         if let Some(order) = self.any_order(&id, fetched)
             && let Ok(step) = self.decide_action(position, order, action, fetched)
         {
-            self.say_share(position, &step);
+            self.record_share(position, &step);
         }
     }
 
-    fn say_share(&mut self, position: u16, step: &Step) {
+    fn record_share(&mut self, position: u16, step: &Step) {
         for effect in &step.effects {
             if let Effect::Share(share) = effect {
                 self.output.shares.push((position, *share));

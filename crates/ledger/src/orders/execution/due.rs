@@ -30,7 +30,7 @@ const DUE_PER_REQUEST: usize = 2;
 
 /// A request waits for all entries before it, so an entry's timer work is in proportion to its
 /// requests. An empty entry is proposed only when no request waits.
-pub(crate) fn due_beside(requests: usize) -> usize {
+pub(crate) fn timer_budget(requests: usize) -> usize {
     if requests == 0 {
         return TIMERS_PER_BATCH_MAX;
     }
@@ -46,7 +46,7 @@ impl Ledger {
         fetched: &Fetched,
     ) -> u16 {
         let first = u16::try_from(requests).expect("a batch has at most 2,048 requests");
-        let (mut position, mut budget) = (first, due_beside(requests));
+        let (mut position, mut budget) = (first, timer_budget(requests));
         loop {
             if !self.deliver_next(position, &mut round, fetched) {
                 let Some(id) = self.orders.first_due(self.now).filter(|_| budget > 0) else {
@@ -88,7 +88,7 @@ impl Ledger {
         let sends = step.effects.iter().any(|effect| matches!(effect, Effect::Send(..)));
         let must_wait = is_peer_behind || (sends && self.order_messages() >= MESSAGES_DUE_MAX);
         let step = if must_wait { Step::wait(self.now.plus_ms(PEER_WAIT_MS)) } else { step };
-        if let Err(why) = self.run_unasked(position, order, &step) {
+        if let Err(why) = self.run_background_step(position, order, &step) {
             let instead = self.decide(order, Trigger::Refused(why))?;
             self.write_order(order.clone(), &instead);
         }
@@ -96,7 +96,7 @@ impl Ledger {
     }
 
     /// Runs a step that has a position, but no request.
-    pub(super) fn run_unasked(
+    pub(super) fn run_background_step(
         &mut self,
         position: u16,
         order: &Order,

@@ -8,7 +8,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::account::{Account, AccountKind, Side};
 use crate::accounts::transfer::Draft;
-use crate::cross_shard::dispatch::{Away, Dispatch};
+use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
 use crate::history::journal::{JournalKind, PostedLeg, Remote};
 use crate::model::amount::Amount;
 use crate::model::id::{AccountId, OrderId, TenantId};
@@ -112,9 +112,9 @@ impl Draft<'_> {
         if !ledger.is_here(&payee) {
             let leg = u8::try_from(legs.len()).map_err(|_| Rejection::InvalidCommand)?;
             let due = self.system(AccountKind::DueTo(ledger.shard_of(&payee)), currency);
-            legs.push(ledger.leg_away(debit, &due, amount, payee)?);
+            legs.push(ledger.remote_leg(debit, &due, amount, payee)?);
             financed.dispatch = Some(Dispatch {
-                away: vec![Away { leg, debit: own, credit: payee, amount }],
+                away: vec![RemoteLeg { leg, debit: own, credit: payee, amount }],
                 spent_by: Some(Box::new((line.id, note.clone()))),
                 origin,
                 financing,

@@ -115,7 +115,7 @@ impl Ledger {
         {
             self.check_movement(&order, movement)?;
         }
-        self.run_unasked(position, &order, &step)
+        self.run_background_step(position, &order, &step)
     }
 
     fn target(&self, message: &OrderMessage, fetched: &Fetched) -> Option<Order> {

@@ -13,5 +13,5 @@ mod paid;
 mod post;
 mod run;
 
-pub(crate) use due::due_beside;
+pub(crate) use due::timer_budget;
 pub use financing::{FinancedPayment, Financing};

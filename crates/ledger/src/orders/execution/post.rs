@@ -124,7 +124,7 @@ impl Ledger {
         }
         for payout in credited {
             if movement.is_refund {
-                self.tell_refund((order.id, order.currency), payout);
+                self.notify_refund((order.id, order.currency), payout);
             } else {
                 self.report_received(order.id, payout);
             }
@@ -178,7 +178,7 @@ impl Ledger {
     }
 
     /// Tells the credit line that is refunded, or the order that watches for this refund.
-    pub(crate) fn tell_refund(
+    pub(crate) fn notify_refund(
         &mut self,
         (of, currency): (OrderId, Currency),
         Payout { receiver, amount }: Payout,
