@@ -109,9 +109,10 @@ pub use model::event::{
 };
 pub use model::id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
 pub use model::key::{KEY_SKEW_MS, Key, Operation, ReleasedOperation, ScopedKey};
+pub use model::limit::Limit;
 pub use model::order_kind::{OrderKind, SubKind};
 pub use model::outcome::{Answer, Decided, Outcome, Posted, Said};
-pub use model::rejection::{Limit, Rejection, ReleasedRejection};
+pub use model::rejection::{Rejection, ReleasedRejection};
 pub use model::service_order_state::ServiceOrderState;
 pub use model::service_stage::ServiceStage;
 pub use model::slots::{SHARDS_MAX, SLOTS, Shards, Slot};

@@ -26,7 +26,6 @@ struct Entry {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Kind {
-    Rejection,
     NotProposed,
     Unknown,
     Refusal,

@@ -1,7 +1,7 @@
 //! Every code that leaves paycore, and how each looks from outside.
 //!
-//! The table is `catalogue.toml`; nothing about a code is written down anywhere else. Codes are stable for ever, so
-//! entries are added and never renamed.
+//! Rejections come from the ledger's catalogue, and all other codes from `catalogue.toml`. Each is written down once. Codes are
+//! stable for ever, so entries are added and never renamed.
 
 /// Which of the ways of not being done it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,8 +37,42 @@ pub struct Entry {
     pub action: &'static str,
 }
 
-/// Every code, in the order of `catalogue.toml`.
-pub const CATALOGUE: &[Entry] = include!(concat!(env!("OUT_DIR"), "/catalogue_table.rs"));
+/// How a class of rejections is reported.
+struct StatusClass {
+    grpc: &'static str,
+    http: u16,
+    exit: u8,
+}
+
+impl StatusClass {
+    const INVALID: Self = Self { grpc: "INVALID_ARGUMENT", http: 400, exit: 2 };
+    const NOT_FOUND: Self = Self { grpc: "NOT_FOUND", http: 404, exit: 4 };
+    const PRECONDITION: Self = Self { grpc: "FAILED_PRECONDITION", http: 422, exit: 3 };
+    const KEY_CONFLICT: Self = Self { grpc: "FAILED_PRECONDITION", http: 422, exit: 5 };
+
+    const fn entry(self, code: &'static str, action: &'static str) -> Entry {
+        let (Self { grpc, http, exit }, kind) = (self, Kind::Rejection);
+        Entry { code, kind, grpc, http, exit, retryable: false, retry_after_ms: None, action }
+    }
+}
+
+macro_rules! entries {
+    ($(($code:literal, $class:ident, $action:literal) $_number:literal $_name:ident $({ $($_field:tt)* })?;)*) => {
+        &[$(StatusClass::$class.entry($code, $action)),*]
+    };
+}
+
+const REJECTIONS: &[Entry] = ledger::with_rejections!(entries);
+const OTHERS: &[Entry] = include!(concat!(env!("OUT_DIR"), "/catalogue_table.rs"));
+
+/// Every code: the rejections, then those of `catalogue.toml`.
+pub const CATALOGUE: &[Entry] = &{
+    let mut all = [StatusClass::INVALID.entry("", ""); REJECTIONS.len() + OTHERS.len()];
+    let (rejections, others) = all.split_at_mut(REJECTIONS.len());
+    rejections.copy_from_slice(REJECTIONS);
+    others.copy_from_slice(OTHERS);
+    all
+};
 
 /// Looks a code up; `None` when this release knows no such code.
 #[must_use]

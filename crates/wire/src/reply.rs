@@ -18,7 +18,7 @@ use ledger::{Answer, Posted, Rejection, Time, TransferId};
 
 use crate::failure::Failure;
 
-mod rejections;
+pub(crate) mod rejections;
 #[cfg(test)]
 mod tests;
 

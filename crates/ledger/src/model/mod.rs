@@ -15,6 +15,7 @@ pub(crate) mod event;
 pub(crate) mod extended;
 pub(crate) mod id;
 pub(crate) mod key;
+pub(crate) mod limit;
 pub(crate) mod order_kind;
 pub(crate) mod outcome;
 pub(crate) mod rejection;

@@ -1,795 +1,728 @@
-//! Why the ledger says no. A rejection is deterministic, replicated, remembered under the key, and final.
+//! The catalogue of rejections. A rejection is deterministic, replicated, remembered under the key, and final.
+//!
+//! Each is written here once. The enum, the SDK's copy, the reply encoding and the error reference all come from this list.
+//!
+//! | Part | Meaning |
+//! | --- | --- |
+//! | position | Its number in stored outcomes. A new rejection goes last in `added` |
+//! | `code` | The public code, any unused number for a shard's replies, and a status class of `wire::catalogue`. None ever changes |
+//! | `error` | The message |
+//! | `action` | What the caller should do |
+//! | fields | At most two. Their names are public, as the keys of the error's metadata |
 
-use std::fmt;
+mod generate;
 
 use bincode::{Decode, Encode};
 
 use crate::cross_shard::channels::Refusal;
 use crate::model::blockers::Blockers;
 use crate::model::id::Time;
-use crate::model::released::growing_enum;
+use crate::model::limit::Limit;
+use crate::model::service_order_state::ServiceOrderState;
 use crate::model::service_stage::ServiceStage;
 
-growing_enum! {
+generate::rejections! {
     /// A deterministic "no". Each variant says what its reader can do about it.
     ///
     /// Encoded in the log's outcomes: variants are only ever added at the end (A10).
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, thiserror::Error, Hash)]
     pub enum Rejection, released as ReleasedRejection {
-        /// Send an amount of 1 … 10^15 minor units.
+        #[code("INVALID_AMOUNT", 0, INVALID)]
         #[error("the amount must be 1 to 10^15 whole minor units")]
+        #[action("Send a whole number of minor units from 1 to 10^15.")]
         InvalidAmount,
-        /// Use a code of ISO 4217 that has a minor unit.
+        #[code("UNKNOWN_CURRENCY", 1, INVALID)]
         #[error("no such currency")]
+        #[action("Use an ISO 4217 currency code that has a defined minor unit, such as CNY.")]
         UnknownCurrency,
-        /// Check the account's id; it may belong to another tenant.
+        #[code("ACCOUNT_NOT_FOUND", 2, NOT_FOUND)]
         #[error("no such account")]
+        #[action("Check the account id. Another tenant's accounts are also reported as not found.")]
         AccountNotFound,
-        /// Use another id, or go on with the account that is there if you can read it: it may be another tenant's.
+        #[code("ACCOUNT_EXISTS", 3, PRECONDITION)]
         #[error("the account exists already")]
+        #[action("Use a different account id, or use the existing account. If you cannot read it, it belongs to another tenant.")]
         AccountExists,
-        /// A closed account stays closed.
+        #[code("ACCOUNT_CLOSED", 4, PRECONDITION)]
         #[error("the account is closed")]
+        #[action("Use a different account. A closed account cannot be reopened.")]
         AccountClosed,
-        /// Have the freeze lifted, then retry with a new key.
+        #[code("ACCOUNT_FROZEN", 5, PRECONDITION)]
         #[error("the account is frozen")]
+        #[action("Ask the authority that froze the account to lift the freeze, then retry with a new idempotency key.")]
         AccountFrozen,
-        /// Name two different accounts.
+        #[code("SAME_ACCOUNT", 6, PRECONDITION)]
         #[error("debit and credit are the same account")]
+        #[action("Use different accounts for the payer and the payee.")]
         SameAccount,
-        /// Use the accounts' own currency.
+        #[code("CURRENCY_MISMATCH", 7, PRECONDITION)]
         #[error("the accounts and the amount differ in currency")]
+        #[action("Send the amount in the currency of the accounts. All of them must have the same currency.")]
         CurrencyMismatch,
-        /// Top up, or ask for less, with a new key.
+        #[code("INSUFFICIENT", 8, PRECONDITION)]
         #[error("{available} available, {requested} requested")]
+        #[action("Top up the account or lower the amount, then retry with a new idempotency key.")]
         Insufficient {
             /// What the account could have paid, in minor units.
             available: u64,
             /// What was asked of it, in minor units.
             requested: u64,
         },
-        /// The account would hold more than 10^18 minor units.
+        #[code("BALANCE_LIMIT", 9, PRECONDITION)]
         #[error("the account would hold more than 10^18 minor units")]
+        #[action("Use a different account. This account's balance would exceed 10^18 minor units.")]
         BalanceLimit,
-        /// Split the request: its debits must share a slot, its number of legs has a bound, a reversal must find every
-        /// leg on one shard.
+        #[code("LEGS_TOO_FAR", 10, PRECONDITION)]
         #[error("the legs are on several slots or shards")]
+        #[action("Split the request. All debited accounts must be co-located (opened with the same `owner`), and a reversal needs every leg on one shard.")]
         LegsTooFar,
-        /// Check the hold's id; it may belong to another tenant.
+        #[code("HOLD_NOT_FOUND", 11, NOT_FOUND)]
         #[error("no such hold")]
+        #[action("Check the hold id. Another tenant's holds are also reported as not found.")]
         HoldNotFound,
-        /// Use another id for the hold.
+        #[code("HOLD_EXISTS", 12, PRECONDITION)]
         #[error("the hold exists already")]
+        #[action("Use a different hold id, or omit it to have one generated.")]
         HoldExists,
-        /// The hold was posted whole, voided, or expired before.
+        #[code("HOLD_ENDED", 13, PRECONDITION)]
         #[error("the hold has ended")]
+        #[action("Do not retry. The hold was fully posted, was voided or has expired.")]
         HoldEnded,
-        /// Post at most what is left of the hold.
+        #[code("HOLD_EXCEEDED", 14, PRECONDITION)]
         #[error("{remaining} left of the hold, {requested} requested")]
+        #[action("Post no more than the hold's remaining amount, with a new idempotency key.")]
         HoldExceeded {
             /// What is left of the hold, in minor units.
             remaining: u64,
             /// What was asked of it, in minor units.
             requested: u64,
         },
-        /// End some of the account's holds first.
+        #[code("TOO_MANY_HOLDS", 15, PRECONDITION)]
         #[error("the account has the maximum number of open holds")]
+        #[action("Post or void some of the account's holds, then retry with a new idempotency key.")]
         TooManyHolds,
-        /// Check the transfer's id, and that the account named is one it credited.
+        #[code("TRANSFER_NOT_FOUND", 16, NOT_FOUND)]
         #[error("no such transfer for this tenant or account")]
+        #[action("Check the transfer id and the tenant. If the request names an account, the transfer must have credited it.")]
         TransferNotFound,
-        /// It has been undone once.
+        #[code("ALREADY_REVERSED", 17, PRECONDITION)]
         #[error("the transfer was reversed before")]
+        #[action("Do not retry. A transfer can be reversed only once.")]
         AlreadyReversed,
-        /// A reversal, or an opening balance, cannot be reversed.
+        #[code("NOT_REVERSIBLE", 18, PRECONDITION)]
         #[error("this kind of journal cannot be reversed")]
+        #[action("Make a new transfer instead. Only a transfer or posted hold that reached an account of your tenant can be reversed.")]
         NotReversible,
-        /// Settle it by a new transfer: the ledger keeps what a reversal needs for 400 days.
+        #[code("TRANSFER_TOO_OLD", 19, PRECONDITION)]
         #[error("the transfer is past retention")]
+        #[action("Make a new transfer instead. A transfer can be reversed for 400 days.")]
         TransferTooOld,
-        /// Use a new key for a new intent.
+        #[code("KEY_REUSED", 20, KEY_CONFLICT)]
         #[error("the key was used for another request")]
+        #[action("Use a new key for a new request. This idempotency key was already used with different fields.")]
         KeyReused,
-        /// Ask by account and key what became of it; do not send it anew before that. Keys made before the time given
-        /// may have been forgotten.
+        #[code("KEY_TOO_OLD", 21, PRECONDITION)]
         #[error("keys made before {} ms may have been forgotten", .cut_off.0)]
+        #[action("Check the account's statement to see whether the request was applied before you resend it with a new idempotency key.")]
         KeyTooOld {
             /// Keys made before this are no longer known.
             cut_off: Time,
         },
-        /// As [`Self::AccountInUse`]. Only outcomes of older logs say so.
+        // Only old logs have this outcome. Newer ones have `AccountInUse`.
+        #[code("CLOSE_BLOCKED", 22, PRECONDITION)]
         #[error("the account still has a balance, holds, or transfers under way")]
+        #[action("Clear what blocks closing the account, then retry with a new idempotency key. Only replays of old outcomes have this code; new requests get ACCOUNT_IN_USE.")]
         CloseBlocked,
-        /// Name a freeze that is there.
+        #[code("NOT_FROZEN", 23, PRECONDITION)]
         #[error("the account has no such freeze")]
+        #[action("Read the account to see its freezes, and specify one of those.")]
         NotFrozen,
-        /// Send a command whose fields are within their documented ranges.
+        #[code("INVALID_COMMAND", 24, INVALID)]
         #[error("a field is out of its range")]
+        #[action("Check that every field is within its documented range.")]
         InvalidCommand,
-        /// The payee's shard refused the money, and it is back with its payer: see why. Of a transfer of several legs only
-        /// those named came back; the others were posted.
+        #[code("RETURNED", 25, PRECONDITION)]
         #[error("refused by the payee's shard, and returned: {}", .why.rejection())]
+        #[action("The payee could not be credited, so the money was returned to the payer. In a multi-leg transfer, only the listed legs were returned. Fix the cause, then resend what was returned with a new idempotency key.")]
         Returned {
             /// Why the first of them was refused.
             why: Refusal,
             /// The legs that came back, a bit for each, the lowest for the first.
             legs: u64,
         },
-        /// Let the table take effect later: shards must have heard of it before.
+        #[code("TABLE_TOO_SOON", 26, PRECONDITION)]
         #[error("a table must be published or withdrawn at least an hour ahead; the earliest effective time is {} (Unix ms)", .earliest.0)]
+        #[action("Use a later effective time and a new idempotency key. A table must be published or withdrawn at least one hour before it takes effect.")]
         TableTooSoon {
             /// When it may take effect.
             earliest: Time,
         },
-        /// Use another name, or remove the existing record first.
+        #[code("NAME_TAKEN", 27, PRECONDITION)]
         #[error("the name is already in use")]
+        #[action("Use a different name, or first delete the entry that has this name.")]
         NameTaken,
-        /// Check the name.
+        #[code("RECORD_NOT_FOUND", 28, NOT_FOUND)]
         #[error("no record has this name")]
+        #[action("Check the name. The cluster directory has no such entry.")]
         RecordNotFound,
-        /// Remove unused records, or reuse existing ones.
+        #[code("DIRECTORY_FULL", 29, PRECONDITION)]
         #[error("the directory has the maximum number of records")]
+        #[action("Reuse existing names. The cluster directory has reached its entry limit.")]
         DirectoryFull,
-        /// Upgrade the node, or remove it from the cluster, then try with a new key.
+        #[code("LEVEL_NOT_READY", 30, PRECONDITION)]
         #[error("node {node} does not know feature level {level}")]
+        #[action("Upgrade the node named in the error or remove it from the cluster, then retry with a new idempotency key.")]
         LevelNotReady {
             /// The level that was asked for.
             level: u64,
             /// The first node whose release does not know it; 0 when no node has reported itself yet.
             node: u64,
         },
-        /// Check the order's id; it may belong to another tenant.
+        #[code("ORDER_NOT_FOUND", 31, NOT_FOUND)]
         #[error("no such order")]
+        #[action("Check the order's id, or the account and product of the credit line. It may belong to another tenant, or may never have been paid.")]
         OrderNotFound,
-        /// Use another id for the order.
+        #[code("ORDER_EXISTS", 32, PRECONDITION)]
         #[error("the order exists already")]
+        #[action("Use a different id. An order with this id already exists.")]
         OrderExists,
-        /// Pay what the order asks for, once, and while it waits for it.
+        #[code("ORDER_NOT_PAYABLE", 33, PRECONDITION)]
         #[error("the order does not accept this payment")]
+        #[action("Read the order to check its state. It accepts one payment, of the exact amount, from the expected payer, before it expires.")]
         OrderNotPayable,
-        /// Every share was opened by somebody else.
+        #[code("ENVELOPE_EMPTY", 34, PRECONDITION)]
         #[error("the envelope is empty")]
+        #[action("Do not retry. All shares have been claimed.")]
         EnvelopeEmpty,
-        /// What is left goes back to the sender.
+        #[code("ENVELOPE_EXPIRED", 35, PRECONDITION)]
         #[error("the envelope has expired")]
+        #[action("Do not retry. The unclaimed amount was refunded to the sender.")]
         EnvelopeExpired,
-        /// The sender has named who may open it.
+        #[code("ENVELOPE_FOR_OTHERS", 36, PRECONDITION)]
         #[error("the envelope is addressed to other accounts")]
+        #[action("Do not retry. Only the receivers chosen by the sender can claim a share.")]
         EnvelopeForOthers,
-        /// Use fewer or more shares, or another total: every share must be at least one minor unit and at most the cap.
+        #[code("ENVELOPE_INDIVISIBLE", 37, PRECONDITION)]
         #[error("the total cannot be divided into so many shares")]
+        #[action("Change the total or the number of shares. Each share must be 1 to 20,000 minor units (0.01 to 200.00 CNY).")]
         EnvelopeIndivisible,
-        /// It was accepted or returned before, or its time is over.
+        #[code("OFFER_ENDED", 38, PRECONDITION)]
         #[error("the offer has ended")]
+        #[action("Do not retry. The offer was accepted, was returned, or expired after 24 hours. Read the offer to see its state.")]
         OfferEnded,
-        /// It is meant for somebody else.
+        #[code("OFFER_FOR_ANOTHER", 39, PRECONDITION)]
         #[error("the offer is addressed to another account")]
+        #[action("Accept the offer with the receiver account that the sender specified.")]
         OfferForAnother,
-        /// Ask for less.
+        #[code("LIMIT_EXCEEDED", 40, PRECONDITION)]
         #[error("{left} left of what may be moved {limit}")]
+        #[action("Lower the amount to fit the limit named in the error, and use a new idempotency key.")]
         LimitExceeded {
             /// What would have been allowed, in minor units.
             left: u64,
             /// By which limit.
             limit: Limit,
         },
-        /// Refund at most what has not gone back yet.
+        #[code("REFUND_EXCEEDED", 41, PRECONDITION)]
         #[error("{left} of the payment can still be refunded, {requested} requested")]
+        #[action("Refund no more than the amount that has not been refunded yet.")]
         RefundExceeded {
             /// What has not gone back yet, in minor units.
             left: u64,
             /// What was asked for, in minor units.
             requested: u64,
         },
-        /// Settle it by a transfer: a payment is refunded in 50 parts at the most.
+        #[code("TOO_MANY_REFUNDS", 42, PRECONDITION)]
         #[error("the payment already has the maximum of 50 refunds")]
+        #[action("Return the rest with a transfer. A charge allows at most 50 refunds.")]
         TooManyRefunds,
-        /// Settle it by a transfer: a payment is refunded within 365 days.
+        #[code("REFUND_TOO_LATE", 43, PRECONDITION)]
         #[error("the payment is too old to be refunded")]
+        #[action("Return the money with a transfer. A charge can be refunded for 365 days.")]
         RefundTooLate,
-        /// Share at most what is left of the part that may be shared.
+        #[code("SHARE_CAP_EXCEEDED", 44, PRECONDITION)]
         #[error("{left} of the payment can still be shared, {requested} requested")]
+        #[action("Share no more than what remains under the charge's profit-sharing cap.")]
         ShareCapExceeded {
             /// What may still be shared, in minor units.
             left: u64,
             /// What was asked for, in minor units.
             requested: u64,
         },
-        /// Use fewer receivers or fewer requests.
-        #[error(
-            "profit sharing is limited to 50 receivers a request, 50 requests and 300 receivers in all"
-        )]
+        #[code("TOO_MANY_SHARES", 45, PRECONDITION)]
+        #[error("profit sharing is limited to 50 receivers a request, 50 requests and 300 receivers in all")]
+        #[action("Stay within the profit-sharing limits: 50 receivers per request, and 50 requests and 300 receivers per charge.")]
         TooManyShares,
-        /// Use a transfer from the merchant's account, which has the money now.
+        #[code("SHARING_FINISHED", 46, PRECONDITION)]
         #[error("the charge is already settled")]
+        #[action("Pay the receivers with transfers from the merchant's account. The charge is already settled.")]
         SharingFinished,
-        /// Wait until the charge is paid.
+        #[code("CHARGE_UNPAID", 47, PRECONDITION)]
         #[error("the charge is not paid")]
+        #[action("Wait until the charge is paid, then retry with a new idempotency key.")]
         ChargeUnpaid,
-        /// Refund it instead.
+        #[code("CHARGE_PAID", 48, PRECONDITION)]
         #[error("the charge is paid")]
+        #[action("The charge is already paid. To cancel it, refund it.")]
         ChargePaid,
-        /// Check the card's name: its customer has bound no such card, or unbound it.
+        #[code("CARD_NOT_FOUND", 49, NOT_FOUND)]
         #[error("no such card on this account")]
+        #[action("Check the card id with `paycore card list ACCOUNT`. The card may have been unbound.")]
         CardNotFound,
-        /// Unbind one of the others first.
+        #[code("TOO_MANY_CARDS", 50, PRECONDITION)]
         #[error("the account has the maximum number of cards")]
+        #[action("Unbind a card first. An account can have at most 16 cards.")]
         TooManyCards,
-        /// The denial is final for this key. A later attempt needs a new one.
+        #[code("RISK_DENIED", 51, PRECONDITION)]
         #[error("the risk engine denied the request")]
+        #[action("Ask your risk team for the reason. The denial is final for this idempotency key; use a new key if the payment is approved later.")]
         RiskDenied,
-        /// Ask for the password again, with a new key.
+        #[code("PASSWORD_WRONG", 52, PRECONDITION)]
         #[error("the password is wrong; {left} more may be tried")]
+        #[action("Ask the customer to re-enter the payment password, and send it with a new idempotency key. Five wrong attempts in a row lock the password for three hours.")]
         PasswordWrong {
             /// How many more wrong ones lock it.
             left: u64,
         },
-        /// Wait, or have an operator set another one.
+        #[code("PASSWORD_LOCKED", 53, PRECONDITION)]
         #[error("the password is locked after too many wrong attempts, until {} (Unix ms)", .until.0)]
+        #[action("Wait until the time given in the error, or ask an operator to reset the payment password.")]
         PasswordLocked {
             /// Until when, in log time.
             until: Time,
         },
-        /// Set one first.
+        #[code("PASSWORD_NOT_SET", 54, PRECONDITION)]
         #[error("the account's customer has no payment password")]
+        #[action("Ask the customer to set a payment password first.")]
         PasswordNotSet,
-        /// Have the customer show another one.
+        #[code("CODE_EXPIRED", 55, PRECONDITION)]
         #[error("the payment code is used, or older than a minute")]
+        #[action("Ask the customer for a new payment code, and collect with a new idempotency key. A code is valid for one payment and one minute.")]
         CodeExpired,
-        /// Clear the blockers, then close the account with a new key.
+        #[code("ACCOUNT_IN_USE", 56, PRECONDITION)]
         #[error("the account still has {blockers}")]
+        #[action("Clear every blocker that the error lists, then retry with a new idempotency key. SweepWallet closes a wallet that has only a balance. Envelopes and offers sent from the account end within 24 hours. An account with buckets cannot be closed; freeze it instead.")]
         AccountInUse {
             /// The blockers that the account's shard knows of.
             blockers: Blockers,
         },
-        /// Wait for the cut-off, ask the bank again, and resolve the repayment with a new key.
+        #[code("BANK_MAY_STILL_PAY", 57, PRECONDITION)]
         #[error("the bank may still pay until {} ms", .until.0)]
+        #[action("Wait for the bank's cut-off, confirm the result with the bank, then resolve the repayment with a new idempotency key.")]
         BankMayStillPay {
             /// The bank's cut-off, in log time.
             until: Time,
         },
-        /// Unfreeze the receiver's account or lower its balance. The credit is retried daily.
+        #[code("UNCLAIMED_STILL_OWED", 58, PRECONDITION)]
         #[error("the money still waits for its receiver")]
+        #[action("Unfreeze the receiver's account or lower its balance. The credit is retried daily.")]
         UnclaimedStillOwed,
-        /// Repeat the first request unchanged, or use another order number.
+        #[code("TRADE_NO_CONFLICT", 59, PRECONDITION)]
         #[error("the merchant has a different charge or service order under this order number")]
+        #[action("Repeat the original request unchanged, or use a different out_trade_no or out_order_no.")]
         TradeNoConflict,
-        /// Use another order number.
+        #[code("CHARGE_CLOSED", 60, PRECONDITION)]
         #[error("the charge with this order number is closed")]
+        #[action("Create a new charge with a different out_trade_no.")]
         ChargeClosed,
-        /// Name the account's current owner, or use one of this owner's accounts.
+        #[code("OWNER_CONFLICT", 61, PRECONDITION)]
         #[error("the account has another owner, or this one has too many accounts")]
+        #[action("Send the owner that the account was opened with. If the owner already has the maximum of 16 accounts in this currency, use one of those.")]
         OwnerConflict,
-        /// Check the customer's payment password, then send the payment under a new key.
+        #[code("PASSWORD_NEEDED", 62, PRECONDITION)]
         #[error("this request needs the customer's payment password")]
+        #[action("Verify the customer's payment password, then send the request within five minutes with a new idempotency key. Each verification is good for one request.")]
         PasswordNeeded,
     }
     added {
-        /// Authorize this payee and amount, then send the payment with a new key.
+        #[code("AUTHORIZATION_NEEDED", 145, PRECONDITION)]
         #[error("the wallet is protected, and has no authorization for this payee and amount")]
+        #[action("Authorize this payee and amount (CreateAuthorization, or paycore wallet authorize), then send the payment with a new idempotency key.")]
         AuthorizationNeeded,
-        /// Check the name. It may have been used, revoked or expired.
+        #[code("AUTHORIZATION_NOT_FOUND", 146, NOT_FOUND)]
         #[error("no such authorization")]
+        #[action("Check the name. The authorization may have been used, revoked or expired.")]
         AuthorizationNotFound,
-        /// Revoke some, or wait until they are used or expire.
+        #[code("TOO_MANY_AUTHORIZATIONS", 147, PRECONDITION)]
         #[error("a wallet has at most 64 authorized payments and 16 standing authorizations")]
+        #[action("Revoke an authorization of this wallet, or wait until one is used or expires.")]
         TooManyAuthorizations,
-        /// Check the refund's id, or its merchant and number.
+        #[code("REFUND_NOT_FOUND", 135, NOT_FOUND)]
         #[error("no such refund")]
+        #[action("Check the refund's id, or its merchant and number. Refunds made at feature level 1 have no id.")]
         RefundNotFound,
-        /// Repeat the first request unchanged, or use another refund number.
+        #[code("REFUND_NO_CONFLICT", 136, PRECONDITION)]
         #[error("the merchant has used this refund number for another charge or amount")]
+        #[action("Repeat the original refund unchanged, or use a different out_refund_no.")]
         RefundNoConflict,
-        /// Treat it as done. A gateway answers with the first refund instead.
+        // A gateway answers with the first refund instead.
+        #[code("REFUND_EXISTS", 137, PRECONDITION)]
         #[error("the refund with this number was made already")]
+        #[action("Treat the refund as done. This code stays inside the cluster: a gateway replays the first refund instead.")]
         RefundExists {
             /// The log index of the first refund, on the charge's shard.
             index: u64,
             /// Its position in that entry.
             position: u64,
         },
-        /// Deposit the missing amount and ask again. A gateway does both.
+        // A gateway deposits the missing amount and asks again.
+        #[code("REFUND_UNFUNDED", 138, PRECONDITION)]
         #[error("the charge lacks {missing} minor units for the refund")]
+        #[action("The merchant's deposits for the refund kept expiring. Check the cluster's health, then send the refund under a new key.")]
         RefundUnfunded {
             /// What the merchant must deposit, in minor units.
             missing: u64,
         },
-        /// Bind the card with `VerifyCard` and `ConfirmCard` (`paycore card verify`).
+        #[code("CARD_VERIFICATION_NEEDED", 155, PRECONDITION)]
         #[error("a protected wallet binds a card only after its holder is verified")]
+        #[action("Bind the card with `VerifyCard` and `ConfirmCard` (`paycore card verify`).")]
         CardVerificationNeeded,
-        /// Check the holder's name and the card number, then start again with a new idempotency key.
+        #[code("HOLDER_NAME_MISMATCH", 156, PRECONDITION)]
         #[error("the bank has another holder's name for this card")]
+        #[action("Check the holder's name and the card number, then start again with a new idempotency key.")]
         HolderNameMismatch,
-        /// Ask for the code again, and send it with a new idempotency key. If no attempt is left, start a new verification.
+        #[code("VERIFICATION_CODE_WRONG", 157, PRECONDITION)]
         #[error("the code is wrong; {left} more may be tried")]
+        #[action("Ask for the code again, and send it with a new idempotency key. If no attempt is left, start a new verification.")]
         VerificationCodeWrong {
             /// How many more codes may be tried.
             left: u64,
         },
-        /// Start a new verification. One ends after five minutes or three codes, or when the account starts another.
+        #[code("VERIFICATION_EXPIRED", 158, PRECONDITION)]
         #[error("this card has no verification in progress")]
+        #[action("Start a new verification. One ends after five minutes or three codes, or when the account starts another.")]
         VerificationExpired,
-        /// Start the verification after midnight (UTC+8), with a new idempotency key.
+        #[code("TOO_MANY_VERIFICATIONS", 159, PRECONDITION)]
         #[error("the account has started 10 card verifications today")]
+        #[action("Start the verification after midnight (UTC+8), with a new idempotency key.")]
         TooManyVerifications {
             /// When the next business day begins.
             until: Time,
         },
-        /// Give every entry a time within the next 400 days, and use a new idempotency key.
+        #[code("PLAN_TIME_OUT_OF_RANGE", 160, PRECONDITION)]
         #[error("a planned repayment is in the past, or more than 400 days ahead")]
+        #[action("Give every entry a time within the next 400 days, and use a new idempotency key.")]
         PlanTimeOutOfRange {
             /// The earliest time allowed.
             earliest: Time,
             /// The latest time allowed.
             latest: Time,
         },
-        /// Read the wallet's closure. Its notice may have been cancelled.
+        #[code("NO_CLOSURE_NOTICE", 180, PRECONDITION)]
         #[error("the wallet has no notice of a forced close")]
+        #[action("Read the wallet's closure. Its notice may have been cancelled.")]
         NoClosureNotice,
-        /// Object to the notice, or have the operator cancel it first.
+        #[code("CLOSURE_UNDER_WAY", 181, PRECONDITION)]
         #[error("the wallet already has a notice of a forced close")]
+        #[action("Object to the notice, or have the operator cancel it first.")]
         ClosureUnderWay,
-        /// Read the wallet's closure for the decision. A notice takes one objection.
+        #[code("ALREADY_OBJECTED", 182, PRECONDITION)]
         #[error("the owner has already objected to this notice")]
+        #[action("Read the wallet's closure for the decision. A notice takes one objection.")]
         AlreadyObjected,
-        /// Read the wallet's closure. The objection may have been decided.
+        #[code("NO_OBJECTION", 183, PRECONDITION)]
         #[error("no objection to this notice waits for a decision")]
+        #[action("Read the wallet's closure. The objection may have been decided.")]
         NoObjection,
-        /// Check the account, or open its score first.
+        #[code("SCORE_NOT_OPENED", 250, NOT_FOUND)]
         #[error("the account has no Pay Score")]
+        #[action("Check the account, or open its score first.")]
         ScoreNotOpened,
-        /// Read the score instead of opening it.
+        #[code("SCORE_EXISTS", 251, PRECONDITION)]
         #[error("the account has a Pay Score already")]
+        #[action("Read the score instead of opening it.")]
         ScoreExists,
-        /// Record the name check in the customer's identity, then use a new idempotency key.
+        #[code("SCORE_NAME_NEEDED", 252, PRECONDITION)]
         #[error("a Pay Score needs a verified real name")]
+        #[action("Record the name check in the customer's identity, then use a new idempotency key.")]
         ScoreNameNeeded,
-        /// Record the face check in the customer's identity, then use a new idempotency key.
+        #[code("SCORE_FACE_NEEDED", 253, PRECONDITION)]
         #[error("a Pay Score needs a face check")]
+        #[action("Record the face check in the customer's identity, then use a new idempotency key.")]
         ScoreFaceNeeded,
-        /// Bind a card, then use a new idempotency key.
+        #[code("SCORE_CARD_NEEDED", 254, PRECONDITION)]
         #[error("a Pay Score needs a bound card of the customer's own")]
+        #[action("Bind a card, then use a new idempotency key.")]
         ScoreCardNeeded,
-        /// Send the id of a guardian's consent, with a new idempotency key.
+        #[code("GUARDIAN_CONSENT_NEEDED", 255, PRECONDITION)]
         #[error("at the age of {age}, a Pay Score needs a guardian's consent")]
+        #[action("Send the id of a guardian's consent, with a new idempotency key.")]
         GuardianConsentNeeded {
             /// The customer's age in years.
             age: u64,
         },
-        /// Treat it as done.
+        #[code("ALREADY_BLACKLISTED", 256, PRECONDITION)]
         #[error("the customer is on the blacklist already")]
+        #[action("Treat it as done.")]
         AlreadyBlacklisted,
-        /// Take the number from the score's report. An incident is kept for six months.
+        #[code("INCIDENT_NOT_FOUND", 257, NOT_FOUND)]
         #[error("the score has no incident {incident}")]
+        #[action("Take the number from the score's report. An incident is kept for six months.")]
         IncidentNotFound {
             /// The incident's number.
             incident: u64,
         },
-        /// Wait for the decision.
+        #[code("APPEAL_OPEN", 258, PRECONDITION)]
         #[error("the appeal against incident {incident} is in progress already")]
+        #[action("Wait for the decision.")]
         AppealOpen {
             /// The incident's number.
             incident: u64,
         },
-        /// Read the appeal's state in the score's report.
+        #[code("APPEAL_NOT_OPEN", 259, PRECONDITION)]
         #[error("incident {incident} has no open appeal")]
+        #[action("Read the appeal's state in the score's report.")]
         AppealNotOpen {
             /// The incident's number.
             incident: u64,
         },
-        /// Accept the decision. It is final.
+        #[code("APPEAL_FINAL", 260, PRECONDITION)]
         #[error("the appeal against incident {incident} was upheld, or rejected three times")]
+        #[action("Accept the decision. It is final.")]
         AppealFinal {
             /// The incident's number.
             incident: u64,
         },
-        /// Wait until one is decided, then use a new idempotency key.
+        #[code("TOO_MANY_APPEALS", 261, PRECONDITION)]
         #[error("a customer has at most 8 open appeals")]
+        #[action("Wait until one is decided, then use a new idempotency key.")]
         TooManyAppeals,
-        /// Check the service's name and its merchant. It may belong to another tenant.
+        #[code("SERVICE_NOT_FOUND", 310, NOT_FOUND)]
         #[error("no such service")]
+        #[action("Check the service's name and its merchant. It may belong to another tenant.")]
         ServiceNotFound,
-        /// Use the existing service, or apply with another code.
+        #[code("SERVICE_EXISTS", 311, PRECONDITION)]
         #[error("the merchant already has a service with this code")]
+        #[action("Use the existing service, or apply with another code.")]
         ServiceExists,
-        /// Order when the service is in the sandbox, gray or live stage, with a new idempotency key.
+        #[code("SERVICE_UNAVAILABLE", 312, PRECONDITION)]
         #[error("the service takes no orders in stage {stage}")]
+        #[action("Order when the service is in the sandbox, gray or live stage, with a new idempotency key.")]
         ServiceUnavailable {
             /// The service's stage.
             stage: ServiceStage,
         },
-        /// Read the service, and take the step that its stage allows.
+        #[code("SERVICE_STAGE_CONFLICT", 313, PRECONDITION)]
         #[error("the service is in stage {stage}, which does not allow this step")]
+        #[action("Read the service, and take the step that its stage allows.")]
         ServiceStageConflict {
             /// The service's stage.
             stage: ServiceStage,
         },
-        /// Offer the customer another way to pay until the service is live.
+        #[code("CUSTOMER_NOT_IN_RELEASE", 314, PRECONDITION)]
         #[error("the service is not released to this customer yet")]
+        #[action("Offer the customer another way to pay until the service is live.")]
         CustomerNotInRelease,
-        /// Order after the time given, with a new idempotency key.
+        #[code("SERVICE_BREAKER_OPEN", 315, PRECONDITION)]
         #[error("the service's circuit breaker admits no order until {} (Unix ms)", .until.0)]
+        #[action("Order after the time given, with a new idempotency key.")]
         ServiceBreakerOpen {
             /// When it admits probes.
             until: Time,
         },
-        /// Lower the risk fund, or ask the operator to raise the service's risk cap.
+        #[code("RISK_CAP_EXCEEDED", 316, PRECONDITION)]
         #[error("the risk fund of {requested} is above the service's cap of {cap}")]
+        #[action("Lower the risk fund, or ask the operator to raise the service's risk cap.")]
         RiskCapExceeded {
             /// The cap, in minor units.
             cap: u64,
             /// The risk fund, in minor units.
             requested: u64,
         },
-        /// Apply again with the merchant's ICP licence number and another code.
+        #[code("LICENCE_MISSING", 317, PRECONDITION)]
         #[error("the application has no ICP licence")]
+        #[action("Apply again with the merchant's ICP licence number and another code.")]
         LicenceMissing,
-        /// Record a sandbox run in which all 30 scenarios pass and fewer than 0.01% of the calls fail.
+        #[code("SANDBOX_GATE_NOT_MET", 318, PRECONDITION)]
         #[error("the sandbox gate is not met: {passed} of 30 scenarios passed, and {failures} calls failed")]
+        #[action("Record a sandbox run in which all 30 scenarios pass and fewer than 0.01% of the calls fail.")]
         SandboxGateNotMet {
             /// The scenarios that passed in the recorded run.
             passed: u64,
             /// Its failed calls.
             failures: u64,
         },
-        /// Wait until the gray release has enough users, and 15% of them have paid for an order.
+        #[code("GRAY_GATE_NOT_MET", 319, PRECONDITION)]
         #[error("the conversion gate is not met: {conversions} of {users} users have paid")]
+        #[action("Wait until the gray release has enough users, and 15% of them have paid for an order.")]
         GrayGateNotMet {
             /// The users of the gray release.
             users: u64,
             /// Those who have paid.
             conversions: u64,
         },
-        /// Configure a circuit breaker, then promote the service with a new idempotency key.
+        #[code("BREAKER_NOT_CONFIGURED", 320, PRECONDITION)]
         #[error("the service has no circuit breaker")]
+        #[action("Configure a circuit breaker, then promote the service with a new idempotency key.")]
         BreakerNotConfigured,
-        /// Read the order. Confirm a created order, complete a confirmed one, and cancel only before completion.
+        #[code("SERVICE_ORDER_STATE", 280, PRECONDITION)]
         #[error("the service order is {}, which does not allow this", state.name())]
+        #[action("Read the order. Confirm a created order, complete a confirmed one, and cancel only before completion.")]
         ServiceOrderState {
             /// The order's state.
-            state: crate::ServiceOrderState,
+            state: ServiceOrderState,
         },
-        /// Read the order in a moment. If it is still created, try again with a new idempotency key.
+        #[code("CONFIRMATION_IN_PROGRESS", 281, PRECONDITION)]
         #[error("another request is confirming the service order")]
+        #[action("Read the order in a moment. If it is still created, try again with a new idempotency key.")]
         ConfirmationInProgress,
-        /// Send a total that equals the items less the discounts.
+        #[code("TOTAL_MISMATCH", 282, PRECONDITION)]
         #[error("the total is not the items ({items}) less the discounts ({discounts}), in minor units")]
+        #[action("Send a total that equals the items less the discounts.")]
         TotalMismatch {
             /// The sum of the items, in minor units.
             items: u64,
             /// The sum of the discounts, in minor units.
             discounts: u64,
         },
-        /// Keep the total within the deposit, or within the service's risk cap if the order has no deposit.
+        #[code("RISK_FUND_EXCEEDED", 283, PRECONDITION)]
         #[error("the total of {requested} is above the order's cap of {cap}, in minor units")]
+        #[action("Keep the total within the deposit, or within the service's risk cap if the order has no deposit.")]
         RiskFundExceeded {
             /// The largest total, in minor units.
             cap: u64,
             /// The total sent, in minor units.
             requested: u64,
         },
-        /// Create another order for the difference.
+        #[code("TOTAL_INCREASED", 284, PRECONDITION)]
         #[error("the total can only go down: {requested} is above {total}, in minor units")]
+        #[action("Create another order for the difference.")]
         TotalIncreased {
             /// The order's total, in minor units.
             total: u64,
             /// The total sent, in minor units.
             requested: u64,
         },
-        /// Wait for the attempt's result. If the order is still unpaid, try again with a new idempotency key.
+        #[code("COLLECTION_IN_PROGRESS", 285, PRECONDITION)]
         #[error("an attempt to collect the service order is open")]
+        #[action("Wait for the attempt's result. If the order is still unpaid, try again with a new idempotency key.")]
         CollectionInProgress,
-        /// Wait until the order is due. Only the customer can pay earlier.
+        #[code("COLLECTION_NOT_DUE", 286, PRECONDITION)]
         #[error("the pay-later order is still in its return period")]
+        #[action("Wait until the order is due. Only the customer can pay earlier.")]
         CollectionNotDue {
             /// When the order is due.
             until: Time,
         },
-        /// Lower the total if the order is unpaid, or refund its charge.
+        #[code("RETURN_PERIOD_OVER", 287, PRECONDITION)]
         #[error("the service order has no open return period")]
+        #[action("Lower the total if the order is unpaid, or refund its charge.")]
         ReturnPeriodOver {
             /// When the order became due.
             until: Time,
         },
-        /// Return no more than the order's total.
+        #[code("RETURN_EXCEEDED", 288, PRECONDITION)]
         #[error("the return of {requested} is above the total of {total}, in minor units")]
+        #[action("Return no more than the order's total.")]
         ReturnExceeded {
             /// The order's total, in minor units.
             total: u64,
             /// The value returned, in minor units.
             requested: u64,
         },
-        /// Have the customer authorize the service, or create an order that the customer confirms.
+        #[code("SERVICE_NOT_AUTHORIZED", 289, PRECONDITION)]
         #[error("the customer has not authorized this service")]
+        #[action("Have the customer authorize the service, or create an order that the customer confirms.")]
         ServiceNotAuthorized,
-        /// Read the order for the reason class, and offer another way to pay.
+        #[code("SCORE_REFUSED", 290, PRECONDITION)]
         #[error("Pay Score does not grant this benefit to the customer")]
+        #[action("Read the order for the reason class, and offer another way to pay.")]
         ScoreRefused,
-        /// Finish or cancel one of the customer's orders first.
+        #[code("TOO_MANY_SERVICE_ORDERS", 291, PRECONDITION)]
         #[error("the customer has 64 open orders for this service")]
+        #[action("Finish or cancel one of the customer's orders first.")]
         TooManyServiceOrders,
-        /// Pay from another source, with a new idempotency key.
+        #[code("PAYMENT_DECLINED", 292, PRECONDITION)]
         #[error("the payment of the service order was declined")]
+        #[action("Pay from another source, with a new idempotency key.")]
         PaymentDeclined,
-        /// Use pay-later or cash-loan, or publish the table credit.NAME and wait until it takes effect.
+        #[code("CREDIT_PRODUCT_NOT_FOUND", 200, NOT_FOUND)]
         #[error("no such credit product is in force")]
+        #[action("Use pay-later or cash-loan, or publish the table credit.NAME and wait until it takes effect.")]
         CreditProductNotFound,
-        /// Ask for less, or repay first, and use a new idempotency key.
+        #[code("CREDIT_LIMIT_EXCEEDED", 201, PRECONDITION)]
         #[error("only {available} of the credit limit is available")]
+        #[action("Ask for less, or repay first, and use a new idempotency key.")]
         CreditLimitExceeded {
             /// The available limit, in minor units.
             available: u64,
         },
-        /// Repay what is past due, then use a new idempotency key.
+        #[code("CREDIT_SUSPENDED", 202, PRECONDITION)]
         #[error("the credit line is suspended, because a bill is overdue")]
+        #[action("Repay what is past due, then use a new idempotency key.")]
         CreditSuspended,
-        /// Ask the lender to unfreeze the line. It still accepts repayments.
+        #[code("CREDIT_FROZEN", 203, PRECONDITION)]
         #[error("the lender has frozen the credit line")]
+        #[action("Ask the lender to unfreeze the line. It still accepts repayments.")]
         CreditFrozen,
-        /// Pay in another way. A closed line still accepts repayments.
+        #[code("CREDIT_CLOSED", 204, PRECONDITION)]
         #[error("the credit line is closed")]
+        #[action("Pay in another way. A closed line still accepts repayments.")]
         CreditClosed,
-        /// Grant a lower limit, or lower one of the person's other lines.
+        #[code("EXPOSURE_CAP_EXCEEDED", 205, PRECONDITION)]
         #[error("the cap on a person's credit allows a limit of at most {max}")]
+        #[action("Grant a lower limit, or lower one of the person's other lines.")]
         ExposureCapExceeded {
             /// The highest limit allowed, in minor units.
             max: u64,
         },
-        /// Lower the plan's fee or rate.
+        #[code("COST_CAP_EXCEEDED", 206, PRECONDITION)]
         #[error("the plan's annual rate is above the product's cap")]
+        #[action("Lower the plan's fee or rate.")]
         CostCapExceeded,
-        /// Check the product's table. Merchant-paid instalments need a new purchase of a charge.
+        #[code("CREDIT_NOT_OFFERED", 207, PRECONDITION)]
         #[error("the product does not offer this use, billing day or number of periods")]
+        #[action("Check the product's table. Merchant-paid instalments need a new purchase of a charge.")]
         CreditNotOffered,
-        /// Send a value within the range, with a new idempotency key.
+        #[code("CREDIT_OUT_OF_RANGE", 208, PRECONDITION)]
         #[error("amount: {requested} minor units is out of range; use 1 to {max}")]
+        #[action("Send a value within the range, with a new idempotency key.")]
         CreditOutOfRange {
             /// The amount of the operation, or of the limit.
             requested: u64,
             /// The highest amount allowed.
             max: u64,
         },
-        /// Check the plan's number. The plan may have ended.
+        #[code("PLAN_NOT_FOUND", 209, NOT_FOUND)]
         #[error("the credit line has no such open plan")]
+        #[action("Check the plan's number. The plan may have ended.")]
         PlanNotFound,
-        /// Restructure, accelerate or write off only a line that is in arrears.
+        #[code("NOT_OVERDUE", 210, PRECONDITION)]
         #[error("the credit line has no overdue bill")]
+        #[action("Restructure, accelerate or write off only a line that is in arrears.")]
         NotOverdue,
-        /// Repay the draw or settle the loan instead.
+        #[code("NOT_CANCELLABLE", 211, PRECONDITION)]
         #[error("the credit line has no such unpaid draw or loan from today")]
+        #[action("Repay the draw or settle the loan instead.")]
         NotCancellable,
-        /// Check that the line has a current bill, an unbilled purchase or an unbilled instalment.
+        #[code("NO_ELIGIBLE_DEBT", 212, PRECONDITION)]
         #[error("the credit line has no debt that this applies to")]
+        #[action("Check that the line has a current bill, an unbilled purchase or an unbilled instalment.")]
         NoEligibleDebt,
-        /// Settle a plan first.
+        #[code("TOO_MANY_PLANS", 213, PRECONDITION)]
         #[error("a credit line has at most 12 open plans")]
+        #[action("Settle a plan first.")]
         TooManyPlans,
-        /// Wait until one of them ends, then use a new idempotency key.
+        #[code("TOO_MANY_PENDING", 214, PRECONDITION)]
         #[error("a credit line has at most 16 pending payments")]
+        #[action("Wait until one of them ends, then use a new idempotency key.")]
         TooManyPending,
-        /// Get a new quote, and settle with a new idempotency key.
+        #[code("QUOTE_EXPIRED", 215, PRECONDITION)]
         #[error("the settlement costs {price}, and {quoted} was quoted")]
+        #[action("Get a new quote, and settle with a new idempotency key.")]
         QuoteExpired {
             /// The quoted price, in minor units.
             quoted: u64,
             /// Today's price, in minor units.
             price: u64,
         },
-        /// Check the repayment's id. Only a repayment from a card can bounce.
+        #[code("CARD_REPAYMENT_NOT_FOUND", 216, NOT_FOUND)]
         #[error("the credit line has no such completed card repayment")]
+        #[action("Check the repayment's id. Only a repayment from a card can bounce.")]
         CardRepaymentNotFound,
-        /// Treat it as done.
+        #[code("ALREADY_BOUNCED", 217, PRECONDITION)]
         #[error("the repayment has bounced already")]
+        #[action("Treat it as done.")]
         AlreadyBounced,
-    }
-}
-
-/// Which limit was reached: of all that apply, the one that leaves least.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub enum Limit {
-    /// The limit for one order.
-    Single,
-    /// The daily limit.
-    Day,
-    /// The monthly limit.
-    Month,
-    /// The yearly limit.
-    Year,
-    /// The customer's own daily limit.
-    User,
-    /// What may be paid by a merchant's printed code in a day.
-    StaticQr,
-    /// What may be paid by other codes in a day.
-    Code,
-    /// The lifetime limit.
-    Ever,
-}
-
-impl Limit {
-    /// All of them.
-    pub const ALL: [Self; 8] = [
-        Self::Single,
-        Self::Day,
-        Self::Month,
-        Self::Year,
-        Self::User,
-        Self::StaticQr,
-        Self::Code,
-        Self::Ever,
-    ];
-
-    /// What programs call it.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Single => "single",
-            Self::Day => "day",
-            Self::Month => "month",
-            Self::Year => "year",
-            Self::User => "user",
-            Self::StaticQr => "static_qr",
-            Self::Code => "code",
-            Self::Ever => "ever",
-        }
-    }
-}
-
-/// For a person: when, or how.
-impl fmt::Display for Limit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Single => "at once",
-            Self::Day => "in a day",
-            Self::Month => "in a month",
-            Self::Year => "in a year",
-            Self::User => "in a day, by the customer's own limit",
-            Self::StaticQr => "in a day by printed codes",
-            Self::Code => "in a day by codes",
-            Self::Ever => "in total, until the customer is verified",
-        })
-    }
-}
-
-impl Rejection {
-    /// The public error code. It never changes.
-    #[must_use]
-    #[expect(clippy::too_many_lines, reason = "a table: one arm for each rejection")]
-    pub const fn code(&self) -> &'static str {
-        match self {
-            Self::InvalidAmount => "INVALID_AMOUNT",
-            Self::UnknownCurrency => "UNKNOWN_CURRENCY",
-            Self::AccountNotFound => "ACCOUNT_NOT_FOUND",
-            Self::AccountExists => "ACCOUNT_EXISTS",
-            Self::AccountClosed => "ACCOUNT_CLOSED",
-            Self::AccountFrozen => "ACCOUNT_FROZEN",
-            Self::SameAccount => "SAME_ACCOUNT",
-            Self::CurrencyMismatch => "CURRENCY_MISMATCH",
-            Self::Insufficient { .. } => "INSUFFICIENT",
-            Self::BalanceLimit => "BALANCE_LIMIT",
-            Self::LegsTooFar => "LEGS_TOO_FAR",
-            Self::HoldNotFound => "HOLD_NOT_FOUND",
-            Self::HoldExists => "HOLD_EXISTS",
-            Self::HoldEnded => "HOLD_ENDED",
-            Self::HoldExceeded { .. } => "HOLD_EXCEEDED",
-            Self::TooManyHolds => "TOO_MANY_HOLDS",
-            Self::TransferNotFound => "TRANSFER_NOT_FOUND",
-            Self::AlreadyReversed => "ALREADY_REVERSED",
-            Self::NotReversible => "NOT_REVERSIBLE",
-            Self::TransferTooOld => "TRANSFER_TOO_OLD",
-            Self::KeyReused => "KEY_REUSED",
-            Self::KeyTooOld { .. } => "KEY_TOO_OLD",
-            Self::CloseBlocked => "CLOSE_BLOCKED",
-            Self::NotFrozen => "NOT_FROZEN",
-            Self::InvalidCommand => "INVALID_COMMAND",
-            Self::Returned { .. } => "RETURNED",
-            Self::TableTooSoon { .. } => "TABLE_TOO_SOON",
-            Self::NameTaken => "NAME_TAKEN",
-            Self::RecordNotFound => "RECORD_NOT_FOUND",
-            Self::DirectoryFull => "DIRECTORY_FULL",
-            Self::LevelNotReady { .. } => "LEVEL_NOT_READY",
-            Self::OrderNotFound => "ORDER_NOT_FOUND",
-            Self::OrderExists => "ORDER_EXISTS",
-            Self::OrderNotPayable => "ORDER_NOT_PAYABLE",
-            Self::EnvelopeEmpty => "ENVELOPE_EMPTY",
-            Self::EnvelopeExpired => "ENVELOPE_EXPIRED",
-            Self::EnvelopeForOthers => "ENVELOPE_FOR_OTHERS",
-            Self::EnvelopeIndivisible => "ENVELOPE_INDIVISIBLE",
-            Self::OfferEnded => "OFFER_ENDED",
-            Self::OfferForAnother => "OFFER_FOR_ANOTHER",
-            Self::LimitExceeded { .. } => "LIMIT_EXCEEDED",
-            Self::RefundExceeded { .. } => "REFUND_EXCEEDED",
-            Self::TooManyRefunds => "TOO_MANY_REFUNDS",
-            Self::RefundTooLate => "REFUND_TOO_LATE",
-            Self::ShareCapExceeded { .. } => "SHARE_CAP_EXCEEDED",
-            Self::TooManyShares => "TOO_MANY_SHARES",
-            Self::SharingFinished => "SHARING_FINISHED",
-            Self::ChargeUnpaid => "CHARGE_UNPAID",
-            Self::ChargePaid => "CHARGE_PAID",
-            Self::CardNotFound => "CARD_NOT_FOUND",
-            Self::TooManyCards => "TOO_MANY_CARDS",
-            Self::RiskDenied => "RISK_DENIED",
-            Self::PasswordWrong { .. } => "PASSWORD_WRONG",
-            Self::PasswordLocked { .. } => "PASSWORD_LOCKED",
-            Self::PasswordNotSet => "PASSWORD_NOT_SET",
-            Self::CodeExpired => "CODE_EXPIRED",
-            Self::AccountInUse { .. } => "ACCOUNT_IN_USE",
-            Self::BankMayStillPay { .. } => "BANK_MAY_STILL_PAY",
-            Self::UnclaimedStillOwed => "UNCLAIMED_STILL_OWED",
-            Self::TradeNoConflict => "TRADE_NO_CONFLICT",
-            Self::ChargeClosed => "CHARGE_CLOSED",
-            Self::OwnerConflict => "OWNER_CONFLICT",
-            Self::PasswordNeeded => "PASSWORD_NEEDED",
-            Self::RefundNotFound => "REFUND_NOT_FOUND",
-            Self::RefundNoConflict => "REFUND_NO_CONFLICT",
-            Self::RefundExists { .. } => "REFUND_EXISTS",
-            Self::RefundUnfunded { .. } => "REFUND_UNFUNDED",
-            Self::AuthorizationNeeded => "AUTHORIZATION_NEEDED",
-            Self::AuthorizationNotFound => "AUTHORIZATION_NOT_FOUND",
-            Self::TooManyAuthorizations => "TOO_MANY_AUTHORIZATIONS",
-            Self::ServiceOrderState { .. } => "SERVICE_ORDER_STATE",
-            Self::ConfirmationInProgress => "CONFIRMATION_IN_PROGRESS",
-            Self::TotalMismatch { .. } => "TOTAL_MISMATCH",
-            Self::RiskFundExceeded { .. } => "RISK_FUND_EXCEEDED",
-            Self::TotalIncreased { .. } => "TOTAL_INCREASED",
-            Self::CollectionInProgress => "COLLECTION_IN_PROGRESS",
-            Self::CollectionNotDue { .. } => "COLLECTION_NOT_DUE",
-            Self::ReturnPeriodOver { .. } => "RETURN_PERIOD_OVER",
-            Self::ReturnExceeded { .. } => "RETURN_EXCEEDED",
-            Self::ServiceNotAuthorized => "SERVICE_NOT_AUTHORIZED",
-            Self::ScoreRefused => "SCORE_REFUSED",
-            Self::TooManyServiceOrders => "TOO_MANY_SERVICE_ORDERS",
-            Self::PaymentDeclined => "PAYMENT_DECLINED",
-            Self::ServiceNotFound => "SERVICE_NOT_FOUND",
-            Self::ServiceExists => "SERVICE_EXISTS",
-            Self::ServiceUnavailable { .. } => "SERVICE_UNAVAILABLE",
-            Self::ServiceStageConflict { .. } => "SERVICE_STAGE_CONFLICT",
-            Self::CustomerNotInRelease => "CUSTOMER_NOT_IN_RELEASE",
-            Self::ServiceBreakerOpen { .. } => "SERVICE_BREAKER_OPEN",
-            Self::RiskCapExceeded { .. } => "RISK_CAP_EXCEEDED",
-            Self::LicenceMissing => "LICENCE_MISSING",
-            Self::SandboxGateNotMet { .. } => "SANDBOX_GATE_NOT_MET",
-            Self::GrayGateNotMet { .. } => "GRAY_GATE_NOT_MET",
-            Self::BreakerNotConfigured => "BREAKER_NOT_CONFIGURED",
-            Self::CardVerificationNeeded => "CARD_VERIFICATION_NEEDED",
-            Self::HolderNameMismatch => "HOLDER_NAME_MISMATCH",
-            Self::VerificationCodeWrong { .. } => "VERIFICATION_CODE_WRONG",
-            Self::VerificationExpired => "VERIFICATION_EXPIRED",
-            Self::TooManyVerifications { .. } => "TOO_MANY_VERIFICATIONS",
-            Self::PlanTimeOutOfRange { .. } => "PLAN_TIME_OUT_OF_RANGE",
-            Self::NoClosureNotice => "NO_CLOSURE_NOTICE",
-            Self::ClosureUnderWay => "CLOSURE_UNDER_WAY",
-            Self::AlreadyObjected => "ALREADY_OBJECTED",
-            Self::NoObjection => "NO_OBJECTION",
-            Self::CreditProductNotFound => "CREDIT_PRODUCT_NOT_FOUND",
-            Self::CreditLimitExceeded { .. } => "CREDIT_LIMIT_EXCEEDED",
-            Self::CreditSuspended => "CREDIT_SUSPENDED",
-            Self::CreditFrozen => "CREDIT_FROZEN",
-            Self::CreditClosed => "CREDIT_CLOSED",
-            Self::ExposureCapExceeded { .. } => "EXPOSURE_CAP_EXCEEDED",
-            Self::CostCapExceeded => "COST_CAP_EXCEEDED",
-            Self::CreditNotOffered => "CREDIT_NOT_OFFERED",
-            Self::CreditOutOfRange { .. } => "CREDIT_OUT_OF_RANGE",
-            Self::PlanNotFound => "PLAN_NOT_FOUND",
-            Self::NotOverdue => "NOT_OVERDUE",
-            Self::NotCancellable => "NOT_CANCELLABLE",
-            Self::NoEligibleDebt => "NO_ELIGIBLE_DEBT",
-            Self::TooManyPlans => "TOO_MANY_PLANS",
-            Self::TooManyPending => "TOO_MANY_PENDING",
-            Self::QuoteExpired { .. } => "QUOTE_EXPIRED",
-            Self::CardRepaymentNotFound => "CARD_REPAYMENT_NOT_FOUND",
-            Self::AlreadyBounced => "ALREADY_BOUNCED",
-            Self::ScoreNotOpened => "SCORE_NOT_OPENED",
-            Self::ScoreExists => "SCORE_EXISTS",
-            Self::ScoreNameNeeded => "SCORE_NAME_NEEDED",
-            Self::ScoreFaceNeeded => "SCORE_FACE_NEEDED",
-            Self::ScoreCardNeeded => "SCORE_CARD_NEEDED",
-            Self::GuardianConsentNeeded { .. } => "GUARDIAN_CONSENT_NEEDED",
-            Self::AlreadyBlacklisted => "ALREADY_BLACKLISTED",
-            Self::IncidentNotFound { .. } => "INCIDENT_NOT_FOUND",
-            Self::AppealOpen { .. } => "APPEAL_OPEN",
-            Self::AppealNotOpen { .. } => "APPEAL_NOT_OPEN",
-            Self::AppealFinal { .. } => "APPEAL_FINAL",
-            Self::TooManyAppeals => "TOO_MANY_APPEALS",
-        }
     }
 }

@@ -177,20 +177,17 @@ fn check_world(golden: &mut Golden) {
     assert_eq!(kinds, "afhjopr", "every kind of page and record was there");
 }
 
-/// Every number that a rejection can have in an old volume is one of the samples, and no sample is missing.
 #[test]
 fn every_rejection_is_among_the_samples() {
-    let mut seen = 0;
-    for number in 0..=250 {
-        let mut bytes = vec![0; 64];
-        bytes[0] = number;
-        if take_cold::<Rejection>(&bytes).is_ok() {
-            seen += 1;
-        }
+    macro_rules! codes {
+        ($(($code:literal $($_rest:tt)*) $_number:literal $_name:ident $({ $($_field:tt)* })?;)*) => {
+            [$($code),*]
+        };
     }
-    assert_eq!(seen, rejections().len());
-    let codes: std::collections::BTreeSet<_> = rejections().iter().map(Rejection::code).collect();
-    assert_eq!(codes.len(), seen, "codes are unique");
+    let codes: Vec<_> = rejections().iter().map(Rejection::code).collect();
+    assert_eq!(codes, ledger::with_rejections!(codes));
+    let unique: std::collections::BTreeSet<_> = codes.iter().collect();
+    assert_eq!(unique.len(), codes.len(), "codes are unique");
 }
 
 /// The image that the first release wrote. It must load for ever, and its volume must still be understood.

@@ -255,78 +255,35 @@ pub(crate) fn request(command: Command) -> Request {
     Request { key, tenant: TenantId(0x0a0b_0c0d), command }
 }
 
-/// Every rejection, in the order of their numbers.
+/// Every rejection, in the order of their stored numbers. The fields are zero, unless there is a sample.
 pub(crate) fn rejections() -> Vec<Rejection> {
-    [level_1_rejections(), level_2::rejections()].concat()
+    let samples = [level_1_rejections(), level_2::rejections()].concat();
+    let of_number = |number: u32| {
+        let mut bytes = Vec::new();
+        ledger::codec::put_cold(&(number, [0_u8; 32]), &mut bytes);
+        let (zeroed, _) = ledger::codec::take_cold::<Rejection>(&bytes).ok()?;
+        Some(samples.iter().copied().find(|it| it.code() == zeroed.code()).unwrap_or(zeroed))
+    };
+    (0..).map_while(of_number).collect()
 }
 
 fn level_1_rejections() -> Vec<Rejection> {
     vec![
-        Rejection::InvalidAmount,
-        Rejection::UnknownCurrency,
-        Rejection::AccountNotFound,
-        Rejection::AccountExists,
-        Rejection::AccountClosed,
-        Rejection::AccountFrozen,
-        Rejection::SameAccount,
-        Rejection::CurrencyMismatch,
         Rejection::Insufficient { available: 250, requested: 1_000_000_000_000_000 },
-        Rejection::BalanceLimit,
-        Rejection::LegsTooFar,
-        Rejection::HoldNotFound,
-        Rejection::HoldExists,
-        Rejection::HoldEnded,
         Rejection::HoldExceeded { remaining: 251, requested: 65_536 },
-        Rejection::TooManyHolds,
-        Rejection::TransferNotFound,
-        Rejection::AlreadyReversed,
-        Rejection::NotReversible,
-        Rejection::TransferTooOld,
-        Rejection::KeyReused,
         Rejection::KeyTooOld { cut_off: Time(1_767_225_600_000) },
-        Rejection::CloseBlocked,
-        Rejection::NotFrozen,
-        Rejection::InvalidCommand,
         Rejection::Returned { why: Refusal::AccountClosed, legs: 5 },
         Rejection::TableTooSoon { earliest: Time(1_767_225_600_000) },
-        Rejection::NameTaken,
-        Rejection::RecordNotFound,
-        Rejection::DirectoryFull,
         Rejection::LevelNotReady { level: 2, node: 251 },
-        Rejection::OrderNotFound,
-        Rejection::OrderExists,
-        Rejection::OrderNotPayable,
-        Rejection::EnvelopeEmpty,
-        Rejection::EnvelopeExpired,
-        Rejection::EnvelopeForOthers,
-        Rejection::EnvelopeIndivisible,
-        Rejection::OfferEnded,
-        Rejection::OfferForAnother,
         Rejection::LimitExceeded { left: 5_000_000, limit: Limit::Day },
         Rejection::RefundExceeded { left: 4_000, requested: 6_000 },
-        Rejection::TooManyRefunds,
-        Rejection::RefundTooLate,
         Rejection::ShareCapExceeded { left: 1, requested: 3_000 },
-        Rejection::TooManyShares,
-        Rejection::SharingFinished,
-        Rejection::ChargeUnpaid,
-        Rejection::ChargePaid,
-        Rejection::CardNotFound,
-        Rejection::TooManyCards,
-        Rejection::RiskDenied,
         Rejection::PasswordWrong { left: 4 },
         Rejection::PasswordLocked { until: Time(1_767_225_600_000) },
-        Rejection::PasswordNotSet,
-        Rejection::CodeExpired,
         Rejection::AccountInUse {
             blockers: [Blocker::Balance, Blocker::Unclaimed].into_iter().collect(),
         },
         Rejection::BankMayStillPay { until: Time(1_767_225_600_000) },
-        Rejection::UnclaimedStillOwed,
-        Rejection::TradeNoConflict,
-        Rejection::ChargeClosed,
-        Rejection::OwnerConflict,
-        Rejection::PasswordNeeded,
     ]
 }
 

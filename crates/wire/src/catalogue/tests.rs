@@ -6,15 +6,19 @@ use crate::convert::Refusal;
 use crate::failure::Failure;
 use crate::obstacle::Obstacle;
 use crate::reply::every_rejection;
+use crate::reply::rejections::to_words;
 
-/// The published table: a change here is a change of the contract.
+/// The published table, with each rejection's number in replies: a change here is a change of the contract.
 #[test]
 fn the_catalogue_is_as_published() {
     let mut table = String::new();
     for entry in CATALOGUE {
         let Entry { code, kind, grpc, http, exit, retryable, retry_after_ms, .. } = entry;
         let delay = retry_after_ms.map_or_else(|| "-".to_owned(), |ms| ms.to_string());
-        writeln!(table, "{code} {kind:?} {grpc} {http} {exit} {retryable} {delay}").unwrap();
+        let rejection = every_rejection().find(|rejection| rejection.code() == *code);
+        let number = rejection.map(|it| format!(" {}", to_words(&it).0)).unwrap_or_default();
+        writeln!(table, "{code} {kind:?} {grpc} {http} {exit} {retryable} {delay}{number}")
+            .unwrap();
     }
     let golden = include_str!("../../tests/golden/catalogue.txt");
     assert_eq!(table, golden, "tests/golden/catalogue.txt says otherwise");

@@ -1,0 +1,45 @@
+//! Turns the catalogue of rejections into code.
+
+/// Declares the enum, its released copy, its `code` method, and `with_rejections!` for the crates above.
+macro_rules! rejections {
+    (
+        $(#[$($attribute:tt)*])*
+        pub enum $name:ident, released as $released:ident $($($added:ident)? {$(
+            #[code($code:literal, $number:literal, $class:ident)]
+            #[$($error:tt)*]
+            #[action($action:literal)]
+            $variant:ident $({ $($(#[$($field_doc:tt)*])* $field:ident: $type:ident,)* })?,
+        )*})*
+    ) => {
+        $crate::model::released::growing_enum! {
+            $(#[$($attribute)*])*
+            pub enum $name, released as $released $($($added)? {$(
+                #[doc = $action]
+                #[$($error)*]
+                $variant $({ $($(#[$($field_doc)*])* $field: $type,)* })?,
+            )*})*
+        }
+
+        impl $name {
+            /// The public error code. It never changes.
+            #[must_use]
+            pub const fn code(&self) -> &'static str {
+                match self {
+                    $($(Self::$variant { .. } => $code,)*)*
+                }
+            }
+        }
+
+        /// Calls a macro with a row for each rejection: `(code, class, action) number Variant { fields };`.
+        #[macro_export]
+        macro_rules! with_rejections {
+            ($callback:ident) => {
+                $callback! {
+                    $($(($code, $class, $action) $number $variant $({ $($field),* })?;)*)*
+                }
+            };
+        }
+    };
+}
+
+pub(super) use rejections;
