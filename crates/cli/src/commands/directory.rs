@@ -32,7 +32,7 @@ enum Command {
     /// Raise the feature level by one, permanently
     ///
     /// Every node must run a release that supports the level.
-    #[command(after_help = "Example:\n  paycore directory raise-level 2")]
+    #[command(after_help = "Example:\n  paycore directory raise-level 3")]
     RaiseLevel {
         /// Target feature level
         #[arg(value_name = "LEVEL")]

@@ -20,8 +20,11 @@ pub const LEVEL_FIRST: u32 = 1;
 /// The second feature level. Rules name the level that introduced them, never [`LEVEL_MAX`].
 pub const LEVEL_2: u32 = 2;
 
+/// The third feature level. No rule uses it yet.
+pub const LEVEL_3: u32 = 3;
+
 /// The newest feature level that an ordinary build has.
-const LEVEL_NEWEST: u32 = LEVEL_2;
+const LEVEL_NEWEST: u32 = LEVEL_3;
 
 /// The level of the `next_level` test build, which stands in for a future release.
 #[cfg(next_level)]

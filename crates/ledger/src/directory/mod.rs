@@ -26,7 +26,7 @@ mod state;
 
 #[cfg(next_level)]
 pub use level::LEVEL_NEXT;
-pub use level::{LEVEL_2, LEVEL_FIRST, LEVEL_MAX, LevelUnknown};
+pub use level::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX, LevelUnknown};
 pub use record::{
     ADDRESS_BYTES_MAX, ApiKeyRecord, MEMBERS_MAX, NAME_BYTES_MAX, Name, NodeRecord, Placement,
     Record, TABLE_BYTES_MAX, TenantRecord, is_name,

@@ -9,8 +9,9 @@
 
 use crate::world::{START, World};
 use ledger::directory::{
-    ALIASES_MAX, ALIASES_OF_TENANT_MAX, ApiKeyRecord, LEVEL_FIRST, Name, NodeRecord, Placement,
-    RECORDS_MAX, Record, TABLE_BYTES_MAX, TABLE_NOTICE_MS, TELL_EVERY_MS, TenantRecord,
+    ALIASES_MAX, ALIASES_OF_TENANT_MAX, ApiKeyRecord, LEVEL_2, LEVEL_3, LEVEL_FIRST, Name,
+    NodeRecord, Placement, RECORDS_MAX, Record, TABLE_BYTES_MAX, TABLE_NOTICE_MS, TELL_EVERY_MS,
+    TenantRecord,
 };
 use ledger::{
     AccountId, AccountKind, Answer, Batch, Books, Command, Currency, Key, LEVEL_MAX, LevelUnknown,
@@ -34,6 +35,19 @@ impl Cluster {
         let shards = Shards::new(SHARDS).unwrap();
         let groups = shards.groups().map(|shard| World::of(Books { shard, shards })).collect();
         Self { groups, keys: 0 }
+    }
+
+    /// A cluster whose one node knows every level.
+    fn created_at(level: u32) -> Self {
+        let mut cluster = Self::new();
+        cluster.groups.iter_mut().for_each(|group| group.ledger.start_at_level(level).unwrap());
+        cluster.report(Name::Node(1), node(1, LEVEL_MAX)).unwrap();
+        cluster.settle();
+        cluster
+    }
+
+    fn raise(&mut self, level: u32) -> Result<(), Rejection> {
+        self.direct(Name::Level, Record::Level(level))
     }
 
     fn meta(&mut self) -> &mut World {
@@ -335,6 +349,79 @@ fn the_level_waits_for_every_node() {
     assert_eq!(raise(&mut cluster), Ok(()));
     cluster.settle();
     assert!(cluster.groups.iter().all(|group| group.ledger.directory().level() == 2));
+}
+
+#[test]
+fn level_3_follows_level_2_and_waits_for_every_node() {
+    let mut cluster = Cluster::created_at(LEVEL_FIRST);
+    assert_eq!(cluster.raise(LEVEL_3), Err(Rejection::InvalidCommand), "no level is skipped");
+    cluster.report(Name::Node(2), node(2, LEVEL_2)).unwrap();
+    cluster.raise(LEVEL_2).unwrap();
+    assert_eq!(cluster.raise(LEVEL_3), Err(Rejection::LevelNotReady { level: 3, node: 2 }));
+    cluster.report(Name::Node(2), node(2, LEVEL_3)).unwrap();
+    cluster.raise(LEVEL_3).unwrap();
+    assert_eq!(cluster.raise(LEVEL_2), Err(Rejection::InvalidCommand), "there is no way back");
+}
+
+#[test]
+fn a_shard_that_gets_both_raises_in_one_entry_migrates() {
+    let mut cluster = Cluster::created_at(LEVEL_FIRST);
+    cluster.raise(LEVEL_2).unwrap();
+    cluster.raise(LEVEL_3).unwrap();
+    cluster.settle();
+    let shard = &cluster.groups[0].ledger;
+    assert_eq!(shard.directory().level(), LEVEL_3);
+    assert!(shard.is_backfilling() && shard.is_migrating());
+    assert!(!shard.directory().isolates_tenants(), "an upgraded cluster stays open");
+}
+
+#[test]
+fn the_raise_to_level_3_restarts_neither_a_running_nor_a_finished_migration() {
+    for cursor in [Some(b"h".to_vec()), None] {
+        let mut cluster = Cluster::created_at(LEVEL_FIRST);
+        cluster.raise(LEVEL_2).unwrap();
+        cluster.settle();
+        cluster.pass(1);
+        let step = ledger::BackfillStep { to: cursor.clone(), ..Default::default() };
+        cluster.groups[0].apply(vec![step.request()])[0].outcome.unwrap();
+        let progress =
+            |shard: &World| (shard.ledger.backfill().cloned(), shard.ledger.lists_since());
+        let before = progress(&cluster.groups[0]);
+
+        cluster.raise(LEVEL_3).unwrap();
+        cluster.settle();
+        let shard = &mut cluster.groups[0];
+        shard.checkpoint();
+        assert_eq!(shard.ledger.directory().level(), LEVEL_3);
+        assert_eq!(progress(shard), before);
+        assert_eq!(shard.ledger.are_lists_ready(), cursor.is_none());
+    }
+}
+
+#[test]
+fn a_cluster_that_never_was_at_level_1_migrates_nothing() {
+    for level in [LEVEL_2, LEVEL_3] {
+        let mut cluster = Cluster::created_at(level);
+        cluster.raise(LEVEL_3).unwrap();
+        cluster.settle();
+        let shard = &cluster.groups[0].ledger;
+        assert_eq!(shard.directory().level(), LEVEL_3);
+        assert_eq!((shard.backfill(), shard.lists_since()), (None, None));
+        assert!(shard.are_lists_ready() && shard.directory().isolates_tenants());
+    }
+}
+
+#[test]
+fn no_raise_reopens_the_time_for_initial_tables() {
+    for created in [LEVEL_FIRST, LEVEL_2, LEVEL_3] {
+        let mut cluster = Cluster::created_at(created);
+        let at_once = cluster.direct(table("cards", Time(0)), content("1"));
+        assert_eq!(at_once.is_ok(), created >= LEVEL_2);
+        cluster.pass(10 * 60 * 1_000);
+        (created + 1..=LEVEL_3).for_each(|level| cluster.raise(level).unwrap());
+        let late = cluster.direct(table("payments", Time(0)), content("1"));
+        assert!(matches!(late, Err(Rejection::TableTooSoon { .. })), "{created}: {late:?}");
+    }
 }
 
 #[test]
