@@ -90,7 +90,7 @@ full:
 	$(MAKE) matrix-short
 	$(MAKE) upgrade
 	$(MAKE) membership
-	$(MAKE) instructions
+	$(MAKE) instructions GATEWAY=1
 	$(MAKE) deny
 
 doc:
@@ -149,10 +149,10 @@ membership: next-level
 	PAYCORE_MEMBERSHIP_STEPS=$(STEPS) PAYCORE_NEXT_LEVEL=$(CURDIR)/target/next-level/paycore \
 		$(TEST) --test system -- --ignored --nocapture random_steps
 
-# The instructions that a transfer takes, against the accepted count. ACCEPT=1 keeps the new count; say why in the commit.
+# The instructions that payments take, against the accepted counts. ACCEPT=1 keeps the new counts; say why in the commit.
+# GATEWAY=1 also counts reading and answering a request, which takes much longer to build.
 instructions:
-	cargo build --release -p micro --bin micro
-	bench/micro/count $(if $(ACCEPT),--accept)
+	cargo run --profile count -p micro $(if $(GATEWAY),,--no-default-features) -- $(if $(ACCEPT),accept,check) bench/micro/instructions.txt
 
 # Licences, duplicate versions and advisories. The advisory database is fetched from the network.
 deny:

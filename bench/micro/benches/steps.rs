@@ -11,13 +11,13 @@ use bytes::Bytes;
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use group_commit::{GroupCommit, Limits, Weight};
 use ledger::batch::put_record;
-use ledger::{AccountId, Batch, Decided, Image, Ledger, Request, Shards, posting_filter};
-use micro::{NOW, TRANSFERS_PER_BATCH, bank, records, transfers};
+use ledger::{Batch, Decided, Image, Ledger, Request, Shards};
+use micro::{NOW, TRANSFERS_PER_BATCH, bank, filter_of, records, transfers};
 use shard::{Effect, FrameIn, LeaderState, SessionId};
 use storage::log::{LogWriter, Options, RealDisk, Wal, WriterOptions};
 use storage::store::{
-    Backend, Checkpoints, DiskStore, Files, FilterItem, Interval, LogIndex, LogTimeMs, Parts,
-    RealFiles, Sought, Summary,
+    Backend, Checkpoints, DiskStore, Files, Interval, LogIndex, LogTimeMs, Parts, RealFiles,
+    Summary,
 };
 use tempfile::TempDir;
 
@@ -201,12 +201,6 @@ impl Kept {
         writer.finish(summary).expect("the disk works");
         self.ledger.evict(image.history().number());
     }
-}
-
-fn filter_of(key: &[u8], _value: &[u8]) -> Option<Sought> {
-    let name = key.get(1..17).and_then(|name| name.first_chunk()).copied().unwrap_or_default();
-    let item = FilterItem(posting_filter(AccountId::from_u128(u128::from_be_bytes(name))));
-    Some(Sought { item, made: None })
 }
 
 /// What is written behind the log's back, on the same processors: a checkpoint, and eight volumes merged into one.

@@ -1,11 +1,21 @@
-//! What one transfer costs in each part of the hot path.
+//! What one payment costs in each part of the hot path.
 //!
-//! [`Part`] is the work that only computes, cut where the bytes change hands: a gateway reads what a client sent, a replica
-//! applies what the log has, a gateway writes the answers. `main.rs` does one part for callgrind to count, `count` compares
-//! the counts with those that were accepted, and `benches/steps.rs` measures the steps by the clock.
+//! Time on a shared machine varies too much to show a loss of 5 %, but the number of instructions does not. Each of the
+//! `workloads` runs in its own process under `callgrind`, and `accepted` compares the counts with `instructions.txt`.
+//! `benches/steps.rs` measures by the clock.
 
-mod parts;
+mod accepted;
+mod callgrind;
+mod cluster;
+#[cfg(feature = "gateway")]
+mod gateway;
+mod history;
 mod work;
+mod workloads;
 
-pub use parts::Part;
-pub use work::{NOW, TRANSFERS_PER_BATCH, bank, frame, records, replies, transfers};
+pub use accepted::{accept, compare};
+pub use callgrind::{Counts, count_all};
+pub use cluster::bank;
+pub use history::filter_of;
+pub use work::{NOW, TRANSFERS_PER_BATCH, records, transfers};
+pub use workloads::WORKLOADS;

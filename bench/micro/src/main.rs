@@ -1,25 +1,37 @@
-//! Does one part of the hot path, and says for how many transfers: `micro PART`, under callgrind.
+//! `micro check FILE` counts instructions and compares them with a file, and `micro accept FILE` updates the file.
+//! `micro run WORKLOAD` runs one workload, for callgrind or a profiler.
 
-use std::io::Write;
+use std::error::Error;
+use std::process::ExitCode;
+use std::{env, fs, io};
 
-use micro::Part;
+use micro::{WORKLOADS, accept, compare, count_all};
 
 /// As in the binary that is measured.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// 20,000 transfers: what growing costs is spread over them as in a shard that has just begun.
-const BATCHES: u64 = 40;
-
-fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let part: Part = std::env::args().nth(1).unwrap_or_default().parse()?;
-    let transfers = counted(part.prepare(BATCHES));
-    writeln!(std::io::stdout(), "{transfers}")?;
-    Ok(())
+fn main() -> ExitCode {
+    let Err(error) = run() else { return ExitCode::SUCCESS };
+    eprintln!("error: {error}");
+    ExitCode::FAILURE
 }
 
-/// Callgrind counts while this runs, and knows it by its name.
-#[inline(never)]
-fn counted(work: Box<dyn FnOnce() -> u64>) -> u64 {
-    work()
+fn run() -> Result<(), Box<dyn Error>> {
+    let [command, argument] = [1, 2].map(|place| env::args().nth(place).unwrap_or_default());
+    let read = || fs::read_to_string(&argument).map_err(|error| format!("{argument}: {error}"));
+    let workload = WORKLOADS.iter().find(|(name, _)| *name == argument);
+    match (command.as_str(), workload) {
+        ("check", _) => compare(&read()?, &count_all()?, &mut io::stdout())?,
+        ("accept", _) => fs::write(&argument, accept(&read()?, count_all()?)?)?,
+        ("run", Some((_, workload))) => workload(),
+        _ => {
+            let names: Vec<_> = WORKLOADS.iter().map(|(name, _)| *name).collect();
+            let names = names.join(", ");
+            return Err(
+                format!("use `check FILE`, `accept FILE`, or `run` with one of {names}").into()
+            );
+        }
+    }
+    Ok(())
 }

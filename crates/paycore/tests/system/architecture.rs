@@ -97,7 +97,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         ],
     ),
     ("jepsen-tests", &["client"]),
-    ("micro", &["ledger", "wire"]),
+    ("micro", &["ledger", "products", "storage", "wire"]),
 ];
 
 /// What each of these may never pull in, however indirectly: the ledger does no IO (A1), group commit is a leaf.

@@ -1,0 +1,71 @@
+//! Counts instructions with callgrind.
+//!
+//! Callgrind knows two functions by name. It counts only inside `collect`, and writes out and resets its total at each
+//! `end_part`. Preparing the work and checking its result therefore cost nothing.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::io::Write;
+use std::process::Command;
+use std::{env, fs, hint, io};
+
+use crate::workloads::{OPERATIONS, WORKLOADS};
+
+/// Instructions an operation, by part.
+pub type Counts = BTreeMap<String, u64>;
+
+/// Adds the instructions of `work` to the current part. Calls must not nest.
+pub(crate) fn count<T>(work: impl FnOnce() -> T) -> T {
+    let (mut work, mut result) = (Some(work), None);
+    collect(hint::black_box(&mut || result = work.take().map(|work| work())));
+    result.expect("the work ran once")
+}
+
+#[inline(never)]
+fn collect(work: &mut dyn FnMut()) {
+    work();
+    // Prevents a tail call, which would leave this function before the work begins.
+    hint::black_box(());
+}
+
+/// Names what was counted since the last call.
+#[inline(never)]
+pub(crate) fn end_part(name: &str) {
+    writeln!(io::stdout(), "{name}").expect("standard output is open");
+}
+
+/// Runs this program under callgrind, once for each workload.
+///
+/// # Errors
+/// When valgrind is missing, a workload fails, or nothing is counted for a part.
+pub fn count_all() -> Result<Counts, Box<dyn Error>> {
+    let mut counts = Counts::new();
+    for &(workload, _) in WORKLOADS {
+        let dir = tempfile::tempdir()?;
+        let output = Command::new("valgrind")
+            .args(["--quiet", "--tool=callgrind", "--callgrind-out-file=part"])
+            .arg(concat!("--toggle-collect=", module_path!(), "::collect"))
+            .arg(concat!("--dump-before=", module_path!(), "::end_part"))
+            .arg(env::current_exe()?)
+            .args(["run", workload])
+            // Otherwise the allocator returns memory by the clock.
+            .env("MIMALLOC_PURGE_DELAY", "-1")
+            .current_dir(&dir)
+            .output()
+            .map_err(|error| format!("cannot run valgrind: {error}"))?;
+        if !output.status.success() {
+            return Err(format!("{workload}: {}", String::from_utf8_lossy(&output.stderr)).into());
+        }
+        for (part, number) in String::from_utf8(output.stdout)?.lines().zip(1_u32..) {
+            let dump = fs::read_to_string(dir.path().join(format!("part.{number}")));
+            let total = dump.ok().and_then(|dump| total(&dump)).filter(|total| *total > OPERATIONS);
+            let total = total.ok_or_else(|| format!("{part}: callgrind counted nothing"))?;
+            counts.insert(part.to_owned(), total / OPERATIONS);
+        }
+    }
+    Ok(counts)
+}
+
+fn total(dump: &str) -> Option<u64> {
+    dump.lines().find_map(|line| line.strip_prefix("totals: "))?.parse().ok()
+}

@@ -1,0 +1,134 @@
+//! The ledgers of a cluster at the newest feature level, with the real products and without Raft.
+
+use std::hint::black_box;
+
+use ledger::{
+    AccountId, AccountKind, Batch, Books, Command, Currency, Decided, Key, LEVEL_MAX, Ledger,
+    Request, Said, Shards, Slot, TenantId,
+};
+use products::Business;
+
+use crate::callgrind::count;
+use crate::work::{ACCOUNTS, NOW, TRANSFERS_PER_BATCH, opening};
+
+/// What has succeeded since counting began.
+#[derive(Debug, Default)]
+pub(crate) struct Tally {
+    /// Requests that were posted in their own entry.
+    pub(crate) local: u64,
+    /// Requests that were posted when another shard answered.
+    pub(crate) remote: u64,
+    /// Shares that envelopes gave.
+    pub(crate) shares: u64,
+}
+
+pub(crate) struct Cluster {
+    shards: Shards,
+    /// The shards, then the meta group.
+    pub(crate) groups: Vec<Ledger>,
+    pub(crate) tally: Tally,
+    is_counting: bool,
+}
+
+/// A single shard in which every account can pay, and its log index.
+#[must_use]
+pub fn bank() -> (Ledger, u64) {
+    let ledger = Cluster::new(1).groups.swap_remove(0);
+    let index = ledger.index();
+    (ledger, index)
+}
+
+impl Cluster {
+    /// A cluster in which all accounts are open.
+    pub(crate) fn new(shards: u16) -> Self {
+        let shards = Shards::new(shards).expect("a few shards");
+        let group = |shard| {
+            let mut ledger = Ledger::new(Books { shard, shards }).with_products(&Business);
+            ledger.start_at_level(LEVEL_MAX).expect("this build's level");
+            ledger
+        };
+        let groups = shards.groups().map(group).collect();
+        let mut cluster = Self { shards, groups, tally: Tally::default(), is_counting: false };
+        cluster.apply(shards.meta(), Vec::new());
+        cluster.submit((0..ACCOUNTS).map(opening));
+        cluster
+    }
+
+    /// Ends the preparation, and drops its history.
+    pub(crate) fn start_counting(&mut self) {
+        for ledger in &mut self.groups {
+            let history = ledger.freeze_history();
+            ledger.evict(history.number());
+        }
+        (self.tally, self.is_counting) = (Tally::default(), true);
+    }
+
+    /// Applies requests in full batches, each on its own shard, and delivers the messages that follow. All must succeed.
+    pub(crate) fn submit(&mut self, requests: impl Iterator<Item = Request>) {
+        let (requests, shards): (Vec<_>, _) = (requests.collect(), self.shards);
+        let batch_len = usize::try_from(TRANSFERS_PER_BATCH).expect("a small number");
+        for shard in 0..shards.count() {
+            let home = |request: &Request| shards.shard(Slot::of(request.command.subject()));
+            let own: Vec<_> = requests.iter().filter(|it| home(it) == shard).cloned().collect();
+            for batch in own.chunks(batch_len) {
+                let decided = self.apply(shard, batch.to_vec());
+                add(&mut self.tally.local, decided.answers.iter().filter_map(Said::now).count());
+                while shards.groups().any(|from| shards.groups().any(|to| self.deliver(from, to))) {
+                }
+            }
+        }
+    }
+
+    /// The sum of all balances of a kind.
+    pub(crate) fn total(&self, kind: AccountKind) -> i128 {
+        self.groups.iter().filter_map(|ledger| ledger.totals().get(&(Currency::CNY, kind))).sum()
+    }
+
+    /// Returns whether there were messages.
+    fn deliver(&mut self, from: u16, to: u16) -> bool {
+        let (after, acked) = (self.group(to).inbox(from), self.group(from).inbox(to));
+        let books = AccountId::from_u128(0);
+        let requests = self.group(from).outbox(to, after).map(|next| {
+            let message = Some((next.number, next.message));
+            let command = Command::Deliver { books, from, acked, message };
+            Request { key: Key::from_u128(0), tenant: TenantId(0), command }
+        });
+        let requests: Vec<_> = requests.collect();
+        if requests.is_empty() {
+            return false;
+        }
+        self.apply(to, requests);
+        true
+    }
+
+    fn apply(&mut self, group: u16, requests: Vec<Request>) -> Decided {
+        let (is_counting, ledger) = (self.is_counting, self.group(group));
+        let batch = Batch::new(NOW.plus_ms(ledger.index()), requests).expect("a small batch");
+        let entry = batch.encode().expect("short records");
+        let mut apply = || apply_entry(ledger, &entry);
+        let decided = if is_counting { count(apply) } else { apply() };
+        for answer in decided.answers.iter().filter_map(Said::now) {
+            assert!(answer.outcome.is_ok() && !answer.replayed, "{answer:?}");
+        }
+        assert_eq!(decided.finals.iter().find(|(_, outcome)| outcome.is_err()), None);
+        assert_eq!(decided.failed_step, None);
+        add(&mut self.tally.remote, decided.finals.len());
+        add(&mut self.tally.shares, decided.shares.len());
+        decided
+    }
+
+    fn group(&mut self, group: u16) -> &mut Ledger {
+        self.groups.get_mut(usize::from(group)).expect("a group of this cluster")
+    }
+}
+
+/// What a replica does with a committed entry. All keys and orders are new, so no volume is read.
+fn apply_entry(ledger: &mut Ledger, entry: &[u8]) -> Decided {
+    let batch = Batch::decode(entry).expect("it was encoded just now");
+    ledger.missing_among(&batch, |scoped| scoped.key.time().is_none(), |name| _ = black_box(name));
+    ledger.apply(ledger.index().saturating_add(1), &batch, &ledger.begin_fetch())
+}
+
+const fn add(sum: &mut u64, count: usize) {
+    *sum = sum.saturating_add(count as u64);
+}
