@@ -172,30 +172,7 @@ async fn read(
                 .await
                 .map(|posted| Answer::Lookup(done(&posted)))
         }
-        Call::Transfer { .. }
-        | Call::Hold { .. }
-        | Call::Post { .. }
-        | Call::Void { .. }
-        | Call::Freeze { .. }
-        | Call::Unfreeze { .. }
-        | Call::Envelope { .. }
-        | Call::Grab { .. }
-        | Call::Charge { .. }
-        | Call::Pay { .. }
-        | Call::Close { .. }
-        | Call::Refund { .. }
-        | Call::Share { .. }
-        | Call::ReturnShare { .. }
-        | Call::Settle { .. }
-        | Call::Repay { .. }
-        | Call::Offer { .. }
-        | Call::Accept { .. }
-        | Call::ReturnOffer { .. }
-        | Call::Move { .. }
-        | Call::Collect { .. }
-        | Call::Guess { .. }
-        | Call::Buy { .. }
-        | Call::Spend { .. } => anyhow::bail!("a change has a request"),
+        _ => anyhow::bail!("a change has a request"),
     })
 }
 
@@ -246,20 +223,7 @@ fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
         Call::Move { .. } => Answer::Move(posted),
         Call::Collect { .. } => Answer::Collect(posted),
         Call::Guess { .. } => Answer::Guess(posted),
-        Call::Transfer { .. }
-        | Call::Lookup { .. }
-        | Call::Read { .. }
-        | Call::ReadStale { .. }
-        | Call::ReadHold { .. }
-        | Call::ReadEnvelope { .. }
-        | Call::ReadCharge { .. }
-        | Call::ReadRepayment { .. }
-        | Call::ReadOffer { .. }
-        | Call::ReadLine { .. }
-        | Call::ReadCustomer { .. }
-        | Call::ReadBank
-        | Call::Statement { .. }
-        | Call::ReadAll => Answer::Transfer(posted),
+        _ => Answer::Transfer(posted),
     };
     (End::Ok(answer), String::new())
 }
@@ -316,20 +280,7 @@ fn subject(book: &Book, call: Option<&Call>) -> anyhow::Result<(Subject, Operati
         Call::Spend { .. } | Call::Move { .. } | Call::Collect { .. } => {
             anyhow::bail!("its payer's statement says whether it was paid")
         }
-        Call::Guess { .. }
-        | Call::Lookup { .. }
-        | Call::Read { .. }
-        | Call::ReadStale { .. }
-        | Call::ReadHold { .. }
-        | Call::ReadEnvelope { .. }
-        | Call::ReadCharge { .. }
-        | Call::ReadRepayment { .. }
-        | Call::ReadOffer { .. }
-        | Call::ReadLine { .. }
-        | Call::ReadCustomer { .. }
-        | Call::ReadBank
-        | Call::Statement { .. }
-        | Call::ReadAll => anyhow::bail!("a read has no key"),
+        _ => anyhow::bail!("a read has no key"),
     })
 }
 

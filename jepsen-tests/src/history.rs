@@ -169,41 +169,7 @@ impl Call {
                 let (from, to) = holds.get(hold.as_str())?;
                 Some((from, to, *amount))
             }
-            Self::Hold { .. }
-            | Self::Void { .. }
-            | Self::Freeze { .. }
-            | Self::Unfreeze { .. }
-            | Self::Envelope { .. }
-            | Self::Grab { .. }
-            | Self::Charge { .. }
-            | Self::Pay { .. }
-            | Self::Close { .. }
-            | Self::Refund { .. }
-            | Self::Share { .. }
-            | Self::ReturnShare { .. }
-            | Self::Settle { .. }
-            | Self::Repay { .. }
-            | Self::Offer { .. }
-            | Self::Accept { .. }
-            | Self::ReturnOffer { .. }
-            | Self::Move { .. }
-            | Self::Collect { .. }
-            | Self::Guess { .. }
-            | Self::Buy { .. }
-            | Self::Spend { is_scanned: true, .. }
-            | Self::Lookup { .. }
-            | Self::Read { .. }
-            | Self::ReadStale { .. }
-            | Self::ReadHold { .. }
-            | Self::ReadEnvelope { .. }
-            | Self::ReadCharge { .. }
-            | Self::ReadRepayment { .. }
-            | Self::ReadOffer { .. }
-            | Self::ReadLine { .. }
-            | Self::ReadCustomer { .. }
-            | Self::ReadBank
-            | Self::Statement { .. }
-            | Self::ReadAll => None,
+            _ => None,
         }
     }
 }

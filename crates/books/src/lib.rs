@@ -11,6 +11,11 @@
 //!
 //! The crate does no IO: records come through a [`Source`]. `docs/books.md` specifies the format.
 
+#![warn(
+    clippy::wildcard_enum_match_arm,
+    reason = "a new variant must be decided wherever money is"
+)]
+
 mod balances;
 mod convert;
 mod export;

@@ -7,6 +7,11 @@
 //! What it allows carries the verdict into the log ([`ledger::Command::Allow`]), where it becomes an event about the order. What it lets wait is
 //! noted there before its caller hears of it ([`ledger::Command::Defer`]).
 
+#![warn(
+    clippy::wildcard_enum_match_arm,
+    reason = "a new variant must be decided wherever money is"
+)]
+
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;

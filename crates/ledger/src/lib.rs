@@ -39,6 +39,11 @@
 //! | [`directory`] | Cluster metadata and the feature level |
 //! | `query` | Reads, and the indexes behind lists |
 
+#![warn(
+    clippy::wildcard_enum_match_arm,
+    reason = "a new variant must be decided wherever money is"
+)]
+
 mod accounts;
 mod apply;
 mod audit;

@@ -6,6 +6,11 @@
 //! Amounts are whole minor units and rates whole parts per million, so that every replica rounds alike. Decimals are
 //! read at the edge and must be exact there.
 
+#![warn(
+    clippy::wildcard_enum_match_arm,
+    reason = "a new variant must be decided wherever money is"
+)]
+
 mod appended;
 pub mod bank;
 pub mod bookmark;

@@ -379,31 +379,7 @@ impl Client {
         let credit = match command {
             Command::Transfer { credit, .. } => Some(*credit),
             Command::MultiTransfer { legs, .. } => legs.first().map(|leg| leg.credit),
-            Command::Open { .. }
-            | Command::Freeze { .. }
-            | Command::Unfreeze { .. }
-            | Command::Close { .. }
-            | Command::Hold { .. }
-            | Command::Post { .. }
-            | Command::Void { .. }
-            | Command::Reverse { .. }
-            | Command::ForgetKeys { .. }
-            | Command::Deliver { .. }
-            | Command::Cut { .. }
-            | Command::Audit { .. }
-            | Command::Direct { .. }
-            | Command::Backfill { .. }
-            | Command::Report { .. }
-            | Command::WholeCut { .. }
-            | Command::StateCut { .. }
-            | Command::Make { .. }
-            | Command::Act { .. }
-            | Command::Deny { .. }
-            | Command::Allow(_)
-            | Command::Attached(_)
-            | Command::SetMetadata { .. }
-            | Command::OperatorFreeze { .. }
-            | Command::Defer(_) => None,
+            _ => None,
         };
         let Some(credit) = credit else { return };
         let undo = self.request(accounts::reverse(credit, posted.transfer));

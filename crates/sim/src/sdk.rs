@@ -114,26 +114,7 @@ fn wanted(request: &Request) -> client::Request {
             let receiver = products::envelope::receiver(action).expect("a claim has a receiver");
             client::Request::claim_envelope((*order).into(), receiver)
         }
-        Command::Open { .. }
-        | Command::Freeze { .. }
-        | Command::Unfreeze { .. }
-        | Command::Close { .. }
-        | Command::ForgetKeys { .. }
-        | Command::Deliver { .. }
-        | Command::Cut { .. }
-        | Command::Audit { .. }
-        | Command::Direct { .. }
-        | Command::Backfill { .. }
-        | Command::Report { .. }
-        | Command::WholeCut { .. }
-        | Command::StateCut { .. }
-        | Command::Make { .. }
-        | Command::Deny { .. }
-        | Command::Allow(_)
-        | Command::Attached(_)
-        | Command::SetMetadata { .. }
-        | Command::OperatorFreeze { .. }
-        | Command::Defer(_) => unreachable!("no client works with {request:?}"),
+        _ => unreachable!("no client works with {request:?}"),
     };
     wanted.with_key(format!("{:032x}", request.key.to_u128()))
 }

@@ -3,6 +3,11 @@
 //! A failure is either *not proposed* (no log holds the request) or *outcome unknown* (one may). Nothing is ever in
 //! between: [`Failure::is_unknown`] is what decides whether a caller may forget the request.
 
+#![warn(
+    clippy::wildcard_enum_match_arm,
+    reason = "a new variant must be decided wherever money is"
+)]
+
 use crate::catalogue;
 
 /// Why an attempt brought no outcome. Each variant says what its reader can do about it.

@@ -122,34 +122,7 @@ impl Book {
                 Request::accept_offer(self.offer(offer)?, self.account(user)?)
             }
             Call::ReturnOffer { offer, .. } => Request::return_offer(self.offer(offer)?),
-            Call::Envelope { .. }
-            | Call::Charge { .. }
-            | Call::Pay { .. }
-            | Call::Close { .. }
-            | Call::Refund { .. }
-            | Call::Share { .. }
-            | Call::ReturnShare { .. }
-            | Call::Settle { .. }
-            | Call::Repay { .. }
-            | Call::Offer { .. }
-            | Call::Buy { .. }
-            | Call::Spend { .. }
-            | Call::Move { .. }
-            | Call::Collect { .. }
-            | Call::Guess { .. }
-            | Call::Lookup { .. }
-            | Call::Read { .. }
-            | Call::ReadStale { .. }
-            | Call::ReadHold { .. }
-            | Call::ReadEnvelope { .. }
-            | Call::ReadCharge { .. }
-            | Call::ReadRepayment { .. }
-            | Call::ReadOffer { .. }
-            | Call::ReadLine { .. }
-            | Call::ReadCustomer { .. }
-            | Call::ReadBank
-            | Call::Statement { .. }
-            | Call::ReadAll => return Ok(None),
+            _ => return Ok(None),
         };
         let key = call.id().map(|id| self.key(id)).context("a change has a key")?;
         Ok(Some(request.with_key(key)))

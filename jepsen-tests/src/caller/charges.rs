@@ -36,36 +36,7 @@ impl Book {
                 ChargeRequest::return_share(self.charge(charge)?, partner, money(*amount)?)
             }
             Call::Settle { charge, .. } => ChargeRequest::settle(self.charge(charge)?),
-            Call::Transfer { .. }
-            | Call::Hold { .. }
-            | Call::Post { .. }
-            | Call::Void { .. }
-            | Call::Freeze { .. }
-            | Call::Unfreeze { .. }
-            | Call::Envelope { .. }
-            | Call::Grab { .. }
-            | Call::Repay { .. }
-            | Call::Offer { .. }
-            | Call::Accept { .. }
-            | Call::ReturnOffer { .. }
-            | Call::Move { .. }
-            | Call::Collect { .. }
-            | Call::Guess { .. }
-            | Call::Buy { .. }
-            | Call::Spend { .. }
-            | Call::Lookup { .. }
-            | Call::Read { .. }
-            | Call::ReadStale { .. }
-            | Call::ReadHold { .. }
-            | Call::ReadEnvelope { .. }
-            | Call::ReadCharge { .. }
-            | Call::ReadRepayment { .. }
-            | Call::ReadOffer { .. }
-            | Call::ReadLine { .. }
-            | Call::ReadCustomer { .. }
-            | Call::ReadBank
-            | Call::Statement { .. }
-            | Call::ReadAll => return Ok(None),
+            _ => return Ok(None),
         };
         let key = call.id().map(|id| self.key(id)).context("a change has a key")?;
         Ok(Some(request.with_key(key)))

@@ -137,36 +137,7 @@ fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'
         }
         Call::Close { charge, .. } => (charge, Kind::Close, "", 0),
         Call::Settle { charge, .. } => (charge, Kind::Settle, "", 0),
-        Call::Transfer { .. }
-        | Call::Hold { .. }
-        | Call::Post { .. }
-        | Call::Void { .. }
-        | Call::Freeze { .. }
-        | Call::Unfreeze { .. }
-        | Call::Envelope { .. }
-        | Call::Grab { .. }
-        | Call::Repay { .. }
-        | Call::Offer { .. }
-        | Call::Accept { .. }
-        | Call::ReturnOffer { .. }
-        | Call::Move { .. }
-        | Call::Collect { .. }
-        | Call::Guess { .. }
-        | Call::Buy { .. }
-        | Call::Spend { .. }
-        | Call::Lookup { .. }
-        | Call::Read { .. }
-        | Call::ReadStale { .. }
-        | Call::ReadHold { .. }
-        | Call::ReadEnvelope { .. }
-        | Call::ReadCharge { .. }
-        | Call::ReadRepayment { .. }
-        | Call::ReadOffer { .. }
-        | Call::ReadLine { .. }
-        | Call::ReadCustomer { .. }
-        | Call::ReadBank
-        | Call::Statement { .. }
-        | Call::ReadAll => return,
+        _ => return,
     };
     let began = calls.iter().map(|op| op.began).min().unwrap_or(0);
     let operation = |ended| Operation { kind, id, payer, amount, began, ended };

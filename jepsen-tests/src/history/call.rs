@@ -364,42 +364,7 @@ impl Call {
     pub(crate) fn holder(&self) -> Option<&str> {
         match self {
             Self::Hold { from, .. } => Some(from),
-            Self::Transfer { .. }
-            | Self::Post { .. }
-            | Self::Void { .. }
-            | Self::Freeze { .. }
-            | Self::Unfreeze { .. }
-            | Self::Envelope { .. }
-            | Self::Grab { .. }
-            | Self::Charge { .. }
-            | Self::Pay { .. }
-            | Self::Close { .. }
-            | Self::Refund { .. }
-            | Self::Share { .. }
-            | Self::ReturnShare { .. }
-            | Self::Settle { .. }
-            | Self::Repay { .. }
-            | Self::Offer { .. }
-            | Self::Accept { .. }
-            | Self::ReturnOffer { .. }
-            | Self::Move { .. }
-            | Self::Collect { .. }
-            | Self::Guess { .. }
-            | Self::Buy { .. }
-            | Self::Spend { .. }
-            | Self::Lookup { .. }
-            | Self::Read { .. }
-            | Self::ReadStale { .. }
-            | Self::ReadHold { .. }
-            | Self::ReadEnvelope { .. }
-            | Self::ReadCharge { .. }
-            | Self::ReadRepayment { .. }
-            | Self::ReadOffer { .. }
-            | Self::ReadLine { .. }
-            | Self::ReadCustomer { .. }
-            | Self::ReadBank
-            | Self::Statement { .. }
-            | Self::ReadAll => None,
+            _ => None,
         }
     }
 
@@ -429,20 +394,7 @@ impl Call {
             | Self::Collect { id, .. }
             | Self::Buy { id, .. }
             | Self::Spend { id, .. } => Some(id),
-            Self::Guess { .. }
-            | Self::Lookup { .. }
-            | Self::Read { .. }
-            | Self::ReadStale { .. }
-            | Self::ReadHold { .. }
-            | Self::ReadEnvelope { .. }
-            | Self::ReadCharge { .. }
-            | Self::ReadRepayment { .. }
-            | Self::ReadOffer { .. }
-            | Self::ReadLine { .. }
-            | Self::ReadCustomer { .. }
-            | Self::ReadBank
-            | Self::Statement { .. }
-            | Self::ReadAll => None,
+            _ => None,
         }
     }
 }

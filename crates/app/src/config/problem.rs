@@ -84,7 +84,6 @@ pub(crate) fn key_of(error: &Error) -> Option<String> {
 }
 
 /// Which of several errors' kinds it is, in words.
-#[expect(clippy::wildcard_enum_match_arm, reason = "figment's own words do for all other kinds")]
 fn what(error: &Error, key: Option<&str>) -> String {
     let key = key.unwrap_or("it");
     match &error.kind {

@@ -248,15 +248,7 @@ impl From<StoreError> for Wrong {
             | StoreError::Backend { path, .. }
             | StoreError::StillOpen { path }
             | StoreError::Unsorted { path } => Some(path.clone()),
-            StoreError::TooLong { .. }
-            | StoreError::Newer { .. }
-            | StoreError::Refused { .. }
-            | StoreError::Superseded
-            | StoreError::Busy { .. }
-            | StoreError::Stopped
-            | StoreError::GivenUp
-            | StoreError::Behind { .. }
-            | StoreError::Rebuild { .. } => None,
+            _ => None,
         };
         Self { path, what: error.to_string() }
     }

@@ -167,17 +167,7 @@ fn part(command: &Command) -> Option<Part> {
     match message {
         Message::Pay(_) => Some(Part::Payment),
         Message::Settled { .. } => Some(Part::Answer),
-        Message::Marker(_)
-        | Message::WholeMarker(_)
-        | Message::StateMarker { .. }
-        | Message::Record { .. }
-        | Message::Told(_)
-        | Message::Heard { .. }
-        | Message::Freeze(_)
-        | Message::FreezeConfirmed(_)
-        | Message::Annotation(_)
-        | Message::Order(_)
-        | Message::Notice(_) => None,
+        _ => None,
     }
 }
 

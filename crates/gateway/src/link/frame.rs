@@ -1,5 +1,10 @@
 //! Records on their way together, and whose they are.
 
+#![warn(
+    clippy::wildcard_enum_match_arm,
+    reason = "a new variant must be decided wherever money is"
+)]
+
 use std::sync::Arc;
 
 use bytes::Bytes;

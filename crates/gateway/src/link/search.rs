@@ -94,21 +94,7 @@ impl Search {
         match reply.answer? {
             Answer::Status(status) if status.leads => Some(Said::Leads(node)),
             Answer::Status(status) => status.leader.map(Said::Names),
-            Answer::Account(_)
-            | Answer::Hold(_)
-            | Answer::Outcome(_)
-            | Answer::Statement(_)
-            | Answer::Cut(_)
-            | Answer::Directory(_)
-            | Answer::CutPage(_)
-            | Answer::Order(_)
-            | Answer::Events(_)
-            | Answer::List(_)
-            | Answer::Bucket(_)
-            | Answer::Transfers(_)
-            | Answer::Clock(_)
-            | Answer::Children(_)
-            | Answer::Statements(_) => None,
+            _ => None,
         }
     }
 

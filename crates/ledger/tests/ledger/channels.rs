@@ -6,7 +6,6 @@
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    clippy::wildcard_enum_match_arm,
     reason = "a test that panics has said what it had to say"
 )]
 

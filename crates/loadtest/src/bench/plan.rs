@@ -307,15 +307,7 @@ fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
             return Err(exit::Failure::usage(why));
         }
         Workload::Wallet => None,
-        Workload::TransferUniform
-        | Workload::TransferHot
-        | Workload::TransferSingle
-        | Workload::TransferFlood
-        | Workload::EnvelopeRush
-        | Workload::SpringFestival
-        | Workload::CreditCycle
-        | Workload::PayScore
-        | Workload::Midnight => return Ok(None),
+        _ => return Ok(None),
     };
     if args.cluster.is_some() || args.door.is_some_and(|api| api != Api::Unary) {
         return Err(exit::Failure::usage(
@@ -399,16 +391,7 @@ fn target(args: &Args, settings: &Client) -> Result<Target, exit::Failure> {
         let bank_errors = match args.workload {
             Workload::Repayment | Workload::Wallet => Some(args.bank_errors),
             Workload::Midnight => Some(0),
-            Workload::TransferUniform
-            | Workload::TransferHot
-            | Workload::TransferSingle
-            | Workload::TransferFlood
-            | Workload::EnvelopeRush
-            | Workload::SpringFestival
-            | Workload::Checkout
-            | Workload::CreditCycle
-            | Workload::PayScore
-            | Workload::Offer => None,
+            _ => None,
         };
         let nodes = args.spawn.unwrap_or(3);
         return Ok(Target::Spawn { nodes, store: args.store, bank_errors });

@@ -47,7 +47,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     ("sim", "access client consensus gateway ledger products runtime shard storage wire"),
     ("jepsen-tests", "client"),
-    ("micro", "ledger wire"),
+    ("micro", "ledger products storage wire"),
 ];
 
 /// What each of these may never pull in, however indirectly: the ledger does no IO (A1), group commit is a leaf.

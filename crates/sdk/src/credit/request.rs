@@ -291,15 +291,7 @@ impl CreditRequest {
             Request::Settle(it) => (Quoted::Settle, it.name, None, None),
             Request::Prepay(it) => (Quoted::Prepay, it.name, it.amount, None),
             Request::Restructure(it) => (Quoted::Restructure, it.name, it.waiver, it.instalments),
-            Request::Open(_)
-            | Request::SetLimit(_)
-            | Request::SetFrozen(_)
-            | Request::SetAutopay(_)
-            | Request::Close(_)
-            | Request::CancelDraw(_)
-            | Request::Bounce(_)
-            | Request::Accelerate(_)
-            | Request::WriteOff(_) => return v1::GetCreditQuoteRequest::default(),
+            _ => return v1::GetCreditQuoteRequest::default(),
         };
         let (line, plan) = name.rsplit_once("/plans/").unwrap_or((&name, ""));
         v1::GetCreditQuoteRequest {

@@ -25,28 +25,7 @@ impl Nemesis {
             Fault::GatewayCut => self.cut_gateway().await,
             Fault::SessionBreak => self.break_lines(),
             // These are the machines'.
-            Fault::Kill
-            | Fault::Power
-            | Fault::Blackout
-            | Fault::Pause
-            | Fault::FailedWrite
-            | Fault::FailedSync
-            | Fault::FailedCheckpoint
-            | Fault::FullDisk
-            | Fault::Flip
-            | Fault::RottenCheckpoint
-            | Fault::StaleDisk
-            | Fault::LostDisk
-            | Fault::LostEnd
-            | Fault::Jump
-            | Fault::Drift
-            | Fault::Join
-            | Fault::Move
-            | Fault::Leave
-            | Fault::Lead
-            | Fault::GatewayKill
-            | Fault::GatewayPause
-            | Fault::GatewayDrain => {}
+            _ => {}
         }
     }
 

@@ -140,14 +140,7 @@ impl StoreError {
             | Self::StillOpen { path }
             | Self::Unsorted { path } => Some(path),
             Self::Rebuild { why, .. } => why.path(),
-            Self::TooLong { .. }
-            | Self::Refused { .. }
-            | Self::Newer { .. }
-            | Self::Superseded
-            | Self::Busy { .. }
-            | Self::Stopped
-            | Self::GivenUp
-            | Self::Behind { .. } => None,
+            _ => None,
         }
     }
 

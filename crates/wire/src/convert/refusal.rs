@@ -178,21 +178,7 @@ impl Refusal {
                 field: Cow::Borrowed("page_token"),
                 description: Cow::Borrowed("is not valid here; use the previous page's value"),
             }],
-            Self::OutcomeNotFound
-            | Self::AliasNotFound(_)
-            | Self::TableNotFound
-            | Self::BalanceUnrepresentable
-            | Self::Unauthenticated(_)
-            | Self::PermissionDenied(_)
-            | Self::KeysAbsent
-            | Self::NotConfigured(_)
-            | Self::TestClockAbsent
-            | Self::DemoOnly
-            | Self::RouteNotFound
-            | Self::MethodNotAllowed
-            | Self::BodyTooLarge(_)
-            | Self::DirectoryUnread
-            | Self::MediaTypeUnsupported => Vec::new(),
+            _ => Vec::new(),
         }
     }
 

@@ -330,42 +330,7 @@ impl Story {
         self.events.push(Event::Info { process, time, index, f, error });
         match answer {
             Answer::Post(done) => done.transfer,
-            Answer::Transfer(_)
-            | Answer::Hold(_)
-            | Answer::Void(_)
-            | Answer::Freeze(_)
-            | Answer::Unfreeze(_)
-            | Answer::Envelope(_)
-            | Answer::Grab(_)
-            | Answer::Charge(_)
-            | Answer::Pay(_)
-            | Answer::Close(_)
-            | Answer::Refund(_)
-            | Answer::Share(_)
-            | Answer::ReturnShare(_)
-            | Answer::Settle(_)
-            | Answer::Repay(_)
-            | Answer::Offer(_)
-            | Answer::Accept(_)
-            | Answer::ReturnOffer(_)
-            | Answer::Buy(_)
-            | Answer::Spend(_)
-            | Answer::Move(_)
-            | Answer::Collect(_)
-            | Answer::Guess(_)
-            | Answer::Lookup(_)
-            | Answer::Read(_)
-            | Answer::ReadStale(_)
-            | Answer::ReadHold(_)
-            | Answer::ReadEnvelope(_)
-            | Answer::ReadCharge(_)
-            | Answer::ReadRepayment(_)
-            | Answer::ReadOffer(_)
-            | Answer::ReadLine(_)
-            | Answer::ReadCustomer(_)
-            | Answer::ReadBank(_)
-            | Answer::Statement(_)
-            | Answer::ReadAll(_) => String::new(),
+            _ => String::new(),
         }
     }
 

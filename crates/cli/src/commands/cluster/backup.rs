@@ -179,20 +179,7 @@ fn not_written(folder: &Path, error: &StoreError) -> Failure {
     let what = format!("{}: {error}", folder.display());
     match error {
         StoreError::Refused { .. } => Failure::coded("CUT_GONE", what),
-        StoreError::Io { .. }
-        | StoreError::Corrupt { .. }
-        | StoreError::Version { .. }
-        | StoreError::Newer { .. }
-        | StoreError::Backend { .. }
-        | StoreError::StillOpen { .. }
-        | StoreError::TooLong { .. }
-        | StoreError::Unsorted { .. }
-        | StoreError::Superseded
-        | StoreError::Busy { .. }
-        | StoreError::Stopped
-        | StoreError::GivenUp
-        | StoreError::Behind { .. }
-        | StoreError::Rebuild { .. } => Failure::new(app::exit::IO, what),
+        _ => Failure::new(app::exit::IO, what),
     }
 }
 

@@ -626,19 +626,7 @@ fn for_charge(ask: &Ask) -> Single {
                 .map(|share| json!({ "account": share.account, "units_minor": share.units_minor }));
             (at(&m.name, "share"), &m.idempotency_key, vec![("shares", shares.collect())])
         }
-        Ask::Do(_)
-        | Ask::All(_)
-        | Ask::Account(_)
-        | Ask::Hold(_)
-        | Ask::Postings(_)
-        | Ask::Outcome(_)
-        | Ask::Send(_)
-        | Ask::Envelope(_)
-        | Ask::Offer(_)
-        | Ask::Offered(_)
-        | Ask::Repay(_)
-        | Ask::Repaid(_)
-        | Ask::Charged(_) => panic!("{ask:?} is about no charge"),
+        _ => panic!("{ask:?} is about no charge"),
     };
     Single { target, key: key.clone(), body: object(fields) }
 }
