@@ -1,5 +1,5 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
-.PHONY: fix lint ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks \
+.PHONY: fix lint format clippy lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks \
 	full doc release dist packages image-context matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
@@ -7,13 +7,13 @@ TEST = cargo test --workspace
 
 # A simulated cluster is all computation, so the simulator is optimised.
 SIMULATED = --features sim/run --config profile.dev.package.paycore-consensus.opt-level=2 \
-	--config profile.dev.package.paycore-gateway.opt-level=1 --config profile.dev.package.sim.opt-level=1
+	--config profile.dev.package.sim.opt-level=1
 
 # Compiles the workspace's own crates as a future release, whose feature level is one higher.
 NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
 
-# The commit of the oldest release. Upgrades from it must always work.
-RELEASED = 314703a
+# The released commits. Upgrades from each must always work.
+RELEASED = 314703a 05af7ef7
 
 # Ignored tests that `make ignored` does not run: those of `make full`, recorders, and one that another test starts.
 NOT_IN_CI = operations:: upgrade:: stored::record:: store::sled::
@@ -22,22 +22,32 @@ fix:
 	cargo fmt --all
 	cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged
 
-# Clippy runs twice: on the tests and the simulator, and on the code as it ships, without failpoints.
-lint:
+lint: format clippy lint-scripts
+
+format:
 	cargo fmt --all --check
+
+# Clippy runs twice: on the tests and the simulator, and on the binary as it ships, without failpoints.
+clippy:
 	cargo clippy --workspace --all-targets --features sim/run -- -D warnings
-	cargo clippy --workspace -- -D warnings
+	cargo clippy -- -D warnings
+
+lint-scripts:
 	.ci/lint-python
 	.ci/lint-javascript
 	bench/run --check
 
 # The ignored tests, or those that TESTS names: failpoints, real disks, real data and third-party tools.
+IGNORED = $(TEST) --no-fail-fast --lib --bins --tests -- --ignored
 ignored:
-	$(TEST) --no-fail-fast --lib --bins --tests -- --ignored $(addprefix --skip ,$(NOT_IN_CI)) $(TESTS)
+ifeq ($(PAYCORE_TEST_DATA),)
+	@$(IGNORED) --list real_data 2> /dev/null | sed -n 's/^\(.*\): test$$/Not run without PAYCORE_TEST_DATA: \1/p'
+endif
+	$(IGNORED) $(addprefix --skip ,$(NOT_IN_CI) $(if $(PAYCORE_TEST_DATA),,real_data)) $(TESTS)
 
 # Kills a process at every step of a cross-shard payment, and of every cluster operation.
 failpoints:
-	$(TEST) --test system -- --ignored failpoints::
+	PAYCORE_FULL=1 $(TEST) --test system -- --ignored failpoints::
 
 simulator:
 	$(TEST) $(SIMULATED) --test seeds --test planted --no-run
@@ -81,6 +91,8 @@ console sdks: planted
 
 # What is too long for CI. Run it before a release; it takes hours.
 full:
+	PAYCORE_FULL=1 $(TEST)
+	PAYCORE_FULL=1 $(MAKE) ignored
 	$(MAKE) doc
 	$(MAKE) release
 	$(MAKE) dist
@@ -101,7 +113,7 @@ release:
 
 # A stripped binary as an archive and as a Debian package, in target/packages.
 dist:
-	CARGO_PROFILE_DIST_DEBUG=false cargo build --profile dist --locked --package paycore
+	cargo build --profile dist --locked --package paycore
 	deploy/package target/dist/paycore target/packages
 
 # Every crate that can be published, as a .crate file. VERIFY=1 also builds each from its file.
@@ -130,18 +142,21 @@ next-level:
 	mkdir -p target/next-level
 	cp target/debug/paycore target/next-level/
 
-released: target/released/paycore
-target/released/paycore:
-	mkdir -p target/released/source
-	git archive $(RELEASED) | tar -x -C target/released/source
-	cd target/released/source && cargo build --locked --bin paycore
-	cp target/released/source/target/debug/paycore $@
+released: $(RELEASED:%=target/released/%/paycore)
+target/released/%/paycore:
+	mkdir -p $(@D)/source
+	git archive $* | tar -x -C $(@D)/source
+	cd $(@D)/source && cargo build --locked --bin paycore
+	cp $(@D)/source/target/debug/paycore $@
 
-# Rolling upgrades under load: from the oldest release to this one, and from this one to the next and back.
+# Rolling upgrades under load: from each release to this one, and from this one to the next and back.
 upgrade: released next-level
 	$(NEXT_LEVEL) $(TEST) --test ledger --test products next_level::
-	PAYCORE_RELEASED=$(CURDIR)/target/released/paycore PAYCORE_NEXT_LEVEL=$(CURDIR)/target/next-level/paycore \
-		$(TEST) --test compatibility --test system -- --ignored --nocapture upgrade::
+	for release in $(RELEASED); do \
+		PAYCORE_RELEASED=$(CURDIR)/target/released/$$release/paycore \
+			$(TEST) --test compatibility -- --ignored --nocapture upgrade:: || exit; \
+	done
+	PAYCORE_NEXT_LEVEL=$(CURDIR)/target/next-level/paycore $(TEST) --test system -- --ignored --nocapture upgrade::
 
 # At least STEPS random cluster operations under load, then an upgrade.
 STEPS ?= 24
