@@ -3,6 +3,7 @@
 pub(crate) mod groups;
 
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use clap::error::ErrorKind;
 use clap::{ColorChoice, CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -18,9 +19,14 @@ use cli::commands::{
     service, service_order, statement, tables, tenants, transfer, unclaimed, wallet, webhook,
 };
 
+/// The release, and the feature levels whose data it opens.
+static VERSION: LazyLock<String> = LazyLock::new(|| {
+    format!("{} (feature levels 1 to {})", env!("CARGO_PKG_VERSION"), ledger::LEVEL_MAX)
+});
+
 /// A replicated double-entry ledger with exactly-once payments
 #[derive(Debug, Parser)]
-#[command(name = "paycore", version)]
+#[command(name = "paycore", version = VERSION.as_str())]
 #[command(subcommand_required = true, arg_required_else_help = true)]
 #[command(after_help = "Example:\n  paycore transfer acc_lin acc_wang 8.88 --currency CNY")]
 pub(crate) struct Cli {

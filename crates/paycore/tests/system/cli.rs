@@ -52,6 +52,13 @@ fn ran(command: &mut Command) -> (i32, String, String) {
 }
 
 #[test]
+fn the_version_names_the_feature_levels() {
+    let (version, newest) = (env!("CARGO_PKG_VERSION"), ledger::LEVEL_MAX);
+    let (_, out, _) = Shell::new().run("--version");
+    assert_eq!(out, format!("paycore {version} (feature levels 1 to {newest})\n"));
+}
+
+#[test]
 fn help_is_data_and_goes_to_stdout() {
     let shell = Shell::new();
     for words in ["--help", "import --help", "config show --help", "--version"] {

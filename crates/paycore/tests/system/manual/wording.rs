@@ -6,8 +6,8 @@ use super::demo::Demo;
 use super::page::{self, HELP, Page, assert_none, root, without_code};
 use crate::support::get;
 
-/// The commit of the release promises.
-const RELEASED: &str = "314703a";
+/// The commits of the release promises.
+const RELEASED: [&str; 2] = ["314703a", "05af7ef"];
 
 /// How many words before and after an avoided word may show that it has its ordinary sense.
 const CONTEXT_WORDS: usize = 6;
@@ -44,7 +44,7 @@ fn no_page_cites_a_commit_or_tells_history() {
     for Page { name, text } in page::all() {
         let words = words(&text);
         for word in words.iter().filter(|word| is_commit(word)) {
-            if !word.starts_with(RELEASED) && !runs.iter().any(|run| run.contains(&word[..7])) {
+            if !RELEASED.contains(&&word[..7]) && !runs.iter().any(|run| run.contains(&word[..7])) {
                 problems.push(format!("{name}: cites {word}"));
             }
         }
