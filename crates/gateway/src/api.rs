@@ -149,6 +149,7 @@ impl Api {
 }
 
 /// The gRPC status of an invalid or forbidden request.
+#[expect(clippy::needless_pass_by_value, reason = "it is what `map_err` hands over")]
 pub fn refused(refusal: Refusal) -> Status {
     status::refusal(&refusal)
 }

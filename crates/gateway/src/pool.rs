@@ -61,7 +61,7 @@ impl TenantPool {
 
     /// Takes a place at once, unless the tenant already holds as many as are free. Each stalled tenant thus leaves half of what
     /// it found.
-    pub(crate) fn try_acquire(&self, tenant: TenantId) -> Option<TenantPermit> {
+    pub fn try_acquire(&self, tenant: TenantId) -> Option<TenantPermit> {
         let own = self.own(tenant);
         if self.tenant_max.saturating_sub(own.available_permits()) >= self.all.available_permits() {
             return None;

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use app::exit::{self, Failure};
+use client::Client;
 use futures::StreamExt;
+use futures::future::LocalBoxFuture;
 use futures::stream::FuturesUnordered;
 
 use super::accounts::{self, Accounts};
@@ -19,6 +21,7 @@ use super::sink::{PaymentSink, Task, TaskKind, Verdict};
 use super::spool::chunk;
 use super::tally::{Summary, Tally, is_there};
 use crate::history::History;
+use crate::{ClusterHistory, SessionSink};
 
 /// Requests in a batch: enough to make its overhead small, and few enough that a lost answer costs little.
 const BATCH_LEN: usize = if cfg!(test) { 32 } else { 256 };
@@ -34,7 +37,21 @@ impl Import {
     ///
     /// # Errors
     /// When a check stops the run, or a file or the cluster's history cannot be used. The outcomes of payments are in the summary.
-    pub async fn carry_out(
+    pub fn pay<'a>(
+        self,
+        client: &'a Client,
+        batch: String,
+        timeout: Duration,
+        interrupted: LocalBoxFuture<'a, ()>,
+    ) -> LocalBoxFuture<'a, Result<Summary, Failure>> {
+        Box::pin(async move {
+            let cluster = (&SessionSink::new(client, batch), &ClusterHistory(client));
+            self.carry_out(cluster, timeout, interrupted).await
+        })
+    }
+
+    /// [`Self::pay`] for any cluster, so that tests can use a model.
+    pub(crate) async fn carry_out(
         mut self,
         cluster: (&impl PaymentSink, &impl History),
         timeout: Duration,

@@ -20,6 +20,7 @@ use wire::proto::v1::directory_client::DirectoryClient;
 use wire::proto::v1::envelopes_client::EnvelopesClient;
 use wire::proto::v1::events_client::EventsClient;
 use wire::proto::v1::offers_client::OffersClient;
+use wire::proto::v1::repayments_client::RepaymentsClient;
 use wire::proto::v1::request::Command;
 use wire::status;
 

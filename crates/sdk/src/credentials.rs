@@ -9,7 +9,6 @@ use tonic::{Request, Status};
 use wire::convert::{CredentialFault, Refusal};
 use wire::limits::MESSAGE_BYTES_MAX;
 use wire::proto::v1::payments_client::PaymentsClient;
-use wire::proto::v1::repayments_client::RepaymentsClient;
 use wire::status;
 
 use crate::error::Error;

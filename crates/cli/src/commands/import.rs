@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use import::history::ClusterHistory;
-use import::{Job, OnError, OnPaid, PERIODS_MAX, SessionSink};
+use import::{Job, OnError, OnPaid, PERIODS_MAX};
 use rust_decimal::Decimal;
 use wire::limits::TEXT_BYTES_MAX;
 
@@ -131,8 +131,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
                 // A fault in the file is reported first.
                 Err(failure) => return import.rehearse().and(Err(failure)),
             };
-            let cluster = (&SessionSink::new(&client, args.batch()), &ClusterHistory(&client));
-            Box::pin(import.carry_out(cluster, args.timeout, interrupted())).await
+            import.pay(&client, args.batch(), args.timeout, Box::pin(interrupted())).await
         })?
     };
     around.screen.show(&summary)?;

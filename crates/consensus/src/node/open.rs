@@ -60,13 +60,11 @@ impl Node {
     ///
     /// # Errors
     /// When what is on the disk cannot be trusted, or cannot be read.
-    pub fn open(config: NodeConfig) -> BoxFuture<'static, Result<Self, OpenError>> {
-        Box::pin(async move {
-            let offload = Offload::Threads;
-            let its = config.clone();
-            let ground = offload.run(move || ground(&its, offload)).await?;
-            Self::open_on(config, ground).await
-        })
+    pub async fn open(config: NodeConfig) -> Result<Self, OpenError> {
+        let offload = Offload::Threads;
+        let its = config.clone();
+        let ground = offload.run(move || ground(&its, offload)).await?;
+        Self::open_on(config, ground).await
     }
 
     /// The same on given ground.
@@ -77,80 +75,78 @@ impl Node {
         config: NodeConfig,
         ground: Ground,
     ) -> BoxFuture<'static, Result<Self, OpenError>> {
-        Box::pin(async move {
-            if !config.peers.contains_key(&config.node_id) {
-                return Err(OpenError::NotAPeer(config.node_id));
-            }
-            let Ground { log, is_new_log, disk_id, parts, clocks, roads, offload, has_room } =
-                ground;
-            let stop = StopSwitch::new();
-            let watching = stop.clone();
-            log.on_failure(Box::new(move |error| {
-                drop(watching.stop(StopReason::Log(error.clone())))
-            }));
+        Box::pin(Self::read_disk(config, ground))
+    }
 
-            let (dir, files) = (config.data_dir.clone(), Arc::clone(&parts.files));
-            let is_log_empty = log.groups().is_empty();
-            let opened = offload.run(move || Register::open(&dir, files, is_log_empty)).await;
-            let (register, known) = opened.map_err(|error| OpenError::Roster { error })?;
-            check_identity(&known, config.node_id, disk_id, is_new_log)?;
-            let configured = (config.shards, config.peers.clone());
-            let roster = Roster::new(config.node_id, disk_id, configured, known);
-            let roster = Arc::new(roster.with_test_clock(config.test_clock.is_some()));
-            if config.joins {
-                roster.settle();
-            }
+    async fn read_disk(config: NodeConfig, ground: Ground) -> Result<Self, OpenError> {
+        if !config.peers.contains_key(&config.node_id) {
+            return Err(OpenError::NotAPeer(config.node_id));
+        }
+        let Ground { log, is_new_log, disk_id, parts, clocks, roads, offload, has_room } = ground;
+        let stop = StopSwitch::new();
+        let watching = stop.clone();
+        log.on_failure(Box::new(move |error| drop(watching.stop(StopReason::Log(error.clone())))));
 
-            let (its, its_log, its_stop) = (config.clone(), log.clone(), stop.clone());
-            let (its_parts, its_roster) = (parts.clone(), Arc::clone(&roster));
-            let finding =
-                move || find(&its, &its_log, (&its_parts, &its_roster), &(offload, its_stop));
-            let found = offload.run(finding).await?;
-            let has_checkpoint = found.values().find(|(_, shard)| shard.state.mark().is_some());
-            if let Some((_, shard)) = has_checkpoint.filter(|_| is_new_log) {
-                return Err(OpenError::LogMissing { shard: shard.number });
+        let (dir, files) = (config.data_dir.clone(), Arc::clone(&parts.files));
+        let is_log_empty = log.groups().is_empty();
+        let opened = offload.run(move || Register::open(&dir, files, is_log_empty)).await;
+        let (register, known) = opened.map_err(|error| OpenError::Roster { error })?;
+        check_identity(&known, config.node_id, disk_id, is_new_log)?;
+        let configured = (config.shards, config.peers.clone());
+        let roster = Roster::new(config.node_id, disk_id, configured, known);
+        let roster = Arc::new(roster.with_test_clock(config.test_clock.is_some()));
+        if config.joins {
+            roster.settle();
+        }
+
+        let (its, its_log, its_stop) = (config.clone(), log.clone(), stop.clone());
+        let (its_parts, its_roster) = (parts.clone(), Arc::clone(&roster));
+        let finding = move || find(&its, &its_log, (&its_parts, &its_roster), &(offload, its_stop));
+        let found = offload.run(finding).await?;
+        let has_checkpoint = found.values().find(|(_, shard)| shard.state.mark().is_some());
+        if let Some((_, shard)) = has_checkpoint.filter(|_| is_new_log) {
+            return Err(OpenError::LogMissing { shard: shard.number });
+        }
+        let clock = ClusterClock::new(clocks, Clock::new(roster.members().len()));
+        let clock = Arc::new(clock.with_test_clock(config.test_clock));
+        let (witness, going_down) = (Arc::new(Witness::default()), watch::Sender::new(false));
+        let (responder, calls) = Responder::new(
+            Arc::clone(&roster),
+            Arc::clone(&witness),
+            Arc::clone(&clock),
+            (has_room.subscribe(), going_down.subscribe()),
+        );
+        for (group, (log, shard)) in &found {
+            if let Some(mark) = shard.state.mark() {
+                roster.record(*group, &mark.meta.last_membership);
             }
-            let clock = ClusterClock::new(clocks, Clock::new(roster.members().len()));
-            let clock = Arc::new(clock.with_test_clock(config.test_clock));
-            let (witness, going_down) = (Arc::new(Witness::default()), watch::Sender::new(false));
-            let (responder, calls) = Responder::new(
-                Arc::clone(&roster),
-                Arc::clone(&witness),
-                Arc::clone(&clock),
-                (has_room.subscribe(), going_down.subscribe()),
-            );
-            for (group, (log, shard)) in &found {
-                if let Some(mark) = shard.state.mark() {
-                    roster.record(*group, &mark.meta.last_membership);
-                }
-                if !log.is_pristine() || shard.state.mark().is_some() {
-                    responder.trace(*group);
-                }
+            if !log.is_pristine() || shard.state.mark().is_some() {
+                responder.trace(*group);
             }
-            let left = config.shards.groups().filter(|group| roster.has_left(*group));
-            left.for_each(|group| responder.trace(group));
-            let responder = Arc::new(responder);
-            roads.lead_to(&responder);
-            Ok(Self(Arc::new(Site {
-                peers: Arc::new(Peers::new(roster, witness, offload)),
-                responder,
-                roads,
-                config,
-                log,
-                parts,
-                register: Arc::new(register),
-                clock,
-                offload,
-                stop,
-                going_down,
-                has_room,
-                turns: Turns::default(),
-                replicas: watch::Sender::default(),
-                found: Mutex::new(found),
-                sending: Mutex::default(),
-                calls: Mutex::new(Some(calls)),
-            })))
-        })
+        }
+        let left = config.shards.groups().filter(|group| roster.has_left(*group));
+        left.for_each(|group| responder.trace(group));
+        let responder = Arc::new(responder);
+        roads.lead_to(&responder);
+        Ok(Self(Arc::new(Site {
+            peers: Arc::new(Peers::new(roster, witness, offload)),
+            responder,
+            roads,
+            config,
+            log,
+            parts,
+            register: Arc::new(register),
+            clock,
+            offload,
+            stop,
+            going_down,
+            has_room,
+            turns: Turns::default(),
+            replicas: watch::Sender::default(),
+            found: Mutex::new(found),
+            sending: Mutex::default(),
+            calls: Mutex::new(Some(calls)),
+        })))
     }
 }
 

@@ -26,7 +26,8 @@ fn ring() -> (Access, watch::Sender<Arc<Keyring>>, BTreeMap<&'static str, ApiKey
         entry("clerk", 7, Scope::Read, None),
         entry("old", 7, Scope::Tenant, now.checked_sub(hour)),
     ];
-    let rates = BTreeMap::from([(TenantId(7), crate::keyring::rate(TenantId(7), 1, 100).unwrap())]);
+    let rates =
+        BTreeMap::from([(TenantId(7), access::keyring::rate(TenantId(7), 1, 100).unwrap())]);
     let keyring = Keyring::new(secret, entries, rates).unwrap();
     let (source, keyring) = watch::channel(Arc::new(keyring));
     let directory = nothing_known();

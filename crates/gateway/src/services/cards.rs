@@ -9,7 +9,7 @@ use ledger::{Key, Rejection, codec};
 use products::customer::{BankVerdict, Body, CardAction, CheckId};
 use tonic::{Request, Response, Status};
 use wire::card_banks::{BankSaid, HolderCheck};
-use wire::convert::{self, CardCall, CardNumber, HolderSecret, Refusal, invalid};
+use wire::convert::{self, CardCall, Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::cards_server::Cards;
 use wire::status::Said;

@@ -10,21 +10,15 @@ use crate::support::{Cluster, said, transfer, wanted};
 
 #[tokio::test]
 async fn one_leaderless_shard_leaves_the_gateway_ready() {
-    let mut vitals = None;
-    let cluster = Cluster::begin(
-        |config| {
-            let nodes = &config.topology.replicas()[0];
-            config.topology = Topology::everywhere(Shards::new(2).unwrap(), nodes);
-        },
-        |gateway| {
-            vitals = Some(gateway.vitals());
-            gateway
-        },
-    );
+    let cluster = Cluster::start_leaderless(|config| {
+        let nodes = &config.topology.replicas()[0];
+        config.topology = Topology::everywhere(Shards::new(2).unwrap(), nodes);
+    })
+    .await;
     *cluster.shared.leaderless.lock().unwrap() = Some(1);
     cluster.elect(1);
     cluster.wait_for(ServingStatus::Serving).await;
-    assert_eq!(vitals.unwrap().standing().leaders, [Some(1), None]);
+    assert_eq!(&cluster.vitals.standing().leaders, [Some(1), None]);
 }
 
 #[tokio::test]

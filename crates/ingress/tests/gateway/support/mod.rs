@@ -189,6 +189,7 @@ pub(crate) struct Cluster {
     pub(crate) offers: OffersClient<Channel>,
     pub(crate) repayments: RepaymentsClient<Channel>,
     pub(crate) charges: ChargesClient<Channel>,
+    pub(crate) vitals: gateway::Vitals,
     stop: Option<oneshot::Sender<()>>,
     gateway: Option<std::thread::JoinHandle<()>>,
 }
@@ -243,6 +244,7 @@ impl Cluster {
         let gateway =
             Gateway::new(config, Options { banks: [bank].into_iter().collect(), ..options })
                 .unwrap();
+        let vitals = gateway.vitals();
         let ([address, http], stop, gateway) = serve(gateway);
         let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
         let channel = endpoint.connect_lazy();
@@ -261,6 +263,7 @@ impl Cluster {
             offers,
             repayments,
             charges,
+            vitals,
             stop: Some(stop),
             gateway: Some(gateway),
         }
