@@ -5,7 +5,7 @@ use std::process::{Child, Stdio};
 
 use serde_json::Value;
 
-use super::{Cluster, get, until};
+use super::{Builder, Cluster, get, until};
 
 /// A bank in a process of its own. Dropped, it is killed.
 pub(crate) struct BankSim {
@@ -14,9 +14,9 @@ pub(crate) struct BankSim {
 }
 
 impl BankSim {
-    pub(crate) fn start(cluster: &Cluster, address: &str, manners: &str) -> Self {
+    pub(crate) fn start(cluster: &Cluster, address: &str, faults: &str) -> Self {
         let words = format!(
-            "bank-sim --listen {address} --secret bank.secret --data bank.jsonl --files-at-once {manners}"
+            "bank-sim --listen {address} --secret bank.secret --data bank.jsonl --files-at-once {faults}"
         );
         let log = cluster.home.path().join("bank.log");
         let log = std::fs::File::options().create(true).append(true).open(log).unwrap();
@@ -46,33 +46,17 @@ impl Drop for BankSim {
     }
 }
 
-/// A cluster of so many nodes and shards that deals with the bank at an address, which may still pay so many seconds after it was asked.
-pub(crate) fn cluster_with_a_bank(
-    (address, window_s): (&str, u32),
-    size: (u64, u16),
-    environment: &[(&str, &str)],
-) -> Cluster {
-    cluster_with_a_bank_and((address, window_s), size, environment, "")
-}
-
-/// The same with more sections in its topology.
-pub(crate) fn cluster_with_a_bank_and(
-    (address, window_s): (&str, u32),
-    size: (u64, u16),
-    environment: &[(&str, &str)],
-    more: &str,
-) -> Cluster {
-    Cluster::prepared_in("dev-3.toml", size, environment, |cluster| {
-        std::fs::write(cluster.home.path().join("bank.secret"), "known to the two of them\n")
-            .unwrap();
-        std::fs::write(cluster.home.path().join("passwords.secret"), "0123456789abcdef".repeat(4))
-            .unwrap();
-        let bank = format!(
-            "\n[passwords]\nsecret = \"passwords.secret\"\n\n[[banks]]\nname = \"sim\"\nnumber = 1\naddress = \"{address}\"\nsecret = \"bank.secret\"\nwindow_s = {window_s}\nnotify = \"http://{}\"\n",
-            cluster.http
-        );
-        let text = std::fs::read_to_string(cluster.topology()).unwrap();
-        std::fs::write(cluster.topology(), text + &bank + more).unwrap();
-        Vec::new()
-    })
+impl Builder {
+    /// Starts a cluster that uses the bank at `address`, which may pay up to `window_s` seconds after a request.
+    pub(crate) fn start_with_bank(self, address: &str, window_s: u32) -> Cluster {
+        let builder =
+            self.file("bank.secret", "known to the two of them\n").secret("passwords.secret");
+        builder.config("[passwords]\nsecret = \"passwords.secret\"\n").start_after(|cluster| {
+            cluster.append_config(&format!(
+                "[[banks]]\nname = \"sim\"\nnumber = 1\naddress = \"{address}\"\nsecret = \"bank.secret\"\n\
+                 window_s = {window_s}\nnotify = \"http://{}\"\n",
+                cluster.http
+            ));
+        })
+    }
 }

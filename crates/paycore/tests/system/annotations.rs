@@ -17,13 +17,7 @@ const PAYER: &str = "acc_01920000000070008000000000000001";
 const PAYEE: &str = "acc_01920000000070008000000000000f00";
 
 fn start() -> Cluster {
-    let cluster = Cluster::prepared("dev-1.toml", (1, 2), |cluster| {
-        let text = std::fs::read_to_string(cluster.topology()).unwrap();
-        std::fs::write(cluster.home.path().join("secret"), "0123456789abcdef".repeat(4)).unwrap();
-        let more = "\n[test_clock]\n[callbacks]\nsecret = 'secret'\nprivate = true\n";
-        std::fs::write(cluster.topology(), text + more).unwrap();
-        Vec::new()
-    });
+    let cluster = Cluster::builder().shards(2).webhooks().config("[test_clock]").start();
     cluster.introduced();
     cluster.json(&format!("account open --currency CNY --id {PAYER} --opening 1000"));
     cluster.json(&format!("account open --currency CNY --id {PAYEE} --memo till --metadata k=1"));

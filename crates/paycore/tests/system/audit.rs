@@ -12,10 +12,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-const BINARY: &str = env!("CARGO_BIN_EXE_paycore");
-
-/// As long as anything here may take on a machine that has other work.
-const PATIENCE: Duration = Duration::from_secs(120);
+use crate::support::{BINARY, PATIENCE, sample};
 
 /// The gateway of the cluster that a bench has started, once it is written down.
 fn gateway(dir: &Path) -> Option<String> {
@@ -37,7 +34,17 @@ fn the_books_add_up_while_money_moves_between_shards() {
     let dir = home.path().join("run");
     let mut bench = Command::new(BINARY);
     bench.args(["bench", "transfer-uniform", "--spawn", "3", "--shards", "4", "--cross", "100%"]);
-    bench.args(["--accounts", "500", "--batch", "200", "--duration", "12s", "--out"]).arg(&dir);
+    bench
+        .args([
+            "--accounts",
+            "500",
+            "--batch",
+            "200",
+            "--duration",
+            sample::size("6s", "12s"),
+            "--out",
+        ])
+        .arg(&dir);
     let mut bench = bench.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
 
     let began = Instant::now();

@@ -12,16 +12,10 @@
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use crate::support::{BINARY, Cluster, until};
+use crate::support::{BINARY, Cluster, sample, until};
 use serde_json::Value;
 
 const SHARDS: u16 = 4;
-
-/// Checkpoints come often, so that there are volumes.
-const STORE: &str = "\n[store]\ncheckpoint_log_bytes = 150000\n";
-
-/// Requests of the load behind which backups are made.
-const LOAD: u64 = 60_000;
 
 /// A cluster whose gateway asks for keys, what was done there before the load, and a backup of it.
 struct Old {
@@ -39,16 +33,10 @@ struct Old {
 impl Old {
     fn start() -> Self {
         let mut root = String::new();
-        let flags = |home: &Path| {
-            root = first_key(home);
-            key_flags(home)
-        };
-        let many = format!("shards = {SHARDS}\n");
-        let cluster = Cluster::start_edited(
-            "dev-3.toml",
-            |text| text.replace("shards = 1\n", &many) + STORE,
-            flags,
-        );
+        // Frequent checkpoints, so that there are volumes.
+        let store = format!("[store]\ncheckpoint_log_bytes = {}\n", sample::size(50_000, 150_000));
+        let builder = Cluster::builder().nodes(3).shards(SHARDS).config(&store).api_keys();
+        let cluster = builder.start_after(|cluster| root = first_key(cluster.home.path()));
         let run = |words: &str| json(&cluster, words, &root);
         let shop = cluster
             .run(&format!("keys new --tenant 7 --scope tenant --name shop --api-key {root}"));
@@ -77,9 +65,10 @@ impl Old {
 
     /// Has money cross between all shards, until it is all there and verified.
     fn begin_load(&self, out: &str) -> Child {
+        let (count, batch) = sample::size((10_000, 50), (60_000, 200));
         let words = format!(
-            "bench transfer-uniform --cluster http://{} --shards {SHARDS} --count {LOAD} --accounts 400 \
-             --batch 200 --out {out} --api-key {}",
+            "bench transfer-uniform --cluster http://{} --shards {SHARDS} --count {count} --accounts 400 \
+             --batch {batch} --out {out} --api-key {}",
             self.cluster.endpoint, self.root
         );
         let mut bench = self.cluster.command(&words);
@@ -100,9 +89,9 @@ fn a_backup_under_load_is_sound_and_begins_clusters_of_other_sizes() {
     let old = Old::start();
     let home = old.cluster.home.path().to_owned();
     let load = old.begin_load("first");
-    until("the load is on its way", || applied(&old.cluster, 500));
+    until("the load is on its way", || has_history(&old.cluster));
     let mut made = Vec::new();
-    for number in 0..3 {
+    for number in 0..sample::size(1, 3) {
         let dir = home.join(format!("backup-{number}"));
         let output = old.backup(&dir).output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -135,8 +124,7 @@ fn a_backup_under_load_is_sound_and_begins_clusters_of_other_sizes() {
 
 /// Restores, and looks at everything.
 fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64) {
-    let file = if nodes == 1 { "dev-1.toml" } else { "dev-3.toml" };
-    let new = Cluster::prepared(file, (nodes, SHARDS), |new| {
+    let new = Cluster::builder().nodes(nodes).shards(SHARDS).api_keys().start_after(|new| {
         std::fs::copy(old.cluster.home.path().join("keys.toml"), new.home.path().join("keys.toml"))
             .unwrap();
         let mut birth = String::new();
@@ -153,7 +141,6 @@ fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64) {
                 }
             }
         }
-        key_flags(new.home.path())
     });
     let root = &old.root;
     until("the books add up, and nothing is under way", || {
@@ -193,9 +180,9 @@ fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64) {
         let kept = new.ids().into_iter().filter(|id| new.status_of(*id, shard).is_some()).count();
         assert_eq!(u64::try_from(kept).unwrap(), nodes.min(3), "replicas of shard {shard}");
     }
-    let name = format!("load-{nodes}");
+    let (name, count) = (format!("load-{nodes}"), sample::size(600, 3_000));
     let words = format!(
-        "bench transfer-uniform --cluster http://{} --shards {SHARDS} --count 3000 --accounts 100 --batch 200 \
+        "bench transfer-uniform --cluster http://{} --shards {SHARDS} --count {count} --accounts 100 --batch 200 \
          --out {name} --api-key {root}",
         new.endpoint
     );
@@ -209,7 +196,7 @@ fn whoever_was_restored_otherwise_is_turned_away() {
     let dir = old.cluster.home.path().join("backup");
     assert!(old.backup(&dir).output().unwrap().status.success());
     let mut birth = String::new();
-    let mut new = Cluster::prepared("dev-3.toml", (3, SHARDS), |new| {
+    let mut new = Cluster::builder().nodes(3).shards(SHARDS).api_keys().start_after(|new| {
         for node in 1..=3 {
             // The third is another cluster's: nobody told it the others' birth.
             let given = if node == 3 { String::new() } else { birth.clone() };
@@ -220,7 +207,6 @@ fn whoever_was_restored_otherwise_is_turned_away() {
         }
         std::fs::copy(old.cluster.home.path().join("keys.toml"), new.home.path().join("keys.toml"))
             .unwrap();
-        key_flags(new.home.path())
     });
     turned_away(&mut new);
     // So is a node of the old cluster, which comes with a longer log.
@@ -247,7 +233,7 @@ fn whoever_was_restored_otherwise_is_turned_away() {
 fn a_backup_outlives_the_nodes_that_it_reads() {
     let mut old = Old::start();
     let load = old.begin_load("load");
-    until("there is something to write", || applied(&old.cluster, 500));
+    until("there is something to write", || has_history(&old.cluster));
     let home = old.cluster.home.path().to_owned();
     for (number, wanted) in ["manifest.json.new", "shard-01/pages"].into_iter().enumerate() {
         let dir = home.join(format!("backup-{number}"));
@@ -271,7 +257,7 @@ fn a_backup_outlives_the_nodes_that_it_reads() {
 /// A backup is read at the doors of nodes, which let nodes and gateways in and nobody else.
 #[test]
 fn with_tls_a_client_makes_no_backup() {
-    let cluster = Cluster::start_tls("dev-1.toml", "required");
+    let cluster = Cluster::builder().tls("required").start();
     cluster.leader();
     let backup = |name: &str, more: &str| {
         let dir = cluster.home.path().join(name);
@@ -310,7 +296,7 @@ fn what_is_damaged_or_unfinished_is_found_and_named() {
     let home = old.cluster.home.path().to_owned();
     let dir = home.join("backup");
     let load = old.begin_load("load");
-    until("there is something to write", || applied(&old.cluster, 500));
+    until("there is something to write", || has_history(&old.cluster));
     // Killed at different moments, it leaves nothing that passes for a backup.
     for wanted in ["manifest.json.new", "shard-00/pages", "shard-02/pages"] {
         let mut killed =
@@ -346,7 +332,7 @@ fn what_is_damaged_or_unfinished_is_found_and_named() {
         let mut alike = files.iter().filter(|other| kind(other) == kind(file));
         alike.next() == Some(file) || alike.next_back() == Some(file)
     });
-    for file in ends {
+    for file in sample::choose(3, ends) {
         let path = dir.join(file);
         let good = std::fs::read(&path).unwrap();
         let mut bad = good.clone();
@@ -420,10 +406,13 @@ fn customers(account: &Value) -> i64 {
     if is_wallet { account["balance"]["amount"].as_i64().unwrap() } else { 0 }
 }
 
-/// Whether so many entries were applied on the first shard.
-fn applied(cluster: &Cluster, entries: u64) -> Option<()> {
-    let status = cluster.ids().into_iter().find_map(|id| cluster.status_of(id, 0))?;
-    (status.applied_index >= entries).then_some(())
+/// Whether the load has run long enough for every replica of the first shard to write a checkpoint.
+fn has_history(cluster: &Cluster) -> Option<()> {
+    let entries = sample::size(50, 500);
+    let has = |id| {
+        cluster.status(id).is_some_and(|at| at.applied_index >= entries && at.checkpoint_index > 0)
+    };
+    cluster.ids().into_iter().all(has).then_some(())
 }
 
 /// The shard of an account, out of its id's last twelve bits.
@@ -439,10 +428,6 @@ fn first_key(home: &Path) -> String {
     let made = made.output().unwrap();
     assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
     String::from_utf8(made.stdout).unwrap().trim().to_owned()
-}
-
-fn key_flags(home: &Path) -> Vec<String> {
-    vec!["--keys".to_owned(), home.join("keys.toml").display().to_string()]
 }
 
 fn copy_dir(from: &Path, to: &Path) {

@@ -2,12 +2,10 @@
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-/// As long as anything here may take on a machine that has other work.
-const PATIENCE: Duration = Duration::from_secs(120);
+use crate::support::{sample, until};
 
 fn paycore(home: &Path, args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_paycore"));
@@ -123,11 +121,12 @@ fn a_rush_for_envelopes_outlives_its_leader() {
 fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
     let home = tempfile::tempdir().unwrap();
     let number = |value: &Value| value.as_u64().unwrap();
-    for (workload, chaos) in [
+    let workloads = [
         ("checkout", "leader-kill@500ms,gateway-kill@4s"),
         ("offer", "leader-kill@500ms"),
         ("repayment", "leader-kill@500ms,bank-kill@3s"),
-    ] {
+    ];
+    for (workload, chaos) in sample::choose(1, workloads) {
         let out = home.path().join(workload);
         let dir = out.to_str().unwrap();
         let demo = ["demo", "--bench", workload, "--open", "--"];
@@ -280,25 +279,14 @@ fn what_the_bench_started_ends_with_it_however_it_ends() {
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
-        let children = wait_for("a node and a gateway", || {
+        let children = until("a node and a gateway", || {
             let children = children_of(bench.id());
             (children.len() == 2).then_some(children)
         });
         let killed = Command::new("kill").args([signal, &bench.id().to_string()]).status().unwrap();
         assert!(killed.success());
         bench.wait().unwrap();
-        wait_for("their end", || children.iter().all(|child| !is_alive(*child)).then_some(()));
-    }
-}
-
-fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let began = Instant::now();
-    loop {
-        if let Some(seen) = look() {
-            return seen;
-        }
-        assert!(began.elapsed() < PATIENCE, "{what} did not come");
-        std::thread::sleep(Duration::from_millis(10));
+        until("their end", || children.iter().all(|child| !is_alive(*child)).then_some(()));
     }
 }
 
@@ -329,11 +317,16 @@ fn status(id: u32) -> Option<String> {
     std::fs::read_to_string(format!("/proc/{id}/status")).ok()
 }
 
+/// The customers of a mass event.
+fn due() -> u64 {
+    sample::size(200, 1_000)
+}
+
 /// Runs a small mass event on two shards, and returns its summary.
 fn mass_event(workload: &str) -> Value {
     let home = tempfile::tempdir().expect("a directory");
-    let flags = "--due 1000 --shards 2 --duration 2s --rate 200 --accounts 20 --out run -o json";
-    let mut bench = paycore(home.path(), &["bench", workload]);
+    let flags = "--shards 2 --duration 2s --rate 200 --accounts 20 --out run -o json";
+    let mut bench = paycore(home.path(), &["bench", workload, "--due", &due().to_string()]);
     let output = bench.args(flags.split(' ')).current_dir(&home).output().expect("the binary runs");
     let printed = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{printed}\n{}", errors(&output));
@@ -343,8 +336,8 @@ fn mass_event(workload: &str) -> Value {
 #[test]
 fn a_mass_billing_day_bills_every_line_once() {
     let summary = mass_event("credit-cycle");
-    assert_eq!(facts(&summary, "each sampled line has one bill"), 1_000);
-    assert_eq!(facts(&summary, "the receivables are"), 1_000);
+    assert_eq!(facts(&summary, "each sampled line has one bill"), due());
+    assert_eq!(facts(&summary, "the receivables are"), due());
     assert_eq!(facts(&summary, "no node has seen an order fail"), 3);
     let phases = summary["phases"].as_array().unwrap();
     let names: Vec<_> = phases.iter().map(|phase| &phase["name"]).collect();
@@ -356,7 +349,7 @@ fn a_mass_billing_day_bills_every_line_once() {
 #[test]
 fn a_mass_score_update_survives_a_leader_kill() {
     let summary = mass_event("pay-score");
-    assert_eq!(facts(&summary, "each sampled score was updated once"), 1_000);
+    assert_eq!(facts(&summary, "each sampled score was updated once"), due());
     assert_eq!(summary["faults"][0]["fault"], "leader-kill");
-    assert_eq!(summary["mass_event"]["due"], 1_000);
+    assert_eq!(summary["mass_event"]["due"], due());
 }

@@ -26,10 +26,10 @@ fn key(home: &Path, words: &str) -> String {
 #[test]
 fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
     let mut keys = Vec::new();
-    let cluster = Cluster::start_tls_with("dev-1.toml", "required", |home| {
+    let cluster = Cluster::builder().tls("required").api_keys().start_after(|cluster| {
+        let home = cluster.home.path();
         keys.push(key(home, "--tenant 0 --scope admin --name boss"));
         keys.push(key(home, "--tenant 1 --scope tenant --name lin"));
-        vec!["--keys".to_owned(), home.join("keys.toml").display().to_string()]
     });
     cluster.leader();
     let bench = |out: &str, more: &str| {
@@ -80,7 +80,7 @@ fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
 
 #[test]
 fn the_shard_count_of_a_running_cluster_is_discovered() {
-    let cluster = Cluster::start_of("dev-1.toml", 4, "");
+    let cluster = Cluster::builder().shards(4).start();
     let bench =
         format!("bench transfer-uniform --cluster {} --count 100 --cross 50%", cluster.endpoint);
     let summary = cluster.json(&format!("{bench} --accounts 20 --batch 50 --alone --out found"));

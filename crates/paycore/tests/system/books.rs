@@ -75,8 +75,11 @@ fn export_over_http(cluster: &Cluster) -> String {
 
 #[test]
 fn replicas_agree_on_each_day_and_any_change_to_an_export_is_located() {
-    let mut cluster =
-        Cluster::start_of("dev-3.toml", 2, "\n[test_clock]\nstart = \"2027-03-01\"\n");
+    let mut cluster = Cluster::builder()
+        .nodes(3)
+        .shards(2)
+        .config("\n[test_clock]\nstart = \"2027-03-01\"\n")
+        .start();
     let pay_around = |cluster: &Cluster| {
         for from in 0..6 {
             cluster.json(&format!(
@@ -128,9 +131,8 @@ fn replicas_agree_on_each_day_and_any_change_to_an_export_is_located() {
 #[test]
 fn the_log_names_the_key_or_certificate_and_the_reason() {
     let mut root = String::new();
-    let cluster = Cluster::start_tls_with("dev-3.toml", "required", |home| {
-        root = key(home, "--tenant 0 --scope admin --name root");
-        vec!["--keys".to_owned(), "keys.toml".to_owned()]
+    let cluster = Cluster::builder().nodes(3).tls("required").api_keys().start_after(|cluster| {
+        root = key(cluster.home.path(), "--tenant 0 --scope admin --name root");
     });
     let ask = |words: &str| cluster.json(&format!("{words} --api-key {root}"));
     let log = |filter: &str| -> Vec<String> {
@@ -161,7 +163,7 @@ fn the_log_names_the_key_or_certificate_and_the_reason() {
 
 #[test]
 fn a_shard_is_repaired_and_the_repair_recorded_while_the_meta_group_is_down() {
-    let mut cluster = Cluster::prepared("dev-3.toml", (4, 1), |_| Vec::new());
+    let mut cluster = Cluster::builder().nodes(4).start();
     cluster.leader_of(0);
     cluster.leader_of(1);
     // Shard 0 is on nodes 1 to 3, and the meta group on nodes 2 to 4.

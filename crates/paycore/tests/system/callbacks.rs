@@ -44,14 +44,7 @@ fn yuan(fen: u64) -> Money {
 }
 
 fn cluster() -> Cluster {
-    Cluster::prepared("dev-3.toml", (3, 2), |cluster| {
-        let secret = "0123456789abcdef".repeat(4);
-        std::fs::write(cluster.home.path().join("callbacks.secret"), secret).unwrap();
-        let text = std::fs::read_to_string(cluster.topology()).unwrap();
-        let callbacks = "\n[callbacks]\nsecret = \"callbacks.secret\"\nprivate = true\n";
-        std::fs::write(cluster.topology(), text + callbacks).unwrap();
-        Vec::new()
-    })
+    Cluster::builder().nodes(3).shards(2).webhooks().start()
 }
 
 struct Shop {

@@ -26,7 +26,7 @@ use serde_json::{Value, json};
 
 use crate::support::bank::Bank;
 use crate::support::collector::Collector;
-use crate::support::sim::{BankSim, cluster_with_a_bank};
+use crate::support::sim::BankSim;
 use crate::support::{Cluster, free, get, post, until};
 
 const OPENING: u64 = 1_000_000;
@@ -78,8 +78,12 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
         ("PAYCORE__TRACE__SAMPLE_RATIO", "1"),
         ("OTEL_BSP_SCHEDULE_DELAY", "50"),
     ];
-    let mut cluster = cluster_with_a_bank((&address, 20), (3, 1), &talkative);
-    let sim = BankSim::start(&cluster, &address, "");
+    let mut cluster = Cluster::builder()
+        .nodes(3)
+        .env(&talkative)
+        .config("[test_clock]")
+        .start_with_bank(&address, 20);
+    let sim = BankSim::start(&cluster, &address, &format!("--test-clock -e {}", cluster.endpoint));
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
     let (client, run) = (&bank.client, &bank.runtime);
@@ -132,7 +136,8 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
         ((bill.full, bill.minimum) == (0, 0)).then_some(())
     });
     repaid_by_its_bill(&cluster, &bank, (account, other));
-    let today = (Timestamp::now() + SignedDuration::from_hours(8)).to_string();
+    let now: Timestamp = cluster.json("clock show")["time"].as_str().unwrap().parse().unwrap();
+    let today = (now + SignedDuration::from_hours(8)).to_string();
     let day = cluster
         .run(&format!("repayment reconcile sim {} --topology cluster.toml -o json", &today[..10]));
     assert_eq!(day.0, 0, "{day:?}");
@@ -153,12 +158,12 @@ fn search_everything(cluster: &mut Cluster, collector: &Collector, numbers: &[St
         cluster.kill_node(id);
     }
     let spans = collector.0.lock().unwrap().clone();
-    for door in ["paycore.v1.Customers/BindCard", "POST /v1/accounts/{id}/cards"] {
+    for call in ["paycore.v1.Customers/BindCard", "POST /v1/accounts/{id}/cards"] {
         let reached_a_node = |trace: &[u8]| {
             spans.iter().any(|(role, span)| role == "node" && span.trace_id == trace)
         };
-        let mut binds = spans.iter().filter(|(_, span)| span.name == door);
-        assert!(binds.any(|(_, span)| reached_a_node(&span.trace_id)), "no whole trace of {door}");
+        let mut binds = spans.iter().filter(|(_, span)| span.name == call);
+        assert!(binds.any(|(_, span)| reached_a_node(&span.trace_id)), "no whole trace of {call}");
     }
     // Protobuf writes an integer as a varint, so the spans are written as text too.
     let mut traces = format!("{spans:?}").into_bytes();
@@ -303,9 +308,13 @@ fn repaid_by_itself(bank: &Bank, card: (AccountId, client::CardId)) {
     let send = |request: CustomerRequest| {
         bank.runtime.block_on(bank.client.change_customer(&request)).unwrap();
     };
+    let advance = |seconds| {
+        let clock = bank.runtime.block_on(bank.client.advance_clock(Duration::from_secs(seconds)));
+        Timestamp::from_millisecond(clock.unwrap().time.0.try_into().unwrap()).unwrap()
+    };
     let set = || {
         send(CustomerRequest::stop_autopay(card));
-        let soon = Timestamp::now() + SignedDuration::from_secs(8 * 3_600 + 75);
+        let soon = advance(1) + SignedDuration::from_secs(8 * 3_600 + 75);
         let soon = soon.to_string();
         let number = |from: usize, to: usize| soon[from..to].parse().unwrap();
         let (day, hour, minute) = (number(8, 10), number(11, 13), number(14, 16));
@@ -313,6 +322,7 @@ fn repaid_by_itself(bank: &Bank, card: (AccountId, client::CardId)) {
             card,
             Schedule { day, hour, minute, part: Part::Full, or_card: None },
         ));
+        advance(75);
     };
     let read = || {
         let read = bank.client.customer(card.0, Freshness::Linearizable);
@@ -323,7 +333,7 @@ fn repaid_by_itself(bank: &Bank, card: (AccountId, client::CardId)) {
     let mut set_at = Instant::now();
     until("the card is repaid by itself", || {
         // An answer of the bank's that was lost is waited for a quarter of an hour.
-        if set_at.elapsed() > Duration::from_secs(90) {
+        if set_at.elapsed() > Duration::from_secs(30) {
             set();
             set_at = Instant::now();
         }
@@ -383,7 +393,7 @@ fn look(directory: &Path, numbers: &[String]) {
 
 #[test]
 fn the_accounts_of_one_owner_have_one_limit() {
-    let cluster = cluster_with_a_bank((&free(), 20), (3, 2), &[]);
+    let cluster = Cluster::builder().shards(2).start_with_bank(&free(), 20);
     cluster.introduced();
     let [first, second, shop] = ["lin", "lin", "wang"].map(|owner| {
         let open = format!("account open --currency CNY --opening 2000.00 --owner {owner}");
@@ -416,7 +426,7 @@ fn the_accounts_of_one_owner_have_one_limit() {
 #[test]
 fn only_unionpay_numbers_may_fail_luhn() {
     let address = free();
-    let cluster = cluster_with_a_bank((&address, 20), (3, 1), &[]);
+    let cluster = Cluster::builder().start_with_bank(&address, 20);
     let _sim = BankSim::start(&cluster, &address, "");
     cluster.introduced();
     let Bank { client, runtime, .. } = Bank::open(&cluster.endpoint);

@@ -1,4 +1,4 @@
-//! Ten thousand tries to refund and to share the same payments, and as many to capture parts of the same holds, all at once and over a
+//! Many tries to refund and to share the same payments, and as many to capture parts of the same holds, all at once and over a
 //! leader's death: of no payment more goes out than came in.
 
 #![allow(
@@ -20,11 +20,10 @@ use futures::StreamExt;
 use ledger::{Buckets, Shards};
 
 use crate::support::bank::Bank;
-use crate::support::{Cluster, until};
+use crate::support::{Cluster, sample, until};
 
 const SHARDS: u16 = 3;
 const CHARGES: u64 = 20;
-const TRIES: u64 = 10_000;
 const PAID: u64 = 10_000;
 
 /// Tries that race for one payment: together they ask for more than twice of it.
@@ -32,6 +31,10 @@ const RACERS: u64 = 50;
 
 /// How many wait for their answers at a time.
 const AT_ONCE: usize = 128;
+
+fn tries() -> u64 {
+    sample::size(1_500, 10_000)
+}
 
 fn account(number: u64) -> AccountId {
     let shard = u16::try_from(number).unwrap() % SHARDS;
@@ -54,10 +57,10 @@ fn racer(number: u64) -> (usize, Amount) {
 fn race<T>(cluster: &mut Cluster, bank: &Bank, ask: impl AsyncFn(u64) -> T) -> Vec<T> {
     let (leader, mut told) = (cluster.leader_of(0), Vec::new());
     let mut asking =
-        futures::stream::iter((0..TRIES).map(|number| ask(number))).buffer_unordered(AT_ONCE);
+        futures::stream::iter((0..tries()).map(|number| ask(number))).buffer_unordered(AT_ONCE);
     while let Some(answer) = bank.runtime.block_on(asking.next()) {
         told.push(answer);
-        if told.len() == 3_333 {
+        if told.len() as u64 == tries() / 3 {
             cluster.kill_node(leader);
         }
     }
@@ -65,8 +68,8 @@ fn race<T>(cluster: &mut Cluster, bank: &Bank, ask: impl AsyncFn(u64) -> T) -> V
 }
 
 #[test]
-fn ten_thousand_tries_take_no_more_than_was_paid() {
-    let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, "");
+fn racing_refunds_and_shares_take_no_more_than_was_paid() {
+    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).start();
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
     let charges = prepare(&bank);
@@ -98,18 +101,18 @@ fn ten_thousand_tries_take_no_more_than_was_paid() {
 }
 
 #[test]
-fn ten_thousand_partial_captures_take_no_more_than_was_held() {
-    let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, "");
+fn racing_partial_captures_take_no_more_than_was_held() {
+    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).start();
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
     // The customer lives with the leader that dies, and the shop on another shard.
-    let (customer, shop, all) = (account(0), account(1), TRIES / RACERS * PAID);
+    let (customer, shop, all) = (account(0), account(1), tries() / RACERS * PAID);
     let open = |who| Request::open_account(Currency::CNY).with_account(who);
     for opened in bank.answers(&[&open(customer).with_opening(money(all).amount), &open(shop)]) {
         opened.unwrap();
     }
     let place = |_| Request::place_hold(customer, shop, money(PAID), Duration::from_secs(3_600));
-    let placed: Vec<Request> = (0..TRIES / RACERS).map(place).collect();
+    let placed: Vec<Request> = (0..tries() / RACERS).map(place).collect();
     let placed = bank.answers(&placed.iter().collect::<Vec<_>>()).into_iter();
     let holds: Vec<_> = placed.map(|placed| placed.unwrap().hold.unwrap()).collect();
 
@@ -141,7 +144,7 @@ fn ten_thousand_partial_captures_take_no_more_than_was_held() {
 
 #[test]
 fn refunds_that_a_large_merchant_funds_take_no_more_either() {
-    let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, "");
+    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).start();
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
     let shop = account(0).with_buckets(Buckets::new(6).unwrap());
@@ -212,12 +215,12 @@ fn prepare(bank: &Bank) -> Vec<ChargeId> {
     let open = |number| {
         let open = Request::open_account(Currency::CNY).with_account(account(number));
         if number == CUSTOMER {
-            open.with_opening(money(TRIES / RACERS * PAID).amount)
+            open.with_opening(money(tries() / RACERS * PAID).amount)
         } else {
             open
         }
     };
-    let opens: Vec<Request> = (0..TRIES / RACERS).chain([CUSTOMER, PARTNER]).map(open).collect();
+    let opens: Vec<Request> = (0..tries() / RACERS).chain([CUSTOMER, PARTNER]).map(open).collect();
     for opened in bank.answers(&opens.iter().collect::<Vec<_>>()) {
         opened.unwrap();
     }
@@ -230,7 +233,7 @@ fn prepare(bank: &Bank) -> Vec<ChargeId> {
             made
         })
     };
-    (0..TRIES / RACERS).map(charge).collect()
+    (0..tries() / RACERS).map(charge).collect()
 }
 
 fn judge(bank: &Bank, charges: &[ChargeId], told: &[(usize, bool, u64)]) {
@@ -251,7 +254,7 @@ fn judge(bank: &Bank, charges: &[ChargeId], told: &[(usize, bool, u64)]) {
         shared += out;
     }
     arrives(bank, [(account(CUSTOMER), signed(refunded)), (account(PARTNER), signed(shared))]);
-    eprintln!("{refunded} refunded and {shared} shared of {}", TRIES / RACERS * PAID);
+    eprintln!("{refunded} refunded and {shared} shared of {}", tries() / RACERS * PAID);
 }
 
 /// Accounts come to have so much and no more, and the books stand.

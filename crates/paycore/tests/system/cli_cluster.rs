@@ -9,96 +9,23 @@
 
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::Stdio;
 
-use serde_json::Value;
+use crate::support::Cluster;
 
-const BINARY: &str = env!("CARGO_BIN_EXE_paycore");
-
-/// A demo, and a home for whoever uses it.
-struct Demo {
-    home: tempfile::TempDir,
-    child: Child,
-    endpoint: String,
+fn balance(demo: &Cluster, account: &str) -> i64 {
+    demo.json(&format!("balance {account}"))["balance"]["amount"].as_i64().unwrap()
 }
 
-impl Demo {
-    fn start() -> Self {
-        let home = tempfile::tempdir().unwrap();
-        // What it says about itself goes to a file: a pipe that nobody reads would block it in the end.
-        let log = home.path().join("demo.log");
-        let mut child = command(&home, "")
-            .args(["demo", "--random-ports"])
-            .stdout(Stdio::piped())
-            .stderr(std::fs::File::create(&log).unwrap())
-            .spawn()
-            .unwrap();
-        // Its last words before it is ready for ours name the gateway's door.
-        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let line = lines.find_map(|line| line.ok().filter(|line| line.contains("--endpoint ")));
-        let Some(line) = line else {
-            panic!("the demo does not start: {}", std::fs::read_to_string(&log).unwrap());
-        };
-        let endpoint = line.split("--endpoint ").nth(1).unwrap().trim().to_owned();
-        std::thread::spawn(move || lines.for_each(drop));
-        Self { home, child, endpoint }
-    }
-
-    fn paycore(&self, words: &str) -> Command {
-        let mut command = command(&self.home, &self.endpoint);
-        command.args(words.split_whitespace());
-        command
-    }
-
-    /// Runs a command: exit code, stdout, stderr.
-    fn run(&self, words: &str) -> (i32, String, String) {
-        let output = self.paycore(words).output().unwrap();
-        let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
-        (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
-    }
-
-    /// Runs a command that succeeds, and reads its JSON.
-    fn json(&self, words: &str) -> Value {
-        let (code, out, err) = self.run(&format!("{words} -o json"));
-        assert_eq!(code, 0, "{words}: {err}");
-        serde_json::from_str(&out).unwrap()
-    }
-
-    fn balance(&self, account: &str) -> i64 {
-        self.json(&format!("balance {account}"))["balance"]["amount"].as_i64().unwrap()
-    }
-
-    fn file(&self, name: &str, text: &str) -> PathBuf {
-        let path = self.home.path().join(name);
-        std::fs::write(&path, text).unwrap();
-        path
-    }
-}
-
-impl Drop for Demo {
-    fn drop(&mut self) {
-        drop(self.child.kill());
-        drop(self.child.wait());
-    }
-}
-
-fn command(home: &tempfile::TempDir, endpoint: &str) -> Command {
-    let mut command = Command::new(BINARY);
-    command
-        .env_clear()
-        .env("HOME", home.path())
-        .env("TMPDIR", home.path())
-        .current_dir(home.path());
-    if !endpoint.is_empty() {
-        command.env("PAYCORE__CLIENT__ENDPOINT", endpoint);
-    }
-    command.stderr(Stdio::piped());
-    command
+fn write(demo: &Cluster, name: &str, text: &str) -> PathBuf {
+    let path = demo.home.path().join(name);
+    std::fs::write(&path, text).unwrap();
+    path
 }
 
 #[test]
 fn a_newcomers_first_minutes() {
-    let demo = Demo::start();
+    let demo = Cluster::builder().start_demo("");
     moving_money(&demo);
     refusals(&demo);
     holds(&demo);
@@ -106,14 +33,14 @@ fn a_newcomers_first_minutes() {
     an_import_that_is_killed(&demo);
 }
 
-fn moving_money(demo: &Demo) {
-    let (lin, wang) = (demo.balance("acc_lin"), demo.balance("acc_wang"));
+fn moving_money(demo: &Cluster) {
+    let (lin, wang) = (balance(demo, "acc_lin"), balance(demo, "acc_wang"));
     let (code, out, err) = demo.run("transfer acc_lin acc_wang 8.88 --currency CNY");
     assert_eq!(code, 0, "{err}");
     assert!(out.starts_with("OK tr_") && out.contains(" · ¥8.88 · committed at "), "{out}");
     let key = out.split("--idempotency-key ").nth(1).unwrap().trim();
     assert!(err.contains(key), "the key is told before anything is sent: {err}");
-    assert_eq!((demo.balance("acc_lin"), demo.balance("acc_wang")), (lin - 888, wang + 888));
+    assert_eq!((balance(demo, "acc_lin"), balance(demo, "acc_wang")), (lin - 888, wang + 888));
 
     let again = format!("transfer acc_lin acc_wang 8.88 --currency CNY --idempotency-key {key}");
     let (code, replayed, _) = demo.run(&again);
@@ -122,7 +49,7 @@ fn moving_money(demo: &Demo) {
         (0, vec!["OK", "(replayed)"])
     );
     assert_eq!(replayed.split(' ').nth(2), out.split(' ').nth(1), "the same transfer");
-    assert_eq!(demo.balance("acc_lin"), lin - 888, "nothing moved");
+    assert_eq!(balance(demo, "acc_lin"), lin - 888, "nothing moved");
 
     let found = demo.json(&format!("lookup acc_lin transfer {key}"));
     let transfer = found["transfer"].as_str().unwrap();
@@ -131,11 +58,14 @@ fn moving_money(demo: &Demo) {
 
     let reversed = demo.json(&format!("reverse {transfer} acc_wang"));
     assert_eq!(reversed["replayed"], false);
-    assert_eq!((demo.balance("acc_lin"), demo.balance("acc_wang")), (lin, wang));
+    assert_eq!((balance(demo, "acc_lin"), balance(demo, "acc_wang")), (lin, wang));
     assert_eq!(demo.run(&format!("reverse {transfer} acc_wang")).0, 3, "once, whatever the key");
 
-    let legs = demo
-        .file("legs.csv", "debit,credit,amount\nacc_lin,acc_wang,1.00\nacc_lin,acc_wang,0.50\n");
+    let legs = write(
+        demo,
+        "legs.csv",
+        "debit,credit,amount\nacc_lin,acc_wang,1.00\nacc_lin,acc_wang,0.50\n",
+    );
     let done = demo.json(&format!("multi-transfer --currency CNY --legs {}", legs.display()));
     assert_eq!(done["amount"]["amount"], 150);
     assert_eq!(done["postings"].as_array().map(Vec::len), Some(4));
@@ -160,7 +90,7 @@ fn moving_money(demo: &Demo) {
     );
 }
 
-fn refusals(demo: &Demo) {
+fn refusals(demo: &Cluster) {
     let (code, _, err) = demo.run("transfer acc_lin acc_wang 999999 --currency CNY");
     assert_eq!(code, 3);
     assert!(err.contains("INSUFFICIENT: ¥") && err.contains("¥999999.00 requested"), "{err}");
@@ -174,7 +104,7 @@ fn refusals(demo: &Demo) {
     assert!(err.contains("did you mean `acc_wang`?"), "{err}");
 }
 
-fn holds(demo: &Demo) {
+fn holds(demo: &Cluster) {
     let placed = demo.json("hold place acc_lin acc_wang 20 --currency CNY --for 1h");
     let hold = placed["hold"].as_str().unwrap();
     let before = demo.json("balance acc_lin");
@@ -193,7 +123,7 @@ fn holds(demo: &Demo) {
     assert_eq!(demo.run(&format!("hold void {hold}")).0, 3);
 }
 
-fn accounts(demo: &Demo) {
+fn accounts(demo: &Cluster) {
     let opened =
         demo.json("account open --currency CNY --opening 5 --alias acc_chen --idempotency-key o1");
     assert_eq!(demo.json("account show acc_chen")["account"], opened["account"]);
@@ -216,16 +146,17 @@ fn accounts(demo: &Demo) {
 }
 
 /// Killed in the middle and started again: every payment once, to the cent.
-fn an_import_that_is_killed(demo: &Demo) {
+fn an_import_that_is_killed(demo: &Cluster) {
     const ROWS: i64 = 1_000;
     const PERIODS: i64 = 12;
     let map = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../examples/berka.toml");
     let rows: String =
         (1..=ROWS).map(|n| format!("{n}\t{}\tYZ\t{}\t{n}.05\tHH\n", n % 50, n % 7)).collect();
-    let file = demo.file("orders.tsv", &rows);
+    let file = write(demo, "orders.tsv", &rows);
     let import = format!("import {} --map {}", file.display(), map.display());
 
-    let mut first = demo.paycore(&import).stdout(Stdio::null()).spawn().unwrap();
+    let mut first =
+        demo.command(&import).stderr(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
     let lines = BufReader::new(first.stderr.take().unwrap()).lines();
     let midway = lines.map_while(Result::ok).find(|line| line.starts_with("payments"));
     first.kill().unwrap();

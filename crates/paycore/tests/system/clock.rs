@@ -7,9 +7,7 @@
     reason = "a test that cannot go on has failed"
 )]
 
-use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use client::{
@@ -21,7 +19,7 @@ use serde_json::Value;
 
 use crate::support::bank::Bank;
 use crate::support::sim::BankSim;
-use crate::support::{BINARY, Cluster, free, get, post, post_without_key, until};
+use crate::support::{Cluster, free, get, post, post_without_key, until};
 
 const DAY_MS: u64 = 86_400_000;
 const DAY: Duration = Duration::from_millis(DAY_MS);
@@ -80,18 +78,13 @@ fn assert_fails(cluster: &Cluster, words: &str, exit: i32, says: &[&str]) {
     assert!(code == exit && says.iter().all(|text| err.contains(text)), "{words}: {code}: {err}");
 }
 
-fn append(cluster: &Cluster, section: &str) {
-    let text = std::fs::read_to_string(cluster.topology()).unwrap();
-    std::fs::write(cluster.topology(), text + section).unwrap();
-}
-
 #[test]
 fn month_old_state_resumes_once_accepted_and_its_backup_starts_at_the_present() {
     let scratch = tempfile::tempdir().unwrap();
     let (offset, backup) = (scratch.path().join("offset"), scratch.path().join("backup"));
     std::fs::write(&offset, format!("-{}", 30 * DAY_MS)).unwrap();
     let environment = [("PAYCORE_CLOCK_FILE", offset.to_str().unwrap())];
-    let mut cluster = Cluster::prepared_in("dev-3.toml", (3, SHARDS), &environment, |_| Vec::new());
+    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).env(&environment).start();
     let (sdk, then) = (Bank::open(&cluster.endpoint), present().minus_ms(30 * DAY_MS));
     let accounts = open_accounts(&sdk);
     let hold = Request::place_hold(accounts[2], accounts[0], fen(500), 10 * DAY).with_key("hold");
@@ -134,9 +127,8 @@ fn month_old_state_resumes_once_accepted_and_its_backup_starts_at_the_present() 
     });
     drop(cluster);
 
-    let restored = Cluster::prepared("dev-3.toml", (3, SHARDS), |new| {
+    let restored = Cluster::builder().nodes(3).shards(SHARDS).start_after(|new| {
         restore(new, &backup);
-        Vec::new()
     });
     let sdk = Bank::open(&restored.endpoint);
     assert_near(
@@ -166,22 +158,12 @@ fn restore(new: &Cluster, backup: &Path) {
 /// Three nodes whose test clock starts in 2020, and a bank that follows it.
 fn cluster_in_the_past() -> (Cluster, BankSim) {
     let address = free();
-    let cluster = Cluster::prepared("dev-3.toml", (3, SHARDS), |cluster| {
-        for secret in ["bank.secret", "passwords.secret"] {
-            std::fs::write(cluster.home.path().join(secret), "0123456789abcdef".repeat(4)).unwrap();
-        }
-        append(
-            cluster,
-            "\n[test_clock]\nstart = \"2020-03-01\"\n[passwords]\nsecret = \"passwords.secret\"\n",
-        );
-        append(
-            cluster,
-            &format!(
-                "[[banks]]\nname = \"sim\"\nnumber = 1\naddress = \"{address}\"\nsecret = \"bank.secret\"\n"
-            ),
-        );
-        Vec::new()
-    });
+    let config = format!(
+        "[test_clock]\nstart = \"2020-03-01\"\n[passwords]\nsecret = \"passwords.secret\"\n\
+         [[banks]]\nname = \"sim\"\nnumber = 1\naddress = \"{address}\"\nsecret = \"bank.secret\"\n"
+    );
+    let builder = Cluster::builder().nodes(3).shards(SHARDS).config(&config);
+    let cluster = builder.secret("bank.secret").secret("passwords.secret").start();
     let bank = BankSim::start(&cluster, &address, &format!("--test-clock -e {}", cluster.endpoint));
     (cluster, bank)
 }
@@ -279,45 +261,20 @@ fn over_http(cluster: &Cluster, now: Time) {
     assert!(keyed.0 == 400 && keyed.1.contains("to_time"), "{keyed:?}");
 }
 
-/// A demo that keeps its data in `home`. Dropped, it is killed.
-struct Demo {
-    process: Child,
-    sdk: Bank,
-}
-
-impl Demo {
-    fn start(home: &Path, flags: &[&str]) -> Self {
-        let mut command = Command::new(BINARY);
-        command.env_clear().env("HOME", home).current_dir(home).stdout(Stdio::piped());
-        let words = ["demo", "--random-ports", "--data", "data"];
-        let mut process = command.args(words).args(flags).spawn().unwrap();
-        let mut lines =
-            BufReader::new(process.stdout.take().unwrap()).lines().map_while(Result::ok);
-        let hint = lines.find(|line| line.contains("clock advance 40d")).unwrap();
-        std::thread::spawn(move || lines.for_each(drop));
-        Self { process, sdk: Bank::open(hint.split_once("--endpoint http://").unwrap().1) }
-    }
-}
-
-impl Drop for Demo {
-    fn drop(&mut self) {
-        drop(self.process.kill());
-        drop(self.process.wait());
-    }
-}
-
 #[test]
 fn a_demo_in_the_future_keeps_its_clock_with_its_data() {
-    let home = tempfile::tempdir().unwrap();
-    let demo = Demo::start(home.path(), &["--test-clock=2100-01-01"]);
+    let mut demo = Cluster::builder().start_demo("--data data --test-clock=2100-01-01");
+    assert!(demo.log_of("demo").contains("clock advance 40d"));
+    let sdk = Bank::open(&demo.endpoint);
     let open = Request::open_account(Currency::CNY);
-    let first = send(&demo.sdk, &open);
+    let first = send(&sdk, &open);
     assert_near(first.at, FUTURE);
-    let advanced = demo.sdk.runtime.block_on(demo.sdk.client.advance_clock(500 * DAY)).unwrap();
+    let advanced = sdk.runtime.block_on(sdk.client.advance_clock(500 * DAY)).unwrap();
     assert_near(advanced.time, FUTURE.plus_ms(500 * DAY_MS));
-    drop(demo);
 
-    let demo = Demo::start(home.path(), &[]);
-    assert_eq!(send(&demo.sdk, &open), Posted { replayed: true, ..first });
-    assert_near(send(&demo.sdk, &Request::open_account(Currency::CNY)).at, advanced.time);
+    demo.restart_demo("--data data");
+    assert!(demo.log_of("demo").contains("clock advance 40d"));
+    let sdk = Bank::open(&demo.endpoint);
+    assert_eq!(send(&sdk, &open), Posted { replayed: true, ..first });
+    assert_near(send(&sdk, &Request::open_account(Currency::CNY)).at, advanced.time);
 }

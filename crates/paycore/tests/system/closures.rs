@@ -10,7 +10,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::support::sim::{BankSim, cluster_with_a_bank};
+use crate::support::sim::BankSim;
 use crate::support::{Cluster, free, until};
 
 /// Calls a route until its answer is final. With a key and a body it is a POST.
@@ -71,7 +71,7 @@ impl<'a> Wallet<'a> {
 #[test]
 fn a_swept_balance_reaches_the_card_once_although_the_bank_declines_at_first() {
     let address = free();
-    let cluster = cluster_with_a_bank((&address, 60), (1, 3), &[]);
+    let cluster = Cluster::builder().shards(3).start_with_bank(&address, 60);
     let bank = BankSim::start(&cluster, &address, "--decline 100");
     cluster.introduced();
     let [declined, direct, later] = Wallet::on_each_shard(&cluster);
@@ -98,7 +98,7 @@ fn a_swept_balance_reaches_the_card_once_although_the_bank_declines_at_first() {
 #[test]
 fn dormancy_and_risk_close_a_wallet_unless_an_objection_or_debt_is_in_the_way() {
     let clock = "\n[test_clock]\nstart = \"2027-03-01T09:00:00+08:00\"\n";
-    let cluster = Cluster::start_of("dev-1.toml", 3, clock);
+    let cluster = Cluster::builder().shards(3).config(clock).start();
     cluster.introduced();
     let [dormant, objector, debtor] = Wallet::on_each_shard(&cluster);
     let too_short = dormant.post("/closure:set-dormancy", "short", &json!({ "idle_days": 29 }));

@@ -1,6 +1,6 @@
 //! Every operation of a cluster, with a process that dies at every step of it while money moves.
 //!
-//! `make failpoints` runs this.
+//! `make failpoints` runs a sample of the cases, and all of them with `PAYCORE_FULL=1`.
 
 #![allow(
     clippy::unwrap_used,
@@ -17,7 +17,7 @@ mod load;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::process::ExitStatusExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, Stdio};
 use std::time::Instant;
 
@@ -25,9 +25,9 @@ use consensus::failpoint::Operation as Step;
 use rustix::process::Signal;
 use serde_json::Value;
 
-use crate::support::{Cluster, PATIENCE, until};
+use crate::support::{Cluster, PATIENCE, sample, until};
 use bank::Bank;
-use cases::{Case, Deed, Victim};
+use cases::{Case, Operation, Victim};
 use load::Load;
 
 /// Two, so that money crosses from one to the other.
@@ -43,24 +43,20 @@ const REPLICAS: usize = 3;
 /// The nodes that stay: one more than a shard has replicas.
 const RESIDENTS: u64 = 4;
 
-/// Elections in half of the usual time, because the test waits for many; and checkpoints as soon as there is anything to
-/// keep, however slowly a busy machine's disk lets money move, so that whoever is new gets a snapshot.
-const QUICK: &str = "\n[consensus]\nheartbeat_ms = 100\nelection_min_ms = 800\nelection_max_ms = 1000\n\
-     [store]\ncheckpoint_log_bytes = 32768\n";
+/// Frequent checkpoints, so that a new replica gets a snapshot however slowly money moves.
+const OFTEN: &str = "[store]\ncheckpoint_log_bytes = 32768\n";
 
 #[test]
-#[ignore = "takes minutes; run by `make failpoints`"]
+#[ignore = "slow; run by `make failpoints`"]
 fn whoever_dies_between_two_steps_of_an_operation_it_can_be_finished_and_nothing_is_lost() {
-    let program = crate::support::BINARY;
-    let program = std::fs::canonicalize(program).unwrap();
     let only = std::env::var("PAYCORE_PLANTED_CASE").unwrap_or_default();
     let began = Instant::now();
     let all = cases::all().into_iter().enumerate();
     let all: Vec<(usize, Case)> =
         all.filter(|(_, case)| case.to_string().contains(&only)).collect();
     let play = |part: &[(usize, Case)]| {
-        let mut scene = Scene::open(&program);
-        for (number, case) in part {
+        let mut scene = Scene::open();
+        for (number, case) in sample::choose(3, part) {
             let at = began.elapsed().as_secs();
             eprintln!("{at:>3} s case {number}: PAYCORE_PLANTED_CASE='{case}' repeats it alone");
             scene.play(*number, *case);
@@ -108,8 +104,9 @@ struct Scene {
 }
 
 impl Scene {
-    fn open(program: &Path) -> Self {
-        let mut cluster = Cluster::start_program(program, "dev-3.toml", SHARDS, QUICK);
+    fn open() -> Self {
+        let mut cluster =
+            Cluster::builder().nodes(3).shards(SHARDS).fast_elections().config(OFTEN).start();
         // Whoever makes a shard's group must have read its topology before that names one more.
         for shard in 0..=SHARDS {
             cluster.leader_of(shard.into());
@@ -123,7 +120,7 @@ impl Scene {
     fn play(&mut self, number: usize, case: Case) {
         let mut plot = self.plot(number, case);
         std::fs::write(&plot.order, "").unwrap();
-        if case.deed == Deed::Start {
+        if case.operation == Operation::Start {
             self.cluster.start_node(plot.node);
             self.somebody_dies(number, &plot);
         } else {
@@ -146,7 +143,7 @@ impl Scene {
                 assert!(!plot.order.exists(), "the command died of something else");
             }
         }
-        if case.deed != Deed::Lead {
+        if case.operation != Operation::Lead {
             self.finish(&plot.words);
         }
         self.check(case, &plot);
@@ -195,24 +192,24 @@ impl Scene {
 
     /// Prepares what a case needs.
     fn plot(&mut self, number: usize, case: Case) -> Plot {
-        self.welcome(case.deed);
+        self.welcome(case.operation);
         let shard = u16::try_from(number).unwrap() % SHARDS;
         let placement = self.placement();
         let (leader, on) = (self.cluster.leader_of(shard.into()), &placement[&shard]);
         let followers: Vec<u64> = on.iter().copied().filter(|node| *node != leader).collect();
         let follower = followers[number / 2 % followers.len()];
-        let (words, node, from) = match case.deed {
-            Deed::Move => {
+        let (words, node, from) = match case.operation {
+            Operation::Move => {
                 let to = (1..=RESIDENTS).find(|node| !on.contains(node)).unwrap();
                 // In every fourth case the lead has to be handed over first; not where the leader itself is to die.
                 let is_leaders = number % 4 == 3 && case.victim == Victim::Anybody;
                 let from = if is_leaders { leader } else { follower };
                 (format!("move-replica {shard} {from} {to}"), to, Some(from))
             }
-            Deed::Add | Deed::Start => {
+            Operation::Add | Operation::Start => {
                 self.guests += 1;
                 let guest = RESIDENTS + self.guests;
-                let is_to_start = case.deed == Deed::Start;
+                let is_to_start = case.operation == Operation::Start;
                 let address = if is_to_start {
                     self.cluster.name_node(guest)
                 } else {
@@ -221,20 +218,20 @@ impl Scene {
                 self.guest = Some(guest);
                 (format!("add-node {guest} {address}"), guest, None)
             }
-            Deed::Remove => {
+            Operation::Remove => {
                 let guest = self.guest.take().unwrap();
                 (format!("remove-node {guest}"), guest, Some(guest))
             }
-            Deed::Lead => (format!("transfer-leader {shard} {follower}"), follower, None),
-            Deed::Drain => (format!("drain {leader}"), leader, None),
-            Deed::Undrain => {
+            Operation::Lead => (format!("transfer-leader {shard} {follower}"), follower, None),
+            Operation::Drain => (format!("drain {leader}"), leader, None),
+            Operation::Undrain => {
                 let drained = self.drained()[0];
                 (format!("undrain {drained}"), drained, None)
             }
-            Deed::Restart => {
+            Operation::Restart => {
                 (format!("restart {leader} --since {}", jiff::Timestamp::now()), leader, None)
             }
-            Deed::Replace => {
+            Operation::Replace => {
                 let dead = self.guest.take().unwrap();
                 self.cluster.kill_node(dead);
                 self.guests += 1;
@@ -259,23 +256,29 @@ impl Scene {
     }
 
     /// Has as many guests, and as many drained nodes, as a case begins with.
-    fn welcome(&mut self, deed: Deed) {
-        if deed == Deed::Add {
+    fn welcome(&mut self, operation: Operation) {
+        // In a sample, the case that ends a drain may be missing.
+        if operation != Operation::Undrain {
+            for node in self.drained() {
+                self.finish(&format!("undrain {node}"));
+            }
+        }
+        if operation == Operation::Add {
             self.purged();
         }
-        match (deed, self.guest) {
-            (Deed::Add | Deed::Start, Some(guest)) => {
+        match (operation, self.guest) {
+            (Operation::Add | Operation::Start, Some(guest)) => {
                 self.finish(&format!("remove-node {guest}"));
                 self.see_off(guest);
             }
-            (Deed::Remove | Deed::Replace, None) => {
+            (Operation::Remove | Operation::Replace, None) => {
                 self.guests += 1;
                 let guest = RESIDENTS + self.guests;
                 let address = self.cluster.join_node(guest);
                 self.finish(&format!("add-node {guest} {address}"));
                 self.guest = Some(guest);
             }
-            (Deed::Undrain, _) if self.drained().is_empty() => self.finish("drain 1"),
+            (Operation::Undrain, _) if self.drained().is_empty() => self.finish("drain 1"),
             _ => {}
         }
     }
@@ -344,32 +347,32 @@ impl Scene {
     fn check(&mut self, case: Case, plot: &Plot) {
         self.load.goes_on();
         let placement = self.placement();
-        match case.deed {
-            Deed::Move => {
+        match case.operation {
+            Operation::Move => {
                 let on = &placement[&plot.shard];
                 assert!(on.contains(&plot.node) && !on.contains(&plot.from.unwrap()), "{on:?}");
             }
-            Deed::Add | Deed::Start => {
+            Operation::Add | Operation::Start => {
                 assert!(placement.values().any(|on| on.contains(&plot.node)), "{placement:?}");
             }
-            Deed::Remove => {
+            Operation::Remove => {
                 assert!(placement.values().all(|on| !on.contains(&plot.node)), "{placement:?}");
                 self.keeps(plot.node, &[]);
                 self.left_once(case, plot);
                 self.see_off(plot.node);
             }
             // On a busy machine somebody else may be elected at any moment: then it is asked for once more.
-            Deed::Lead => until("the node leads, and there is nothing to do", || {
+            Operation::Lead => until("the node leads, and there is nothing to do", || {
                 let is_so = self.say(&plot.words) == 0;
                 (is_so && self.cluster.leader_of(plot.shard.into()) == plot.node).then_some(())
             }),
-            Deed::Restart => assert_eq!(self.drained(), [0; 0], "whoever was drained for it"),
-            Deed::Replace => {
+            Operation::Restart => assert_eq!(self.drained(), [0; 0], "whoever was drained for it"),
+            Operation::Replace => {
                 assert!(placement.values().any(|on| on.contains(&plot.node)), "{placement:?}");
                 assert!(!placement.values().any(|on| on.contains(&plot.from.unwrap())));
                 self.cluster.forget_node(plot.from.unwrap());
             }
-            Deed::Drain => {
+            Operation::Drain => {
                 assert_eq!(self.drained(), [plot.node]);
                 self.cluster.kill_node(plot.node);
                 self.cluster.start_node(plot.node);
@@ -377,7 +380,7 @@ impl Scene {
                     (self.drained() == [plot.node]).then_some(())
                 });
             }
-            Deed::Undrain => assert_eq!(self.drained(), [0; 0]),
+            Operation::Undrain => assert_eq!(self.drained(), [0; 0]),
         }
         let quiet = self.load.rest();
         self.agree(&placement);

@@ -40,7 +40,7 @@ fn a_bad_term_is_named() {
 
 #[test]
 #[ignore = "needs credit-cases.json in PAYCORE_TEST_DATA; run by `make ignored`"]
-fn published_schedules_are_reproduced() {
+fn schedules_from_real_data_are_reproduced() {
     let data = std::env::var("PAYCORE_TEST_DATA").unwrap();
     let cases = std::fs::read(format!("{data}/credit-cases.json")).unwrap();
     let cases: Vec<Value> = serde_json::from_slice(&cases).unwrap();

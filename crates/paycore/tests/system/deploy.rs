@@ -107,7 +107,7 @@ fn check_topology(file: &str, text: &str) -> toml::Table {
 
 /// Whether a process would start there: one that others reach wants certificates and keys, or to be told that it does
 /// without.
-fn check_doors(file: &str, words: &[String], topology: &toml::Table) {
+fn check_listeners(file: &str, words: &[String], topology: &toml::Table) {
     let says = |flag: &str| words.iter().any(|word| word == flag);
     let has_tls = ["ca", "cert", "key"].iter().all(|name| topology["tls"].get(*name).is_some());
     assert_eq!(says("--plaintext"), !has_tls, "{file}: TLS, or --plaintext");
@@ -118,7 +118,7 @@ fn check_doors(file: &str, words: &[String], topology: &toml::Table) {
 fn ports(topology: &toml::Table) -> BTreeSet<String> {
     let members = ["nodes", "gateways"].into_iter().flat_map(|of| topology[of].as_array().unwrap());
     let addresses =
-        members.flat_map(|member| ["grpc", "http", "admin"].map(|door| member.get(door)));
+        members.flat_map(|member| ["grpc", "http", "admin"].map(|listener| member.get(listener)));
     let port =
         |address: &toml::Value| address.as_str().unwrap().rsplit_once(':').unwrap().1.to_owned();
     addresses.flatten().map(port).collect()
@@ -268,7 +268,7 @@ fn units_start_what_there_is() {
         check_command_line(unit, &start[1..]);
         let production = root().join("cluster-config/prod-5.toml");
         let production = std::fs::read_to_string(production).unwrap().parse().unwrap();
-        check_doors(unit, &start[1..], &production);
+        check_listeners(unit, &start[1..], &production);
         assert_eq!((value("Type"), value("WatchdogSec")), ("notify", "30"), "{unit}");
         assert!(value("TimeoutStopSec").parse::<u64>().unwrap() > 30, "{unit}");
         assert!(value("LimitNOFILE").parse::<u64>().unwrap() >= 65_536, "{unit}");
@@ -347,7 +347,7 @@ fn check_workload(workload: &Value, (service, topology): (&Value, &toml::Table))
     let container = &pod["containers"][0];
     let args = words(&container["args"]);
     check_command_line(name, &args);
-    check_doors(name, &args, topology);
+    check_listeners(name, &args, topology);
     let ports = container["ports"].as_array().unwrap();
     for exposed in service["spec"]["ports"].as_array().unwrap() {
         let port = ports.iter().find(|port| port["name"] == exposed["targetPort"]);
@@ -396,7 +396,7 @@ fn check_workload(workload: &Value, (service, topology): (&Value, &toml::Table))
 
 #[test]
 fn what_is_probed_and_scraped_is_served() {
-    let cluster = Cluster::start("dev-1.toml", "");
+    let cluster = Cluster::builder().start();
     until("n1 is ready", || cluster.ask("n1", "/readyz").filter(|(status, _)| *status == 200));
     let (_, paths) = cluster.ask("n1", "/").unwrap();
     let served: BTreeSet<&str> = paths.lines().skip(1).collect();

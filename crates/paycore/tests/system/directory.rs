@@ -22,11 +22,10 @@ struct Guarded {
 }
 
 impl Guarded {
-    fn start(file: &str) -> Self {
+    fn start(nodes: u64) -> Self {
         let mut root = String::new();
-        let cluster = Cluster::start_with(file, "", |home| {
-            root = first_key(home);
-            vec!["--keys".to_owned(), home.join("keys.toml").display().to_string()]
+        let cluster = Cluster::builder().nodes(nodes).api_keys().start_after(|cluster| {
+            root = first_key(cluster.home.path());
         });
         Self { cluster, root }
     }
@@ -70,7 +69,7 @@ fn first_key(home: &Path) -> String {
 
 #[test]
 fn what_the_directory_was_told_outlives_every_process() {
-    let mut guarded = Guarded::start("dev-3.toml");
+    let mut guarded = Guarded::start(3);
     let root = guarded.root.clone();
     let shop = guarded.done("keys new --tenant 7 --scope tenant --name shop", &root);
     guarded.done("tenants put 7 --label shop --requests-per-second 1000 --burst 2000", &root);
@@ -140,7 +139,7 @@ fn keepers(cluster: &Cluster, shard: usize) -> Vec<u64> {
 
 #[test]
 fn a_gateway_that_knows_one_node_finds_what_is_kept_elsewhere() {
-    let mut cluster = Cluster::start_of("dev-1.toml", 2, "");
+    let mut cluster = Cluster::builder().shards(2).start();
     // The cluster is made, of one node, before others join.
     for group in 0..3 {
         cluster.leader_of(group);
@@ -192,7 +191,7 @@ fn a_gateway_that_knows_one_node_finds_what_is_kept_elsewhere() {
 
 #[test]
 fn keys_are_listed_without_secrets() {
-    let guarded = Guarded::start("dev-1.toml");
+    let guarded = Guarded::start(1);
     let done = |words: &str| guarded.done(words, &guarded.root);
     assert_eq!(done("keys list"), "no keys");
     let secret = done("keys new --tenant 7 --scope tenant --name shop");

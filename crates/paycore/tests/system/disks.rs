@@ -12,10 +12,11 @@
 )]
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use crate::support::{Cluster, until};
+use crate::support::sample::Dice;
+use crate::support::{Cluster, sample, until};
 
 /// Checkpoints so close together that a power cut meets one.
 const OFTEN: &str = "\n[store]\ncheckpoint_log_bytes = 65536\nlog_segment_bytes = 2097152\n\
@@ -134,20 +135,18 @@ fn disk(mib: u64) -> (tempfile::TempDir, Disk) {
     (home, disk.expect("this needs root, mkfs.ext4, loop devices and Python 3"))
 }
 
-/// Chance from a seed.
-struct Dice(u64);
-
-impl Dice {
-    fn below(&mut self, count: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0 % count
-    }
-}
-
 fn number(variable: &str) -> Option<u64> {
     std::env::var(variable).ok().map(|text| text.parse().unwrap())
+}
+
+/// Begins a load of so many seconds, and waits until it has caused a checkpoint or has ended.
+fn begin_checkpointing(cluster: &Cluster, seconds: u64, name: &str) -> Child {
+    let before = checkpoints(cluster);
+    let mut load = cluster.begin_load(&format!("--duration {seconds}s --rate 2000"), name);
+    until("a checkpoint is written", || {
+        (checkpoints(cluster) > before || load.try_wait().unwrap().is_some()).then_some(())
+    });
+    load
 }
 
 /// Every checkpoint that nodes of the cluster have named so far.
@@ -162,16 +161,19 @@ fn no_power_cut_takes_what_was_acknowledged_and_none_keeps_a_node_from_starting(
     let rounds = number("PAYCORE_POWER_CUTS").unwrap_or(10);
     // What each round's load makes stays.
     let (_dir, disk) = disk(700 + 10 * rounds);
-    let mut dice = Dice(number("PAYCORE_SEED").unwrap_or(0xc0_ffee));
-    let mut cluster =
-        Cluster::start_prepared("dev-3.toml", OFTEN, |home| disk.give(home, &[1, 2, 3]));
+    let mut dice = Dice::seeded();
+    let mut cluster = Cluster::builder()
+        .nodes(3)
+        .fast_elections()
+        .config(OFTEN)
+        .start_after(|cluster| disk.give(cluster.home.path(), &[1, 2, 3]));
     cluster.leader();
     let (mut kills, mut made) = (0, 0);
     for round in 0..rounds {
         let name = format!("load-{round}");
-        let load = cluster.begin_load("--duration 6s --rate 2000", &name);
         let before = checkpoints(&cluster);
-        let at = 1_000 + dice.below(3_500);
+        let load = begin_checkpointing(&cluster, sample::size(2, 6), &name);
+        let at = dice.below(sample::size(700, 3_500));
         std::thread::sleep(Duration::from_millis(at));
         made += checkpoints(&cluster).saturating_sub(before);
         disk.cut_power();
@@ -213,13 +215,13 @@ fn no_power_cut_takes_what_was_acknowledged_and_none_keeps_a_node_from_starting(
 #[test]
 fn a_kill_at_any_moment_of_a_start_does_no_harm() {
     let rounds = number("PAYCORE_START_KILLS").unwrap_or(10);
-    let mut dice = Dice(number("PAYCORE_SEED").unwrap_or(0xbad_5eed));
-    let mut cluster = Cluster::start("dev-3.toml", OFTEN);
+    let mut dice = Dice::seeded();
+    let mut cluster = Cluster::builder().nodes(3).fast_elections().config(OFTEN).start();
     cluster.load(3_000, "first");
     let digest = cluster.settled();
     for round in 0..rounds {
-        let load = cluster.begin_load("--duration 3s --rate 2000", &format!("l{round}"));
-        std::thread::sleep(Duration::from_millis(500 + dice.below(1_000)));
+        let load = begin_checkpointing(&cluster, sample::size(1, 3), &format!("l{round}"));
+        std::thread::sleep(Duration::from_millis(dice.below(sample::size(400, 1_000))));
         change_store(&cluster, round);
         for id in cluster.ids() {
             cluster.kill_node(id);
@@ -245,7 +247,9 @@ fn a_kill_at_any_moment_of_a_start_does_no_harm() {
 #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
 fn a_node_with_a_full_disk_refuses_reads_on_and_recovers() {
     let (_dir, disk) = disk(160);
-    let cluster = Cluster::start_prepared("dev-1.toml", OFTEN, |home| disk.give(home, &[1]));
+    let cluster = Cluster::builder()
+        .config(OFTEN)
+        .start_after(|cluster| disk.give(cluster.home.path(), &[1]));
     cluster.json("account open --currency CNY --opening 1000 --alias acc_a --idempotency-key 1");
     cluster.json("account open --currency CNY --alias acc_b --idempotency-key 2");
     disk.fill(4 << 20);
@@ -270,7 +274,11 @@ fn a_node_with_a_full_disk_refuses_reads_on_and_recovers() {
 #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
 fn leaders_leave_a_node_whose_disk_is_full() {
     let (_dir, disk) = disk(160);
-    let cluster = Cluster::start_prepared("dev-3.toml", OFTEN, |home| disk.give(home, &[1]));
+    let cluster = Cluster::builder()
+        .nodes(3)
+        .fast_elections()
+        .config(OFTEN)
+        .start_after(|cluster| disk.give(cluster.home.path(), &[1]));
     let topology = cluster.topology().display();
     let words = format!("cluster transfer-leader 0 1 --yes --topology {topology}");
     until("node 1 may lead", || (cluster.run(&words).0 == 0).then_some(()));
@@ -289,8 +297,10 @@ fn leaders_leave_a_node_whose_disk_is_full() {
 fn a_disk_that_has_no_byte_left_stops_its_node_until_there_is_room() {
     let (_dir, disk) = disk(160);
     let unbounded = OFTEN.replace("8388608", "0") + "free_percent_min = 0\n";
-    let mut cluster =
-        Cluster::start_prepared("dev-3.toml", &unbounded, |home| disk.give(home, &[1]));
+    let mut cluster = Cluster::builder()
+        .nodes(3)
+        .config(&unbounded)
+        .start_after(|cluster| disk.give(cluster.home.path(), &[1]));
     cluster.leader();
     cluster.load(1_000, "before");
     disk.fill(0);
@@ -311,7 +321,11 @@ fn a_disk_that_has_no_byte_left_stops_its_node_until_there_is_room() {
 #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
 fn a_disk_that_fails_stops_its_node_and_nobody_else() {
     let (_dir, disk) = disk(300);
-    let mut cluster = Cluster::start_prepared("dev-3.toml", OFTEN, |home| disk.give(home, &[2]));
+    let mut cluster = Cluster::builder()
+        .nodes(3)
+        .fast_elections()
+        .config(OFTEN)
+        .start_after(|cluster| disk.give(cluster.home.path(), &[2]));
     cluster.leader();
     let load = cluster.begin_load("--duration 6s --rate 2000", "load");
     until("there is load", || cluster.status(2).filter(|at| at.applied_index > 20));

@@ -34,7 +34,7 @@ const EACH: u64 = 1_000;
 
 #[test]
 fn two_thousand_people_share_a_thousand_shares() {
-    let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, "");
+    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).start();
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
     let race = Race::prepare(&bank);

@@ -1,6 +1,6 @@
 //! Every way in which money crosses between two shards, with a node that dies at every step of its way.
 //!
-//! `make failpoints` runs this.
+//! `make failpoints` runs a sample of the cases, and all of them with `PAYCORE_FULL=1`.
 
 #![allow(
     clippy::unwrap_used,
@@ -14,47 +14,42 @@ pub(crate) mod bank;
 mod plan;
 
 use std::os::unix::process::ExitStatusExt as _;
-use std::path::Path;
 
 use client::{AccountId, AccountKind, Currency, Error, JournalKind, Money, Posted, Posting};
 use client::{Rejection, Request, Side, Time, TransferId};
 use consensus::failpoint::{Moment, Part, Step};
 use rustix::process::Signal;
 
-use crate::support::{Cluster, until};
+use crate::support::{Cluster, sample, until};
 use bank::Bank;
 use plan::{Book, Line, Operation, Plan, Stage};
 
 /// With some more shards than nodes, there are always two whose leaders are different nodes.
 const SHARDS: u16 = 6;
 
-/// Elections in half of the usual time: the test waits for one in every case.
-const QUICK: &str =
-    "\n[consensus]\nheartbeat_ms = 100\nelection_min_ms = 800\nelection_max_ms = 1000\n";
-
 /// What each shard's till begins with.
 const TILL: u64 = 1_000_000;
 
 #[test]
-#[ignore = "takes minutes; run by `make failpoints`"]
+#[ignore = "slow; run by `make failpoints`"]
 fn whoever_dies_between_two_steps_money_moves_once() {
-    let program = crate::support::BINARY;
     let only = std::env::var("PAYCORE_PLANTED_CASE").unwrap_or_default();
-    let mut scene = Scene::open(&std::fs::canonicalize(program).unwrap());
-    for (number, (step, operation)) in cases().enumerate() {
-        let name = format!("{step} {operation:?}");
-        if name.contains(&only) {
-            eprintln!("case {number}: PAYCORE_PLANTED_CASE='{name}' repeats it alone");
-            scene.play(number, step, operation);
-        }
+    let mut scene = Scene::open();
+    let named = cases().enumerate().map(|(number, (step, operation))| {
+        (format!("{step} {operation:?}"), number, step, operation)
+    });
+    for (name, number, step, operation) in
+        sample::choose(10, named.filter(|(name, ..)| name.contains(&only)))
+    {
+        eprintln!("case {number}: PAYCORE_PLANTED_CASE='{name}' repeats it alone");
+        scene.play(number, step, operation);
     }
     scene.close();
 }
 
 #[test]
 fn a_payment_that_is_lost_on_its_way_is_found_by_the_audit() {
-    let program = crate::support::BINARY;
-    let scene = Scene::open(&std::fs::canonicalize(program).unwrap());
+    let scene = Scene::open();
     assert_eq!(scene.bank.audit().discrepancies, Vec::<String>::new());
     std::fs::write(scene.cluster.failpoints().join("lose-payment"), "").unwrap();
     let money = Money::minor(7, Currency::CNY).unwrap();
@@ -81,8 +76,8 @@ struct Scene {
 }
 
 impl Scene {
-    fn open(program: &Path) -> Self {
-        let cluster = Cluster::start_program(program, "dev-3.toml", SHARDS, QUICK);
+    fn open() -> Self {
+        let cluster = Cluster::builder().nodes(3).shards(SHARDS).fast_elections().start();
         let mut bank = Bank::open(&cluster.endpoint, SHARDS);
         let tills = (0..SHARDS).map(|shard| (bank.opened(shard, TILL), TILL)).collect();
         Self { cluster, bank, tills }

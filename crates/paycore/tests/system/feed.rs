@@ -24,14 +24,7 @@ const SHARDS: u16 = 3;
 type ByAccount = BTreeMap<String, Vec<String>>;
 
 fn cluster() -> Cluster {
-    let cluster = Cluster::prepared("dev-3.toml", (3, SHARDS), |cluster| {
-        let secret = "0123456789abcdef".repeat(4);
-        std::fs::write(cluster.home.path().join("callbacks.secret"), secret).unwrap();
-        let text = std::fs::read_to_string(cluster.topology()).unwrap();
-        let callbacks = "\n[callbacks]\nsecret = \"callbacks.secret\"\nprivate = true\n";
-        std::fs::write(cluster.topology(), text + callbacks).unwrap();
-        Vec::new()
-    });
+    let cluster = Cluster::builder().nodes(3).shards(SHARDS).webhooks().start();
     cluster.introduced();
     cluster
 }

@@ -15,7 +15,7 @@ fn permissions(path: &Path) -> (u32, u32, u32) {
 
 /// Rewrites each kind of file, after giving it the mode 0640 and `owner`.
 fn rewrite_files(owner: Option<u32>) {
-    let cluster = Cluster::start("dev-1.toml", "");
+    let cluster = Cluster::builder().start();
     cluster.leader();
     let file = |name: &str| cluster.home.path().join(name);
     cluster.json("keys new --tenant 0 --scope admin --name root --file keys.toml");

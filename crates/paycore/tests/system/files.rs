@@ -38,9 +38,20 @@ const IMPORT: &str = "import in.csv --map map.toml";
 struct Workspace(Cluster);
 
 impl Workspace {
+    /// A tenant of a shared cluster.
     fn start() -> Self {
-        let workspace = Self(Cluster::start_of("dev-1.toml", 2, ""));
-        workspace.0.introduced();
+        Self::of(Cluster::shared_tenant())
+    }
+
+    /// The operator's tenant, in a cluster of its own.
+    fn alone() -> Self {
+        let cluster = Cluster::builder().shards(2).start();
+        cluster.introduced();
+        Self::of(cluster)
+    }
+
+    fn of(cluster: Cluster) -> Self {
+        let workspace = Self(cluster);
         workspace.write("map.toml", MAP);
         workspace
     }

@@ -8,11 +8,12 @@
 
 use std::io::{PipeWriter, Read as _};
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::cli::Shell;
-use crate::support::{Cluster, free, get, until};
+use crate::support::{Cluster, Shared, free, get, until};
 
 #[test]
 fn help_lists_every_command_once_under_a_heading() {
@@ -97,7 +98,7 @@ fn customer_commands_send_the_same_requests_as_their_card_spellings() {
 
 #[test]
 fn an_alias_given_at_opening_works_over_http_and_is_never_moved() {
-    let cluster = start();
+    let cluster = start_alone();
     let open = "account open --currency CNY --alias acc_chen --idempotency-key chen";
     let opened = cluster.json(open);
     let id = opened["account"].as_str().unwrap();
@@ -168,9 +169,14 @@ fn a_server_outlives_the_reader_of_its_log() {
     assert!(gateway.wait().unwrap().success());
 }
 
-/// A one-node cluster with the account `acc_lin`.
-fn start() -> Cluster {
-    let cluster = Cluster::start("dev-1.toml", "");
+/// A shared one-node cluster with the account `acc_lin`.
+fn start() -> Arc<Cluster> {
+    static SHARED: Shared = Shared::new();
+    SHARED.get(start_alone)
+}
+
+fn start_alone() -> Cluster {
+    let cluster = Cluster::builder().start();
     let open = "account open --currency CNY --opening 5 --alias acc_lin --idempotency-key lin";
     until("the cluster opens an account", || (cluster.run(open).0 == 0).then_some(()));
     cluster

@@ -11,38 +11,34 @@ mod amounts;
 mod created;
 mod generators;
 
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
+use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-const BINARY: &str = env!("CARGO_BIN_EXE_paycore");
+use crate::support::{Cluster, Shared, sample};
 
-/// A demo, and the address of its HTTP door.
+/// A demo, used through its HTTP API.
 struct Demo {
-    _home: tempfile::TempDir,
-    child: Child,
-    http: String,
+    cluster: Arc<Cluster>,
+    /// Keeps the idempotency keys of tests apart.
+    key_prefix: u64,
 }
 
 impl Demo {
+    /// For a test that does not depend on the balances or the events of the demo's accounts.
+    fn shared() -> Self {
+        static SHARED: Shared = Shared::new();
+        Self {
+            cluster: SHARED.get(|| Cluster::builder().start_demo("")),
+            key_prefix: rand::random(),
+        }
+    }
+
     fn start() -> Self {
-        let home = tempfile::tempdir().unwrap();
-        let log = home.path().join("demo.log");
-        let mut command = Command::new(BINARY);
-        command.env_clear().env("HOME", home.path()).env("TMPDIR", home.path());
-        command.args(["demo", "--random-ports"]).current_dir(home.path()).stdout(Stdio::piped());
-        let mut child = command.stderr(std::fs::File::create(&log).unwrap()).spawn().unwrap();
-        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
-        let docs = lines.find_map(|line| Some(line.strip_prefix("API docs http://")?.to_owned()));
-        let Some(docs) = docs else {
-            panic!("the demo does not start: {}", std::fs::read_to_string(&log).unwrap());
-        };
-        let http = docs.strip_suffix("/docs").unwrap().to_owned();
-        std::thread::spawn(move || lines.for_each(drop));
-        Self { _home: home, child, http }
+        Self { cluster: Arc::new(Cluster::builder().start_demo("")), key_prefix: 0 }
     }
 
     /// A write to `/v1/PATH` that succeeds.
@@ -66,7 +62,9 @@ impl Demo {
     /// Sends a request and gives its status and its JSON.
     fn send(&self, method: &str, path: &str, key: &str, body: &Value) -> (u16, Value) {
         let body = if body.is_null() { String::new() } else { body.to_string() };
-        let mut stream = TcpStream::connect(&self.http).unwrap();
+        let bare = key.trim_matches('"');
+        let key = key.replace(bare, &format!("{}-{bare}", self.key_prefix));
+        let mut stream = TcpStream::connect(&self.cluster.http).unwrap();
         write!(
             stream,
             "{method} {path} HTTP/1.1\r\nHost: demo\r\nConnection: close\r\nIdempotency-Key: {key}\r\n\
@@ -86,16 +84,9 @@ fn cny(amount: i64) -> Value {
     json!({ "amount": amount, "currency": "CNY" })
 }
 
-impl Drop for Demo {
-    fn drop(&mut self) {
-        drop(self.child.kill());
-        drop(self.child.wait());
-    }
-}
-
 #[test]
 fn money_moves_over_http_once() {
-    let demo = Demo::start();
+    let demo = Demo::shared();
     let open = |key: &str, opening: u64| {
         let opening = (opening > 0).then(|| json!({ "amount": opening, "currency": "CNY" }));
         let body = json!({ "currency_code": "CNY", "opening_balance": opening });
@@ -141,11 +132,19 @@ fn a_balance_without_a_time_is_the_current_one() {
 fn schemathesis_finds_no_answer_that_the_description_does_not_have() {
     let python = std::env::var_os("PAYCORE_TEST_PYTHON").expect("PAYCORE_TEST_PYTHON is set");
     let demo = Demo::start();
-    let config = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/outside/schemathesis.toml");
     let home = tempfile::tempdir().unwrap();
+    let config = home.path().join("schemathesis.toml");
+    let settings = include_str!("../outside/schemathesis.toml");
+    std::fs::write(&config, format!("max-time = {}\n{settings}", sample::size(10, 60))).unwrap();
     let mut command = Command::new(python);
     command.args(["-m", "schemathesis.cli", "--config-file"]).arg(config);
-    command.args(["run", &format!("http://{}/openapi.json", demo.http)]);
+    command.args(["run", &format!("http://{}/openapi.json", demo.cluster.http)]);
+    if !sample::is_full() {
+        let (_, api) = demo.send("GET", "/openapi.json", "none", &Value::Null);
+        for path in sample::choose(20, api["paths"].as_object().unwrap().keys()) {
+            command.args(["--include-path", path]);
+        }
+    }
     let output = command.current_dir(home.path()).output().expect("a Python runs");
     let said = String::from_utf8_lossy(&output.stdout);
     let complained = String::from_utf8_lossy(&output.stderr);

@@ -34,10 +34,11 @@ impl Secured {
     /// Tenant 7 has `acc_lin` and `acc_wang`, with 1.00 each.
     fn start() -> Self {
         let mut root = String::new();
-        let cluster = Cluster::start_tls_with("dev-1.toml", "optional", |home| {
+        let cluster = Cluster::builder().tls("optional").api_keys().start_after(|cluster| {
             let words = "keys new --file keys.toml --tenant 0 --scope admin --name root".split(' ');
-            root = output(Command::new(BINARY).env_clear().current_dir(home).args(words));
-            vec!["--keys".into(), "keys.toml".into()]
+            root = output(
+                Command::new(BINARY).env_clear().current_dir(cluster.home.path()).args(words),
+            );
         });
         wait_until_ready(&cluster);
         let mut secured = Self { cluster, root, shop: String::new() };
@@ -191,8 +192,7 @@ fn silent_connections_close_no_port() {
         let began = Instant::now();
         assert!(is_served() && began.elapsed() < Duration::from_secs(30), "{address}");
     };
-    for cluster in [Cluster::start("dev-1.toml", ""), Cluster::start_tls("dev-1.toml", "optional")]
-    {
+    for cluster in [Cluster::builder().start(), Cluster::builder().tls("optional").start()] {
         wait_until_ready(&cluster);
         behind_silent_peers(&cluster.endpoint, &|| {
             cluster.run("account open --currency CNY").0 == 0

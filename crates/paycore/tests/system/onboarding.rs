@@ -17,7 +17,7 @@ const KEYS: [(&str, &str); 3] =
 fn the_stage_the_gray_release_and_the_breaker_govern_orders() {
     let (bank, mut script) = (free(), Command::new("bash"));
     script.env_clear().env("PATH", std::env::var("PATH").unwrap());
-    let cluster = Cluster::prepared("dev-1.toml", (1, 4), |cluster| {
+    let cluster = Cluster::builder().shards(4).api_keys().start_after(|cluster| {
         let home = cluster.home.path();
         for (tenant, (name, scope)) in KEYS.into_iter().enumerate() {
             script.env(
@@ -26,12 +26,10 @@ fn the_stage_the_gray_release_and_the_breaker_govern_orders() {
             );
         }
         fs::write(home.join("bank.secret"), "known to the bank and the cluster").unwrap();
-        let topology = fs::read_to_string(cluster.topology()).unwrap();
         let more = format!(
             "\n[test_clock]\n[[banks]]\nname = 'sim'\nnumber = 1\naddress = '{bank}'\nsecret = 'bank.secret'\n"
         );
-        fs::write(cluster.topology(), topology + &more).unwrap();
-        vec!["--keys".to_owned(), home.join("keys.toml").display().to_string()]
+        cluster.append_config(&more);
     });
     let _bank = BankSim::start(&cluster, &bank, "");
     script.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/outside/onboarding.sh"));

@@ -25,7 +25,7 @@ use load::Load;
 
 const SHARDS: u16 = 4;
 
-/// How long the bench goes on: longer than all that is done meanwhile.
+/// How long the bench goes on in a full run: longer than all that is done meanwhile.
 const LOAD_SECONDS: u64 = 120;
 
 /// Clusters that are measured are measured one after the other.
@@ -136,9 +136,9 @@ fn agree(cluster: &Cluster) {
 #[test]
 fn from_one_node_to_five_and_back_to_three_while_the_bench_runs_and_nothing_is_lost() {
     let _turn = alone();
-    let mut cluster = Cluster::start_of("dev-1.toml", SHARDS, "");
+    let mut cluster = Cluster::builder().shards(SHARDS).start();
     let began = Instant::now();
-    let mut load = Load::begin(&cluster, LOAD_SECONDS, None);
+    let mut load = Load::in_laps(&cluster, LOAD_SECONDS, None);
     load.goes_on();
 
     for node in [2, 3] {
@@ -152,6 +152,7 @@ fn from_one_node_to_five_and_back_to_three_while_the_bench_runs_and_nothing_is_l
     let leads = |node: usize| leaders["nodes"][node]["leads"].as_u64().unwrap();
     assert!((0..3).all(|node| leads(node) >= 1), "{leaders}");
 
+    load.goes_on();
     // Whoever operates it dies in between, and is started again.
     let address = cluster.join_node(4);
     let topology = cluster.topology().display().to_string();
@@ -168,6 +169,7 @@ fn from_one_node_to_five_and_back_to_three_while_the_bench_runs_and_nothing_is_l
     killed.wait().unwrap();
     operate(&cluster, &format!("add-node 4 {address}"));
     is_even(&cluster, &[1, 2, 3, 4], 3);
+    load.goes_on();
     let address = cluster.join_node(5);
     operate(&cluster, &format!("add-node 5 {address}"));
     operate(&cluster, "rebalance --replicas");
@@ -190,5 +192,6 @@ fn from_one_node_to_five_and_back_to_three_while_the_bench_runs_and_nothing_is_l
     assert!(code == 3 && err.contains("REPLICATION_AT_RISK"), "{code}: {err}");
 
     eprintln!("operated for {:?}", began.elapsed());
+    load.goes_on();
     judge(load, &cluster);
 }

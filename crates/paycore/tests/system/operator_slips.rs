@@ -8,8 +8,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{BufRead as _, BufReader};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use crate::support::{Cluster, free, until};
 
@@ -44,7 +43,7 @@ fn start_all(cluster: &mut Cluster) {
 #[test]
 fn a_changed_shard_count_is_refused_by_gateways_and_by_every_node() {
     // Two of the five nodes have no replica of the meta group.
-    let mut cluster = Cluster::prepared("dev-3.toml", (5, 4), |_| Vec::new());
+    let mut cluster = Cluster::builder().nodes(5).shards(4).start();
     let pay = payment(&cluster) + " --idempotency-key once";
     cluster.json(&pay);
     cluster.introduced();
@@ -72,9 +71,9 @@ fn with_bank_and_secrets() -> Cluster {
          [passwords]\nsecret = \"b.key\"\n[callbacks]\nsecret = \"c.key\"\n",
         free()
     );
-    Cluster::start_prepared("dev-1.toml", &sections, |home| {
+    Cluster::builder().config(&sections).start_after(|cluster| {
         for digit in ["a", "b", "c", "d"] {
-            fs::write(home.join(format!("{digit}.key")), digit.repeat(64)).unwrap();
+            fs::write(cluster.home.path().join(format!("{digit}.key")), digit.repeat(64)).unwrap();
         }
     })
 }
@@ -146,7 +145,7 @@ fn a_new_node_with_other_banks_gets_no_replica() {
 
 #[test]
 fn a_wrong_data_directory_is_named_and_the_right_one_still_works() {
-    let mut cluster = Cluster::start("dev-3.toml", "");
+    let mut cluster = Cluster::builder().nodes(3).start();
     let pay = payment(&cluster);
     cluster.json("cluster backup backup --topology cluster.toml");
     cluster.settled();
@@ -177,7 +176,7 @@ fn a_wrong_data_directory_is_named_and_the_right_one_still_works() {
 
 #[test]
 fn no_restore_gives_a_transfer_name_twice() {
-    let mut cluster = Cluster::start("dev-1.toml", "");
+    let mut cluster = Cluster::builder().start();
     let pay = payment(&cluster);
     let payee = pay.split(' ').nth(2).unwrap();
     let reverse = |name: &str| format!("reverse {name} {payee}");
@@ -219,7 +218,7 @@ fn log_time_ahead_of_repaired_clocks_raises_an_alarm() {
     let offset = tempfile::NamedTempFile::new().unwrap();
     fs::write(&offset, "172800000").unwrap();
     let environment = [("PAYCORE_CLOCK_FILE", offset.path().to_str().unwrap())];
-    let mut cluster = Cluster::start_in("dev-3.toml", "", &environment);
+    let mut cluster = Cluster::builder().nodes(3).env(&environment).start();
     payment(&cluster);
     assert!(!cluster.run(STATUS).1.contains("ahead"));
     kill_all(&mut cluster);
@@ -234,7 +233,7 @@ fn log_time_ahead_of_repaired_clocks_raises_an_alarm() {
 
 #[test]
 fn a_moved_node_is_unreachable_until_the_topology_is_corrected() {
-    let mut cluster = Cluster::start("dev-3.toml", "");
+    let mut cluster = Cluster::builder().nodes(3).start();
     let pay = payment(&cluster);
     cluster.kill_node(3);
     let (old, new) = (cluster.address(3), free());
@@ -254,7 +253,7 @@ fn a_moved_node_is_unreachable_until_the_topology_is_corrected() {
 
 #[test]
 fn a_node_stops_rather_than_lose_committed_entries() {
-    let mut cluster = Cluster::start("dev-3.toml", "");
+    let mut cluster = Cluster::builder().nodes(3).start();
     let pay = payment(&cluster);
     cluster.settled();
     kill_all(&mut cluster);
@@ -289,22 +288,15 @@ fn a_node_stops_rather_than_lose_committed_entries() {
 
 #[test]
 fn a_new_demo_has_four_shards_and_kept_data_keeps_its_count() {
-    let mut cluster = Cluster::start("dev-3.toml", "");
+    let mut cluster = Cluster::builder().nodes(3).start();
     payment(&cluster);
     kill_all(&mut cluster);
     for node in cluster.ids() {
         fs::remove_file(cluster.data(node).join("SHARDS-1")).unwrap();
     }
     for (data, shards) in [(".", "Shards: 1 "), ("new", "Shards: 4 "), ("new", "Shards: 4 ")] {
-        let mut demo = cluster
-            .command(&format!("demo --random-ports --data {data}"))
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let mut lines = BufReader::new(demo.stdout.take().unwrap()).lines().map_while(Result::ok);
-        let line = lines.find(|line| line.starts_with("Shards:")).unwrap_or_default();
-        demo.kill().unwrap();
-        demo.wait().unwrap();
-        assert!(line.starts_with(shards), "{data}: {line:?}");
+        cluster.restart_demo(&format!("--data {data}"));
+        let screen = cluster.log_of("demo");
+        assert!(screen.contains(shards), "{data}: {screen}");
     }
 }

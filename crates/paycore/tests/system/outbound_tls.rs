@@ -21,12 +21,10 @@ const IDENTITY: &str = "cert = 'certs/admin.pem'\nkey = 'certs/admin.key'";
 
 /// One node, with certificates in `certs` and more sections in its topology.
 fn cluster(sections: impl FnOnce(&Cluster) -> String) -> Cluster {
-    let cluster = Cluster::prepared("dev-1.toml", (1, 1), |cluster| {
+    let cluster = Cluster::builder().start_after(|cluster| {
         cluster.make_certs("certs");
         std::fs::write(cluster.home.path().join("bank.secret"), "0123456789abcdef").unwrap();
-        let text = std::fs::read_to_string(cluster.topology()).unwrap() + &sections(cluster);
-        std::fs::write(cluster.topology(), text).unwrap();
-        Vec::new()
+        cluster.append_config(&sections(cluster));
     });
     cluster.introduced();
     cluster
@@ -157,10 +155,8 @@ fn traces_are_exported_over_tls() {
         ("PAYCORE__TRACE__SAMPLE_RATIO", "1"),
         ("OTEL_BSP_SCHEDULE_DELAY", "50"),
     ];
-    let cluster = Cluster::prepared_in("dev-1.toml", (1, 1), &environment, |cluster| {
-        std::fs::write(cluster.home.path().join("collector.pem"), issued.cert.pem()).unwrap();
-        Vec::new()
-    });
+    let cluster =
+        Cluster::builder().env(&environment).file("collector.pem", &issued.cert.pem()).start();
     cluster.introduced();
     open(&cluster);
     for role in ["gateway", "node"] {

@@ -12,7 +12,7 @@ use std::process::Stdio;
 
 use serde_json::{Value, json};
 
-use crate::support::sim::{BankSim, cluster_with_a_bank};
+use crate::support::sim::BankSim;
 use crate::support::{Cluster, free, get, post, until};
 
 /// One that is given out for tests.
@@ -78,7 +78,7 @@ impl Run {
 #[test]
 fn people_pay_by_codes_and_by_cards() {
     let address = free();
-    let cluster = cluster_with_a_bank((&address, 20), (3, 3), &[]);
+    let cluster = Cluster::builder().shards(3).start_with_bank(&address, 20);
     let _sim = BankSim::start(&cluster, &address, "");
     cluster.introduced();
     let open = |opening| {

@@ -27,7 +27,7 @@ const DATED_KEY: &str = "019b8f2e-7c00-7a51-9d3e-4b5c6d7e8f90";
 #[test]
 fn the_topologies_for_one_machine_start() {
     for (file, nodes) in [("dev-1.toml", 1), ("dev-3.toml", 3)] {
-        let cluster = Cluster::start(file, "");
+        let cluster = Cluster::builder().template(file).start();
         assert_eq!(cluster.ids().len(), nodes);
         open_two(&cluster);
         let paid = cluster.json("transfer acc_a acc_b 1.25 --currency CNY --idempotency-key one");
@@ -41,7 +41,7 @@ fn the_topologies_for_one_machine_start() {
 
 #[test]
 fn a_new_leader_that_came_by_snapshot_knows_what_was_answered_long_ago() {
-    let mut cluster = Cluster::start("dev-3.toml", OFTEN);
+    let mut cluster = Cluster::builder().nodes(3).config(OFTEN).start();
     open_two(&cluster);
     let pay = |cluster: &Cluster, amount: &str, key: &str| {
         cluster
@@ -95,7 +95,7 @@ fn a_new_leader_that_came_by_snapshot_knows_what_was_answered_long_ago() {
 
 #[test]
 fn a_damaged_log_stops_its_node_and_nobody_else() {
-    let mut cluster = Cluster::start("dev-3.toml", "");
+    let mut cluster = Cluster::builder().nodes(3).start();
     open_two(&cluster);
     cluster.load(2_000, "load");
     let digest = cluster.settled();
@@ -120,7 +120,7 @@ fn a_damaged_log_stops_its_node_and_nobody_else() {
 
 #[test]
 fn a_damaged_checkpoint_is_not_believed() {
-    let mut cluster = Cluster::start("dev-3.toml", OFTEN);
+    let mut cluster = Cluster::builder().nodes(3).config(OFTEN).start();
     open_two(&cluster);
     let victim = cluster.ids().into_iter().find(|id| *id != cluster.leader()).unwrap();
     grow_until(&cluster, "sealed", |cluster| {
@@ -147,7 +147,7 @@ fn a_damaged_checkpoint_is_not_believed() {
 
 #[test]
 fn noise_at_any_port_changes_nothing() {
-    let cluster = Cluster::start("dev-3.toml", "");
+    let cluster = Cluster::builder().nodes(3).start();
     cluster.introduced();
     open_two(&cluster);
     let digest = cluster.settled();
@@ -169,7 +169,7 @@ fn noise_at_any_port_changes_nothing() {
         }
         noises.push(noise.split_off(preface.len() * (len % 2)));
     }
-    for address in cluster.doors() {
+    for address in cluster.listeners() {
         for noise in &noises {
             let mut stream = TcpStream::connect(&address).unwrap();
             // Who hears nonsense may hang up before its end.
@@ -189,11 +189,11 @@ fn noise_at_any_port_changes_nothing() {
 /// A real bank's standing orders for a year. The data are not ours to ship: the test runs where they are.
 #[test]
 #[ignore = "needs berka/fin_order.tsv in PAYCORE_TEST_DATA; run by `make ignored`"]
-fn a_year_of_standing_orders_outlives_its_importer_and_its_leader() {
+fn a_year_of_real_data_outlives_its_importer_and_its_leader() {
     let data = std::env::var_os("PAYCORE_TEST_DATA").expect("PAYCORE_TEST_DATA is set");
     let file = Path::new(&data).join("berka/fin_order.tsv");
     let map = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/berka.toml");
-    let mut cluster = Cluster::start("dev-3.toml", "");
+    let mut cluster = Cluster::builder().nodes(3).start();
     cluster.leader();
     let import = |cluster: &Cluster| {
         let mut command = cluster.command("import --quiet -o json");
@@ -239,7 +239,7 @@ fn a_year_of_standing_orders_outlives_its_importer_and_its_leader() {
 #[ignore = "needs PAYCORE_TEST_PYTHON; run by `make ignored`"]
 fn a_python_client_made_by_reflection_moves_money() {
     let python = std::env::var_os("PAYCORE_TEST_PYTHON").expect("PAYCORE_TEST_PYTHON is set");
-    let cluster = Cluster::start("dev-3.toml", "");
+    let cluster = Cluster::builder().nodes(3).start();
     cluster.leader();
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/outside/reflection.py");
     let output =

@@ -13,7 +13,7 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use crate::support::{Cluster, until};
+use crate::support::{Cluster, sample, until};
 use client::{
     Account, AccountId, AccountKind, Client, Currency, Error, Hold, Money, Piece, Request, Side,
     Summary,
@@ -29,18 +29,17 @@ const ACCOUNTS: u16 = 2_500;
 const OPENING: u64 = 1_000;
 const OPENED_IN_ALL: i64 = SHARDS as i64 * ACCOUNTS as i64 * OPENING as i64;
 
-/// Elections in half of the usual time.
-const QUICK: &str =
-    "\n[consensus]\nheartbeat_ms = 100\nelection_min_ms = 800\nelection_max_ms = 1000\n";
-
 #[test]
 fn every_reading_has_all_the_money_while_it_crosses_between_shards() {
-    let cluster = Cluster::start_of("dev-3.toml", SHARDS, "");
+    let cluster = Cluster::builder().nodes(3).shards(SHARDS).start();
     let bank = Bank::open(&cluster.endpoint);
     bank.open_accounts();
     let (mut caught_money_under_way, mut caught_a_hold) = (false, false);
     bank.under_load(|| {
-        for _ in 0..20 {
+        for reading in 0..20 {
+            if reading >= sample::size(3, 20) && caught_money_under_way && caught_a_hold {
+                break;
+            }
             let all = bank.read_all().unwrap();
             all.check();
             caught_money_under_way |= all.under_way() > 0;
@@ -60,7 +59,7 @@ fn every_reading_has_all_the_money_while_it_crosses_between_shards() {
 
 #[test]
 fn a_reading_whose_leader_dies_fails_or_has_all_the_money() {
-    let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, QUICK);
+    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).fast_elections().start();
     let bank = Bank::open(&cluster.endpoint);
     bank.open_accounts();
     let over = AtomicBool::new(false);
@@ -81,7 +80,7 @@ fn a_reading_whose_leader_dies_fails_or_has_all_the_money() {
                 (whole, failed)
             });
             let ends = Ends(&over);
-            for shard in [3, 1, 2] {
+            for shard in sample::choose(1, [3, 1, 2]) {
                 // The next one begins, and is somewhere on its way.
                 bank.read_all_somehow().check();
                 let leader = cluster.leader_of(shard);

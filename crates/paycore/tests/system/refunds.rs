@@ -110,7 +110,7 @@ impl<'a> Shop<'a> {
 #[test]
 fn numbered_refunds_happen_once_and_the_trade_bill_adds_up_to_the_account() {
     let clock = "\n[test_clock]\nstart = \"2027-03-01T09:00:00+08:00\"\n";
-    let cluster = Cluster::start_of("dev-1.toml", 3, clock);
+    let cluster = Cluster::builder().shards(3).config(clock).start();
     cluster.introduced();
     let payer = &cluster.json("account open --currency CNY --opening 5000.00")["account"];
     let shops = [1, 64].map(|buckets| Shop::open(&cluster.http, buckets, payer));

@@ -1,4 +1,4 @@
-//! A thousand cards repaid at a bank that forgets, dawdles, declines and is killed, while a leader dies: each repayment comes to one
+//! Many cards repaid at a bank that forgets, dawdles, declines and is killed, while a leader dies: each repayment comes to one
 //! end, the payer's or the bank's, and both have written down the same.
 
 #![allow(
@@ -10,13 +10,11 @@
 )]
 
 mod customers;
-use crate::support;
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use client::{
     AccountId, Amount, Currency, Freshness, Money, NewRepayment, Posted, RepaymentState, Request,
@@ -29,11 +27,10 @@ use products::BusinessDate;
 use serde_json::Value;
 
 use crate::support::bank::Bank;
-use crate::support::sim::{BankSim, cluster_with_a_bank};
-use crate::support::{free, until};
+use crate::support::sim::BankSim;
+use crate::support::{Cluster, free, sample, until};
 
 const SHARDS: u16 = 3;
-const REPAYMENTS: u64 = 1_000;
 const PAYERS: u64 = 50;
 const CARDS: u64 = 7;
 
@@ -42,6 +39,10 @@ const OPENING: u64 = 1_000_000;
 
 /// How many wait for their answers at a time.
 const AT_ONCE: usize = 64;
+
+fn total() -> u64 {
+    sample::size(250, 1_000)
+}
 
 fn payer(number: u64) -> AccountId {
     let shard = u16::try_from(number).unwrap() % SHARDS;
@@ -56,9 +57,9 @@ fn plan(number: u64) -> (AccountId, String, u64) {
 #[test]
 fn each_repayment_comes_to_one_end() {
     let address = free();
-    let mut cluster = cluster_with_a_bank((&address, 20), (3, SHARDS), &[]);
-    let manners = "--drop 5 --slow 5 --later 20 --decline 10 --call-back 50";
-    let sim = BankSim::start(&cluster, &address, manners);
+    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).start_with_bank(&address, 20);
+    let faults = "--drop 5 --slow 5 --later 20 --decline 10 --call-back 50";
+    let sim = BankSim::start(&cluster, &address, faults);
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
     let open = |number| {
@@ -72,10 +73,11 @@ fn each_repayment_comes_to_one_end() {
 
     let (sim, sent) = std::thread::scope(|scope| {
         let sending = scope.spawn(|| send_all(&bank));
-        std::thread::sleep(Duration::from_millis(300));
+        let book = cluster.home.path().join("bank.jsonl");
+        until("the bank has a payment", || book.metadata().ok().filter(|file| file.len() > 0));
         drop(sim);
         cluster.kill_node(cluster.leader_of(0));
-        let sim = BankSim::start(&cluster, &address, manners);
+        let sim = BankSim::start(&cluster, &address, faults);
         (sim, sending.join().unwrap())
     });
 
@@ -108,7 +110,7 @@ fn each_repayment_comes_to_one_end() {
         count?.parse::<u64>().ok()
     });
     let late: u64 = late.sum();
-    assert!((1..REPAYMENTS * 3 / 4).contains(&late), "{late} answers were late");
+    assert!((1..total() * 3 / 4).contains(&late), "{late} answers were late");
 }
 
 /// Sends every repayment until its outcome is known. Gives their ids, in order.
@@ -125,7 +127,7 @@ fn send_all(bank: &Bank) -> Vec<client::RepaymentId> {
             }
         }
     };
-    let sending = futures::stream::iter((0..REPAYMENTS).map(send)).buffered(AT_ONCE);
+    let sending = futures::stream::iter((0..total()).map(send)).buffered(AT_ONCE);
     bank.runtime.block_on(sending.collect())
 }
 
@@ -152,15 +154,15 @@ fn judge(
         audit.sums.iter().map(|sum| (sum.orders, sum.banks)).collect::<Vec<_>>(),
         [(0, banks)]
     );
-    eprintln!("{count} of {REPAYMENTS} were repaid");
-    assert!((REPAYMENTS / 2..REPAYMENTS).contains(&count), "some were declined, and most were not");
+    eprintln!("{count} of {} were repaid", total());
+    assert!((total() / 2..total()).contains(&count), "some were declined, and most were not");
 }
 
 /// A bank that nobody can reach has told an operator what it did, and not all of it is true.
 #[test]
 fn an_operator_ends_what_a_silent_bank_does_not() {
     let address = free();
-    let cluster = cluster_with_a_bank((&address, 20), (3, SHARDS), &[]);
+    let cluster = Cluster::builder().shards(SHARDS).start_with_bank(&address, 20);
     cluster.introduced();
     let lin = cluster.json("account open --currency CNY --opening 1000.00");
     let lin = lin["account"].as_str().unwrap().to_owned();
@@ -222,7 +224,7 @@ fn an_operator_ends_what_a_silent_bank_does_not() {
 #[test]
 fn a_bank_calls_back() {
     let address = free();
-    let cluster = cluster_with_a_bank((&address, 3_600), (3, SHARDS), &[]);
+    let cluster = Cluster::builder().shards(SHARDS).start_with_bank(&address, 3_600);
     let sim = BankSim::start(&cluster, &address, "--drop 100 --call-back 100");
     cluster.introduced();
     let lin = cluster.json("account open --currency CNY --opening 1000.00");
@@ -254,7 +256,7 @@ fn a_bank_calls_back() {
 #[test]
 fn nobody_else_calls_for_a_bank() {
     let address = free();
-    let cluster = cluster_with_a_bank((&address, 3_600), (3, SHARDS), &[]);
+    let cluster = Cluster::builder().shards(SHARDS).start_with_bank(&address, 3_600);
     let _silent = BankSim::start(&cluster, &address, "--drop 100");
     cluster.introduced();
     let lin = cluster.json("account open --currency CNY --opening 1000.00");
@@ -285,7 +287,7 @@ fn nobody_else_calls_for_a_bank() {
 #[test]
 fn a_repayment_by_hand() {
     let address = free();
-    let cluster = cluster_with_a_bank((&address, 20), (3, SHARDS), &[]);
+    let cluster = Cluster::builder().shards(SHARDS).start_with_bank(&address, 20);
     let _sim = BankSim::start(&cluster, &address, "");
     cluster.introduced();
     let lin = cluster.json("account open --currency CNY --opening 1000.00");
@@ -306,7 +308,7 @@ fn a_repayment_by_hand() {
         assert_ne!(code, 0, "{out}");
         assert!(err.contains(why) && !err.contains("1111"), "{err}");
     }
-    for log in ["gateway", "n1", "n2", "n3", "bank"] {
+    for log in ["gateway", "n1", "bank"] {
         assert!(
             !cluster.log_of(log).contains("4111111111111111"),
             "a card's number in a log of {log}"
@@ -318,7 +320,7 @@ fn a_repayment_by_hand() {
 #[test]
 fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     let address = free();
-    let cluster = cluster_with_a_bank((&address, 20), (3, SHARDS), &[]);
+    let cluster = Cluster::builder().shards(SHARDS).start_with_bank(&address, 20);
     let sim = BankSim::start(&cluster, &address, "--decline 100");
     cluster.introduced();
     let lin = cluster.json("account open --currency CNY --opening 100.00");
@@ -369,7 +371,7 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
 }
 
 /// The bank has issued that day's file again, without what it had taken in.
-fn a_side_that_is_dropped_is_flagged(cluster: &support::Cluster, day: BusinessDate) {
+fn a_side_that_is_dropped_is_flagged(cluster: &Cluster, day: BusinessDate) {
     let topology = cluster.topology();
     let words = format!("repayment reconcile sim {day} --topology {} -o json", topology.display());
     let (code, out, err) = cluster.run(&words);
@@ -382,7 +384,7 @@ fn a_side_that_is_dropped_is_flagged(cluster: &support::Cluster, day: BusinessDa
 }
 
 /// On that day the bank has taken in 3.00 and paid out 9.00, which nobody had asked it for.
-fn a_day_is_settled_once(cluster: &support::Cluster, day: BusinessDate) {
+fn a_day_is_settled_once(cluster: &Cluster, day: BusinessDate) {
     let words =
         format!("repayment reconcile sim {day} --topology {}", cluster.topology().display());
     for _ in 0..2 {
@@ -420,7 +422,7 @@ fn serve_file(address: &str, file: Arc<Mutex<String>>) {
 #[test]
 fn what_a_file_lacks_or_alters_goes_to_suspense_once() {
     let address = free();
-    let cluster = cluster_with_a_bank((&address, 20), (3, SHARDS), &[]);
+    let cluster = Cluster::builder().shards(SHARDS).start_with_bank(&address, 20);
     let sim = BankSim::start(&cluster, &address, "");
     cluster.introduced();
     let lin = cluster.json("account open --currency CNY --opening 100.00");

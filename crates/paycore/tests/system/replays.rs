@@ -12,7 +12,6 @@
 )]
 
 use std::collections::{BTreeMap, VecDeque};
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use client::{
@@ -45,7 +44,7 @@ const HOLD_FOR: Duration = Duration::from_secs(30 * 86_400);
 
 #[test]
 fn twenty_thousand_requests_have_one_effect_and_one_answer_whatever_happens() {
-    let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, OFTEN);
+    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).config(OFTEN).start();
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
     let [named, stranger] = claims_of_a_directed_envelope(&bank);
@@ -103,9 +102,8 @@ fn claims_of_a_directed_envelope(bank: &Bank) -> [Request; 2] {
 
 #[test]
 fn a_cluster_that_does_not_remember_a_no_is_found_out() {
-    let program = crate::support::BINARY;
-    let planted = (Path::new(program), "forget-rejections");
-    let cluster = Cluster::start_planted(planted, "dev-3.toml", SHARDS, OFTEN);
+    let cluster =
+        Cluster::builder().shards(SHARDS).config(OFTEN).plant("forget-rejections").start();
     let bank = Bank::open(&cluster.endpoint);
     let all = Everything::ask(&bank, ROUND);
     let wrong = all.wrong(&bank);
@@ -253,7 +251,7 @@ fn replayed(first: Answer) -> Answer {
 
 /// Draws requests.
 struct Draw {
-    chance: u64,
+    rng: u64,
     accounts: Vec<AccountId>,
     /// Nobody has opened these.
     nobodies: Vec<AccountId>,
@@ -281,7 +279,7 @@ impl Draw {
             opened.unwrap();
         }
         Self {
-            chance: 0x2545_f491_4f6c_dd1d,
+            rng: 0x2545_f491_4f6c_dd1d,
             accounts,
             nobodies: of_all(ACCOUNTS.into()).collect(),
             shards,
@@ -292,10 +290,10 @@ impl Draw {
     }
 
     fn below(&mut self, count: usize) -> usize {
-        self.chance ^= self.chance << 13;
-        self.chance ^= self.chance >> 7;
-        self.chance ^= self.chance << 17;
-        usize::try_from(self.chance % u64::try_from(count).unwrap()).unwrap()
+        self.rng ^= self.rng << 13;
+        self.rng ^= self.rng >> 7;
+        self.rng ^= self.rng << 17;
+        usize::try_from(self.rng % u64::try_from(count).unwrap()).unwrap()
     }
 
     fn account(&mut self) -> AccountId {

@@ -17,6 +17,8 @@ use serde_json::{Value, json};
 use crate::support::Cluster;
 use crate::support::bank::Bank;
 
+static DENYING: support::Shared = support::Shared::new();
+
 /// What the engine says to an amount; to 5 it says nothing.
 fn verdict(payment: &Value) -> Option<&'static str> {
     if payment["by"] == "service" {
@@ -75,12 +77,8 @@ fn engine() -> String {
 
 fn cluster(otherwise: &str) -> Cluster {
     let url = engine();
-    let cluster = Cluster::prepared("dev-1.toml", (1, 1), |cluster| {
-        let text = std::fs::read_to_string(cluster.topology()).unwrap();
-        let risk = format!("\n[risk]\nurl = \"{url}\"\notherwise = \"{otherwise}\"\n");
-        std::fs::write(cluster.topology(), text + &risk).unwrap();
-        Vec::new()
-    });
+    let risk = format!("[risk]\nurl = \"{url}\"\notherwise = \"{otherwise}\"\n");
+    let cluster = Cluster::builder().config(&risk).start();
     cluster.introduced();
     cluster
 }
@@ -103,7 +101,7 @@ fn what_passed_in_silence_says_so_after_a_restart() {
 
 #[test]
 fn payments_are_judged_before_they_are_made() {
-    let cluster = cluster("deny");
+    let cluster = DENYING.get(|| cluster("deny"));
     let Bank { client, runtime, .. } = Bank::open(&cluster.endpoint);
     let yuan = |fen| Money::minor(fen, Currency::CNY).unwrap();
     let open = |request| runtime.block_on(client.send(&request)).unwrap().account.unwrap();
@@ -132,7 +130,7 @@ fn payments_are_judged_before_they_are_made() {
 
 #[test]
 fn consent_to_a_service_is_judged() {
-    let cluster = cluster("deny");
+    let cluster = DENYING.get(|| cluster("deny"));
     for command in [
         "account open --currency CNY --alias acc_shop",
         "account open --currency CNY --alias acc_lin --opening 1.00",

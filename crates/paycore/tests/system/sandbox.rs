@@ -79,7 +79,7 @@ fn the_example_receiver_passes_all_scenarios_and_the_gate() {
     let report = run_example(("", ""), "", &[]);
     assert_eq!(report["summary"]["passed"], 30);
 
-    let cluster = Cluster::start("dev-1.toml", "");
+    let cluster = Cluster::builder().start();
     let file = cluster.home.path().join("run.json");
     std::fs::write(&file, report.to_string()).unwrap();
     cluster.json("account open --currency CNY --alias acc_shop");

@@ -20,7 +20,7 @@ const BORN: &str = "1990-05-17";
 /// A cluster whose table needs no bound card, and so no bank.
 fn cluster() -> Cluster {
     let clock = "\n[test_clock]\nstart = \"2027-01-10T09:00:00+08:00\"\n";
-    let cluster = Cluster::start_of("dev-1.toml", 3, clock);
+    let cluster = Cluster::builder().shards(3).config(clock).start();
     cluster.introduced();
     let change = "--effective 2027-01-10T11:00:00+08:00 --set requires_verification=false";
     cluster.json(&format!("tables publish score {change}"));

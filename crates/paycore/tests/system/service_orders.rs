@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::refunds::{get, post, resource};
 use crate::support::receiver::Receiver;
-use crate::support::sim::{BankSim, cluster_with_a_bank_and};
+use crate::support::sim::BankSim;
 use crate::support::{self, Cluster, free, until};
 
 /// A merchant whose orders are spread over all shards, and a customer with 100.00 and a card.
@@ -114,8 +114,8 @@ impl Shop {
 #[test]
 fn orders_are_collected_once_across_a_silent_bank_and_a_leader_kill() {
     let address = free();
-    let webhooks = "\n[callbacks]\nsecret = \"passwords.secret\"\nprivate = true\n";
-    let mut cluster = cluster_with_a_bank_and((&address, 60), (3, 3), &[], webhooks);
+    let mut cluster =
+        Cluster::builder().nodes(3).shards(3).webhooks().start_with_bank(&address, 60);
     let bank = BankSim::start(&cluster, &address, "");
     cluster.introduced();
     let (shop, receiver) = (Shop::open(&cluster), Receiver::start(|_, _| 200));

@@ -16,7 +16,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use self::load::Till;
-use crate::support::{Cluster, until};
+use crate::support::{Cluster, sample, until};
 
 /// With fewer charges between the sizes, memory and time differ more by chance than by the charges.
 const MEASURABLE: u64 = 500_000;
@@ -49,11 +49,11 @@ struct Footprint {
 
 #[test]
 fn settled_charges_leave_memory_and_can_still_be_refunded() {
-    let sizes =
-        std::env::var("PAYCORE_SETTLED_CHARGES").unwrap_or_else(|_| "1000,10000".to_owned());
+    let sizes = std::env::var("PAYCORE_SETTLED_CHARGES")
+        .unwrap_or_else(|_| sample::size("1000,3000", "1000,10000").to_owned());
     let (few, many) = sizes.split_once(',').expect("two sizes, such as 100000,1000000");
     let [few, many] = [few, many].map(|size| size.parse::<u64>().unwrap());
-    let mut cluster = Cluster::start("dev-1.toml", TOPOLOGY);
+    let mut cluster = Cluster::builder().config(TOPOLOGY).start();
     cluster.introduced();
     let early = [(); 2].map(|()| EarlyCharge::pay(&cluster));
 

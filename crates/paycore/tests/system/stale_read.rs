@@ -21,7 +21,7 @@ use crate::support::{Cluster, until};
 
 #[test]
 fn late_acknowledgements_do_not_confirm_a_read_at_a_deposed_leader() {
-    let mut cluster = Cluster::start("dev-3.toml", "");
+    let mut cluster = Cluster::builder().nodes(3).start();
     let open = "account open --currency CNY --opening 100.00";
     let [payer, payee] =
         [open; 2].map(|open| cluster.json(open)["account"].as_str().unwrap().to_owned());

@@ -1,6 +1,7 @@
 //! Nodes whose files have rotted, were cut, lost, or put back from an old copy: found, named, and made whole again.
 //!
-//! `PAYCORE_FLIPS=200` damages so many files, chosen by `PAYCORE_SEED`; without it each kind of damage is done once.
+//! `PAYCORE_FLIPS=200` damages so many files, chosen by `PAYCORE_TEST_SEED`. Without it, a sample of the kinds of
+//! damage runs, or each kind once with `PAYCORE_FULL=1`.
 
 #![allow(
     clippy::unwrap_used,
@@ -16,8 +17,10 @@ mod damage;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::support::{Cluster, until};
-use damage::{Damage, Dice, Struck, Which, checkpoints, copy, entries, flip, strike};
+use crate::support::{Cluster, sample, until};
+use damage::{Damage, Struck, Which, checkpoints, copy, entries, flip, strike};
+
+use crate::support::sample::Dice;
 
 /// Checkpoints and segments so small that a short load makes several of each.
 const SMALL: &str = "\n[store]\ncheckpoint_log_bytes = 65536\nlog_segment_bytes = 1048576\n";
@@ -78,12 +81,12 @@ fn number(variable: &str) -> Option<u64> {
 
 #[test]
 fn whatever_rots_is_found_named_and_made_whole() {
-    let mut dice = Dice(number("PAYCORE_SEED").unwrap_or(0x5eed_1e55));
+    let mut dice = Dice::seeded();
     let rounds: Vec<_> = match number("PAYCORE_FLIPS") {
         Some(count) => (0..count).map(|_| CASES[dice.below(CASES.len() as u64) as usize]).collect(),
-        None => CASES.to_vec(),
+        None => sample::choose(3, CASES),
     };
-    let mut cluster = Cluster::start("dev-3.toml", SMALL);
+    let mut cluster = Cluster::builder().nodes(3).config(SMALL).start();
     let old = cluster.home.path().join("old-copy");
     grow_until(&cluster, "first", |at| at.purged_index > 0);
     // Nobody makes a checkpoint while it is copied.
@@ -276,11 +279,12 @@ fn grow(cluster: &Cluster, (node, which): (u64, Which), old: &Path, name: &str) 
 /// What nobody reads is read by the scrubber: while the node runs, and within a pass.
 #[test]
 fn what_rots_while_a_node_runs_is_found_by_the_scrubber() {
-    let mut cluster = Cluster::start("dev-3.toml", SCRUBBED);
+    let mut cluster = Cluster::builder().nodes(3).config(SCRUBBED).start();
     grow_until(&cluster, "first", |at| at.purged_index > 0);
     let mut dice = Dice(11);
     // Of checkpoints the older one: nothing but the scrubber would ever look at it.
-    for (victim, which) in [(1, Which::Volume), (2, Which::OldGeneration), (3, Which::OldSegment)] {
+    let cases = [(1, Which::Volume), (2, Which::OldGeneration), (3, Which::OldSegment)];
+    for (victim, which) in sample::choose(2, cases) {
         let old = cluster.data(victim).join("shard-00");
         grow(&cluster, (victim, which), &old, &format!("{which:?}"));
         let passes = cluster.settled();
@@ -320,7 +324,7 @@ fn what_rots_while_a_node_runs_is_found_by_the_scrubber() {
 /// Without a peer that keeps the shard there is nobody to ask: the node says so, and changes nothing.
 #[test]
 fn a_lone_node_whose_state_is_lost_says_that_only_a_backup_helps() {
-    let mut cluster = Cluster::start("dev-1.toml", NOT_SCRUBBED);
+    let mut cluster = Cluster::builder().config(NOT_SCRUBBED).start();
     grow_until(&cluster, "first", |at| at.purged_index > 0);
     cluster.kill_node(1);
     let data = cluster.data(1);
@@ -343,18 +347,23 @@ fn a_lone_node_whose_state_is_lost_says_that_only_a_backup_helps() {
 /// `PAYCORE_ENDLESS=100` goes on for so many rounds.
 #[test]
 fn nothing_grows_without_a_bound() {
-    let rounds = number("PAYCORE_ENDLESS").unwrap_or(8);
+    let rounds = number("PAYCORE_ENDLESS").unwrap_or(sample::size(3, 8));
+    let count = sample::size(6_000, 20_000);
     let bounded = format!("{SMALL}checkpoint_behind_bytes = 4194304\n");
-    let mut cluster = Cluster::start("dev-3.toml", &bounded);
-    let mut dice = Dice(number("PAYCORE_SEED").unwrap_or(0xb0_0bed));
+    let mut cluster = Cluster::builder().nodes(3).config(&bounded).start();
+    let mut dice = Dice::seeded();
     cluster.load(2_000, "first");
     let mut largest: BTreeMap<&str, u64> = BTreeMap::new();
     let mut resident = Vec::new();
     for round in 0..rounds {
         let name = format!("load-{round}");
-        let load = cluster.begin_load("--count 20000", &name);
+        let mut load = cluster.begin_load(&format!("--count {count}"), &name);
         let victim = 1 + dice.below(3);
-        std::thread::sleep(std::time::Duration::from_millis(500 + dice.below(1_500)));
+        let kill_at = applied(&cluster, victim) + 3 + dice.below(count / 500);
+        until("the load has begun", || {
+            (applied(&cluster, victim) >= kill_at || load.try_wait().unwrap().is_some())
+                .then_some(())
+        });
         cluster.kill_node(victim);
         if round % 3 == 2 {
             // So that it needs a snapshot when it comes back, or has to have its state from a peer.
@@ -383,7 +392,7 @@ fn nothing_grows_without_a_bound() {
             }
         }
     }
-    eprintln!("{rounds} rounds of 20000 transfers: {largest:?}, resident {resident:?}");
+    eprintln!("{rounds} rounds of {count} transfers: {largest:?}, resident {resident:?}");
     // Two generations, and one in the making; CURRENT, its successor, `incoming` and `bad`.
     for (what, most) in
         [("generations", 3), ("other files", 4), ("segments", 16), ("log bytes", 16 << 20)]

@@ -18,7 +18,7 @@ pub(crate) struct Tenants {
 impl Tenants {
     pub(crate) fn start() -> Self {
         let mut keys = Vec::new();
-        let cluster = Cluster::prepared("dev-1.toml", (1, 2), |cluster| {
+        let cluster = Cluster::builder().shards(2).api_keys().start_after(|cluster| {
             let home = cluster.home.path();
             for (tenant, scope) in ["admin", "tenant", "tenant"].into_iter().enumerate() {
                 keys.push(key(
@@ -26,7 +26,6 @@ impl Tenants {
                     &format!("--tenant {tenant} --scope {scope} --name k{tenant}"),
                 ));
             }
-            vec!["--keys".to_owned(), home.join("keys.toml").display().to_string()]
         });
         Self { cluster, keys }
     }

@@ -303,9 +303,9 @@ struct Scene {
 }
 
 /// Every request that could move or change what is Lin's, under a key that begins with `door`, and what Wang hears.
-fn trespasses(door: &str, scene: &Scene) -> Vec<(Command, &'static str)> {
+fn trespasses(api: &str, scene: &Scene) -> Vec<(Command, &'static str)> {
     let Scene { lin, lin_empty, lin_frozen, hold, wang, inner, shared, gift } = scene;
-    let key = |what: &str| format!("{door} {what}");
+    let key = |what: &str| format!("{api} {what}");
     let not_found = "ACCOUNT_NOT_FOUND";
     vec![
         (transfer(&key("take"), lin, wang, 1), not_found),
@@ -383,12 +383,12 @@ async fn estate(lin: &Caller, scene: &Scene) -> String {
 #[test]
 fn a_tenant_neither_reads_nor_moves_what_is_anothers() {
     let mut keys = Vec::new();
-    let cluster = Cluster::start_with("dev-1.toml", "", |home| {
+    let cluster = Cluster::builder().api_keys().start_after(|cluster| {
+        let home = cluster.home.path();
         keys.push(key(home, "--tenant 0 --scope admin --name boss"));
         keys.push(key(home, "--tenant 1 --scope tenant --name lin"));
         keys.push(key(home, "--tenant 2 --scope tenant --name wang"));
         keys.push(key(home, "--tenant 1 --scope read --name clerk"));
-        vec!["--keys".to_owned(), home.join("keys.toml").display().to_string()]
     });
     // Permission to pay each other gives no other access.
     cluster.json(&format!("tenants allow 1 2 --api-key {}", keys[0]));
@@ -415,7 +415,7 @@ async fn nobody_moves(wang: &Caller, scene: &Scene) {
         assert_eq!(code(wang.one(command.clone()).await), said, "{command:?}");
     }
     let expected: Vec<_> = trespasses("x", scene).into_iter().map(|(_, said)| said).collect();
-    let commands = |door| trespasses(door, scene).into_iter().map(|(command, _)| command).collect();
+    let commands = |api| trespasses(api, scene).into_iter().map(|(command, _)| command).collect();
     assert_eq!(codes(&wang.batch(commands("batch")).await.unwrap()), expected);
     assert_eq!(codes(&wang.frame(commands("frame")).await.unwrap()), expected);
     // And the requests of Lin's, word for word under his keys.
@@ -502,7 +502,7 @@ async fn strangers_and_readers(cluster: &Cluster, clerk: &Caller, scene: &Scene)
 
 #[test]
 fn many_statements_at_once_are_those_read_alone_on_every_shard() {
-    let cluster = Cluster::start_of("dev-1.toml", 4, "");
+    let cluster = Cluster::builder().shards(4).start();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
         let of = |tenant| Caller { key: None, tenant: Some(tenant), ..Caller::new(&cluster, "") };
@@ -538,9 +538,8 @@ fn many_statements_at_once_are_those_read_alone_on_every_shard() {
 #[test]
 fn the_command_line_shows_its_key_and_tells_nobody() {
     let mut lin = String::new();
-    let cluster = Cluster::start_with("dev-1.toml", "", |home| {
-        lin = key(home, "--tenant 1 --scope tenant --name lin");
-        vec!["--keys".to_owned(), home.join("keys.toml").display().to_string()]
+    let cluster = Cluster::builder().api_keys().start_after(|cluster| {
+        lin = key(cluster.home.path(), "--tenant 1 --scope tenant --name lin");
     });
     let opened = |command: &mut Process| {
         let output = command.output().unwrap();

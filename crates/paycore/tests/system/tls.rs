@@ -34,7 +34,7 @@ const TURNED_AWAY: &str = "turned a connection away";
 
 #[test]
 fn three_processes_live_with_tls_as_without() {
-    let mut cluster = Cluster::start_tls("dev-3.toml", "optional");
+    let mut cluster = Cluster::builder().nodes(3).tls("optional").start();
     cluster.leader();
     let open = |owner: &str| {
         let words = format!("account open --currency CNY --opening 100.00 --owner {owner}");
@@ -86,7 +86,7 @@ fn three_processes_live_with_tls_as_without() {
 
 #[test]
 fn a_node_is_turned_away_with_another_nodes_certificate() {
-    let mut cluster = Cluster::start_tls("dev-3.toml", "optional");
+    let mut cluster = Cluster::builder().nodes(3).tls("optional").start();
     cluster.settled();
     let leader = cluster.leader();
     let certs = cluster.home.path().join("certs");
@@ -200,7 +200,7 @@ fn replace(path: &Path, text: &str) {
 
 #[test]
 fn a_gateways_new_certificate_is_shown_to_who_comes_and_old_connections_go_on() {
-    let cluster = Cluster::start_tls("dev-1.toml", "optional");
+    let cluster = Cluster::builder().tls("optional").start();
     cluster.leader();
     let certs = cluster.home.path().join("certs");
     let (pem, key) = (certs.join("gateway-1.pem"), certs.join("gateway-1.key"));
@@ -234,7 +234,7 @@ fn a_gateways_new_certificate_is_shown_to_who_comes_and_old_connections_go_on() 
 
 #[test]
 fn an_authority_is_replaced_while_money_moves() {
-    let mut cluster = Cluster::start_tls("dev-3.toml", "optional");
+    let mut cluster = Cluster::builder().nodes(3).tls("optional").start();
     cluster.leader();
     let open = |cluster: &Cluster, owner: &str| {
         let words = format!("account open --currency CNY --opening 100.00 --owner {owner}");
@@ -297,8 +297,8 @@ fn an_authority_is_replaced_while_money_moves() {
 }
 
 #[test]
-fn no_door_opens_for_the_wrong_certificate() {
-    let cluster = Cluster::start_tls("dev-1.toml", "required");
+fn no_listener_accepts_the_wrong_certificate() {
+    let cluster = Cluster::builder().tls("required").start();
     cluster.leader();
     let certs = cluster.home.path().join("certs");
     let text = |file: &str| fs::read_to_string(certs.join(file)).unwrap();
@@ -320,9 +320,9 @@ fn no_door_opens_for_the_wrong_certificate() {
     };
     // An answer of the gateway's own, whatever it is, says that the door was passed.
     let gateway = |identity| {
-        let mut door = PaymentsClient::new(connect(cluster.endpoint.clone(), identity));
+        let mut client = PaymentsClient::new(connect(cluster.endpoint.clone(), identity));
         let asked = GetAccountRequest { name: "none".into(), stale_ok: true };
-        let status = runtime.block_on(door.get_account(asked)).unwrap_err();
+        let status = runtime.block_on(client.get_account(asked)).unwrap_err();
         matches!(Said::read(&status), Said::Coded { .. })
     };
 

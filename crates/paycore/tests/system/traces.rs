@@ -54,22 +54,22 @@ impl Collector {
     }
 
     /// Checks that a trace is one call at a door, and everything beneath.
-    fn check_change(&self, trace: u8, door: &str) {
+    fn check_change(&self, trace: u8, call: &str) {
         let spans = self.trace(trace);
         let expected = [
-            ("gateway", door, None),
-            ("gateway", "gateway.queue", Some(door)),
-            ("gateway", "gateway.frame", Some(door)),
-            ("node", "shard", Some(door)),
+            ("gateway", call, None),
+            ("gateway", "gateway.queue", Some(call)),
+            ("gateway", "gateway.frame", Some(call)),
+            ("node", "shard", Some(call)),
             ("node", "queue", Some("shard")),
             ("node", "propose", Some("shard")),
             ("node", "commit", Some("shard")),
             ("node", "apply", Some("shard")),
             ("node", "reply", Some("shard")),
         ];
-        assert_eq!(spans.len(), expected.len(), "{door}: {:?}", spans.keys());
+        assert_eq!(spans.len(), expected.len(), "{call}: {:?}", spans.keys());
         for (role, name, parent) in expected {
-            let (by, span) = spans.get(name).unwrap_or_else(|| panic!("no {name} of {door}"));
+            let (by, span) = spans.get(name).unwrap_or_else(|| panic!("no {name} of {call}"));
             assert_eq!(by, role, "{name}");
             let parent_id = hex(&span.parent_span_id);
             assert!(span.start_time_unix_nano <= span.end_time_unix_nano, "{name}");
@@ -87,11 +87,11 @@ impl Collector {
     }
 
     /// The one span of a trace that asks the ledger for nothing.
-    fn alone(&self, trace: u8, door: &str) -> Span {
+    fn alone(&self, trace: u8, call: &str) -> Span {
         let spans = self.trace(trace);
-        assert_eq!(spans.keys().collect::<Vec<_>>(), [door]);
-        assert_eq!(hex(&spans[door].1.parent_span_id), CALLER);
-        spans[door].1.clone()
+        assert_eq!(spans.keys().collect::<Vec<_>>(), [call]);
+        assert_eq!(hex(&spans[call].1.parent_span_id), CALLER);
+        spans[call].1.clone()
     }
 }
 
@@ -155,14 +155,14 @@ fn start(runtime: &Runtime, collector: &Collector) -> Cluster {
         ("PAYCORE__TRACE__SAMPLE_RATIO", "0"),
         ("OTEL_BSP_SCHEDULE_DELAY", "50"),
     ];
-    let cluster = Cluster::start_in("dev-1.toml", "", &variables);
+    let cluster = Cluster::builder().env(&variables).start();
     until("it is ready", || cluster.ask("gateway", "/readyz").filter(|(status, _)| *status == 200));
     cluster
 }
 
 /// Traces 1 and 2: a change, and a read.
-async fn by_grpc(door: String) {
-    let channel = Endpoint::from_shared(door).unwrap().connect().await.unwrap();
+async fn by_grpc(url: String) {
+    let channel = Endpoint::from_shared(url).unwrap().connect().await.unwrap();
     let mut client = PaymentsClient::new(channel);
     open(&mut client, "nobody asked", None).await;
     open(&mut client, "asked not to", Some(&parent(1, 0))).await;
@@ -174,8 +174,8 @@ async fn by_grpc(door: String) {
 }
 
 /// Trace 3. Frames of one session are traced each by itself. Nobody has the account, so the ledger says no.
-async fn by_session(door: String) {
-    let session = Client::connect(door).await.unwrap().session();
+async fn by_session(url: String) {
+    let session = Client::connect(url).await.unwrap().session();
     let request = |key: &str| [Wanted::close_account(AccountId::from_u128(17)).with_key(key)];
     let unasked = session.send(&request("unasked")).await.unwrap();
     let asked_not_to = session.send_traced(&request("asked-not-to"), parent(3, 0)).await.unwrap();
@@ -241,14 +241,14 @@ fn check_http(collector: &Collector, told: &Told) {
 }
 
 #[test]
-fn a_call_is_one_trace_from_every_door_to_the_ledger() {
+fn a_call_is_one_trace_from_every_api_to_the_ledger() {
     let collector = Collector::default();
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let mut cluster = start(&runtime, &collector);
-    let door = format!("http://{}", cluster.endpoint);
-    runtime.block_on(by_grpc(door.clone()));
-    runtime.block_on(by_session(door));
+    let url = format!("http://{}", cluster.endpoint);
+    runtime.block_on(by_grpc(url.clone()));
+    runtime.block_on(by_session(url));
     let told = by_http(&cluster.http);
     // What they have not sent yet is sent when they end.
     assert!(cluster.stop_gateway().success() && cluster.stop_node(1).success());

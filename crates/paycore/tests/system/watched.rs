@@ -16,7 +16,7 @@ use std::net::TcpStream;
 use std::os::unix::net::UnixDatagram;
 use std::time::{Duration, Instant};
 
-use crate::support::{Cluster, PATIENCE, until};
+use crate::support::{Cluster, PATIENCE, sample, until};
 
 /// Checkpoints so close together that a small test makes one.
 const OFTEN: &str = "\n[store]\ncheckpoint_log_bytes = 262144\n";
@@ -66,7 +66,7 @@ fn open_two(cluster: &Cluster) {
 
 #[test]
 fn what_happens_is_counted_and_what_is_counted_is_explained() {
-    let cluster = Cluster::start("dev-3.toml", OFTEN);
+    let cluster = Cluster::builder().nodes(3).config(OFTEN).start();
     ready(&cluster);
     open_two(&cluster);
     let pay = "transfer acc_a acc_b 1.25 --currency CNY --idempotency-key";
@@ -137,7 +137,7 @@ fn check_explanations(all: &str) {
 
 #[test]
 fn a_cluster_without_a_majority_lives_and_is_not_ready() {
-    let mut cluster = Cluster::start("dev-3.toml", "");
+    let mut cluster = Cluster::builder().nodes(3).start();
     ready(&cluster);
     // A follower is left: to Raft the leader that died is its leader until there is another.
     let leader = cluster.leader();
@@ -169,7 +169,7 @@ fn a_cluster_without_a_majority_lives_and_is_not_ready() {
 
 #[test]
 fn a_node_tells_of_the_shards_that_it_keeps_and_of_no_others() {
-    let mut cluster = Cluster::start("dev-1.toml", "");
+    let mut cluster = Cluster::builder().start();
     let is_ready = |cluster: &Cluster, name: &str| {
         until(&format!("{name} is ready"), || {
             cluster.ask(name, "/readyz").filter(|(status, _)| *status == 200)
@@ -208,7 +208,7 @@ fn a_node_tells_of_the_shards_that_it_keeps_and_of_no_others() {
 
 #[test]
 fn an_admin_port_is_not_held_up_and_says_what_there_is() {
-    let cluster = Cluster::start("dev-1.toml", "");
+    let cluster = Cluster::builder().start();
     until("n1 is ready", || cluster.ask("n1", "/readyz").filter(|(status, _)| *status == 200));
     let (status, body) = cluster.ask("n1", "/").unwrap();
     assert_eq!((status, body.lines().last()), (404, Some("/metrics")));
@@ -238,10 +238,11 @@ fn an_admin_port_is_not_held_up_and_says_what_there_is() {
 
 #[test]
 fn a_process_that_is_asked_to_stop_under_load_ends_well() {
-    let mut cluster = Cluster::start("dev-3.toml", "");
+    let mut cluster = Cluster::builder().nodes(3).start();
     ready(&cluster);
     // How many entries a load takes is up to the group commit, and how long a count takes up to the machine.
-    let mut through = cluster.begin_load("--duration 15s --rate 2000", "through");
+    let flags = format!("--duration {}s --rate 2000", sample::size(7, 15));
+    let mut through = cluster.begin_load(&flags, "through");
     let moved = |cluster: &Cluster| {
         sum(&page(cluster, "gateway"), "paycore_gateway_requests_total", "posted")
     };
@@ -282,7 +283,7 @@ fn systemd_is_told() {
     let socket = home.path().join("notify");
     let heard = UnixDatagram::bind(&socket).unwrap();
     let variables = [("NOTIFY_SOCKET", socket.to_str().unwrap()), ("WATCHDOG_USEC", "300000")];
-    let mut cluster = Cluster::start_in("dev-1.toml", "", &variables);
+    let mut cluster = Cluster::builder().env(&variables).start();
     // As systemd does, somebody always reads: the socket keeps a few messages, and the next ones are lost.
     let (to, said) = std::sync::mpsc::channel();
     std::thread::spawn(move || {

@@ -8,6 +8,7 @@
 )]
 
 use std::path::Path;
+use std::sync::Arc;
 
 use client::{DeliveryFailure, EndpointRequest, EventFilter, Freshness};
 use jiff::{SignedDuration, Timestamp};
@@ -15,20 +16,15 @@ use serde_json::{Value, json};
 
 use crate::support::bank::Bank;
 use crate::support::mock_server::{MockServer, Reply, head};
-use crate::support::{Cluster, get, post, until};
+use crate::support::{Cluster, Shared, get, post, until};
 
 /// One node with a test clock, which trusts the CA in `certs`. `keys` go into `[callbacks]`.
 fn cluster(keys: impl FnOnce(&Path) -> String) -> Cluster {
     let environment = [("SSL_CERT_FILE", "certs/ca.pem")];
-    let cluster = Cluster::prepared_in("dev-1.toml", (1, 1), &environment, |cluster| {
+    let cluster = Cluster::builder().env(&environment).secret("secret").start_after(|cluster| {
         cluster.make_certs("certs");
-        let home = cluster.home.path();
-        std::fs::write(home.join("secret"), "0123456789abcdef".repeat(4)).unwrap();
-        let text = std::fs::read_to_string(cluster.topology()).unwrap();
-        let text =
-            format!("{text}\n[test_clock]\n[callbacks]\nsecret = 'secret'\n{}\n", keys(home));
-        std::fs::write(cluster.topology(), text).unwrap();
-        Vec::new()
+        let keys = keys(cluster.home.path());
+        cluster.append_config(&format!("[test_clock]\n[callbacks]\nsecret = 'secret'\n{keys}\n"));
     });
     cluster.introduced();
     cluster
@@ -36,6 +32,12 @@ fn cluster(keys: impl FnOnce(&Path) -> String) -> Cluster {
 
 fn private_cluster() -> Cluster {
     cluster(|_| "private = true".to_owned())
+}
+
+/// For tests that use only their own accounts, and leave the clock alone.
+fn shared_cluster() -> Arc<Cluster> {
+    static SHARED: Shared = Shared::new();
+    SHARED.get(private_cluster)
 }
 
 struct Shop<'a> {
@@ -88,7 +90,7 @@ fn time(json: &Value) -> Timestamp {
 
 #[test]
 fn retry_after_is_read_in_every_form() {
-    let cluster = private_cluster();
+    let cluster = shared_cluster();
     let dated = |value| format!("{value}\r\nDate: Sun, 06 Nov 1994 08:00:00 GMT");
     let in_an_hour =
         (Timestamp::now() + SignedDuration::from_hours(1)).strftime("%a, %d %b %Y %T GMT");
@@ -146,7 +148,7 @@ fn retry_after_pauses_the_whole_endpoint_across_a_restart() {
 
 #[test]
 fn each_failure_has_its_reason_and_the_time_out_is_15_seconds() {
-    let cluster = private_cluster();
+    let cluster = shared_cluster();
     cluster.make_certs("other");
     let untrusted =
         MockServer::start(Some(&cluster.home.path().join("other")), |_, _| head("200 OK"));
@@ -213,7 +215,7 @@ fn is_on_disk(path: &Path, text: &str) -> bool {
 
 #[test]
 fn a_header_is_sent_but_never_stored_or_shown() {
-    let cluster = private_cluster();
+    let cluster = shared_cluster();
     let receiver = MockServer::start(None, |_, _| head("200 OK"));
     let (shop, url) = (Shop::open(&cluster), format!("http://{}/", receiver.address));
     let next_header = || {

@@ -17,7 +17,7 @@ fn code_of(result: Result<Posted, Error>) -> String {
 fn a_protected_wallet_binds_only_a_verified_card() {
     let (address, number) = (free(), numbers().remove(0));
     let talkative = [("PAYCORE__LOG__LEVEL", "trace,openraft=info")];
-    let mut cluster = cluster_with_a_bank((&address, 20), (1, 1), &talkative);
+    let mut cluster = Cluster::builder().env(&talkative).start_with_bank(&address, 20);
     let _sim = BankSim::start(&cluster, &address, &format!("--drop 20 --holder {number}={HOLDER}"));
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);

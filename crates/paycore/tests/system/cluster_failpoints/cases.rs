@@ -6,7 +6,7 @@ use consensus::failpoint::Operation as Step;
 
 /// What an operator does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Deed {
+pub(crate) enum Operation {
     /// Moves a shard's replica to the one node that had it before, or never had it.
     Move,
     /// Adds a node that is new.
@@ -43,7 +43,7 @@ pub(crate) enum Victim {
 /// One death.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Case {
-    pub(crate) deed: Deed,
+    pub(crate) operation: Operation,
     pub(crate) step: Step,
     pub(crate) victim: Victim,
 }
@@ -62,7 +62,7 @@ impl Case {
 
 impl fmt::Display for Case {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {:?} {:?}", self.step, self.deed, self.victim)
+        write!(f, "{} {:?} {:?}", self.step, self.operation, self.victim)
     }
 }
 
@@ -122,34 +122,34 @@ const COMMAND: [Step; 3] = [Step::CommandPlanned, Step::CommandAnswered, Step::C
 
 /// Every step of every operation.
 pub(crate) fn all() -> Vec<Case> {
-    let of = |deed, victim| move |step: &Step| Case { deed, step: *step, victim };
-    let mut cases: Vec<Case> = CHANGE.iter().map(of(Deed::Move, Victim::Leader)).collect();
-    cases.extend(FOLLOWED.iter().map(of(Deed::Move, Victim::Follower)));
+    let of = |operation, victim| move |step: &Step| Case { operation, step: *step, victim };
+    let mut cases: Vec<Case> = CHANGE.iter().map(of(Operation::Move, Victim::Leader)).collect();
+    cases.extend(FOLLOWED.iter().map(of(Operation::Move, Victim::Follower)));
     // By now every node has left each shard once: these come back to what they left.
-    cases.extend(JOIN.iter().map(of(Deed::Move, Victim::Anybody)));
+    cases.extend(JOIN.iter().map(of(Operation::Move, Victim::Anybody)));
     cases.extend([
-        Case { deed: Deed::Lead, step: Step::LeadAsked, victim: Victim::Leader },
-        Case { deed: Deed::Lead, step: Step::LeadTold, victim: Victim::Heir },
-        Case { deed: Deed::Lead, step: Step::LeadWon, victim: Victim::Heir },
-        Case { deed: Deed::Lead, step: Step::LeadSeen, victim: Victim::Leader },
-        Case { deed: Deed::Drain, step: Step::DrainAsked, victim: Victim::Anybody },
-        Case { deed: Deed::Undrain, step: Step::UndrainAsked, victim: Victim::Anybody },
-        Case { deed: Deed::Drain, step: Step::DrainWritten, victim: Victim::Anybody },
-        Case { deed: Deed::Undrain, step: Step::UndrainWritten, victim: Victim::Anybody },
-        Case { deed: Deed::Drain, step: Step::CommandAnswered, victim: Victim::Anybody },
-        Case { deed: Deed::Undrain, step: Step::CommandPlanned, victim: Victim::Anybody },
+        Case { operation: Operation::Lead, step: Step::LeadAsked, victim: Victim::Leader },
+        Case { operation: Operation::Lead, step: Step::LeadTold, victim: Victim::Heir },
+        Case { operation: Operation::Lead, step: Step::LeadWon, victim: Victim::Heir },
+        Case { operation: Operation::Lead, step: Step::LeadSeen, victim: Victim::Leader },
+        Case { operation: Operation::Drain, step: Step::DrainAsked, victim: Victim::Anybody },
+        Case { operation: Operation::Undrain, step: Step::UndrainAsked, victim: Victim::Anybody },
+        Case { operation: Operation::Drain, step: Step::DrainWritten, victim: Victim::Anybody },
+        Case { operation: Operation::Undrain, step: Step::UndrainWritten, victim: Victim::Anybody },
+        Case { operation: Operation::Drain, step: Step::CommandAnswered, victim: Victim::Anybody },
+        Case { operation: Operation::Undrain, step: Step::CommandPlanned, victim: Victim::Anybody },
     ]);
-    cases.extend(RESTART.iter().chain(&COMMAND).map(of(Deed::Restart, Victim::Anybody)));
+    cases.extend(RESTART.iter().chain(&COMMAND).map(of(Operation::Restart, Victim::Anybody)));
     // Who is new comes and goes in turn.
-    let added = JOIN.iter().chain(&SNAPSHOT).map(of(Deed::Add, Victim::Anybody));
-    let added = added.chain(START.iter().map(of(Deed::Start, Victim::Anybody)));
+    let added = JOIN.iter().chain(&SNAPSHOT).map(of(Operation::Add, Victim::Anybody));
+    let added = added.chain(START.iter().map(of(Operation::Start, Victim::Anybody)));
     let removed = LEAVE.iter().chain(&COMMAND).chain(&RETIRE);
-    let mut removed = removed.map(of(Deed::Remove, Victim::Anybody));
+    let mut removed = removed.map(of(Operation::Remove, Victim::Anybody));
     for case in added {
         cases.push(case);
         cases.extend(removed.next());
     }
     cases.extend(removed);
-    cases.extend(RETIRE.iter().chain(&COMMAND).map(of(Deed::Replace, Victim::Anybody)));
+    cases.extend(RETIRE.iter().chain(&COMMAND).map(of(Operation::Replace, Victim::Anybody)));
     cases
 }

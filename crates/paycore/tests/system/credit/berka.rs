@@ -88,7 +88,7 @@ async fn advance(client: &Client, date: Date) {
 /// CI takes every 60th loan. `PAYCORE_BERKA_STEP=1` takes them all.
 #[test]
 #[ignore = "needs berka/fin_loan.tsv in PAYCORE_TEST_DATA; run by `make ignored`"]
-fn real_loans_are_repaid_on_every_due_date() {
+fn loans_from_real_data_are_repaid_on_every_due_date() {
     let data = std::env::var_os("PAYCORE_TEST_DATA").expect("PAYCORE_TEST_DATA is set");
     let step = std::env::var("PAYCORE_BERKA_STEP").map_or(60, |step| step.parse().unwrap());
     let text = std::fs::read_to_string(Path::new(&data).join("berka/fin_loan.tsv")).unwrap();

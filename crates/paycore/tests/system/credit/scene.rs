@@ -20,20 +20,12 @@ pub(super) struct Scene {
 impl Scene {
     pub(super) fn empty(nodes: u64, start: &str) -> Self {
         let bank = free();
-        let cluster = Cluster::prepared("dev-3.toml", (nodes, 3), |cluster| {
-            for name in ["bank.secret", "secret"] {
-                std::fs::write(cluster.home.path().join(name), "0123456789abcdef".repeat(4))
-                    .unwrap();
-            }
-            let text = std::fs::read_to_string(cluster.topology()).unwrap();
-            let text = format!(
-                "{text}\n[test_clock]\nstart = '{start}'\n[passwords]\nsecret = 'secret'\n\
-                 [callbacks]\nsecret = 'secret'\nprivate = true\n\
-                 [[banks]]\nname = 'sim'\nnumber = 1\naddress = '{bank}'\nsecret = 'bank.secret'\nwindow_s = 86400\n"
-            );
-            std::fs::write(cluster.topology(), text).unwrap();
-            Vec::new()
-        });
+        let config = format!(
+            "[test_clock]\nstart = '{start}'\n[passwords]\nsecret = 'secret'\n\
+             [[banks]]\nname = 'sim'\nnumber = 1\naddress = '{bank}'\nsecret = 'bank.secret'\nwindow_s = 86400\n"
+        );
+        let builder = Cluster::builder().nodes(nodes).shards(3).webhooks().config(&config);
+        let cluster = builder.secret("bank.secret").secret("secret").start();
         cluster.introduced();
         Self { cluster, bank }
     }

@@ -8,7 +8,7 @@ use futures::StreamExt;
 
 use super::{ByAccount, add, cluster, expected, open_accounts, pay, restart_a_leader};
 use crate::support::bank::Bank;
-use crate::support::{Cluster, PATIENCE, free, until};
+use crate::support::{Cluster, PATIENCE, free, sample, until};
 
 /// Each step makes its share of the events, and has one fault.
 const STEPS: usize = 10;
@@ -58,7 +58,8 @@ fn read_stream(bank: &Bank, stream: &Stream, count: usize) -> ByAccount {
 #[test]
 #[ignore = "needs nats-server; run by `make ignored`"]
 fn each_event_reaches_nats_once_and_in_order_across_kills() {
-    let wanted = std::env::var("PAYCORE_FEED_EVENTS").map_or(10_000, |it| it.parse().unwrap());
+    let wanted = std::env::var("PAYCORE_FEED_EVENTS")
+        .map_or(sample::size(3_000, 10_000), |it| it.parse().unwrap());
     let (mut cluster, address) = (cluster(), free());
     let bank = Bank::open(&cluster.endpoint);
     let accounts = open_accounts(&bank);

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::saved::{gb18030, utf16, workbook};
 use super::{IMPORT, Workspace};
+use crate::support::sample;
 
 /// On its own, the first row is ambiguous twice: its name in GB18030 is valid UTF-8, and its amount can be `2,500`.
 const ROWS: [(&str, u64); 5] =
@@ -21,8 +22,11 @@ fn every_form_of_a_table_gives_the_clean_result_or_names_the_cause() {
         ROWS.map(|(to, minor)| format!("till,\"{to}\",{}.{:02}\n", minor / 100, minor % 100));
     home.write("in.csv", format!("from,to,amount\n{}", clean.concat()));
     home.json(IMPORT);
-    let seeds = std::env::var("PAYCORE_FILE_SEEDS").map_or(100, |seeds| seeds.parse().unwrap());
-    for seed in 0..seeds {
+    let seeds = match std::env::var("PAYCORE_FILE_SEEDS") {
+        Ok(count) => (0..count.parse().unwrap()).collect(),
+        Err(_) => sample::choose(20, 0..100),
+    };
+    for seed in seeds {
         let mut form = Form::new(seed);
         let rows = &ROWS[..form.pick(&[1, 5, 5])];
         home.write("in.csv", form.file(rows));

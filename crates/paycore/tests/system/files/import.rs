@@ -5,7 +5,7 @@ use super::{IMPORT, MAP, Workspace};
 
 #[test]
 fn a_corrected_or_sorted_file_pays_no_row_twice() {
-    let home = Workspace::start();
+    let home = Workspace::alone();
     home.write("first.csv", "from,to,amount\ntill,ann,5.00\ntill,bo,7.00\ntill,cy,2O\n");
     home.fails("import first.csv --map map.toml --on-error continue", 2, &["row 4"]);
     let corrected = "from,to,amount\r\ntill,cy,20\r\ntill,bo,7\r\ntill,ann,5\r\n";
@@ -46,7 +46,7 @@ fn existing_accounts_are_paid_and_a_rejected_row_is_retried_only_on_request() {
 
 #[test]
 fn each_tenant_gets_its_own_accounts_and_the_report_lists_them() {
-    let home = Workspace::start();
+    let home = Workspace::alone();
     for tenant in [7, 8, 9, 8] {
         home.json(&format!("tenants put {tenant} --label t{tenant}"));
         home.write("in.csv", format!("from,to,amount\n=till{tenant},1001,{tenant}\n"));

@@ -36,7 +36,7 @@ fn toml_may_be_utf16_and_errors_have_a_line_and_a_column() {
 
 #[test]
 fn control_characters_never_reach_the_terminal() {
-    let home = Workspace::start();
+    let home = Workspace::alone();
     home.open_accounts();
     let raw = "\x1b[2J\x07\u{9b}\u{202e}";
     home.write("id.csv", format!("id,account,amount\n{raw}1,acc_a,1\n"));

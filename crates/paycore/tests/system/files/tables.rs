@@ -7,7 +7,7 @@ use super::saved::utf16;
 
 #[test]
 fn every_change_is_shown_and_one_value_can_change_alone() {
-    let home = Workspace::start();
+    let home = Workspace::alone();
     let publish = |name, day, flags| {
         format!("tables publish {name} --effective 2100-01-0{day}T00:00:00Z {flags}")
     };

@@ -44,7 +44,7 @@ fn place_hold(demo: &Demo) -> String {
 
 #[test]
 fn every_units_minor_has_an_amount_whose_currency_is_checked() {
-    let demo = Demo::start();
+    let demo = Demo::shared();
     let (_, api) = demo.send("GET", "/openapi.json", "none", &Value::Null);
     for (name, schema) in api["components"]["schemas"].as_object().unwrap() {
         let fields = &schema["properties"];
@@ -87,7 +87,7 @@ fn every_units_minor_has_an_amount_whose_currency_is_checked() {
 
 #[test]
 fn a_wrong_currency_fails_only_its_own_request_of_a_batch() {
-    let demo = Demo::start();
+    let demo = Demo::shared();
     let (hold, usd) = (place_hold(&demo), json!({ "amount": 7, "currency": "USD" }));
     let multi = |amount: &Value| {
         let leg =

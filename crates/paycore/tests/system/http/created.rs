@@ -21,7 +21,7 @@ fn check(demo: &Demo, path: &str, field: &str, body: &Value) -> String {
 
 #[test]
 fn every_kind_of_resource_is_returned() {
-    let demo = Demo::start();
+    let demo = Demo::shared();
     check(
         &demo,
         "accounts",

@@ -14,7 +14,7 @@ use crate::support::{get, until};
 /// A directory with the demo's `openapi.json`.
 fn download(demo: &Demo) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
-    let (_, document) = get(&demo.http, "/openapi.json").unwrap();
+    let (_, document) = get(&demo.cluster.http, "/openapi.json").unwrap();
     fs::write(directory.path().join("openapi.json"), document).unwrap();
     directory
 }

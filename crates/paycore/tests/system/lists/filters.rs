@@ -8,7 +8,7 @@ use crate::support::{Cluster, get};
 
 #[test]
 fn filters_select_their_rows() {
-    let (cluster, mut writer) = writer::start("dev-1.toml", 12);
+    let (cluster, mut writer) = writer::start(1, 12);
     objects_are_filtered(&cluster, &writer);
     an_account_that_regains_a_pair_comes_once(&cluster, &writer);
     events_are_filtered(&cluster, &writer);

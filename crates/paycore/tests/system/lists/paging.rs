@@ -17,7 +17,7 @@ const PAGES_BEFORE_KILL: usize = 3;
 
 #[test]
 fn every_row_comes_once_across_writes_and_a_leaders_death() {
-    let (mut cluster, mut writer) = writer::start("dev-3.toml", ROUNDS);
+    let (mut cluster, mut writer) = writer::start(3, ROUNDS);
     let snapshot = |writer: &writer::Writer| -> Written {
         writer.written.clone().into_iter().chain([("events", writer.events())]).collect()
     };

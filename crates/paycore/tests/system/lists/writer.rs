@@ -29,8 +29,12 @@ pub(super) fn account(round: u16) -> AccountId {
 }
 
 /// A cluster after some rounds. The first half of them is in volumes.
-pub(super) fn start(topology: &str, rounds: u16) -> (Cluster, Writer) {
-    let cluster = Cluster::start_of(topology, SHARDS, "\n[store]\ncheckpoint_log_bytes = 65536\n");
+pub(super) fn start(nodes: u64, rounds: u16) -> (Cluster, Writer) {
+    let cluster = Cluster::builder()
+        .nodes(nodes)
+        .shards(SHARDS)
+        .config("\n[store]\ncheckpoint_log_bytes = 65536\n")
+        .start();
     cluster.introduced();
     let mut writer =
         Writer { bank: Bank::open(&cluster.endpoint), written: Written::new(), rounds: 0 };

@@ -6,19 +6,10 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use super::page::root;
-use crate::support::{BINARY, until};
+use crate::support::{BINARY, Cluster, until};
 
 /// A running demo. Dropped, it is killed.
-pub(super) struct Demo {
-    process: Process,
-    home: tempfile::TempDir,
-    /// The URL of the gateway's gRPC API.
-    pub(super) endpoint: String,
-    /// The gateway's HTTP address.
-    pub(super) http: String,
-    /// The simulated bank's address.
-    bank: String,
-}
+pub(super) struct Demo(pub(super) Cluster);
 
 struct Process(Child);
 
@@ -31,42 +22,29 @@ impl Drop for Process {
 
 impl Demo {
     pub(super) fn start(flags: &str) -> Self {
-        let home = tempfile::tempdir().unwrap();
+        let demo = Cluster::builder().start_demo(flags);
         for directory in ["examples", "cluster-config"] {
-            std::os::unix::fs::symlink(root().join(directory), home.path().join(directory))
+            std::os::unix::fs::symlink(root().join(directory), demo.home.path().join(directory))
                 .unwrap();
         }
-        let mut demo = command(BINARY, home.path(), "demo.log");
-        demo.args(["demo", "--random-ports"]).args(flags.split_whitespace());
-        let mut process = Process(demo.spawn().unwrap());
-        let screen = until("the demo starts", || {
-            let ended = process.0.try_wait().unwrap();
-            let screen = std::fs::read_to_string(home.path().join("demo.log")).unwrap();
-            assert!(ended.is_none(), "the demo ended: {screen}");
-            screen.contains("Ctrl-C").then_some(screen)
-        });
-        let word_after =
-            |text: &str| screen.split_once(text).unwrap().1.split_whitespace().next().unwrap();
-        let endpoint = word_after("--endpoint ").to_owned();
-        let http = word_after("API docs http://").trim_end_matches("/docs").to_owned();
-        let bank = word_after("Card codes http://").split('/').next().unwrap().to_owned();
-        Self { process, home, endpoint, http, bank }
+        Self(demo)
     }
 
     /// Runs a script until a command fails. The error is the transcript.
     pub(super) fn run(&mut self, script: &str) -> Result<(), String> {
+        let bank = self.0.demo_address("Card codes");
         let script =
-            script.replace("127.0.0.1:7200", &self.http).replace("127.0.0.1:7300", &self.bank);
+            script.replace("127.0.0.1:7200", &self.0.http).replace("127.0.0.1:7300", &bank);
         let programs = Path::new(BINARY).parent().unwrap().display();
-        let mut shell = command("bash", self.home.path(), "shell.log");
+        let mut shell = command("bash", self.0.home.path(), "shell.log");
         shell.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
-        shell.env("PAYCORE__CLIENT__ENDPOINT", &self.endpoint);
+        shell.env("PAYCORE__CLIENT__ENDPOINT", format!("http://{}", self.0.endpoint));
         // The longest deadline, for a machine that has other work.
         shell.env("PAYCORE__CLIENT__TIMEOUT_MS", "60000");
         let mut shell = Process(shell.args(["-euxo", "pipefail", "-c", &script]).spawn().unwrap());
         let status = until(&script, || shell.0.try_wait().unwrap());
-        assert!(self.process.0.try_wait().unwrap().is_none(), "the demo ended during {script}");
-        let transcript = std::fs::read(self.home.path().join("shell.log")).unwrap();
+        self.0.assert_demo_runs();
+        let transcript = std::fs::read(self.0.home.path().join("shell.log")).unwrap();
         if status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&transcript).into()) }
     }
 }

@@ -9,7 +9,8 @@
 //! | A block marked `sh no-run` | It is skipped: it builds, or needs more than a demo. |
 
 use super::demo::Demo;
-use super::page::{self, Page, assert_none};
+use super::page::{self, Block, Page, assert_none};
+use crate::support::sample;
 
 /// The pages that run before those of `docs/products`.
 const PAGES: &[&str] = &[
@@ -51,7 +52,12 @@ fn run_pages(has_curl: bool) {
         let (_, mut blocks) = page.split();
         blocks.retain(|block| block.info == "sh");
         assert!(!blocks.is_empty(), "{} has no example", page.name);
-        blocks.retain(|block| has_curl || !block.lines.concat().contains("curl "));
+        let calls_curl = |block: &Block| block.lines.concat().contains("curl ");
+        if has_curl && !sample::is_full() && !blocks.iter().any(calls_curl) {
+            // The other test runs all of this page.
+            continue;
+        }
+        blocks.retain(|block| has_curl || !calls_curl(block));
         let (mut script, mut flags) = (vec![STRICT_CURL.to_owned()], String::new());
         for block in blocks {
             for line in block.lines.join("\n").replace("\\\n", "").lines() {

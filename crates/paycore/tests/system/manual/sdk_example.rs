@@ -19,6 +19,7 @@ async fn the_sdk_example_pays_once() {
     let example = page.split().1.into_iter().find(|block| block.info == "rust").unwrap();
     assert!(include_str!("sdk_example.rs").contains(&example.lines.join("\n")), "copy it here");
     let demo = Demo::start("");
-    assert!(!pay_invoice(&demo.endpoint).await.unwrap());
-    assert!(pay_invoice(&demo.endpoint).await.unwrap());
+    let endpoint = format!("http://{}", demo.0.endpoint);
+    assert!(!pay_invoice(&endpoint).await.unwrap());
+    assert!(pay_invoice(&endpoint).await.unwrap());
 }

@@ -27,7 +27,7 @@ fn the_help_uses_standard_terms() {
 #[test]
 fn the_openapi_document_uses_standard_terms() {
     let demo = Demo::start("");
-    let (_, document) = get(&demo.http, "/openapi.json").unwrap();
+    let (_, document) = get(&demo.0.http, "/openapi.json").unwrap();
     let texts = strings("openapi.json".to_owned(), serde_json::from_str(&document).unwrap());
     assert!(texts.len() > 1_000, "{document}");
     assert_standard_terms(&texts);

@@ -2,20 +2,29 @@
 
 use std::fs::File;
 use std::path::PathBuf;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
 use super::SHARDS;
-use crate::support::{Cluster, until};
+use crate::support::{Cluster, sample, until};
 
 /// The longest time for which a shard may answer nobody: an election, and what the machine's other work adds.
 const OBJECTIVE: &str = "pause_max<=5s";
 
+/// The length of a lap, and how much of it must be left for the next operation.
+const LAP_SECONDS: u64 = 12;
+const LAP_RESERVE: Duration = Duration::from_secs(5);
+
+/// Requests a second in a lap: enough that every shard works all the time.
+const LAP_RATE: u64 = 300;
+
 /// The bench itself, which knows of the cluster one gateway's address.
 pub(crate) struct Load {
+    command: Command,
     bench: Child,
+    has_laps: bool,
     said: PathBuf,
     until: Instant,
 }
@@ -33,7 +42,31 @@ impl Load {
         let mut command = cluster.command(&words);
         command.stdout(Stdio::null()).stderr(File::create(&said).unwrap());
         let until = Instant::now() + Duration::from_secs(seconds);
-        Self { bench: command.spawn().unwrap(), said, until }
+        Self { bench: command.spawn().unwrap(), command, has_laps: false, said, until }
+    }
+
+    /// The same in a full run. Otherwise short runs of the bench follow each other for as long as the test takes,
+    /// each with its own verdict: a bench cannot be told to finish early.
+    pub(crate) fn in_laps(cluster: &Cluster, seconds: u64, rate: Option<u64>) -> Self {
+        if sample::is_full() {
+            return Self::begin(cluster, seconds, rate);
+        }
+        let mut load = Self::begin(cluster, LAP_SECONDS, Some(LAP_RATE));
+        load.has_laps = true;
+        load
+    }
+
+    fn next_lap(&mut self) {
+        self.await_verdict();
+        std::fs::remove_dir_all(self.said.with_file_name("run")).unwrap();
+        self.until = Instant::now() + Duration::from_secs(LAP_SECONDS);
+        self.bench = self.command.spawn().unwrap();
+    }
+
+    fn await_verdict(&mut self) {
+        std::thread::sleep(self.remains());
+        let status = until("the bench has its verdict", || self.bench.try_wait().unwrap());
+        assert!(status.success(), "{status}: {}", self.log());
     }
 
     /// How long it will go on at the least.
@@ -43,6 +76,9 @@ impl Load {
 
     /// Waits until a second has passed in which money was moved: the load is alive.
     pub(crate) fn goes_on(&mut self) {
+        if self.has_laps && self.remains() < LAP_RESERVE {
+            self.next_lap();
+        }
         let before = self.seconds().len();
         until("the load goes on", || {
             let ended = self.bench.try_wait().unwrap();
@@ -67,9 +103,7 @@ impl Load {
     /// Waits for the verdict.
     pub(crate) fn end(mut self, cluster: &Cluster) -> Value {
         assert_eq!(self.bench.try_wait().unwrap(), None, "it is not long enough: {}", self.log());
-        std::thread::sleep(self.remains());
-        let status = until("the bench has its verdict", || self.bench.try_wait().unwrap());
-        assert!(status.success(), "{status}: {}", self.log());
+        self.await_verdict();
         let summary = cluster.home.path().join("run/summary.json");
         serde_json::from_slice(&std::fs::read(summary).unwrap()).unwrap()
     }

@@ -20,9 +20,9 @@ pub(crate) const KILL: &str = "kill -TERM $(cat n{node}.pid)";
 #[test]
 fn a_dead_node_is_replaced_and_all_are_restarted_while_the_bench_runs_and_nothing_is_lost() {
     let _turn = alone();
-    let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, "");
+    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).start();
     cluster.introduced();
-    let mut load = Load::begin(&cluster, 90, Some(RATE));
+    let mut load = Load::in_laps(&cluster, 90, Some(RATE));
     load.goes_on();
 
     let address = cluster.join_node(4);
@@ -39,6 +39,7 @@ fn a_dead_node_is_replaced_and_all_are_restarted_while_the_bench_runs_and_nothin
     let restart = format!("restart --since {}", now());
     let first = interrupted(&mut cluster, &restart);
     assert_eq!(first.len(), 1, "one at a time: {first:?}");
+    load.goes_on();
     let mut restarted = operate_supervised(&mut cluster, &restart);
     restarted.extend(first);
     restarted.sort_unstable();

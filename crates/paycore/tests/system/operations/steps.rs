@@ -23,7 +23,7 @@ const NODES: std::ops::RangeInclusive<usize> = 3..=5;
 
 /// What can be done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Deed {
+enum Operation {
     Add,
     Move,
     Lead,
@@ -35,16 +35,16 @@ enum Deed {
     Restart,
 }
 
-const DEEDS: [Deed; 9] = [
-    Deed::Add,
-    Deed::Move,
-    Deed::Lead,
-    Deed::Drain,
-    Deed::Undrain,
-    Deed::Rebalance,
-    Deed::Remove,
-    Deed::Replace,
-    Deed::Restart,
+const OPERATIONS: [Operation; 9] = [
+    Operation::Add,
+    Operation::Move,
+    Operation::Lead,
+    Operation::Drain,
+    Operation::Undrain,
+    Operation::Rebalance,
+    Operation::Remove,
+    Operation::Replace,
+    Operation::Restart,
 ];
 
 #[test]
@@ -56,7 +56,7 @@ fn random_steps_of_operating_a_cluster_while_the_bench_runs_lose_nothing() {
     let seed = std::env::var("PAYCORE_MEMBERSHIP_SEED").ok().map(|seed| seed.parse().unwrap());
     let seed = seed.unwrap_or_else(|| u64::from(std::process::id()));
     eprintln!("PAYCORE_MEMBERSHIP_SEED={seed} repeats these");
-    let cluster = Cluster::start_of("dev-3.toml", SHARDS, "");
+    let cluster = Cluster::builder().nodes(3).shards(SHARDS).start();
     cluster.introduced();
     let mut load = Load::begin(&cluster, STEP_SECONDS * steps + REST.as_secs(), Some(RATE));
     load.goes_on();
@@ -78,24 +78,24 @@ fn random_steps_of_operating_a_cluster_while_the_bench_runs_lose_nothing() {
 /// A cluster that changes at random.
 struct Walk {
     cluster: Cluster,
-    chance: u64,
+    rng: u64,
     nodes: BTreeSet<u64>,
     /// The id of the node that came last.
     last: u64,
     drained: Option<u64>,
-    taken: BTreeMap<Deed, u64>,
+    taken: BTreeMap<Operation, u64>,
 }
 
 impl Walk {
     fn new(cluster: Cluster, seed: u64) -> Self {
         let nodes = BTreeSet::from([1, 2, 3]);
-        Self { cluster, chance: seed, nodes, last: 3, drained: None, taken: BTreeMap::new() }
+        Self { cluster, rng: seed, nodes, last: 3, drained: None, taken: BTreeMap::new() }
     }
 
     /// One of so many, at random: splitmix64.
     fn below(&mut self, count: usize) -> usize {
-        self.chance = self.chance.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.chance ^ (self.chance >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        self.rng = self.rng.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.rng ^ (self.rng >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         usize::try_from((mixed ^ (mixed >> 31)) % u64::try_from(count).unwrap()).unwrap()
     }
@@ -106,36 +106,40 @@ impl Walk {
 
     /// Does one of the things that can be done now.
     fn step(&mut self) {
-        let can: Vec<Deed> = DEEDS.into_iter().filter(|deed| self.can(*deed)).collect();
+        let can: Vec<Operation> =
+            OPERATIONS.into_iter().filter(|operation| self.can(*operation)).collect();
         // Each is done once before any is done twice.
-        let least = can.iter().map(|deed| self.taken.get(deed).copied().unwrap_or(0)).min();
-        let rare: Vec<Deed> = can
+        let least =
+            can.iter().map(|operation| self.taken.get(operation).copied().unwrap_or(0)).min();
+        let rare: Vec<Operation> = can
             .into_iter()
-            .filter(|deed| self.taken.get(deed).copied().unwrap_or(0) <= least.unwrap() + 1)
+            .filter(|operation| {
+                self.taken.get(operation).copied().unwrap_or(0) <= least.unwrap() + 1
+            })
             .collect();
-        let deed = rare[self.below(rare.len())];
-        eprintln!("-- {deed:?} on {:?}", self.nodes);
-        match deed {
-            Deed::Add => {
+        let operation = rare[self.below(rare.len())];
+        eprintln!("-- {operation:?} on {:?}", self.nodes);
+        match operation {
+            Operation::Add => {
                 let (node, address) = self.newcomer();
                 operate(&self.cluster, &format!("add-node {node} {address}"));
             }
-            Deed::Move => self.move_replica(),
-            Deed::Lead => self.lead(),
-            Deed::Drain => {
+            Operation::Move => self.move_replica(),
+            Operation::Lead => self.lead(),
+            Operation::Drain => {
                 let node = self.any();
                 operate(&self.cluster, &format!("drain {node}"));
                 self.drained = Some(node);
             }
-            Deed::Undrain => self.undrain(),
-            Deed::Rebalance => operate(&self.cluster, "rebalance --replicas"),
-            Deed::Remove => {
+            Operation::Undrain => self.undrain(),
+            Operation::Rebalance => operate(&self.cluster, "rebalance --replicas"),
+            Operation::Remove => {
                 let node = self.any();
                 operate(&self.cluster, &format!("remove-node {node}"));
                 assert!(self.cluster.retire_node(node).success());
                 self.nodes.remove(&node);
             }
-            Deed::Replace => {
+            Operation::Replace => {
                 let node = self.any();
                 self.cluster.kill_node(node);
                 self.nodes.remove(&node);
@@ -143,24 +147,24 @@ impl Walk {
                 operate(&self.cluster, &format!("replace-node {node} {heir} {address}"));
                 self.cluster.forget_node(node);
             }
-            Deed::Restart => {
+            Operation::Restart => {
                 let node = self.any();
                 let restarted = operate_supervised(&mut self.cluster, &format!("restart {node}"));
                 assert_eq!(restarted, [node]);
             }
         }
-        *self.taken.entry(deed).or_default() += 1;
+        *self.taken.entry(operation).or_default() += 1;
     }
 
-    fn can(&self, deed: Deed) -> bool {
+    fn can(&self, operation: Operation) -> bool {
         let is_calm = self.drained.is_none();
-        match deed {
-            Deed::Add => self.nodes.len() < *NODES.end(),
-            Deed::Remove => is_calm && self.nodes.len() > *NODES.start(),
-            Deed::Move => self.nodes.len() > *NODES.start(),
-            Deed::Lead | Deed::Rebalance => true,
-            Deed::Drain | Deed::Replace | Deed::Restart => is_calm,
-            Deed::Undrain => !is_calm,
+        match operation {
+            Operation::Add => self.nodes.len() < *NODES.end(),
+            Operation::Remove => is_calm && self.nodes.len() > *NODES.start(),
+            Operation::Move => self.nodes.len() > *NODES.start(),
+            Operation::Lead | Operation::Rebalance => true,
+            Operation::Drain | Operation::Replace | Operation::Restart => is_calm,
+            Operation::Undrain => !is_calm,
         }
     }
 

@@ -29,7 +29,7 @@ pub(crate) fn next_release() -> Option<PathBuf> {
 fn a_release_is_rolled_out_and_back_and_out_again_while_the_bench_runs_and_nothing_is_lost() {
     let next = next_release().expect("PAYCORE_NEXT_LEVEL names a build with --cfg next_level");
     let _turn = alone();
-    let mut cluster = Cluster::start_of("dev-3.toml", SHARDS, "");
+    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).start();
     cluster.introduced();
     let till = Till::open(&cluster);
     let load = Load::begin(&cluster, 150, Some(RATE));

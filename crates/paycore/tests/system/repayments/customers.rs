@@ -18,10 +18,10 @@ use serde_json::Value;
 
 use super::{AT_ONCE, OPENING, PAYERS, SHARDS, payer};
 use crate::support::bank::Bank;
-use crate::support::sim::{BankSim, cluster_with_a_bank};
-use crate::support::{Cluster, free, until};
+use crate::support::sim::BankSim;
+use crate::support::{Cluster, free, sample, until};
 
-const MANNERS: &str = "--drop 5 --slow 5 --later 10 --decline 10 --contradict 5 --call-back 30";
+const FAULTS: &str = "--drop 5 --slow 5 --later 10 --decline 10 --contradict 5 --call-back 30";
 
 /// A bank that drops four inquiries in a row is asked for the fifth time after three minutes, and for the sixth after ten more.
 const BANK_TAKES: Duration = Duration::from_secs(1_200);
@@ -39,9 +39,10 @@ struct Booked {
 
 #[test]
 fn what_customers_repay_comes_to_one_end_and_follows_from_the_banks_book() {
-    let count = std::env::var("PAYCORE_REPAYMENTS").map_or(600, |count| count.parse().unwrap());
+    let count = std::env::var("PAYCORE_REPAYMENTS")
+        .map_or(sample::size(300, 600), |count| count.parse().unwrap());
     let (address, began) = (free(), today());
-    let mut cluster = cluster_with_a_bank((&address, 20), (3, SHARDS), &[]);
+    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).start_with_bank(&address, 20);
     let mut sim = BankSim::start(&cluster, &address, "");
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
@@ -52,7 +53,7 @@ fn what_customers_repay_comes_to_one_end_and_follows_from_the_banks_book() {
     let mut sending = futures::stream::iter(sending).buffered(AT_ONCE);
     for shard in 0..=u32::from(SHARDS) {
         drop(sim);
-        sim = BankSim::start(&cluster, &address, MANNERS);
+        sim = BankSim::start(&cluster, &address, FAULTS);
         let some = sending.by_ref().take(usize::try_from(count.div_ceil(4)).unwrap());
         ids.extend(bank.runtime.block_on(some.collect::<Vec<_>>()));
         if shard < 2 {

@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use storage::log::{Finding, RealDisk, inspect};
 use storage::store::{Checkpoint, VolumeFacts, named};
 
+use crate::support::sample::Dice;
+
 /// A file of a data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Which {
@@ -36,22 +38,6 @@ pub(crate) enum Damage {
     Gone,
     /// An old copy is in its place.
     Old,
-}
-
-/// Chance from a seed.
-pub(crate) struct Dice(pub(crate) u64);
-
-impl Dice {
-    pub(crate) fn below(&mut self, count: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0 % count.max(1)
-    }
-
-    fn one_of<T: Clone>(&mut self, some: &[T]) -> Option<T> {
-        some.get(self.below(some.len() as u64) as usize).cloned()
-    }
 }
 
 /// What was damaged.

@@ -11,7 +11,7 @@ use crate::support::{Cluster, get, post, until};
 
 #[test]
 fn a_transfer_is_read_and_reversed_by_name_on_one_shard_and_across() {
-    let cluster = Cluster::start_of("dev-1.toml", 2, "");
+    let cluster = Cluster::builder().shards(2).start();
     let accounts @ [payer, near, other, far] =
         [account(0, 1), account(0, 2), account(0, 3), account(1, 4)];
     let tenant = Tenant::new(&cluster, 0, &accounts);
@@ -52,7 +52,7 @@ fn a_transfer_is_read_and_reversed_by_name_on_one_shard_and_across() {
 
 #[test]
 fn every_interface_reverses_by_name() {
-    let cluster = Cluster::start_of("dev-1.toml", 2, "");
+    let cluster = Cluster::builder().shards(2).start();
     let (payer, payee) = (account(0, 1), account(1, 2));
     let tenant = Tenant::new(&cluster, 0, &[payer, payee]);
     let ids = tenant.post_all((0..5).map(|_| pay(payer, payee)));
@@ -85,7 +85,7 @@ fn every_interface_reverses_by_name() {
 
 #[test]
 fn a_tenant_sees_only_the_legs_of_its_own_accounts() {
-    let cluster = Cluster::start_of("dev-1.toml", 2, "");
+    let cluster = Cluster::builder().shards(2).start();
     let [payer, own, near, far, barred] =
         [(0, 1), (0, 2), (0, 3), (1, 4), (1, 5)].map(|(shard, number)| account(shard, number));
     let paying = Tenant::new(&cluster, 1, &[payer, own]);
@@ -118,8 +118,9 @@ fn a_tenant_sees_only_the_legs_of_its_own_accounts() {
 
 #[test]
 fn a_transfer_is_pending_while_the_payees_shard_is_down() {
-    let apart = |text: String| text.replace("shards = 1\n", "shards = 2\nreplicas = 1\n");
-    let mut cluster = Cluster::start_edited("dev-3.toml", apart, |_| Vec::new());
+    let mut cluster = Cluster::builder().nodes(3).shards(2).start_after(|cluster| {
+        cluster.edit_topology("cluster.toml", &[("shards = 2\n", "shards = 2\nreplicas = 1\n")]);
+    });
     let (payer, payee) = (account(0, 1), account(1, 2));
     let tenant = Tenant::new(&cluster, 0, &[payer, payee]);
     let node = cluster.leader_of(1);

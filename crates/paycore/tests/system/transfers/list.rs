@@ -17,7 +17,7 @@ fn sorted<'a>(rows: impl IntoIterator<Item = &'a Transfer>) -> Vec<TransferId> {
 
 #[test]
 fn each_filter_gives_its_part_of_the_whole_list_in_both_orders() {
-    let cluster = Cluster::start_of("dev-1.toml", 2, SMALL_CHECKPOINTS);
+    let cluster = Cluster::builder().shards(2).config(SMALL_CHECKPOINTS).start();
     let accounts @ [payer, near, far] = [account(0, 1), account(0, 2), account(1, 3)];
     let (tenant, nobody) = (Tenant::new(&cluster, 1, &accounts), account(1, 9));
     for round in 0..3 {
@@ -77,7 +77,7 @@ fn each_filter_gives_its_part_of_the_whole_list_in_both_orders() {
 
 #[test]
 fn paging_gives_every_transfer_once_while_writes_go_on_and_a_leader_dies() {
-    let mut cluster = Cluster::start_of("dev-3.toml", 2, SMALL_CHECKPOINTS);
+    let mut cluster = Cluster::builder().nodes(3).shards(2).config(SMALL_CHECKPOINTS).start();
     let accounts = [account(0, 1), account(0, 2), account(1, 3)];
     let tenant = Tenant::new(&cluster, 1, &accounts);
     let write =

@@ -23,7 +23,7 @@ fn a_page_takes_at_most_twice_as_long_in_a_longer_history() {
     let [short, long]: [u64; 2] = [sizes.0, sizes.1].map(|size| size.parse().unwrap());
     let samples = if asked.is_some() { 201 } else { 1 };
 
-    let cluster = Cluster::start_of("dev-1.toml", 2, "");
+    let cluster = Cluster::builder().shards(2).start();
     let large = Tenant::new(&cluster, 0, &[account(0, 1), account(1, 2)]);
     let small = Tenant::new(&cluster, 1, &[account(0, 3), account(1, 4)]);
     // The rare rows are the oldest, so a filter that scanned would cross all of history.

@@ -1,5 +1,5 @@
 //! Payments by mixed paths race for authorizations and daily limits while a leader is killed.
-//! `PAYCORE_RACING_PAYMENTS` sets their number, 10,000 by default.
+//! `PAYCORE_RACING_PAYMENTS` sets their number.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
@@ -12,8 +12,7 @@ use futures::{StreamExt, stream};
 use super::operations::{Call, Scene};
 use super::{OPENING, PASSWORD, available, fen, open, used};
 use crate::support::bank::Bank;
-use crate::support::sim::cluster_with_a_bank;
-use crate::support::{PATIENCE, free, until};
+use crate::support::{Cluster, PATIENCE, free, sample, until};
 
 /// Authorized payments of a wallet, and the requests that race for each.
 const AUTHORIZED: usize = 50;
@@ -40,8 +39,9 @@ fn units(place: usize) -> u64 {
 
 #[test]
 fn racing_payments_keep_to_their_limits_and_authorizations() {
-    let count = std::env::var("PAYCORE_RACING_PAYMENTS").map_or(10_000, |it| it.parse().unwrap());
-    let mut cluster = cluster_with_a_bank((&free(), 60), (3, 2), &[]);
+    let count = std::env::var("PAYCORE_RACING_PAYMENTS")
+        .map_or(sample::size(2_500, 10_000), |it| it.parse().unwrap());
+    let mut cluster = Cluster::builder().nodes(3).shards(2).start_with_bank(&free(), 60);
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
     let client = &bank.client.clone().with_timeout(PATIENCE);

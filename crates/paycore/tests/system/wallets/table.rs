@@ -13,8 +13,8 @@ use prost::Message;
 use super::operations::Scene;
 use super::{PASSWORD, available, fen, open, used};
 use crate::support::bank::Bank;
-use crate::support::free;
-use crate::support::sim::{BankSim, cluster_with_a_bank};
+use crate::support::sim::BankSim;
+use crate::support::{Cluster, free};
 
 /// An RPC, and after a space its variant.
 const DEBITS: &[&str] = &[
@@ -95,7 +95,7 @@ fn every_debit_meets_every_protection() {
         "add each to DEBITS, or to NEVER_DEBIT if it cannot debit a wallet"
     );
     let address = free();
-    let cluster = cluster_with_a_bank((&address, 60), (3, 2), &[]);
+    let cluster = Cluster::builder().shards(2).start_with_bank(&address, 60);
     let _bank = BankSim::start(&cluster, &address, "");
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);

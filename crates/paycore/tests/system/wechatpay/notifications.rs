@@ -8,7 +8,7 @@ use crate::support::until;
 
 #[test]
 fn a_notification_is_retried_until_accepted_and_never_sent_to_a_blocked_address() {
-    let mut site = Site::start();
+    let mut site = Site::start(1);
     let answers = ["410 Gone", "202 Accepted", "307 Moved\r\nLocation: /elsewhere"];
     let receiver =
         MockServer::start(None, move |_, before| head(answers.get(before).unwrap_or(&"200 OK")));
@@ -54,7 +54,7 @@ fn a_notification_is_retried_until_accepted_and_never_sent_to_a_blocked_address(
 
 #[test]
 fn a_merchant_is_not_notified_of_an_order_in_which_it_is_the_customer() {
-    let site = Site::start();
+    let site = Site::start(1);
     let receiver = MockServer::start(None, |_, _| head("200 OK"));
     let url = |path| format!("http://{}/{path}", receiver.address);
     let own = json!({

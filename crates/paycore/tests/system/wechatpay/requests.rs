@@ -10,7 +10,7 @@ const QUERY: &str = "/v3/pay/transactions/out-trade-no/A%7C1?mchid=acc_shop";
 
 #[test]
 fn only_correct_requests_move_money_and_only_once() {
-    let (site, receiver) = (Site::start(), MockServer::start(None, |_, _| head("200 OK")));
+    let (site, receiver) = (Site::start(1), MockServer::start(None, |_, _| head("200 OK")));
     let url = format!("http://{}/", receiver.address);
     let first = order("A|1", &url);
     wrong_signatures(&site, &first);

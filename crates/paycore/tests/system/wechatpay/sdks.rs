@@ -23,7 +23,7 @@ fn the_node_sdk_trades_across_a_leaders_death() {
 }
 
 fn run(interpreter: &mut Command, script: &str) {
-    let mut site = Site::start();
+    let mut site = Site::start(3);
     let account = |alias| site.read(&format!("/v1/accounts/{alias}"));
     let openid = |alias| account(alias)["name"].as_str().unwrap().replace("accounts/", "");
     for (name, value) in [

@@ -26,14 +26,7 @@ pub(super) const NATIVE: &str = "/v3/pay/transactions/native";
 static KEYS: LazyLock<[PemKeyPair; 2]> =
     LazyLock::new(|| [(); 2].map(|()| PemKeyPair::generate().unwrap()));
 
-const TOPOLOGY: &str = r#"
-[callbacks]
-secret = "callbacks.secret"
-private = true
-
-[test_clock]
-start = "2027-03-01T09:00:00+08:00"
-"#;
+const CLOCK: &str = "[test_clock]\nstart = \"2027-03-01T09:00:00+08:00\"\n";
 
 /// A process that is killed when dropped.
 pub(super) struct Process(pub(super) Child);
@@ -52,13 +45,8 @@ pub(super) struct Site {
 }
 
 impl Site {
-    pub(super) fn start() -> Self {
-        let cluster = Cluster::prepared("dev-3.toml", (3, 2), |cluster| {
-            fs::write(cluster.home.path().join("callbacks.secret"), "ab".repeat(32)).unwrap();
-            let text = fs::read_to_string(cluster.topology()).unwrap();
-            fs::write(cluster.topology(), text + TOPOLOGY).unwrap();
-            Vec::new()
-        });
+    pub(super) fn start(nodes: u64) -> Self {
+        let cluster = Cluster::builder().nodes(nodes).shards(2).webhooks().config(CLOCK).start();
         cluster.introduced();
         for alias in [SHOP, RIVAL, "acc_empty", "acc_payer --opening 1000.00"] {
             cluster.json(&format!("account open --currency CNY --alias {alias}"));

@@ -1,0 +1,98 @@
+//! Asks the processes of a cluster about their state.
+
+use std::time::Instant;
+
+use serde_json::Value;
+use tonic::transport::Endpoint;
+use wire::proto::cluster::read_reply::Answer;
+use wire::proto::cluster::read_request::Question;
+use wire::proto::cluster::shard_client::ShardClient;
+use wire::proto::cluster::{ReadRequest, ReplicaStatus, StatusQuestion};
+
+use super::{Cluster, PATIENCE, get, until};
+
+impl Cluster {
+    /// What a process says at its admin port: the status, and the body.
+    pub(crate) fn ask(&self, name: &str, path: &str) -> Option<(u16, String)> {
+        get(self.admin_of(name), path)
+    }
+
+    /// Where a process's admin port is.
+    pub(crate) fn admin_of(&self, name: &str) -> &str {
+        &self.admin[name]
+    }
+
+    /// How a node says it does, if it answers.
+    pub(crate) fn status(&self, id: u64) -> Option<ReplicaStatus> {
+        self.status_of(id, 0)
+    }
+
+    /// How a node says its replica of a shard does, if it answers and has one.
+    pub(crate) fn status_of(&self, id: u64, shard: u32) -> Option<ReplicaStatus> {
+        let scheme = self.scheme();
+        let address = Endpoint::from_shared(format!("{scheme}://{}", self.addresses[&id])).unwrap();
+        let address = match &self.tls {
+            Some(tls) => address.tls_config(tls.clone()).unwrap(),
+            None => address,
+        };
+        self.runtime.block_on(async {
+            let mut node = ShardClient::new(address.connect().await.ok()?);
+            let question = Some(Question::Status(StatusQuestion {}));
+            let asked = ReadRequest { shard, stale_ok: true, timeout_ms: 1_000, question };
+            let answer = node.read(asked).await.ok()?.into_inner().answer?;
+            let Answer::Status(status) = answer else {
+                panic!("asked for its status, a node says {answer:?}");
+            };
+            Some(status)
+        })
+    }
+
+    /// Who leads, once somebody does.
+    pub(crate) fn leader(&self) -> u64 {
+        self.leader_of(0)
+    }
+
+    /// Who leads a shard, once somebody does.
+    pub(crate) fn leader_of(&self, shard: u32) -> u64 {
+        let leads = |id: &u64| self.status_of(*id, shard).is_some_and(|at| at.leads);
+        until("somebody leads", || self.nodes.keys().copied().find(leads))
+    }
+
+    /// Waits until all nodes that run have applied the same entries, and gives their one digest.
+    pub(crate) fn settled(&self) -> Vec<u8> {
+        self.settled_of(0)
+    }
+
+    /// The same of a shard's replicas.
+    pub(crate) fn settled_of(&self, shard: u32) -> Vec<u8> {
+        let began = Instant::now();
+        until("replicas at the same index have the same digest", || {
+            let all: Vec<_> = self.nodes.keys().map(|id| self.status_of(*id, shard)).collect();
+            assert!(began.elapsed() < PATIENCE, "replicas do not come to one index: {all:?}");
+            let all = all.into_iter().collect::<Option<Vec<_>>>()?;
+            let (index, digest) = (all[0].applied_index, all[0].digest.clone());
+            let same_index = all.iter().all(|at| at.applied_index == index);
+            let same_log = all.iter().all(|at| at.last_log_index == index);
+            if !(same_index && same_log) {
+                return None;
+            }
+            assert!(all.iter().all(|at| at.digest == digest), "replicas differ: {all:?}");
+            Some(digest.to_vec())
+        })
+    }
+
+    /// Waits until the directory knows everybody, and every shard has heard from it: until then it changes by itself.
+    /// Call it before storing an alias or a key: shards do not hear of those versions.
+    pub(crate) fn introduced(&self) {
+        let nodes = self.ids().len();
+        until("the directory knows everybody", || {
+            let (_, shown, _) = self.run("directory show -o json");
+            let known: Value = serde_json::from_str(&shown).ok()?;
+            let shards = known["shards"].as_array()?;
+            let (_meta, shards) = shards.split_last().filter(|(_, shards)| !shards.is_empty())?;
+            let hears = |shard: &Value| shard["heard_version"] == known["version"];
+            let all = known["nodes"].as_array()?.len() == nodes && shards.iter().all(hears);
+            all.then_some(())
+        });
+    }
+}

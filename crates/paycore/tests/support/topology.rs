@@ -1,0 +1,109 @@
+//! A cluster's topology file, its addresses and its certificates.
+
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use tonic::transport::{Certificate, ClientTlsConfig, Identity};
+
+use super::Cluster;
+
+impl Cluster {
+    /// The topology's file.
+    pub(crate) fn topology(&self) -> &Path {
+        &self.topology
+    }
+
+    /// Adds TOML to the end of the topology. Processes read it when they next start.
+    pub(crate) fn append_config(&self, sections: &str) {
+        let text = std::fs::read_to_string(&self.topology).unwrap();
+        std::fs::write(&self.topology, format!("{text}\n{sections}")).unwrap();
+    }
+
+    /// Writes a copy of the topology, with each text replaced, into the cluster's directory.
+    pub(crate) fn edit_topology(&self, name: &str, edits: &[(&str, &str)]) -> PathBuf {
+        let mut text = std::fs::read_to_string(&self.topology).unwrap();
+        for (old, new) in edits {
+            assert!(text.contains(old), "the topology has no {old:?}");
+            text = text.replace(old, new);
+        }
+        let path = self.home.path().join(name);
+        std::fs::write(&path, text).unwrap();
+        path
+    }
+
+    /// Every node's id.
+    pub(crate) fn ids(&self) -> Vec<u64> {
+        self.addresses.keys().copied().collect()
+    }
+
+    /// Where a node listens.
+    pub(crate) fn address(&self, id: u64) -> String {
+        self.addresses[&id].clone()
+    }
+
+    /// Every address that somebody listens on.
+    pub(crate) fn listeners(&self) -> Vec<String> {
+        self.addresses.values().chain([&self.endpoint, &self.http]).cloned().collect()
+    }
+
+    /// Has the topology name a node that is to join, whenever it is started. Gives its address.
+    pub(crate) fn name_node(&mut self, id: u64) -> String {
+        let free = free();
+        let text = std::fs::read_to_string(&self.topology).unwrap();
+        std::fs::write(&self.topology, text + &named(id, &free)).unwrap();
+        self.addresses.insert(id, free.clone());
+        self.joining.insert(id);
+        free
+    }
+
+    /// Has the topology name a node no more that has left or is dead.
+    pub(crate) fn forget_node(&mut self, id: u64) {
+        let address = self.addresses.remove(&id).unwrap();
+        let text = std::fs::read_to_string(&self.topology).unwrap();
+        let is_its = |table: &&str| {
+            table.starts_with("nodes]]") && table.contains(&format!("grpc = \"{address}\""))
+        };
+        let others = text.split("[[").filter(|table| !is_its(table));
+        let others: Vec<&str> = others.collect();
+        assert_eq!(others.len() + 1, text.split("[[").count(), "one node is named no more");
+        std::fs::write(&self.topology, others.join("[[")).unwrap();
+    }
+
+    /// Makes an authority and certificates for everybody, in a directory of the cluster's.
+    pub(crate) fn make_certs(&self, directory: &str) {
+        let words = ["config", "certs", "--out", directory, "--topology", "cluster.toml"];
+        assert!(self.process().args(words).output().unwrap().status.success());
+    }
+
+    /// Speaks to nodes with the certificates that lie there now.
+    pub(crate) fn read_certs(&mut self) {
+        let read = |name: &str| std::fs::read(self.home.path().join("certs").join(name)).unwrap();
+        let identity = Identity::from_pem(read("gateway-1.pem"), read("gateway-1.key"));
+        let tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(read("ca.pem")));
+        self.tls = Some(tls.identity(identity));
+    }
+
+    pub(crate) const fn scheme(&self) -> &'static str {
+        if self.tls.is_some() { "https" } else { "http" }
+    }
+}
+
+/// A node in a topology.
+fn named(id: u64, address: &str) -> String {
+    format!("\n[[nodes]]\nid = {id}\ngrpc = \"{address}\"\n")
+}
+
+/// An address where nobody listens, below the ports that the system gives to whoever connects: of those, one could be taken
+/// before the process that is to listen there has begun.
+pub(crate) fn free() -> String {
+    static NEXT: AtomicU32 = AtomicU32::new(0);
+    // Test binaries that run side by side begin far apart.
+    let first = std::process::id().wrapping_mul(997);
+    let mut addresses = std::iter::repeat_with(|| {
+        let port = 10_000 + (first.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed))) % 22_000;
+        format!("127.0.0.1:{port}")
+    });
+    let is_free = |address: &String| TcpListener::bind(address).is_ok();
+    addresses.by_ref().take(22_000).find(is_free).unwrap()
+}
