@@ -84,11 +84,24 @@ impl World {
 
     /// The same, where requests may wait for other shards.
     pub(crate) fn decide(&mut self, requests: Vec<Request>) -> Decided {
-        let bytes = Batch::new(self.at, requests).unwrap().encode().unwrap();
+        self.append(Batch::new(self.at, requests).unwrap().encode().unwrap())
+    }
+
+    /// Applies an encoded batch, and keeps it in the log.
+    pub(crate) fn append(&mut self, bytes: Vec<u8>) -> Decided {
         let decided = self.apply_entry(&bytes);
         self.ledger.audit().unwrap();
         self.log.push((bytes, decided.clone()));
         decided
+    }
+
+    pub(crate) fn entries(&self) -> Vec<Vec<u8>> {
+        self.log.iter().map(|(bytes, _)| bytes.clone()).collect()
+    }
+
+    /// The pages of the newest checkpoint.
+    pub(crate) fn pages(&self) -> &[(Vec<u8>, Vec<u8>)] {
+        &self.generations.last().unwrap().pages
     }
 
     fn apply_entry(&mut self, bytes: &[u8]) -> Decided {

@@ -2,11 +2,13 @@
 //!
 //! Each line of `golden/level-N.txt` has the kind of record, its bytes in hex, and its `Debug` text.
 //! The samples of level 1 cover every enum variant, and every optional or appended field both present
-//! and absent. Those of level 2 cover its additions. Numbers, ids and strings differ from field to field.
+//! and absent. Those of level 2 cover what it adds to the older products, and `layouts` has the rest.
+//! Numbers, ids and strings differ from field to field.
 //!
 //! Released bytes must never change. The text may gain words, so that an appended field passes, but the
 //! recorded words must stay in their order: that catches two fields or variants that trade places,
-//! which a round trip alone would not. After a rename, edit the text and leave the bytes alone.
+//! which a round trip alone would not. The text has no type names. After renaming a field or a
+//! variant, edit the text and leave the bytes alone.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test that cannot go on has failed")]
 
 use std::fmt::Debug;
@@ -101,10 +103,15 @@ fn records_keep_their_bytes_and_their_meaning() {
     for Sample { kind, bytes, text } in samples() {
         let (encoded, actual) = round_trip(kind, &bytes);
         assert_eq!(encoded, bytes, "{kind} is encoded differently: {text}");
-        let mut rest = words(&actual);
-        let lost = words(text).find(|word| !rest.any(|found| found == *word));
-        assert_eq!(lost, None, "{kind} is decoded differently\n was: {text}\n now: {actual}");
+        assert_same_meaning(kind, text, &actual);
     }
+}
+
+/// The recorded words are among the actual ones, in their order.
+pub(crate) fn assert_same_meaning(kind: &str, text: &str, actual: &str) {
+    let mut rest = words(actual);
+    let lost = words(text).find(|word| !rest.any(|found| found == *word));
+    assert_eq!(lost, None, "{kind} is decoded differently\n was: {text}\n now: {actual}");
 }
 
 #[test]

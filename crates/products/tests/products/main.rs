@@ -12,6 +12,7 @@ mod dormancy;
 mod encoding;
 mod endpoints;
 mod envelopes;
+mod layouts;
 mod lines;
 mod lists;
 mod next_level;
@@ -19,6 +20,7 @@ mod offers;
 mod onboarding;
 mod payments;
 mod repayments;
+mod replay;
 mod restrictions;
 mod schedules;
 mod scores;
@@ -29,9 +31,16 @@ mod wallets;
 mod worked_examples;
 
 mod cluster;
+#[path = "../../../ledger/tests/ledger/hex.rs"]
+#[allow(clippy::unwrap_used, reason = "a test that panics has failed")]
+mod hex;
 #[path = "../../../ledger/tests/mutants/mod.rs"]
 mod mutants;
 mod operations;
+#[path = "../../../ledger/tests/sample/properties.rs"]
+mod properties;
+#[path = "../../../ledger/tests/sample/mod.rs"]
+mod sample;
 mod scene;
 #[path = "../../../ledger/tests/world/mod.rs"]
 mod world;

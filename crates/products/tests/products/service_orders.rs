@@ -11,6 +11,7 @@
 mod bad_inputs;
 mod races;
 mod scripts;
+pub(crate) mod tour;
 
 use ledger::directory::LEVEL_2;
 use ledger::{
