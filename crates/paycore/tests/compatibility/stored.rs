@@ -1,18 +1,21 @@
-//! Data that the released binary (commit 314703a) wrote opens in this one, and means the same.
+//! Data that a released binary wrote opens in this one, and means the same.
 //!
-//! The fixture is a data directory and a backup of one cluster, with open and ended orders of every
+//! Each fixture is a data directory and a backup of one cluster, with open and ended orders of every
 //! product. The scenario ran twice in it. The first round lies in checkpoints and volumes, so it
 //! tests their formats. The second lies only in the log, so it tests that apply still gives the
-//! same results at feature level 1.
+//! same results at the release's feature level.
 
 pub(crate) mod api;
 mod backfill;
+mod cursors;
 pub(crate) mod deployment;
+mod evidence;
 mod files;
 mod fixture;
 pub(crate) mod products;
 mod record;
 pub(crate) mod recording;
+pub(crate) mod release;
 pub(crate) mod round;
 mod upgraded_charges;
 
@@ -20,9 +23,10 @@ use std::path::{Path, PathBuf};
 
 use jiff::{SignedDuration, Timestamp};
 
-use self::deployment::{Deployment, SHARDS, offline_bank};
-use self::fixture::{BACKUP, DATA, Fixture, GroupLog, Source, archive};
-use self::recording::{assert_replayed, compare};
+use self::deployment::{Deployment, offline_bank};
+use self::fixture::{BACKUP, DATA, Fixture, GroupLog, Source};
+use self::recording::{assert_replayed, assert_same_answers, compare};
+use self::release::Release;
 use self::round::time;
 use crate::support::{Cluster, until};
 
@@ -35,9 +39,13 @@ const KEY_RETENTION_DAYS: i32 = 400;
 const OVERDUE_DAYS: i32 = 32;
 
 #[test]
-fn the_fixture_has_checkpoints_volumes_and_a_log_tail() {
-    assert!(archive().metadata().unwrap().len() < 1_000_000);
-    let fixture = Fixture::unpack();
+fn the_fixtures_have_checkpoints_volumes_and_a_log_tail() {
+    Release::ALL.into_iter().for_each(assert_has_every_kind_of_file);
+}
+
+fn assert_has_every_kind_of_file(release: Release) {
+    assert!(release.archive().metadata().unwrap().len() < 1_000_000);
+    let fixture = Fixture::unpack(release);
     let root = fixture.directory.path();
     for (group, log) in fixture.manifest.groups.iter().enumerate() {
         assert!(0 < log.purged && log.purged <= log.checkpoint, "group {group}: {log:?}");
@@ -47,7 +55,7 @@ fn the_fixture_has_checkpoints_volumes_and_a_log_tail() {
         let files = files_under(&directory);
         files.iter().any(|file| file.file_name().unwrap().to_str().unwrap().starts_with(prefix))
     };
-    let shards = (0..SHARDS).map(|shard| format!("shard-{shard:02}"));
+    let shards = (0..release.shards).map(|shard| format!("shard-{shard:02}"));
     for group in shards.chain(["meta".to_owned()]) {
         for (copy, prefix) in
             [(DATA, "CURRENT"), (DATA, "vol-"), (BACKUP, "pages"), (BACKUP, "vol-")]
@@ -61,53 +69,71 @@ fn the_fixture_has_checkpoints_volumes_and_a_log_tail() {
 
 #[test]
 fn the_data_directory_opens_on_its_own_day() {
-    continue_on_the_same_day(Source::DataDirectory);
+    continue_on_the_same_day(Release::V0_1, Source::DataDirectory);
 }
 
 #[test]
 fn the_backup_restores_on_its_own_day() {
-    continue_on_the_same_day(Source::Backup);
+    continue_on_the_same_day(Release::V0_1, Source::Backup);
 }
 
 #[test]
 fn the_data_directory_opens_today() {
-    resume_at(Source::DataDirectory, Timestamp::now());
+    resume_at(Release::V0_1, Source::DataDirectory, Timestamp::now());
 }
 
 #[test]
 fn the_backup_restores_today() {
-    resume_at(Source::Backup, Timestamp::now());
+    resume_at(Release::V0_1, Source::Backup, Timestamp::now());
 }
 
 /// By then the refund windows have closed and the keys' retention is over.
 #[test]
 fn the_data_directory_opens_in_five_years() {
-    resume_at(Source::DataDirectory, Timestamp::now() + DAY * 5 * 365);
+    resume_at(Release::V0_1, Source::DataDirectory, Timestamp::now() + DAY * 5 * 365);
+}
+
+#[test]
+fn the_level_2_data_directory_opens_on_its_own_day() {
+    continue_on_the_same_day(Release::V0_2, Source::DataDirectory);
+}
+
+#[test]
+fn the_level_2_backup_restores_on_its_own_day() {
+    continue_on_the_same_day(Release::V0_2, Source::Backup);
+}
+
+#[test]
+fn the_level_2_backup_restores_today() {
+    resume_at(Release::V0_2, Source::Backup, Timestamp::now());
+}
+
+#[test]
+fn the_level_2_data_directory_opens_in_five_years() {
+    resume_at(Release::V0_2, Source::DataDirectory, Timestamp::now() + DAY * 5 * 365);
 }
 
 #[test]
 fn the_data_directory_refuses_another_shard_count_and_the_memory_store() {
-    let mut fixture = Fixture::unpack();
+    let mut fixture = Fixture::unpack(Release::V0_1);
     let data = fixture.directory.path().join(DATA);
-    Cluster::prepared("dev-1.toml", (1, SHARDS), |cluster| {
-        for (edit, says) in [
-            (("shards = 3", "shards = 2"), "created with 3"),
-            (("shards = 3", "shards = 4"), "created with 3"),
-            (("[tls]", "[store]\nkind = \"memory\"\n[tls]"), "checkpoints on disk"),
-        ] {
-            cluster.edit_topology("edited.toml", &[edit]);
-            let (code, err) = cluster
-                .refused(&format!("node --topology edited.toml --id 1 --data {}", data.display()));
-            assert!(code == 78 && err.contains(says), "{edit:?}: {code}: {err}");
-        }
-        Vec::new()
-    });
+    let cluster = Cluster::builder().shards(Release::V0_1.shards).build();
+    for (edit, says) in [
+        (("shards = 3", "shards = 2"), "created with 3"),
+        (("shards = 3", "shards = 4"), "created with 3"),
+        (("[tls]", "[store]\nkind = \"memory\"\n[tls]"), "checkpoints on disk"),
+    ] {
+        cluster.edit_topology("edited.toml", &[edit]);
+        let (code, err) = cluster
+            .refused(&format!("node --topology edited.toml --id 1 --data {}", data.display()));
+        assert!(code == 78 && err.contains(says), "{edit:?}: {code}: {err}");
+    }
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     assert_checkpoints_loaded(&fixture.start(Source::DataDirectory), &fixture);
 }
 
-fn continue_on_the_same_day(source: Source) {
-    let mut fixture = Fixture::unpack();
+fn continue_on_the_same_day(release: Release, source: Source) {
+    let mut fixture = Fixture::unpack(release);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let mut deployment = fixture.start(source);
     fixture.manifest.recording.await_directory(&deployment.api);
@@ -126,8 +152,8 @@ fn continue_on_the_same_day(source: Source) {
     assert_nothing_lost(&deployment, &fixture);
 }
 
-fn resume_at(source: Source, now: Timestamp) {
-    let mut fixture = Fixture::unpack();
+fn resume_at(release: Release, source: Source, now: Timestamp) {
+    let mut fixture = Fixture::unpack(release);
     let age = now.duration_since(fixture.ended_at());
     assert!(age > DAY * OVERDUE_DAYS, "this machine's clock is wrong: it shows {now}");
     fixture.set_clock(now);
@@ -137,7 +163,12 @@ fn resume_at(source: Source, now: Timestamp) {
     start_offline_banks(&mut deployment, &fixture);
     if source == Source::DataDirectory {
         // The cluster's clock stays on the fixture's day until the operator accepts the jump.
-        recording.assert_same_reads(&deployment.api);
+        // Credit and wallet protection are left out: the gateway shows them as of its own clock.
+        let mut reads = recording.reads.clone();
+        reads.retain(|read| {
+            !["/credit-", "/protection"].iter().any(|it| read.request.path.contains(it))
+        });
+        assert_same_answers("reads have changed", &deployment.api, &reads);
         until("the status names the command", || {
             deployment.operate("status").contains("cluster accept-clock").then_some(())
         });
@@ -176,12 +207,18 @@ fn assert_unchanged(deployment: &Deployment, fixture: &Fixture) {
     recording.assert_same_reads(&deployment.api);
     assert_replayed(&deployment.api, recording.writes());
     recording.assert_same_reads(&deployment.api);
+    if let Some(evidence) = &fixture.manifest.evidence {
+        evidence.assert_unchanged(deployment);
+    }
     assert_eq!(compare("sums", &fixture.manifest.sums, &deployment.audit()), [""; 0]);
 }
 
 /// The recorded history is still there, and the books balance on the same opening total.
 fn assert_nothing_lost(deployment: &Deployment, fixture: &Fixture) {
     fixture.manifest.recording.assert_history_kept(&deployment.api);
+    if let Some(evidence) = &fixture.manifest.evidence {
+        evidence.assert_books_kept(deployment);
+    }
     let recorded = &fixture.manifest.sums[0]["opening"];
     assert!(recorded["amount"].is_i64(), "{recorded}");
     assert_eq!(compare("opening", recorded, &deployment.audit()[0]["opening"]), [""; 0]);

@@ -1,4 +1,4 @@
-//! A cluster that the released binary (commit 314703a) filled is upgraded node by node under load.
+//! A cluster that a released binary filled is upgraded node by node under load.
 
 mod imports;
 mod load;
@@ -6,20 +6,22 @@ mod load;
 use std::time::Instant;
 
 use self::load::Load;
-use crate::stored::deployment::{Deployment, SHARDS, create_operator_key, released_binary};
+use crate::stored::deployment::{Deployment, create_operator_key};
 use crate::stored::products;
 use crate::stored::recording::{Recording, assert_replayed};
-use crate::support::{BINARY, until};
+use crate::stored::release::{Release, released_binary};
+use crate::support::{BINARY, Cluster, until};
 
 const NODES: u64 = 3;
 
 #[test]
-#[ignore = "needs PAYCORE_RELEASED, a binary built from commit 314703a; run by make upgrade"]
+#[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
 fn a_released_cluster_is_upgraded_node_by_node_under_load() {
     let began = Instant::now();
-    let mut deployment =
-        Deployment::start(Some(&released_binary()), NODES, &[], create_operator_key);
-    assert_eq!(deployment.levels(), [(1, 1); 3], "PAYCORE_RELEASED is not the released binary");
+    let release = Release::from_environment();
+    let builder = Cluster::builder().program(&released_binary()).nodes(NODES);
+    let mut deployment = Deployment::start(builder, release, create_operator_key);
+    assert_eq!(deployment.levels(), [(release.level, release.level); 3], "not a released binary");
     let mut recording = Recording::default();
     recording.add_round(&mut deployment);
     let load = Load::start(&deployment);
@@ -58,8 +60,7 @@ fn a_released_cluster_is_upgraded_node_by_node_under_load() {
     products::finish(&deployment, &recording);
     recording.assert_history_kept(&deployment.api);
     deployment.audit();
-    let raise = deployment.cli("audit log --action level --oldest-first")["data"].clone();
-    assert_eq!([&raise[0]["detail"], &raise[1]["actor"]], ["raised to 2", "anonymous"]);
+    assert_raises_audited(&deployment);
     assert_replicas_agree(&deployment);
     eprintln!(
         "levels {:?}; {} product requests and {} transfers replayed, {} reads compared; \
@@ -73,6 +74,16 @@ fn a_released_cluster_is_upgraded_node_by_node_under_load() {
     );
 }
 
+fn assert_raises_audited(deployment: &Deployment) {
+    let log = deployment.cli("audit log --action level");
+    let has = |field: &str, value: &str| {
+        log["data"].as_array().unwrap().iter().any(|it| it[field] == value)
+    };
+    for level in deployment.first_level + 1..=u64::from(ledger::LEVEL_MAX) {
+        assert!(has("detail", &format!("raised to {level}")) && has("actor", "anonymous"), "{log}");
+    }
+}
+
 /// Every old key gets its first answer, and no read has changed.
 fn assert_unchanged(deployment: &Deployment, recording: &Recording) {
     assert_replayed(&deployment.api, recording.writes());
@@ -81,7 +92,7 @@ fn assert_unchanged(deployment: &Deployment, recording: &Recording) {
 
 /// Waits until all replicas of each group are seen at one index, and compares their digests.
 fn assert_replicas_agree(deployment: &Deployment) {
-    for group in 0..=u32::from(SHARDS) {
+    for group in 0..=u32::from(deployment.shards) {
         let replicas = until("the replicas are at the same index", || {
             let replicas = (1..=NODES).map(|node| deployment.cluster.status_of(node, group));
             let replicas: Vec<_> = replicas.collect::<Option<_>>()?;

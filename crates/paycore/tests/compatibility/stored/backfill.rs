@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::api::{Api, Request, text};
 use super::fixture::{Fixture, Source};
 use super::recording::Recording;
+use super::release::Release;
 
 #[test]
 fn the_history_of_the_data_directory_is_indexed() {
@@ -20,7 +21,7 @@ fn the_history_of_the_backup_is_indexed() {
 }
 
 fn index_history(source: Source) {
-    let mut fixture = Fixture::unpack();
+    let mut fixture = Fixture::unpack(Release::V0_1);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let mut deployment = fixture.start(source);
     let recording = &fixture.manifest.recording;

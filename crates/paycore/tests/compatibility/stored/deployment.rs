@@ -1,18 +1,15 @@
 //! A cluster with everything that its products need: API keys, banks and a webhook receiver.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
 use serde_json::Value;
 
 use super::api::{Api, eventually};
+use super::release::Release;
 use crate::support::receiver::Receiver;
-use crate::support::{Cluster, free, until};
-
-pub(crate) const SHARDS: u16 = 3;
+use crate::support::{Builder, Cluster, free, until};
 
 /// The bank that makes every payment.
 pub(crate) const PAYING_BANK: &str = "paying";
@@ -31,13 +28,6 @@ pub(crate) fn offline_bank(round: u16) -> String {
     format!("offline-{round}")
 }
 
-/// The binary of commit 314703a.
-pub(crate) fn released_binary() -> PathBuf {
-    let path = std::env::var_os("PAYCORE_RELEASED");
-    let path = path.expect("set PAYCORE_RELEASED to a paycore binary built from commit 314703a");
-    std::fs::canonicalize(path).expect("PAYCORE_RELEASED names a file")
-}
-
 /// Creates the [`KEY_FILES`] of a new cluster.
 pub(crate) fn create_operator_key(cluster: &Cluster) {
     let [keys, operator] = KEY_FILES;
@@ -50,6 +40,9 @@ pub(crate) fn create_operator_key(cluster: &Cluster) {
 /// The processes of one test. They are killed when it is dropped.
 pub(crate) struct Deployment {
     pub(crate) cluster: Cluster,
+    pub(crate) shards: u16,
+    /// The feature level that the cluster was created at.
+    pub(crate) first_level: u64,
     pub(crate) api: Api,
     pub(crate) receiver: Receiver,
     operator_key: String,
@@ -58,29 +51,26 @@ pub(crate) struct Deployment {
 }
 
 impl Deployment {
-    /// Starts `nodes` nodes, a gateway, and the paying and declining banks. `prepare` runs first,
+    /// Starts a release's cluster, and the paying and declining banks. `prepare` runs first,
     /// and must put the [`KEY_FILES`] into the cluster's directory.
     pub(crate) fn start(
-        program: Option<&Path>,
-        nodes: u64,
-        environment: &[(&str, &str)],
+        builder: Builder,
+        release: Release,
         prepare: impl FnOnce(&Cluster),
     ) -> Self {
         let names = [PAYING_BANK, DECLINING_BANK].map(str::to_owned).into_iter();
         let names = names.chain((1..=ROUNDS_MAX).map(offline_bank));
         let banks: Vec<_> = names.map(|name| (name, free())).collect();
-        let [keys, operator] = KEY_FILES;
-        let size = (nodes, SHARDS);
-        let cluster = Cluster::prepared_with(program, "dev-1.toml", size, environment, |cluster| {
-            configure(cluster, &banks);
-            prepare(cluster);
-            vec!["--keys".to_owned(), keys.to_owned()]
-        });
+        let [_, operator] = KEY_FILES;
+        let builder = builder.template("dev-1.toml").shards(release.shards).api_keys();
+        let cluster = configure(builder, &banks).start_after(prepare);
         let operator_key = std::fs::read_to_string(cluster.home.path().join(operator)).unwrap();
         let mut deployment = Self {
             api: Api::new(&cluster.http, &operator_key),
             receiver: Receiver::start(|_, _| 200),
             cluster,
+            shards: release.shards,
+            first_level: release.level,
             operator_key,
             bank_addresses: banks.into_iter().collect(),
             banks: BTreeMap::new(),
@@ -130,7 +120,7 @@ impl Deployment {
 
     /// Waits until every shard and the meta group have a leader. Fails at once if a node exits.
     fn await_leaders(&mut self) {
-        for group in 0..=u32::from(SHARDS) {
+        for group in 0..=u32::from(self.shards) {
             until("every group has a leader", || {
                 assert_eq!(self.cluster.ended(), None, "a node has exited");
                 let leads =
@@ -167,12 +157,12 @@ impl Deployment {
         status["nodes"].as_array().unwrap().iter().map(levels).collect()
     }
 
-    /// Raises the feature level from 1 to the newest, one level at a time.
+    /// Raises the feature level to the newest, one level at a time.
     pub(crate) fn raise_to_newest_level(&self) {
         let (level, newest) = self.levels()[0];
-        assert_eq!(level, 1, "only the operator raises the level");
-        assert!(newest > 1, "the binary under test supports no level above 1");
-        for level in 2..=newest {
+        assert_eq!(level, self.first_level, "only the operator raises the level");
+        assert_eq!(newest, u64::from(ledger::LEVEL_MAX));
+        for level in level + 1..=newest {
             // Refused until every node has reported its release to the directory.
             let words = format!("cluster raise-level {level} --topology cluster.toml --yes");
             eventually(&words, || match self.cluster.run(&words) {
@@ -202,18 +192,16 @@ impl Drop for Deployment {
 
 /// Writes the secrets and adds the products' sections to the topology. Stored data depends on the
 /// secrets and on the banks' numbers, so neither may change.
-fn configure(cluster: &Cluster, banks: &[(String, String)]) {
+fn configure(mut builder: Builder, banks: &[(String, String)]) -> Builder {
     for (name, digits) in [("bank", "b1"), ("passwords", "a2"), ("callbacks", "c3")] {
-        let file = cluster.home.path().join(format!("{name}.secret"));
-        std::fs::write(file, digits.repeat(32)).unwrap();
+        builder = builder.file(&format!("{name}.secret"), &digits.repeat(32));
     }
-    let mut topology = std::fs::read_to_string(cluster.topology()).unwrap();
-    topology.push_str("\n[passwords]\nsecret = \"passwords.secret\"\n");
-    topology.push_str("\n[callbacks]\nsecret = \"callbacks.secret\"\nprivate = true\n");
     for (number, (name, address)) in (1..).zip(banks) {
         let bank = format!("name = \"{name}\"\nnumber = {number}\naddress = \"{address}\"");
-        writeln!(topology, "\n[[banks]]\n{bank}\nsecret = \"bank.secret\"\nwindow_s = 86400")
-            .unwrap();
+        builder = builder
+            .config(&format!("[[banks]]\n{bank}\nsecret = \"bank.secret\"\nwindow_s = 86400\n"));
     }
-    std::fs::write(cluster.topology(), topology).unwrap();
+    builder
+        .config("[passwords]\nsecret = \"passwords.secret\"\n")
+        .config("[callbacks]\nsecret = \"callbacks.secret\"\nprivate = true\n")
 }

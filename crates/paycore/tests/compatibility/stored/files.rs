@@ -3,6 +3,7 @@
 use jiff::SignedDuration;
 
 use super::fixture::{Fixture, Source};
+use super::release::Release;
 
 const MAP: &str = r#"
 namespace = "levels"
@@ -14,7 +15,7 @@ payee = { account = "{account}", existing = false }
 
 #[test]
 fn runs_of_level_1_warn_and_replay_after_the_level_is_raised() {
-    let mut fixture = Fixture::unpack();
+    let mut fixture = Fixture::unpack(Release::V0_1);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let deployment = fixture.start(Source::DataDirectory);
     let home = deployment.cluster.home.path();

@@ -1,13 +1,13 @@
-//! The archive that the released binary wrote, and clusters that start from it.
+//! The archive that a released binary wrote, and clusters that start from it.
 //!
 //! | in the archive | what it is |
 //! | --- | --- |
-//! | `n1/` | the data directory of a one-node cluster with three shards, killed with SIGKILL |
+//! | `n1/` | the data directory of a one-node cluster, killed with SIGKILL |
 //! | `backup/` | a backup of the same state |
 //! | `keys.toml`, `operator.key` | the gateway's key file and the operator's API key |
 //! | `recorded.json` | the [`Manifest`]: every request with its key and answer, and the reads |
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 use jiff::{SignedDuration, Timestamp};
@@ -15,16 +15,15 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::deployment::{Deployment, KEY_FILES, SHARDS};
+use super::deployment::{Deployment, KEY_FILES};
+use super::evidence::Evidence;
 use super::recording::Recording;
+use super::release::Release;
+use crate::support::Cluster;
 
 pub(super) const DATA: &str = "n1";
 pub(super) const BACKUP: &str = "backup";
 pub(super) const MANIFEST: &str = "recorded.json";
-
-pub(super) fn archive() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility/released/cluster.tar.gz")
-}
 
 /// What the recorder saw.
 #[derive(Serialize, Deserialize)]
@@ -36,6 +35,8 @@ pub(super) struct Manifest {
     /// The audit's totals.
     pub(super) sums: Value,
     pub(super) recording: Recording,
+    /// Absent at level 1.
+    pub(super) evidence: Option<Evidence>,
 }
 
 /// Log indexes of one Raft group.
@@ -57,7 +58,7 @@ impl GroupLog {
                 applied: at.applied_index,
             }
         };
-        (0..=u32::from(SHARDS)).map(of).collect()
+        (0..=u32::from(deployment.shards)).map(of).collect()
     }
 }
 
@@ -72,18 +73,19 @@ pub(super) enum Source {
 pub(super) struct Fixture {
     pub(super) directory: TempDir,
     pub(super) manifest: Manifest,
+    release: Release,
     clock_offset: SignedDuration,
 }
 
 impl Fixture {
-    pub(super) fn unpack() -> Self {
+    pub(super) fn unpack(release: Release) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let mut tar = Command::new("tar");
-        tar.arg("-xzf").arg(archive()).arg("-C").arg(directory.path());
+        tar.arg("-xzf").arg(release.archive()).arg("-C").arg(directory.path());
         assert!(tar.status().expect("tar is installed").success());
         let manifest = std::fs::read(directory.path().join(MANIFEST)).unwrap();
         let manifest = serde_json::from_slice(&manifest).unwrap();
-        Self { directory, manifest, clock_offset: SignedDuration::ZERO }
+        Self { directory, manifest, release, clock_offset: SignedDuration::ZERO }
     }
 
     pub(super) fn ended_at(&self) -> Timestamp {
@@ -112,7 +114,7 @@ impl Fixture {
     pub(super) fn start(&self, source: Source) -> Deployment {
         let (clock, files) = (self.clock_file(), self.directory.path());
         let environment = [("PAYCORE_CLOCK_FILE", clock.to_str().unwrap())];
-        Deployment::start(None, 1, &environment, |cluster| {
+        Deployment::start(Cluster::builder().env(&environment), self.release, |cluster| {
             let home = cluster.home.path();
             let stored = if source == Source::Backup { BACKUP } else { DATA };
             for name in KEY_FILES.into_iter().chain([stored]) {

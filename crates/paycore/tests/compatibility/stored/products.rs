@@ -1,21 +1,29 @@
 //! The scenario, one module for each product.
 //!
-//! - `fill` leaves open and ended orders. It runs against the released binary, so it may use only
+//! - `fill` leaves open and ended orders. It runs against a released binary, so it may use only
 //!   that binary's API. The fixture holds its result: after a change, record the fixture again.
 //! - `finish` ends the open orders by requests, and checks where the money went.
 //! - `expire` checks what became of them when nobody came for more than a month.
 
+mod bookmarks;
 mod cards;
 mod charges;
+mod closures;
+mod credit;
 mod customers;
 mod directory;
 mod endpoints;
 mod envelopes;
 mod holds;
 mod offers;
+mod refunds;
+mod scores;
+mod services;
 mod suspense;
+mod tenant_endpoints;
 mod transfers;
 mod unclaimed;
+mod wallets;
 
 use super::deployment::Deployment;
 use super::recording::Recording;
@@ -33,12 +41,31 @@ pub(crate) fn fill(round: &mut RoundWriter<'_>) {
     endpoints::fill(round);
     suspense::fill(round);
     cards::fill(round);
+    if round.deployment.first_level >= 2 {
+        credit::fill(round);
+        credit::fill_draw(round);
+        scores::fill(round);
+        services::fill(round);
+        closures::fill(round);
+        wallets::fill(round);
+        bookmarks::fill(round);
+        refunds::fill(round);
+        tenant_endpoints::fill(round);
+    }
+}
+
+/// Leaves a credit line that will have a bill by the time of the other rounds.
+pub(super) fn fill_earlier(round: &mut RoundWriter<'_>) {
+    credit::fill(round);
 }
 
 /// Ends the open bank orders by the operator's word that the offline bank has paid.
 pub(crate) fn resolve_bank_orders(deployment: &Deployment, recording: &Recording) {
     for round in rounds(deployment, recording) {
         cards::resolve(&round);
+        if deployment.first_level >= 2 {
+            credit::resolve_draw(&round);
+        }
     }
 }
 
@@ -55,7 +82,15 @@ pub(crate) fn finish(deployment: &Deployment, recording: &Recording) {
         endpoints::finish(&round);
         suspense::finish(&round);
         cards::finish(&round);
+        if deployment.first_level >= 2 {
+            credit::finish_draw(&round);
+            services::finish(&round);
+            closures::finish(&round);
+            wallets::finish(&round);
+            refunds::finish(&round);
+        }
     }
+    finish_level_2(deployment, recording);
 }
 
 /// Waits until the overdue orders have ended. The offline banks must be back.
@@ -71,6 +106,26 @@ pub(crate) fn expire(deployment: &Deployment, recording: &Recording) {
         // These have no deadline, and work as on the first day.
         unclaimed::finish(&round);
         endpoints::finish(&round);
+        if deployment.first_level >= 2 {
+            credit::expire_draw(&round);
+            services::expire(&round);
+            closures::expire(&round);
+            wallets::expire(&round);
+        }
+    }
+    finish_level_2(deployment, recording);
+}
+
+/// Finishes the level-2 orders that never end by themselves.
+fn finish_level_2(deployment: &Deployment, recording: &Recording) {
+    if let Some(round) = &recording.earlier {
+        credit::finish(&StoredRound { deployment, recording, round });
+    }
+    for round in rounds(deployment, recording).filter(|_| deployment.first_level >= 2) {
+        credit::finish(&round);
+        scores::finish(&round);
+        bookmarks::finish(&round);
+        tenant_endpoints::finish(&round);
     }
 }
 

@@ -17,7 +17,7 @@ const VOLATILE: [&str; 2] = ["position", "inquiries"];
 /// One pass through every product, on accounts of its own.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Round {
-    /// From 1 on.
+    /// Unique in a recording, and never 0.
     pub(crate) number: u16,
     /// Resource names, such as `accounts/acc_...`, by the label that the product gave them.
     pub(crate) names: BTreeMap<String, String>,
@@ -28,20 +28,31 @@ pub(crate) struct Round {
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Recording {
+    /// A short round from before a bill day, at level 2 only.
+    pub(crate) earlier: Option<Round>,
     pub(crate) rounds: Vec<Round>,
     /// The answers to all rounds' reads after the last round.
     pub(crate) reads: Vec<Exchange>,
 }
 
 impl Recording {
+    pub(super) fn add_earlier_round(&mut self, deployment: &mut Deployment) {
+        let mut writer = RoundWriter::new(deployment, u16::MAX);
+        products::fill_earlier(&mut writer);
+        self.earlier = Some(writer.into_round());
+    }
+
     /// Adds a round to the cluster, and records all reads again.
     pub(crate) fn add_round(&mut self, deployment: &mut Deployment) {
         let number = u16::try_from(self.rounds.len()).unwrap() + 1;
         let mut writer = RoundWriter::new(deployment, number);
         products::fill(&mut writer);
         self.rounds.push(writer.into_round());
-        let read_all =
-            || deployment.api.send_all(self.rounds.iter().flat_map(|round| &round.reads));
+        let read_all = || {
+            deployment
+                .api
+                .send_all(self.earlier.iter().chain(&self.rounds).flat_map(|round| &round.reads))
+        };
         // Events for other shards may still be on their way.
         self.reads = eventually("two passes read the same", || {
             let (first, second) = (read_all(), read_all());
@@ -60,7 +71,7 @@ impl Recording {
     }
 
     pub(crate) fn writes(&self) -> impl Iterator<Item = &Exchange> {
-        self.rounds.iter().flat_map(|round| &round.writes)
+        self.earlier.iter().chain(&self.rounds).flat_map(|round| &round.writes)
     }
 
     /// Waits until the gateway knows the recorded API keys and aliases. It serves before it has
@@ -117,7 +128,7 @@ fn mark_replayed(answer: &mut Value) {
     }
 }
 
-fn assert_same_answers(failure: &str, api: &Api, expected: &[Exchange]) {
+pub(super) fn assert_same_answers(failure: &str, api: &Api, expected: &[Exchange]) {
     let answers = api.send_all(expected.iter().map(|exchange| &exchange.request));
     let changed: Vec<_> = expected.iter().zip(&answers).flat_map(differences).collect();
     assert!(changed.is_empty(), "{failure}:\n{}", changed.join("\n"));

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::api::{Api, Exchange, Request, text};
-use super::deployment::{Deployment, SHARDS};
+use super::deployment::Deployment;
 use super::recording::{Recording, Round};
 
 /// Number of slots. An id's last three hexadecimal digits are its slot.
@@ -21,14 +21,14 @@ pub(crate) fn transfer(payer: &str, payee: &str, fen: i64) -> Value {
 }
 
 /// The name of an account on a shard. `number` must be unique in its round.
-pub(crate) fn account_name(round: u16, number: usize, shard: u16) -> String {
-    let slot = SLOTS / SHARDS * shard + 16;
+pub(crate) fn account_name(round: u16, number: usize, shard: u16, shards: u16) -> String {
+    let slot = SLOTS / shards * shard + 16;
     format!("accounts/acc_{round:04x}{number:08x}70008000000000000{slot:03x}")
 }
 
 /// The shard of an account or an order.
-pub(crate) fn shard_of(name: &str) -> u16 {
-    u16::from_str_radix(&name[name.len() - 3..], 16).unwrap() * SHARDS / SLOTS
+pub(crate) fn shard_of(name: &str, shards: u16) -> u16 {
+    u16::from_str_radix(&name[name.len() - 3..], 16).unwrap() * shards / SLOTS
 }
 
 /// A time in an answer.
@@ -76,9 +76,11 @@ impl<'a> RoundWriter<'a> {
     }
 
     pub(crate) fn send(&mut self, request: &Request) -> Exchange {
-        let exchange = self.api().send(request);
+        let mut exchange = self.api().send(request);
         if let Some(posted) = exchange.answer.get("post_time") {
             self.now = time(posted);
+            // A replay shows the created object as it is by then. The reads cover it.
+            exchange.answer.as_object_mut().unwrap().retain(|_, field| !field.is_object());
         }
         self.round.writes.push(exchange.clone());
         exchange
@@ -105,7 +107,8 @@ impl<'a> RoundWriter<'a> {
 
     /// Opens an account on a shard, with `fen` in it.
     pub(crate) fn open(&mut self, label: &str, shard: u16, fen: i64) -> String {
-        let name = account_name(self.round.number, self.round.writes.len(), shard);
+        let name =
+            account_name(self.round.number, self.round.writes.len(), shard, self.deployment.shards);
         self.open_with(label, fen, json!({ "account": name }))
     }
 
@@ -124,6 +127,10 @@ impl<'a> RoundWriter<'a> {
     pub(crate) fn label(&mut self, label: &str, name: &str) {
         let earlier = self.round.names.insert(label.to_owned(), name.to_owned());
         assert_eq!(earlier, None, "the label {label} is used twice");
+    }
+
+    pub(crate) fn name(&self, label: &str) -> String {
+        self.round.names[label].clone()
     }
 
     /// Has a path read after the round.

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::api::{Request, eventually};
 use super::fixture::{Fixture, Source};
+use super::release::Release;
 use super::round::{StoredRound, cny, time};
 
 /// Label, merchant, order number and state.
@@ -17,7 +18,7 @@ const NUMBERED: [(&str, &str, &str, &str); 4] = [
 
 #[test]
 fn open_charges_are_found_listed_and_refunded_after_the_upgrade() {
-    let mut fixture = Fixture::unpack();
+    let mut fixture = Fixture::unpack(Release::V0_1);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let deployment = &fixture.start(Source::DataDirectory);
     let recording = &fixture.manifest.recording;

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::stored::deployment::released_binary;
+use crate::stored::release::{Release, released_binary};
 use crate::support::Cluster;
 
 const MAP: &str = r#"
@@ -24,9 +24,9 @@ const FILES: [&str; 6] = [
 ];
 
 #[test]
-#[ignore = "needs PAYCORE_RELEASED, a binary built from commit 314703a; run by make upgrade"]
+#[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
 fn an_import_of_the_released_binary_is_replayed_and_continued() {
-    let cluster = Cluster::start_of("dev-1.toml", 2, "");
+    let cluster = Cluster::builder().shards(2).start();
     cluster.introduced();
     let home = cluster.home.path();
     let continue_released = |rows: &str, tenant: u32| {
@@ -41,21 +41,28 @@ fn an_import_of_the_released_binary_is_replayed_and_continued() {
     };
     cluster.json("tenants put 8 --label other");
     cluster.json("tenants allow 0 8");
+    // Later releases read files as this one does, and keep tenants apart.
+    let is_first = Release::from_environment() == Release::V0_1;
+    let files = if is_first { &FILES[..] } else { &FILES[..1] };
     for identity in ["", "identity = \"{no}\""] {
-        for (number, rows) in FILES.into_iter().enumerate() {
+        for (number, rows) in files.iter().enumerate() {
             let map = format!("namespace = \"{number}-{}\"{MAP}{identity}", identity.len());
             std::fs::write(home.join("map.toml"), map).unwrap();
             assert_eq!(continue_released(rows, 0), [2, 2, 0], "{identity} {rows}");
         }
-        // The released binary paid tenant 0's `bo`. That is replayed, and the next period goes to tenant 8's own.
-        assert_eq!(continue_released("1,kiosk,bo,5", 8), [1, 1, 1]);
+        // Release 0.1.0 paid tenant 0's `bo`. That is replayed, and the next period goes to tenant 8's own.
+        assert_eq!(continue_released("1,kiosk,bo,5", 8), [1, 1, u64::from(is_first)]);
     }
 }
 
 #[test]
-#[ignore = "needs PAYCORE_RELEASED, a binary built from commit 314703a; run by make upgrade"]
+#[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
 fn the_released_reading_does_not_pay_a_changed_file() {
-    let cluster = Cluster::start_of("dev-1.toml", 2, "");
+    if Release::from_environment() != Release::V0_1 {
+        eprintln!("skipped: only release 0.1.0 reads files differently");
+        return;
+    }
+    let cluster = Cluster::builder().shards(2).start();
     cluster.introduced();
     let home = cluster.home.path();
     let map = format!("namespace = \"n\"{MAP}identity = \"{{no}}\"");

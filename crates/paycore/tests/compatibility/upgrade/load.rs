@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use crate::stored::api::{Api, Exchange, Request, text};
-use crate::stored::deployment::{Deployment, SHARDS};
+use crate::stored::deployment::Deployment;
 use crate::stored::round::{account_name, cny, transfer};
 use crate::support::until;
 
@@ -46,11 +46,11 @@ impl Load {
     pub(super) fn start(deployment: &Deployment) -> Self {
         let open = |number: usize| -> Vec<String> {
             let open = |shard| {
-                let account = account_name(0, number, shard);
+                let account = account_name(0, number, shard, deployment.shards);
                 let body = json!({ "account": account, "currency_code": "CNY", "opening_balance": cny(OPENING) });
                 text(&deployment.api.post("accounts", body)["resource"])
             };
-            (0..SHARDS).map(open).collect()
+            (0..deployment.shards).map(open).collect()
         };
         let (payers, payees) = (open(0), open(1));
         let is_stopped = Arc::new(AtomicBool::new(false));

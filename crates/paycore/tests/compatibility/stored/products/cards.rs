@@ -45,6 +45,7 @@ pub(super) fn fill(round: &mut RoundWriter<'_>) {
     // Not recorded for replay: the gateway asks the bank for the token before it looks at the key.
     let card = json!({ "bank": bank, "number": "6200000000000047" });
     let offline = text(&round.api().post(&format!("{holder}/cards"), card)["resource"]);
+    round.label("offline card", &offline);
     let charges = [("done", &paying), ("open", &offline)].map(|(state, card)| {
         let body = json!({ "merchant_account": merchant, "amount": cny(1_000) });
         let charge = round.create(&format!("charge of the {state} refund"), "charges", body);

@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 
 use crate::stored::api::{Api, eventually, text};
-use crate::stored::deployment::SHARDS;
 use crate::stored::round::{RoundWriter, StoredRound, cny, shard_of};
 
 const SHARE: i64 = 250;
@@ -12,7 +11,8 @@ pub(super) fn fill(round: &mut RoundWriter<'_>) {
     let sender = round.open("unclaimed sender", 1, 3 * SHARE);
     let body = json!({ "sender_account": sender, "amount": cny(3 * SHARE), "share_count": 3, "split": "even" });
     let envelope = round.create("unclaimed envelope", "envelopes", body);
-    let other_shard = (shard_of(&envelope) + 1) % SHARDS;
+    let shards = round.deployment.shards;
+    let other_shard = (shard_of(&envelope, shards) + 1) % shards;
 
     for label in ["released share", "unreleased share"] {
         let closed = round.open(&format!("receiver of the {label}"), other_shard, 0);
