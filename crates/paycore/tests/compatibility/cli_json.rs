@@ -1,11 +1,13 @@
 //! The shape of every command's JSON output: each field's path and type.
 //!
-//! Two scripts run all commands against real clusters. A command's shape is the union over its runs, so a script runs a command
+//! Three tests run all commands against real clusters. A command's shape is the union over its runs, so a test runs a command
 //! again, or waits for a state, to bring out optional fields.
 
 mod operations;
 mod payments;
+mod products;
 mod recorder;
+mod script;
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -13,14 +15,24 @@ use std::sync::LazyLock;
 use crate::pins;
 
 /// Commands that print no JSON: servers, a download of CSV, and generated documentation.
-const WITHOUT_JSON: [&str; 8] =
-    ["bank-sim", "bill download", "completions", "demo", "gateway", "man", "node", "reference"];
+const WITHOUT_JSON: [&str; 10] = [
+    "bank-sim",
+    "bill download",
+    "completions",
+    "demo",
+    "feed nats",
+    "gateway",
+    "man",
+    "node",
+    "reference",
+    "wechatpay",
+];
 
 /// A new cluster is at the newest level, so this command cannot succeed there. It prints the same type as `tenants put`.
 const CANNOT_SUCCEED: &str = "directory raise-level";
 
 /// Read at run time, so that a recording sees the commands that it has just pinned.
-static COMMANDS: LazyLock<String> = LazyLock::new(|| pins::read("cli.txt"));
+static COMMANDS: LazyLock<String> = LazyLock::new(|| pins::read(pins::newest(), "cli.txt"));
 
 /// The released commands that can be run, without the program's name.
 fn released_commands() -> impl Iterator<Item = &'static str> {
@@ -32,8 +44,8 @@ fn released_commands() -> impl Iterator<Item = &'static str> {
 /// A script that stops running a pinned command fails its own check, so it is enough that the pins name every command.
 #[test]
 fn every_released_command_has_its_json_pinned() {
-    let files =
-        [include_str!("released/json-payments.txt"), include_str!("released/json-operations.txt")];
+    let files = ["json-payments.txt", "json-operations.txt", "json-products.txt"]
+        .map(|file| pins::read(pins::newest(), file));
     let pinned =
         files.iter().flat_map(|file| file.lines()).filter_map(|line| line.split_once(" ."));
     let exempt = WITHOUT_JSON.into_iter().chain([CANNOT_SUCCEED]);

@@ -1,4 +1,4 @@
-//! The keys of topology files and settings files, with their types.
+//! The keys of configuration files and of published tables, with their types.
 //!
 //! The keys are read off the types that parse these files. A [`Probe`] poses as a document that has one key, and reports what the
 //! type expects to find there.
@@ -6,6 +6,7 @@
 use std::fmt;
 
 use app::config::{Settings, Topology};
+use products::tables;
 use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{self, DeserializeOwned, Deserializer, IntoDeserializer, Visitor};
 use serde_json::{Map, Value, json};
@@ -20,6 +21,14 @@ fn released_keys_keep_their_types() {
     let mut surface = Surface::default();
     add_key::<Topology>(&mut surface, "topology", &[]);
     add_key::<Settings>(&mut surface, "settings", &[]);
+    add_key::<wechatpay::Config>(&mut surface, "wechatpay", &[]);
+    add_key::<tables::Authorizations>(&mut surface, "table authorizations", &[]);
+    add_key::<tables::BankDays>(&mut surface, "table bank_days", &[]);
+    add_key::<tables::Cards>(&mut surface, "table cards", &[]);
+    add_key::<tables::Charges>(&mut surface, "table charges", &[]);
+    add_key::<tables::CreditProduct>(&mut surface, "table credit", &[]);
+    add_key::<tables::Payments>(&mut surface, "table payments", &[]);
+    add_key::<tables::ScoreTable>(&mut surface, "table score", &[]);
     surface.check("config.txt");
 }
 

@@ -11,8 +11,8 @@ use crate::pins::Surface;
 use crate::support::{Cluster, get, post, until};
 
 /// Routes of the gateway's HTTP port that OpenAPI does not list.
-const PAGES: [&str; 5] =
-    ["/openapi.json", "/docs", "/docs/", "/docs/errors", "/docs/errors/INSUFFICIENT"];
+const PAGES: [&str; 6] =
+    ["/openapi.json", "/", "/docs", "/docs/", "/docs/errors", "/docs/errors/INSUFFICIENT"];
 
 /// Routes of every process's admin port.
 const ADMIN: [&str; 3] = ["/livez", "/readyz", "/metrics"];
@@ -29,7 +29,7 @@ const BOUNDS: [(&str, &str); 6] = [
 
 #[test]
 fn released_routes_keep_their_shapes() {
-    let cluster = Cluster::start("dev-1.toml", "");
+    let cluster = Cluster::builder().start();
     let mut surface = Surface::default();
     for process in ["n1", "gateway"] {
         let is_up = |(status, _): &(u16, String)| *status != 503;

@@ -16,7 +16,7 @@ const BACKGROUND_KINDS: [&str; 5] = ["cut", "deliver", "direct", "forget_keys", 
 
 #[test]
 fn released_metrics_keep_their_types_and_labels() {
-    let cluster = Cluster::start("dev-3.toml", FREQUENT_CHECKPOINTS);
+    let cluster = Cluster::builder().nodes(3).config(FREQUENT_CHECKPOINTS).start();
     cluster.introduced();
     let run = |words: &str| cluster.json(&format!("{words} --timeout 60s"));
     run("account open --currency CNY --opening 1000 --alias acc_a");

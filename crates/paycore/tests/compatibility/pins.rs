@@ -1,7 +1,7 @@
-//! Compares what the product offers now with what it offered when it was released.
+//! Compares what the product offers now with what it offered in each release.
 //!
-//! A surface is a set of subjects (a route, a flag, a field), each with facts. A file in `released/` has one subject a line:
-//! `subject: fact; fact`. Every released subject and fact must still be there, and new ones may be added. Two kinds of fact
+//! A surface is a set of subjects (a route, a flag, a field), each with facts. A file in `released/VERSION/` has one subject
+//! a line: `subject: fact; fact`. Every released subject and fact must still be there, and new ones may be added. Two kinds of fact
 //! restrict the caller, so they may disappear but not appear:
 //!
 //! - `requires X` may not be added to a released subject. `requires at most N` and `requires at least N` may be loosened.
@@ -9,9 +9,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-/// When this variable is set, a surface that passes replaces its file.
+/// The folders in `released/`, oldest first.
+const RELEASES: &[&str] = &["0.1.0", "0.2.0"];
+
+/// When this variable names the newest release, a surface that passes is written to its folder.
 const RECORD: &str = "PAYCORE_RECORD_PINS";
 
 /// Subjects and their facts.
@@ -20,16 +24,26 @@ pub(crate) struct Surface(BTreeMap<String, BTreeSet<String>>);
 
 /// Whether this run records the pins of a new release.
 pub(crate) fn is_recording() -> bool {
-    std::env::var_os(RECORD).is_some()
+    let Ok(release) = std::env::var(RECORD) else { return false };
+    assert_eq!(release, newest(), "{RECORD} must name the last entry of RELEASES");
+    true
 }
 
-/// The text of `released/{file}`.
-pub(crate) fn read(file: &str) -> String {
-    std::fs::read_to_string(path(file)).expect("the file of pins can be read")
+/// The newest release.
+pub(crate) fn newest() -> &'static str {
+    RELEASES.last().expect("there is a release")
 }
 
-fn path(file: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility/released").join(file)
+/// The text of a release's file. It is empty if the release has no such file.
+pub(crate) fn read(release: &str, file: &str) -> String {
+    match std::fs::read_to_string(folder(release).join(file)) {
+        Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
+        text => text.expect("the file of pins can be read"),
+    }
+}
+
+fn folder(release: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility/released").join(release)
 }
 
 impl Surface {
@@ -44,19 +58,22 @@ impl Surface {
         }
     }
 
-    /// Fails if this surface breaks the one in `released/{file}`.
+    /// Fails if this surface breaks the one in any release's `file`.
     pub(crate) fn check(&self, file: &str) {
-        let text = read(file);
-        assert!(is_recording() || !text.is_empty(), "released/{file} is empty");
-        let breaks = self.breaks(&Self::parse(&text));
-        assert!(
-            breaks.is_empty(),
-            "released/{file} is broken (see docs/compatibility.md):\n  {}",
-            breaks.join("\n  ")
-        );
-        if is_recording() {
-            std::fs::write(path(file), self.to_string()).expect("the file of pins can be written");
+        for release in RELEASES {
+            let breaks = self.breaks(&Self::parse(&read(release, file)));
+            assert!(
+                breaks.is_empty(),
+                "released/{release}/{file} is broken (see docs/compatibility.md):\n  {}",
+                breaks.join("\n  ")
+            );
         }
+        if is_recording() {
+            let folder = folder(newest());
+            std::fs::create_dir_all(&folder).expect("the release's folder can be created");
+            std::fs::write(folder.join(file), self.to_string()).expect("the pins can be written");
+        }
+        assert!(!read(newest(), file).is_empty(), "released/{}/{file} is missing", newest());
     }
 
     /// Reads the text of a file of pins.

@@ -88,7 +88,7 @@ async fn read_the_books(client: &Client, lin: AccountId) {
 
 #[test]
 fn a_program_for_the_first_sdk_release_still_runs() {
-    let cluster = Cluster::start_of("dev-1.toml", 2, "");
+    let cluster = Cluster::builder().shards(2).start();
     cluster.introduced();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {

@@ -6,9 +6,16 @@ use serde_json::Value;
 use super::recorder::{Recorder, any_has};
 use crate::support::Cluster;
 
+/// The type that parses a key file is private, so `config_keys` cannot read it. This file has every key instead.
+const KEY_FILE: &str = r#"
+mac_key = "HEX"
+tenants = [{ id = 7, requests_per_second = 1000, burst = 2000 }]
+keys = [{ name = "shop", tenant = 7, scopes = ["tenant"], mac = "HEX", expires = "2099-01-01T00:00:00Z" }]
+"#;
+
 #[test]
 fn operator_commands_keep_their_json() {
-    let cluster = Cluster::prepared("dev-3.toml", (3, 1), require_keys);
+    let cluster = Cluster::builder().nodes(3).api_keys().start_after(create_operator_key);
     cluster.introduced();
     let cli = &mut Recorder::new(cluster);
     configuration(cli);
@@ -19,14 +26,13 @@ fn operator_commands_keep_their_json() {
     cli.surface.check("json-operations.txt");
 }
 
-/// Makes the operator's key, and puts it into the user's settings. Returns the flags of a gateway that asks for keys.
-fn require_keys(cluster: &Cluster) -> Vec<String> {
+/// Makes the operator's key, and puts it into the user's settings.
+fn create_operator_key(cluster: &Cluster) {
     let made = cluster.json("keys new --tenant 0 --scope admin --name root --file keys.toml");
     let settings = cluster.home.path().join(".config/paycore");
     std::fs::create_dir_all(&settings).unwrap();
     let text = format!("[client]\napi_key = {}\n", made["key"]);
     std::fs::write(settings.join("config.toml"), text).unwrap();
-    vec!["--keys".to_owned(), "keys.toml".to_owned()]
 }
 
 fn configuration(cli: &mut Recorder) {
@@ -35,6 +41,8 @@ fn configuration(cli: &mut Recorder) {
     cli.write("bad.toml", "[client]\ntimeout_ms = 0\n");
     cli.fail("config validate bad.toml");
     cli.run("config certs --out certs --topology cluster.toml");
+    cli.write("all-keys.toml", &KEY_FILE.replace("HEX", &"0123456789abcdef".repeat(4)));
+    cli.run("keys list --file all-keys.toml");
 }
 
 fn directory(cli: &mut Recorder) {
@@ -47,6 +55,7 @@ fn directory(cli: &mut Recorder) {
     cli.run(&format!("tables show charges --at {later}"));
     let level = cli.run("directory show")["level"].clone();
     cli.run(&format!("tables withdraw charges --effective {later}"));
+    cli.run("keys list");
     cli.run("keys revoke shop");
     cli.run(&format!("cluster raise-level {level} --yes"));
     cli.run(&format!("cluster upgrade {level} --yes"));
@@ -68,6 +77,7 @@ fn backups(cli: &mut Recorder) {
 
 fn membership(cli: &mut Recorder) {
     cli.wait("cluster status", is_complete);
+    cli.run("cluster accept-clock --yes");
     let follower = cli.cluster.leader() % 3 + 1;
     cli.run(&format!("cluster transfer-leader 0 {follower} --yes"));
     cli.run("cluster drain 1 --yes");

@@ -31,9 +31,7 @@ fn payment_commands_keep_their_json() {
          [callbacks]\nsecret = \"bank.secret\"\nprivate = true\n\
          [[banks]]\nname = \"sim\"\nnumber = 1\naddress = \"{address}\"\nsecret = \"bank.secret\"\n"
     );
-    let cluster = Cluster::start_prepared("dev-1.toml", &sections, |home| {
-        std::fs::write(home.join("bank.secret"), "0123456789abcdef".repeat(4)).unwrap();
-    });
+    let cluster = Cluster::builder().secret("bank.secret").config(&sections).start();
     cluster.introduced();
     let cli = &mut Recorder::new(cluster);
     accounts(cli);

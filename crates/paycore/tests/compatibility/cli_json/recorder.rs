@@ -9,7 +9,7 @@ use crate::pins::Surface;
 use crate::support::{Cluster, until};
 
 /// Fields whose content depends on timing or on the machine. Only the field itself is pinned.
-const VOLATILE: [&str; 9] = [
+const VOLATILE: [&str; 10] = [
     "bench .cpu_s",
     "bench .disk_bytes",
     "bench .failed",
@@ -19,6 +19,7 @@ const VOLATILE: [&str; 9] = [
     "cluster rebalance .steps",
     "cluster remove-node .steps",
     "cluster transfer-leader .steps",
+    "credit repay .credit_line.pending",
 ];
 
 /// A cluster, and the shapes that its commands have printed so far.
@@ -80,13 +81,10 @@ impl Recorder {
 
     /// Records what a command has printed, one document or several. Returns the last.
     pub(super) fn record(&mut self, words: &str, stdout: &[u8]) -> Value {
-        let mut words = words.split(' ');
-        let first = words.next().unwrap();
-        let family = format!("{first} ");
-        let mut command = family.clone();
-        if super::released_commands().any(|name| name.starts_with(&family)) {
-            command = format!("{first} {} ", words.next().unwrap());
-        }
+        let line = format!("{words} ");
+        let commands = super::released_commands().map(|name| format!("{name} "));
+        let command = commands.filter(|name| line.starts_with(name)).max_by_key(String::len);
+        let command = command.unwrap_or_else(|| panic!("`{words}` is not a released command"));
         let documents = serde_json::Deserializer::from_slice(stdout).into_iter::<Value>();
         let documents = documents.map(|document| document.expect(&command));
         let mut documents: Vec<Value> = documents.collect();

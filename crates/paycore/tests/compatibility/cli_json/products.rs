@@ -1,0 +1,60 @@
+//! Lists, webhooks, wallets, Pay Score, credit and the books, on a cluster with a test clock.
+
+use super::recorder::Recorder;
+use super::script;
+use crate::support::receiver::Receiver;
+use crate::support::sim::BankSim;
+use crate::support::{Cluster, free, get};
+
+/// The type that parses a map is private, so `config_keys` cannot read it. This map has every key instead.
+const IMPORT_MAP: &str = r#"
+namespace = "import"
+currency = "CNY"
+periods = 1
+exact_names = true
+file = { delimiter = "comma", header = true, quotes = true }
+columns = { number = { at = 1, shape = "digits" }, amount = { title = "Amount" } }
+payment = { amount = "amount", decimals = 2, identity = "{number}" }
+payer = { account = "payer:{number}", owner = "{number}", existing = false, opening = "covers-all" }
+payee = { account = "payee:{number}", owner = "{number}", existing = false }
+"#;
+
+#[test]
+fn product_commands_keep_their_json() {
+    let address = free();
+    let cluster = Cluster::builder()
+        .webhooks()
+        .config("[test_clock]\nstart = \"2027-01-15\"\n")
+        .file("run.json", r#"{"summary": {"passed": 30, "calls": 200, "failures": 0}}"#)
+        .file("map.toml", IMPORT_MAP)
+        .file("orders.csv", "Number,Amount\n1,3.00\n")
+        .start_with_bank(&address, 86_400);
+    cluster.introduced();
+    let _bank =
+        BankSim::start(&cluster, &address, &format!("--test-clock -e {}", cluster.endpoint));
+    let (failing, accepting) = (Receiver::start(|_, _| 500), Receiver::start(|_, _| 200));
+    let cli = &mut Recorder::new(cluster);
+    script::run(cli, "accounts", &[("receiver", &failing.url)]);
+    verify_card(cli, &address);
+    for name in ["customers", "services", "credit", "administration"] {
+        script::run(cli, name, &[("receiver", &accepting.url)]);
+    }
+    export_books(cli);
+    cli.surface.check("json-products.txt");
+}
+
+fn verify_card(cli: &mut Recorder, bank: &str) {
+    cli.run_with_input("card verify acc_lin sim --label travel", "5555555555554444\nTest Holder\n");
+    cli.run("card list acc_lin");
+    let (_, code) = get(bank, "/codes/4444").unwrap();
+    cli.run_with_input("card confirm acc_lin travel", &code);
+}
+
+fn export_books(cli: &mut Recorder) {
+    let export = "audit export --from 2027-01-15 --to 2027-01-15";
+    let (code, books, stderr) = cli.cluster.run(export);
+    assert_eq!(code, 0, "{stderr}");
+    cli.record(export, books.as_bytes());
+    cli.write("books.jsonl", &books);
+    cli.run("audit verify books.jsonl");
+}
