@@ -101,8 +101,10 @@ class Python(Outside, unittest.TestCase):
         """Checks the types of all the page's code against the installed wheel. The first block is the quick start."""
         (HOME / "quickstart.py").write_text(programs[0])
         (HOME / "page.py").write_text("\n".join(programs))
-        mypy = ROOT / "target/sdk-tools/bin/mypy"
-        self.run_program([mypy, "--strict", "--python-executable", "venv/bin/python", "page.py"])
+        # The cache of `sdks/check` already has the standard library and the dependencies.
+        tools = ROOT / "target/sdk-tools"
+        mypy = [tools / "bin/mypy", "--cache-dir", tools / "mypy"]
+        self.run_program([*mypy, "--strict", "--python-executable", "venv/bin/python", "page.py"])
         return ["venv/bin/python", "quickstart.py"]
 
 

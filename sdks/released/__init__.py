@@ -1,0 +1,1 @@
+"""Pins of the SDKs' released interfaces. See docs/compatibility.md."""
