@@ -30,7 +30,7 @@ pub fn read_bytes(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     read_all(File::open(path)?, bytes_max)
 }
 
-pub(crate) fn read_all(file: File, bytes_max: u64) -> io::Result<Vec<u8>> {
+pub fn read_all(file: File, bytes_max: u64) -> io::Result<Vec<u8>> {
     check_size(file.metadata()?.len(), bytes_max)?;
     let mut bytes = Vec::new();
     let count = file.take(bytes_max.saturating_add(1)).read_to_end(&mut bytes)?;

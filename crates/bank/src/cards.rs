@@ -94,3 +94,20 @@ fn said(bank: u16, Answer { reference, status }: &Answer) -> Option<BankNews> {
     let action = Action::HearFrom(bank, side, word).encode();
     Some(BankNews { order: repayment.order(), action, key })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Outcomes are stored under these keys, which hash the `Debug` names of the variants.
+    #[test]
+    fn the_keys_of_bank_notifications_never_change() {
+        for (prefix, status, expected) in [
+            ("", Status::Paid, 0xdaff_06e2_cecf_8d75_82b7_9614_d7b3_5e60),
+            ("from_", Status::Declined, 0xb37a_80a8_983b_8c27_bf36_1048_b5bf_a273),
+        ] {
+            let reference = format!("{prefix}rep_00000000000084008000000000001234");
+            assert_eq!(said(7, &Answer { reference, status }).unwrap().key.to_u128(), expected);
+        }
+    }
+}

@@ -152,3 +152,31 @@ fn heard(errand: &BankCall, word: Word) -> Option<ExternalResult> {
     let name = format!("errand {reference} {side:?} {} {word:?}", payment.inquiries());
     Some(ExternalResult { action: Action::Hear(*side, word).encode(), key: key(&name).ok()? })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Outcomes are stored under these keys, which hash the `Debug` names of the variants.
+    #[test]
+    fn the_keys_of_bank_results_never_change() {
+        for (side, word, expected) in [
+            (Bank::Payers, Word::Paid, 0xa8c0_8336_dc92_89e6_bbf5_2966_b599_0698),
+            (Bank::Cards, Word::Declined, 0xe942_4367_5763_83fa_a2f1_204b_1dff_9a8e),
+            (Bank::Cards, Word::Processing, 0x971a_52ac_dc67_8e4a_ae4b_d577_b4ab_4a2d),
+            (Bank::Cards, Word::NotFound, 0x0a84_2205_4550_83f3_b80d_46f9_0e66_e23a),
+            (Bank::Cards, Word::NotInFile, 0x869a_a8cb_94af_825c_8ed4_69be_4ef9_5cf1),
+        ] {
+            let call = BankCall {
+                side,
+                bank: 7,
+                reference: "ord_00000000000084008000000000001234".parse().unwrap(),
+                card: String::new(),
+                amount: ledger::Amount::from_minor(1).unwrap(),
+                currency: ledger::Currency::CNY,
+                payment: products::bank::BankPayment::new(Time(1), Time(2)),
+            };
+            assert_eq!(heard(&call, word).unwrap().key.to_u128(), expected, "{side:?} {word:?}");
+        }
+    }
+}

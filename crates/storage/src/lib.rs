@@ -7,4 +7,7 @@ pub mod failpoint;
 pub mod log;
 mod page_cache;
 mod reclaim;
+#[cfg(test)]
+#[path = "../../ledger/tests/sample/mod.rs"]
+mod sample;
 pub mod store;

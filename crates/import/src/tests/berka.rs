@@ -10,7 +10,7 @@ fn the_shipped_map_can_be_read() {
 
 #[tokio::test(start_paused = true)]
 #[ignore = "needs berka/fin_order.tsv in PAYCORE_TEST_DATA; run by `make ignored`"]
-async fn a_year_of_standing_orders_is_paid_to_the_cent() {
+async fn a_year_of_real_data_is_paid_to_the_cent() {
     let data = std::env::var_os("PAYCORE_TEST_DATA").expect("PAYCORE_TEST_DATA is set");
     let file = Path::new(&data).join("berka/fin_order.tsv");
     let text = std::fs::read_to_string(&file).unwrap();

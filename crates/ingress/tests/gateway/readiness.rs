@@ -18,7 +18,7 @@ async fn one_leaderless_shard_leaves_the_gateway_ready() {
     *cluster.shared.leaderless.lock().unwrap() = Some(1);
     cluster.elect(1);
     cluster.wait_for(ServingStatus::Serving).await;
-    assert_eq!(&cluster.vitals.standing().leaders, [Some(1), None]);
+    assert_eq!(cluster.vitals.standing().leaders, [Some(1), None]);
 }
 
 #[tokio::test]

@@ -98,3 +98,22 @@ impl Product for ServiceUsers {
         true
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Messages wait in checkpoints. A tuple has the bytes of its fields, in their order.
+    #[test]
+    fn messages_keep_their_bytes() {
+        let (order, customer) = (OrderId::from_u128(11), AccountId::from_u128(12));
+        let ordered = Use::Ordered { order, customer, risk_fund: 13, is_sampled: true };
+        let finding =
+            AbnormalOrder { order, customer, amount: 13, anomaly: crate::service::Anomaly::Burst };
+        assert_eq!(encode(&ordered), encode(&(0_u32, 11_u128, 12_u128, 13_u64, true)));
+        assert_eq!(encode(&Use::Paid), encode(&1_u32));
+        assert_eq!(encode(&Notice::NewUser), encode(&0_u32));
+        assert_eq!(encode(&Notice::Conversion), encode(&1_u32));
+        assert_eq!(encode(&Notice::Flag(finding)), encode(&(2_u32, finding)));
+    }
+}

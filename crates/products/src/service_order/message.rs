@@ -80,3 +80,31 @@ pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
 pub(super) fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, Rejection> {
     codec::get_cold(bytes).map_err(|_| Rejection::InvalidCommand)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Messages wait in checkpoints and in the log.
+    #[test]
+    fn messages_keep_their_bytes() {
+        let [customer, merchant] = [11, 13].map(ledger::AccountId::from_u128);
+        let parties = || Parties { customer, service: OrderId::from_u128(12), merchant };
+        let request = TransferId { shard: 21, index: 22, position: 23 };
+        let (amount, card) = (Amount::from_minor(31).unwrap(), Some(CardId(32)));
+        let grant = ToAuthorization::Grant { parties: parties(), code: "a".into(), request };
+        let join = ToAuthorization::Join { parties: parties(), needs_grant: true };
+        assert_eq!(encode(&ToCustomer::Consent), [0]);
+        assert_eq!(encode(&ToCustomer::Sources), [1]);
+        assert_eq!(encode(&ToCustomer::Pay { amount, card, number: 33 }), [2, 31, 1, 32, 33]);
+        assert_eq!(encode(&ToCustomer::Granted(request)), [3, 21, 22, 23]);
+        assert_eq!(encode(&grant), [0, 11, 12, 13, 1, 97, 21, 22, 23]);
+        assert_eq!(encode(&join), [1, 11, 12, 13, 1]);
+        assert_eq!(encode(&ToAuthorization::Leave), [2]);
+        assert_eq!(encode(&Reply::Consented), [0]);
+        assert_eq!(encode(&Reply::Joined), [1]);
+        assert_eq!(encode(&Reply::Sources(vec![Source::Credit])), [2, 1, 2]);
+        assert_eq!(encode(&Reply::BankAsked), [3]);
+        assert_eq!(encode(&Reply::NotPaid(33)), [4, 33]);
+    }
+}

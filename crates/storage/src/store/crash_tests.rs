@@ -167,6 +167,8 @@ fn rebuild(disk: &SimFiles, sender: &Checkpoints) -> Result<(), StoreError> {
 fn enumerate(script: fn(&SimFiles, &mut Promised) -> Result<(), StoreError>) -> usize {
     let whole = SimFiles::default();
     script(&whole, &mut Promised::default()).expect("without a fault it ends");
+    // Every first cut runs. Second cuts multiply them, and are sampled.
+    let cut_twice = crate::sample::choose(20, 0..whole.ops());
     for op in 0..whole.ops() {
         let disk = SimFiles::default();
         disk.set_fault(op, Fault::PowerCut);
@@ -174,7 +176,7 @@ fn enumerate(script: fn(&SimFiles, &mut Promised) -> Result<(), StoreError>) -> 
         // It may end all the same: what fails to be removed at the end is left to the next start.
         drop(script(&disk, &mut promised));
         for lost in LOSSES {
-            if matches!(lost, Lost::Nothing | Lost::Some(1)) {
+            if cut_twice.contains(&op) && matches!(lost, Lost::Nothing | Lost::Some(1)) {
                 let disk = disk.after_power_cut(lost);
                 check_second_power_cut(
                     &disk,

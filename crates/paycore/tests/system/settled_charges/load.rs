@@ -63,7 +63,7 @@ impl Till {
         let terms = Terms { merchant, amount, fee, share_cap }.encode();
         let key = Key::from_digest(bits.to_be_bytes());
         [
-            Command::Make { order, currency, terms, chance: [0; 32] },
+            Command::Make { order, currency, terms, seed: [0; 32] },
             Command::Transfer { debit: payer, credit: order.payee(), amount, currency },
             Command::Act { order, action: Action::Settle.encode() },
         ]

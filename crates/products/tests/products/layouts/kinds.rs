@@ -37,7 +37,7 @@ pub(super) const KINDS: &[(&str, Decoder)] = &[
     ("envelope/action", decode::<envelope::Action>),
     ("envelope/body", decode::<envelope::Body>),
     ("envelope/terms", decode::<envelope::Terms>),
-    ("event", decode::<products::Happened>),
+    ("event", decode::<products::EventKind>),
     ("ledger/attachments", decode::<ledger::Attachments>),
     ("ledger/audit-entry", decode::<ledger::AuditEntry>),
     ("ledger/audit-record", decode::<ledger::AuditRecord>),

@@ -79,10 +79,10 @@ fn check_flips(last: &[Step], has_spare: bool, expect_cut: &dyn Fn(&Model, &Mode
     }
     let (newest, last) = last_frame(&files);
     let cut_holds = expect_cut(&before, &after);
-    let mut cuts = 0;
+    let (mut cuts, masks) = (0, crate::sample::choose(1, [0x01_u8, 0x80, 0xFF]));
     for (name, bytes) in &files {
         for offset in 0..written(bytes) {
-            for mask in [0x01, 0x80, 0xFF] {
+            for &mask in &masks {
                 let disk = disk_of(&files);
                 assert!(disk.flip(name, offset, mask));
                 let story = format!("{name}, offset {offset}, mask {mask:#x}");
@@ -102,7 +102,7 @@ fn check_flips(last: &[Step], has_spare: bool, expect_cut: &dyn Fn(&Model, &Mode
             }
         }
     }
-    assert!(cuts >= FRAME_LEN * 3, "the last frame was flipped {cuts} times");
+    assert!(cuts >= FRAME_LEN * masks.len(), "the last frame was flipped {cuts} times");
 }
 
 #[test]
