@@ -110,9 +110,8 @@ fn step() -> impl Strategy<Value = Step> {
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        cases: 256,
         failure_persistence: Some(Box::new(FileFailurePersistence::Direct("tests/channels.regressions"))),
-        ..ProptestConfig::default()
+        ..crate::properties::sampled(256)
     })]
 
     #[test]

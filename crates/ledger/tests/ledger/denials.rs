@@ -58,7 +58,7 @@ fn pay(key: u64, credit: AccountId, units: u64) -> Request {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 128, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(128))]
 
     #[test]
     fn the_first_one_counts(steps in vec(step(), 1..80)) {

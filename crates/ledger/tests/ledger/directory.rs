@@ -462,7 +462,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(256))]
 
     /// Whoever carries it, every shard hears everything, once, in order.
     #[test]

@@ -30,7 +30,11 @@ mod whole_cuts;
 mod hex;
 #[path = "../mutants/mod.rs"]
 mod mutants;
+#[path = "../sample/properties.rs"]
+mod properties;
 mod receivables;
+#[path = "../sample/mod.rs"]
+mod sample;
 mod samples;
 mod wholes;
 #[path = "../world/mod.rs"]

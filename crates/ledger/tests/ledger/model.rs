@@ -30,9 +30,8 @@ use steps::{ACCOUNTS, Context, Draft, Step, account, hold};
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        cases: 256,
         failure_persistence: Some(Box::new(FileFailurePersistence::Direct("tests/model.regressions"))),
-        ..ProptestConfig::default()
+        ..crate::properties::sampled(256)
     })]
 
     #[test]

@@ -53,7 +53,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 256, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(256))]
 
     #[test]
     fn the_images_of_a_cut_are_a_cluster_in_which_everything_arrives(steps in vec(step(), 1..120)) {

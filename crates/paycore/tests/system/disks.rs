@@ -164,7 +164,6 @@ fn no_power_cut_takes_what_was_acknowledged_and_none_keeps_a_node_from_starting(
     let mut dice = Dice::seeded();
     let mut cluster = Cluster::builder()
         .nodes(3)
-        .fast_elections()
         .config(OFTEN)
         .start_after(|cluster| disk.give(cluster.home.path(), &[1, 2, 3]));
     cluster.leader();
@@ -216,7 +215,7 @@ fn no_power_cut_takes_what_was_acknowledged_and_none_keeps_a_node_from_starting(
 fn a_kill_at_any_moment_of_a_start_does_no_harm() {
     let rounds = number("PAYCORE_START_KILLS").unwrap_or(10);
     let mut dice = Dice::seeded();
-    let mut cluster = Cluster::builder().nodes(3).fast_elections().config(OFTEN).start();
+    let mut cluster = Cluster::builder().nodes(3).config(OFTEN).start();
     cluster.load(3_000, "first");
     let digest = cluster.settled();
     for round in 0..rounds {
@@ -276,7 +275,6 @@ fn leaders_leave_a_node_whose_disk_is_full() {
     let (_dir, disk) = disk(160);
     let cluster = Cluster::builder()
         .nodes(3)
-        .fast_elections()
         .config(OFTEN)
         .start_after(|cluster| disk.give(cluster.home.path(), &[1]));
     let topology = cluster.topology().display();
@@ -323,7 +321,6 @@ fn a_disk_that_fails_stops_its_node_and_nobody_else() {
     let (_dir, disk) = disk(300);
     let mut cluster = Cluster::builder()
         .nodes(3)
-        .fast_elections()
         .config(OFTEN)
         .start_after(|cluster| disk.give(cluster.home.path(), &[2]));
     cluster.leader();

@@ -68,7 +68,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 256, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(256))]
 
     #[test]
     fn no_more_goes_out_than_came_in(steps in vec(step(), 1..80)) {

@@ -602,7 +602,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(200))]
 
     #[test]
     fn a_limit_counts_what_its_day_has_taken(steps in vec(step(), 1..60)) {

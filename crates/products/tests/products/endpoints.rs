@@ -277,7 +277,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 128, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(128))]
 
     #[test]
     fn none_is_left_out(steps in vec(step(), 1..60)) {

@@ -204,7 +204,7 @@ impl Shard {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(64))]
 
     #[test]
     fn each_object_is_listed_once_whenever_the_level_rises(

@@ -48,7 +48,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 256, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(256))]
 
     #[test]
     fn an_offers_money_has_one_end(steps in vec(step(), 1..80)) {

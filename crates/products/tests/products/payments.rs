@@ -57,7 +57,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 256, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(256))]
 
     #[test]
     fn what_is_paid_has_gone_and_what_comes_back_counts_no_more(steps in vec(step(), 1..80)) {

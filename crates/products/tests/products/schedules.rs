@@ -88,7 +88,7 @@ fn terms_out_of_range_are_refused() {
 #[test]
 #[ignore = "needs berka/fin_loan.tsv in PAYCORE_TEST_DATA; run by `make ignored`"]
 #[allow(clippy::disallowed_methods, reason = "the environment names the test data")]
-fn real_loans_have_their_recorded_payments() {
+fn loans_from_real_data_have_their_recorded_payments() {
     let data = std::env::var("PAYCORE_TEST_DATA").unwrap();
     let mut payments = Vec::new();
     for line in std::fs::read_to_string(format!("{data}/berka/fin_loan.tsv")).unwrap().lines() {
@@ -123,7 +123,7 @@ prop_compose! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(256))]
 
     #[test]
     fn any_schedule_repays_exactly_its_principal(terms in any_terms()) {

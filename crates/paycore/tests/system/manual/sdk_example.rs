@@ -13,13 +13,14 @@ async fn pay_invoice(endpoint: &str) -> Result<bool, Error> {
     Ok(client.send(&request).await?.replayed)
 }
 
-#[tokio::test]
-async fn the_sdk_example_pays_once() {
+#[test]
+fn the_sdk_example_pays_once() {
     let page = Page::read("docs/rust-sdk.md");
     let example = page.split().1.into_iter().find(|block| block.info == "rust").unwrap();
     assert!(include_str!("sdk_example.rs").contains(&example.lines.join("\n")), "copy it here");
     let demo = Demo::start("");
     let endpoint = format!("http://{}", demo.0.endpoint);
-    assert!(!pay_invoice(&endpoint).await.unwrap());
-    assert!(pay_invoice(&endpoint).await.unwrap());
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    assert!(!runtime.block_on(pay_invoice(&endpoint)).unwrap());
+    assert!(runtime.block_on(pay_invoice(&endpoint)).unwrap());
 }

@@ -166,7 +166,7 @@ fn a_charge_has_its_times_and_expires_after_its_own_lifetime() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 128, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(128))]
 
     #[test]
     fn events_and_records_add_up_to_the_accounts(

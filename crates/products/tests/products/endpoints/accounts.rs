@@ -125,7 +125,7 @@ fn the_leader_hears_of_a_posting_only_where_an_endpoint_waits_for_it() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 48, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(48))]
 
     /// Of an account with many lines and of one with few, in memory and in volumes.
     #[test]

@@ -101,7 +101,7 @@ fn act(books: &mut Books, operation: Operation, bounces: bool) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(crate::properties::sampled(256))]
 
     #[test]
     fn lazy_time_equals_day_by_day(mut lazy in books(), history in history()) {
