@@ -30,6 +30,10 @@ pub fn read_bytes(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     read_all(File::open(path)?, bytes_max)
 }
 
+/// Reads the rest of an open file, of at most `bytes_max` bytes.
+///
+/// # Errors
+/// When it cannot be read, or is larger.
 pub fn read_all(file: File, bytes_max: u64) -> io::Result<Vec<u8>> {
     check_size(file.metadata()?.len(), bytes_max)?;
     let mut bytes = Vec::new();

@@ -20,8 +20,8 @@ use super::settle::RetryDeadline;
 use super::sink::{PaymentSink, Task, TaskKind, Verdict};
 use super::spool::chunk;
 use super::tally::{Summary, Tally, is_there};
-use crate::history::History;
-use crate::{ClusterHistory, SessionSink};
+use crate::SessionSink;
+use crate::history::{ClusterHistory, History};
 
 /// Requests in a batch: enough to make its overhead small, and few enough that a lost answer costs little.
 const BATCH_LEN: usize = if cfg!(test) { 32 } else { 256 };
