@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use import::history::ClusterHistory;
 use import::{Job, OnError, OnPaid, PERIODS_MAX};
 use rust_decimal::Decimal;
 use wire::limits::TEXT_BYTES_MAX;

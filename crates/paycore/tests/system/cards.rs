@@ -100,8 +100,7 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
     let salary = bind(&numbers[0]);
     assert_eq!(salary, bind(&numbers[0]), "the same card");
     bind_otherwise(&cluster, account, &numbers);
-    let mut wrong = numbers[3].clone();
-    wrong.push('x');
+    let wrong = format!("{}x", numbers[3]);
     let refused = run.block_on(client.bind_card(&NewCard::new(account, "sim", &wrong)));
     assert!(!format!("{refused:?}").contains(&numbers[3][..12]), "{refused:?}");
 
