@@ -326,13 +326,7 @@ fn what_is_damaged_or_unfinished_is_found_and_named() {
         files.extend(named.map(|file| file["name"].as_str().unwrap().to_owned()));
     }
     assert!(files.iter().any(|file| file.contains("/vol-")), "there are volumes: {files:?}");
-    // Each check reads the whole backup, so only the first and the last file of each kind is damaged.
-    let kind = |file: &str| file.replace(|letter: char| letter.is_ascii_hexdigit(), "");
-    let ends = files.iter().filter(|file| {
-        let mut alike = files.iter().filter(|other| kind(other) == kind(file));
-        alike.next() == Some(file) || alike.next_back() == Some(file)
-    });
-    for file in sample::choose(3, ends) {
+    for file in sample::choose(3, &files) {
         let path = dir.join(file);
         let good = std::fs::read(&path).unwrap();
         let mut bad = good.clone();

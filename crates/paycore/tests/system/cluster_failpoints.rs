@@ -1,6 +1,6 @@
 //! Every operation of a cluster, with a process that dies at every step of it while money moves.
 //!
-//! `make failpoints` runs a sample of the cases, and all of them with `PAYCORE_FULL=1`.
+//! `make ignored` runs a sample of the cases, and `make failpoints` all of them.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,6 +1,6 @@
 //! Every way in which money crosses between two shards, with a node that dies at every step of its way.
 //!
-//! `make failpoints` runs a sample of the cases, and all of them with `PAYCORE_FULL=1`.
+//! `make ignored` runs a sample of the cases, and `make failpoints` all of them.
 
 #![allow(
     clippy::unwrap_used,
