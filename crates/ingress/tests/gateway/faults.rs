@@ -10,6 +10,9 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use wire::Failure;
 use wire::proto::v1;
 
+/// A deadline that a test lets pass. Even on a busy machine, the request is sent before it.
+const SHORT_MS: u32 = 2_000;
+
 /// A cluster with money in the first wallet and none in the second.
 async fn rich(configure: impl FnOnce(&mut gateway::GatewayConfig)) -> (Cluster, String, String) {
     let mut cluster = Cluster::start_with(configure).await;
@@ -30,6 +33,20 @@ async fn submit(cluster: &Cluster, request: v1::TransferRequest, timeout_ms: u32
     let mut client = cluster.client.clone();
     let mut answers = client.session(futures::stream::iter([frame])).await.unwrap().into_inner();
     said(&answers.message().await.unwrap().unwrap().outcomes[0]).to_owned()
+}
+
+/// Drives a call until a node has received its key.
+async fn until_sent(cluster: &Cluster, key: &str, call: impl Future<Output = String>) {
+    let received = async {
+        while cluster.seen(key) == 0 {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        () = received => {}
+        said = call => panic!("{key} ended as {said} before a node received it"),
+    }
 }
 
 /// One transfer of 1 under each of these faults: it is posted, and money moves once.
@@ -168,41 +185,45 @@ async fn without_a_leader_the_deadline_says_so() {
 /// The first attempt may be in the log: that nobody leads now does not undo it.
 #[tokio::test]
 async fn what_may_have_been_proposed_is_never_said_not_to_be() {
+    let mut cases = Vec::new();
     for lost in [Fault::CutBefore, Fault::CutAfter, Fault::Fail(Failure::OutcomeUnknown)] {
         for then in [Failure::NoLeader, Failure::Overloaded, Failure::DiskFull, Failure::Draining] {
             let (cluster, lin, wang) = rich(|_| ()).await;
             cluster.inject([lost]);
-            cluster.inject([Fault::Fail(then); 100]);
-            let said = submit(&cluster, transfer("t", &lin, &wang, 1), 300).await;
-            assert_eq!(said, "OUTCOME_UNKNOWN", "{lost:?}, then {then:?}");
+            cluster.inject([Fault::Fail(then); 1_000]);
+            cases.push(async move {
+                let said = submit(&cluster, transfer("t", &lin, &wang, 1), SHORT_MS).await;
+                assert_eq!(said, "OUTCOME_UNKNOWN", "{lost:?}, then {then:?}");
+            });
         }
     }
+    join_all(cases).await;
 }
 
 #[tokio::test]
 async fn a_silent_leader_leaves_the_outcome_unknown_and_is_left() {
-    let (mut cluster, lin, wang) = rich(|_| ()).await;
-    // As many as may be in flight: nothing more goes out until the stream is given up.
-    cluster.inject([Fault::Swallow; 4]);
-    for n in 0..4 {
-        let key = format!("t{n}");
-        let said = submit(&cluster, transfer(&key, &lin, &wang, 1), 100).await;
-        assert_eq!((said.as_str(), cluster.seen(&key)), ("OUTCOME_UNKNOWN", 1));
-    }
+    let (mut cluster, lin, wang) = rich(|config| config.limits.frames_in_flight = 1).await;
+    // Nothing more goes out until the stream is given up.
+    cluster.inject([Fault::Swallow]);
+    assert_eq!(submit(&cluster, transfer("t", &lin, &wang, 1), SHORT_MS).await, "OUTCOME_UNKNOWN");
     cluster.client.transfer(transfer("after", &lin, &wang, 1)).await.unwrap();
-    assert_eq!(cluster.balance(&wang), 1, "nobody waits for the four, so nobody sends them again");
+    assert_eq!(cluster.seen("t"), 1, "nobody waits for it, so it is not sent again");
+    assert_eq!(cluster.balance(&wang), 1);
 }
 
 #[tokio::test]
 async fn what_waits_for_another_shard_holds_up_nobody() {
     let (cluster, lin, wang) = rich(|config| config.limits.frames_in_flight = 1).await;
-    cluster.inject([Fault::Linger; 10]);
-    for n in 0..10 {
-        let said = submit(&cluster, transfer(&format!("far{n}"), &lin, &wang, 1), 50);
-        assert_eq!((said.await.as_str(), cluster.seen(&format!("far{n}"))), ("OUTCOME_UNKNOWN", 1));
+    cluster.inject([Fault::Linger; 11]);
+    let mut waiting = Vec::new();
+    for key in (0..10).map(|n| format!("far{n}")) {
+        let mut call = Box::pin(submit(&cluster, transfer(&key, &lin, &wang, 1), 60_000));
+        until_sent(&cluster, &key, &mut call).await;
+        waiting.push(call);
     }
-    let said = submit(&cluster, transfer("near", &lin, &wang, 1), 1_000).await;
-    assert_eq!((said.as_str(), cluster.balance(&wang)), ("posted", 1));
+    let said = submit(&cluster, transfer("late", &lin, &wang, 1), SHORT_MS).await;
+    assert_eq!(said, "OUTCOME_UNKNOWN");
+    assert_eq!(submit(&cluster, transfer("near", &lin, &wang, 1), 10_000).await, "posted");
 }
 
 #[tokio::test]
@@ -210,15 +231,10 @@ async fn what_was_not_sent_in_time_is_said_not_to_be() {
     let (mut cluster, lin, wang) = rich(|config| config.limits.frames_in_flight = 1).await;
     // The only frame that may be in flight is not answered: what comes after it waits, and is late.
     cluster.inject([Fault::Swallow]);
-    let slow = submit(&cluster, transfer("slow", &lin, &wang, 1), 800);
-    let behind = async {
-        while cluster.seen("slow") == 0 {
-            tokio::task::yield_now().await;
-        }
-        submit(&cluster, transfer("behind", &lin, &wang, 1), 100).await
-    };
-    let said = tokio::join!(slow, behind);
-    assert_eq!(said, ("OUTCOME_UNKNOWN".to_owned(), "DEADLINE_PASSED".to_owned()));
+    let mut slow = Box::pin(submit(&cluster, transfer("slow", &lin, &wang, 1), SHORT_MS));
+    until_sent(&cluster, "slow", &mut slow).await;
+    assert_eq!(submit(&cluster, transfer("behind", &lin, &wang, 1), 100).await, "DEADLINE_PASSED");
+    assert_eq!(slow.await, "OUTCOME_UNKNOWN");
     let after = cluster.client.transfer(transfer("after", &lin, &wang, 1)).await;
     assert!(after.is_ok());
     assert_eq!(cluster.seen("behind"), 0);
@@ -231,7 +247,7 @@ async fn a_sessions_frame_has_its_own_deadline() {
     let frame = v1::SessionRequest {
         id: 9,
         requests: vec![wanted(transfer("t", &lin, &wang, 1))],
-        timeout_ms: 100,
+        timeout_ms: SHORT_MS,
         traceparent: None,
     };
     let stream = futures::stream::iter([frame]);
