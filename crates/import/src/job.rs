@@ -121,6 +121,9 @@ impl Import {
             }
         })?;
         layout.titles.iter().try_for_each(|title| table.check_title(title))?;
+        if let Some(warning) = table.unread_sheets() {
+            self.screen.warn(format_args!("{warning}"));
+        }
         let mut names: Vec<_> = reading.names().cloned().collect();
         names.sort_by_key(|column| column.number);
         names.dedup();
@@ -162,6 +165,7 @@ impl Import {
     /// Reports the bad rows, and checks the total.
     pub(super) fn check(&mut self, plan: &mut Plan) -> Result<(), Failure> {
         plan.bad_rows.read()?.try_for_each(|entry| self.report.problem(&entry?))?;
+        plan.skipped_rows.read()?.try_for_each(|entry| self.report.problem(&entry?))?;
         let (bad, currency) = (plan.bad_rows.count(), plan.reading.currency);
         if bad > 0 && self.job.on_error == OnError::Stop {
             self.report.end()?;

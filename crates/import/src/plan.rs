@@ -30,6 +30,8 @@ pub(super) struct Plan {
     pub(super) reading: Reading,
     pub(super) rows: Spool<Row>,
     pub(super) bad_rows: Spool<Entry>,
+    /// The rows whose amount is zero.
+    pub(super) skipped_rows: Spool<Entry>,
     pub(super) accounts: BTreeMap<AccountId, NamedAccount>,
     /// The sum of the good rows in one period, in minor units.
     pub(super) sum: u128,
@@ -69,6 +71,7 @@ impl Plan {
             reading,
             rows,
             bad_rows,
+            skipped_rows: Spool::new()?,
             accounts: BTreeMap::new(),
             sum: 0,
             detected: String::new(),
@@ -76,7 +79,10 @@ impl Plan {
     }
 
     pub(super) const fn row_count(&self) -> u64 {
-        self.rows.count().saturating_add(self.bad_rows.count())
+        self.rows
+            .count()
+            .saturating_add(self.bad_rows.count())
+            .saturating_add(self.skipped_rows.count())
     }
 
     pub(super) fn add(
@@ -92,6 +98,9 @@ impl Plan {
         }
         let row = match payment.and_then(|payment| self.reading.row(record, payment)) {
             Ok(row) => row,
+            Err(why @ BadRow::Zero(_)) => {
+                return self.skipped_rows.push(&Entry::skipped_row(record.row, &why));
+            }
             Err(why) => return self.bad_rows.push(&Entry::bad_row(record.row, &why)),
         };
         let amount = u128::from(row.amount.minor());

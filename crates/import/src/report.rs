@@ -44,6 +44,11 @@ impl Entry {
         let column = why.column().map(|column| column.number);
         Self { column, ..Self::new(Some(row), "bad", why.code(), why.to_string()) }
     }
+
+    pub(super) fn skipped_row(row: u64, why: &BadRow) -> Self {
+        let message = format!("{why}; the row is skipped");
+        Self { kind: "skipped".to_owned(), message, ..Self::bad_row(row, why) }
+    }
 }
 
 impl Report {

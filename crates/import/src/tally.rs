@@ -18,6 +18,8 @@ pub(super) struct Tally {
     pub(super) rows: u64,
     /// Rows that are no payments; nothing was sent for them.
     pub(super) bad_rows: u64,
+    /// Rows whose amount is zero.
+    pub(super) skipped_rows: u64,
     /// Accounts that this run opened.
     pub(super) accounts_opened: u64,
     /// Accounts that were there before.
@@ -50,6 +52,7 @@ impl Tally {
         Self {
             rows: plan.row_count(),
             bad_rows: plan.bad_rows.count(),
+            skipped_rows: plan.skipped_rows.count(),
             payments,
             ..Self::default()
         }
@@ -192,11 +195,13 @@ impl Summary {
 
 impl Show for Summary {
     fn text(&self, paint: Paint) -> String {
-        let Tally { rows, bad_rows, payments, .. } = self.tally;
+        let Tally { rows, bad_rows, skipped_rows, payments, .. } = self.tally;
+        let skipped =
+            if skipped_rows > 0 { format!(", {skipped_rows} skipped") } else { String::new() };
         let amount = |minor: u128| money(i128::try_from(minor).unwrap_or(i128::MAX), self.money);
         let mut lines = vec![
             format!("read as    {}", self.detected),
-            format!("rows       {rows} ({bad_rows} bad)"),
+            format!("rows       {rows} ({bad_rows} bad{skipped})"),
             format!("payments   {payments}, {} in all", amount(self.wanted_minor)),
         ];
         if self.dry_run {

@@ -27,6 +27,10 @@ pub enum BadRow {
     SplitAmount { column: ColumnName, found: String },
     #[error("{0} is empty")]
     Empty(ColumnName),
+    #[error(
+        "{0} is a formula without a stored result; open the workbook in a spreadsheet, recalculate it and save it"
+    )]
+    Uncalculated(ColumnName),
     #[error("{column} is `{found}`, not {wanted}")]
     Shape { column: ColumnName, found: String, wanted: &'static str },
     #[error(
@@ -63,6 +67,7 @@ impl BadRow {
             Self::Missing { .. } => "MISSING_COLUMN",
             Self::ExtraFields { .. } | Self::SplitAmount { .. } => "EXTRA_FIELDS",
             Self::Empty(_) => "EMPTY_COLUMN",
+            Self::Uncalculated(_) => "NOT_CALCULATED",
             Self::Shape { .. } => "ACCOUNT_SHAPE",
             Self::Rounded { .. } => "ROUNDED_NUMBER",
             Self::NoAmount { .. } | Self::OtherMark { .. } => "NO_AMOUNT",
@@ -82,6 +87,7 @@ impl BadRow {
             | Self::Missing { column, .. }
             | Self::SplitAmount { column, .. }
             | Self::Empty(column)
+            | Self::Uncalculated(column)
             | Self::Shape { column, .. }
             | Self::Rounded { column, .. }
             | Self::NoAmount { column, .. }

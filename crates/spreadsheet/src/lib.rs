@@ -5,13 +5,15 @@
 //!
 //! Invariants:
 //! - Nothing is guessed. Where two readings would pay differently, the reader stops and names the flag that decides.
-//! - Nothing is rounded.
+//! - No amount is rounded, beyond the binary noise in a workbook's numbers.
 //! - Rows and columns are numbered as a spreadsheet shows them.
 
 mod amount;
 mod bad_row;
 mod delimited;
 mod encoding;
+mod markup;
+mod number_format;
 mod options;
 mod payments;
 mod reader;
@@ -22,7 +24,7 @@ mod workbook;
 
 pub use bad_row::{BadRow, ColumnName, shown};
 pub use delimited::split;
-pub use options::{DecimalMark, Delimiter, Layout, Options, TotalsRow};
+pub use options::{DecimalMark, Delimiter, HiddenRows, Layout, Options, TotalsRow};
 pub use payments::{Payment, PaymentColumns};
 pub use reader::Table;
 pub use record::{Record, clean, fold, plain};

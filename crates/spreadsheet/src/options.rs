@@ -24,6 +24,9 @@ pub struct Options {
     /// Whether the last row is the total of the others [default: detected]
     #[arg(long, value_enum, value_name = "ANSWER")]
     pub totals_row: Option<TotalsRow>,
+    /// What to do with hidden and filtered rows of a workbook [default: stop]
+    #[arg(long, value_enum, value_name = "ACTION")]
+    pub hidden_rows: Option<HiddenRows>,
 }
 
 fn encoding(label: &str) -> Result<&'static Encoding, &'static str> {
@@ -91,6 +94,15 @@ pub enum TotalsRow {
     Yes,
     /// Every row is a payment
     No,
+}
+
+/// What to do with the rows that a sheet does not show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum HiddenRows {
+    /// Read them like the others
+    Pay,
+    /// Leave them out
+    Skip,
 }
 
 /// The table that a command expects.

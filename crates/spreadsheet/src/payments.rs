@@ -8,9 +8,9 @@ use rust_decimal::Decimal;
 
 use crate::amount::{AmountReader, Readings, is_digits};
 use crate::bad_row::{BadRow, ColumnName, shown};
-use crate::options::{DecimalMark, Delimiter, TotalsRow};
+use crate::options::{DecimalMark, Delimiter, HiddenRows, TotalsRow};
 use crate::reader::{Format, NAME_THE_ENCODING, Table};
-use crate::record::{EXACT_DIGITS_MAX, Record, is_scientific};
+use crate::record::{Record, is_scientific};
 use crate::totals::{Largest, is_label, mentions_a_total, names_a_total};
 
 /// Where a table has its payments.
@@ -38,8 +38,8 @@ pub struct Payment {
 }
 
 impl Table<'_> {
-    /// Reads every row but a totals row, and returns a description of what was detected. The totals row is checked last, so
-    /// pay nothing before this returns.
+    /// Reads every row but a totals row and the notes below it, and returns a description of what was detected. The totals row is
+    /// checked last, so pay nothing before this returns.
     ///
     /// # Errors
     /// When the file is ambiguous or its totals row is wrong, and as `visit` fails.
@@ -60,10 +60,20 @@ impl Table<'_> {
         let may_have_totals = self.options.totals_row != Some(TotalsRow::No);
         // `group` is the sum since the last subtotal.
         let (mut largest, mut group, mut group_rows) = (Largest::default(), Decimal::ZERO, 0_u64);
+        if survey.hidden_rows > 0 {
+            detected.push_str(&format!(", hidden rows skipped: {}", survey.hidden_rows));
+        }
+        let mut is_below_totals = false;
         self.rows(|record| {
+            if survey.is_left_out(&record)? || is_below_totals && survey.is_note(&record) {
+                return Ok(());
+            }
+            if survey.is_zero(&record) {
+                return visit(&record, Err(BadRow::Zero(columns.amount.clone())));
+            }
             if record.row == survey.last_row && survey.is_totals_row(&record, &above)? {
                 detected.push_str(&format!(", totals in row {}", record.row));
-                largest = Largest::default();
+                (largest, is_below_totals) = (Largest::default(), true);
                 return Ok(());
             }
             let value = survey.value(&record);
@@ -76,7 +86,8 @@ impl Table<'_> {
                 || survey.label_cells(&record).find(|cell| is_group_sum && mentions_a_total(cell));
             if let Some(label) = survey.label(&record).or_else(mentioned) {
                 (above.sum, group, group_rows) = (None, Decimal::ZERO, 0);
-                return visit(&record, Err(BadRow::Subtotal(shown(label))));
+                let uncalculated = value.err().filter(|why| matches!(why, BadRow::Uncalculated(_)));
+                return visit(&record, Err(uncalculated.unwrap_or(BadRow::Subtotal(shown(label)))));
             }
             group = group.saturating_add(number.unwrap_or_default());
             group_rows = group_rows.saturating_add(1);
@@ -114,7 +125,10 @@ struct Survey<'a> {
     mark: Option<DecimalMark>,
     /// Fields of the narrowest row that reaches the amount.
     fields_min: usize,
+    /// The last row that could be a total.
     last_row: u64,
+    /// How many hidden rows are skipped.
+    hidden_rows: u64,
 }
 
 impl<'a> Survey<'a> {
@@ -127,13 +141,20 @@ impl<'a> Survey<'a> {
             mark: table.options.decimal,
             fields_min: usize::MAX,
             last_row: 0,
+            hidden_rows: 0,
         };
         let (mut has_point, mut has_comma, mut ambiguous) = (false, false, None);
         table.format.read(table.source, &mut |record| {
             if record.row <= table.header_row() {
                 return survey.check_title_row(&record).map(ControlFlow::Continue);
             }
-            survey.last_row = record.row;
+            if survey.is_left_out(&record)? {
+                survey.hidden_rows = survey.hidden_rows.saturating_add(record.is_hidden.into());
+                return Ok(ControlFlow::Continue(()));
+            }
+            if !survey.is_note(&record) && !survey.is_zero(&record) {
+                survey.last_row = record.row;
+            }
             if record.cells.len() >= columns.amount.number {
                 survey.fields_min = survey.fields_min.min(record.cells.len());
             }
@@ -164,6 +185,47 @@ impl<'a> Survey<'a> {
             has_point.then_some(DecimalMark::Point).or(has_comma.then_some(DecimalMark::Comma));
         survey.mark = survey.mark.or(seen);
         Ok(survey)
+    }
+
+    /// Whether the row is hidden and to be skipped, or holds only formulas of columns that are not used.
+    fn is_left_out(&self, record: &Record) -> Result<bool, Failure> {
+        let mut used = self.columns.names.iter().chain([&self.columns.amount]);
+        if record.fault.is_none()
+            && record.filled() == 0
+            && !used.any(|column| record.is_uncalculated(column))
+        {
+            return Ok(true);
+        }
+        match self.table.options.hidden_rows {
+            None if record.is_hidden => Err(self.table.source.error_at(
+                record.row,
+                "the row is hidden or filtered out",
+                "use --hidden-rows skip to leave such rows out, or --hidden-rows pay to pay them",
+            )),
+            choice => Ok(record.is_hidden && choice == Some(HiddenRows::Skip)),
+        }
+    }
+
+    /// Whether the row is like `Approved by:`, and cannot be a payment with a mistake in it.
+    fn is_note(&self, record: &Record) -> bool {
+        let PaymentColumns { amount, names, .. } = self.columns;
+        let is_caption = |column: &ColumnName| record.cell(column.index()).contains([':', '：']);
+        let has_digits = record.cell(amount.index()).contains(char::is_numeric);
+        (is_caption(amount) || !has_digits && !record.is_uncalculated(amount))
+            && (!self.is_complete(record) || names.iter().any(is_caption))
+            && record.fault.is_none()
+    }
+
+    /// Whether the row pays nothing, and is not a total.
+    fn is_zero(&self, record: &Record) -> bool {
+        let has_other_digits =
+            record.cell(self.columns.amount.index()).contains(|c| matches!(c, '1'..='9'));
+        let reads_as_zero =
+            |Readings { point, comma }| point.or(comma).is_some_and(|it| it.is_zero());
+        !has_other_digits
+            && reads_as_zero(self.readings(record))
+            && self.check_fields(record).is_ok()
+            && self.label(record).is_none()
     }
 
     fn ambiguity(&self, record: &Record, point: Decimal, comma: Decimal) -> Failure {
@@ -209,7 +271,7 @@ impl<'a> Survey<'a> {
     }
 
     fn readings(&self, record: &Record) -> Readings {
-        let readings = self.amounts.read(record.cell(self.columns.amount.index()));
+        let readings = self.amounts.read(record.with_units(&self.columns.amount));
         let is_number = record.is_number(&self.columns.amount);
         if is_number { Readings { comma: readings.point, ..readings } } else { readings }
     }
@@ -221,7 +283,8 @@ impl<'a> Survey<'a> {
         let mark = self.mark.unwrap_or(DecimalMark::Point);
         let value = if mark == DecimalMark::Point { point } else { comma };
         value.ok_or_else(|| {
-            let (column, found) = (self.columns.amount.clone(), shown(text));
+            let column = self.columns.amount.clone();
+            let found = shown(record.with_units(&column));
             match point.or(comma) {
                 Some(_) => BadRow::OtherMark { column, found, mark: mark.name() },
                 None if is_scientific(text) => BadRow::Rounded { column, found },
@@ -267,9 +330,6 @@ impl<'a> Survey<'a> {
         self.columns.names.iter().try_for_each(|column| record.check_name(column))?;
         let (column, currency) = (|| self.columns.amount.clone(), self.columns.currency);
         let (decimals, allowed) = (value.scale(), currency.exponent());
-        if value.is_zero() {
-            return Err(BadRow::Zero(column()));
-        }
         if value.is_sign_negative() {
             return Err(BadRow::Negative(column()));
         }
@@ -305,11 +365,7 @@ impl<'a> Survey<'a> {
 
     /// Decides whether the last row is a total, and checks it if so.
     fn is_totals_row(&self, record: &Record, above: &Above) -> Result<bool, Failure> {
-        let Ok(mut value) = self.value(record) else { return Ok(false) };
-        if record.is_number(&self.columns.amount) {
-            // SUM() leaves binary noise beyond the digits that a spreadsheet shows. This value is compared, never paid.
-            value = value.round_sf(EXACT_DIGITS_MAX).unwrap_or(value).normalize();
-        }
+        let Ok(value) = self.value(record) else { return Ok(false) };
         let (source, is_sum) = (self.table.source, above.sum == Some(value));
         let is_labelled = self.label(record).is_some();
         let is_total = match self.table.options.totals_row {

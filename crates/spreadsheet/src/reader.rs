@@ -7,11 +7,13 @@ use std::ops::ControlFlow;
 use app::config::nearest;
 use app::exit::Failure;
 use app::input::{HEAD_BYTES, unicode_form};
+use calamine::Dimensions;
 use clap::ValueEnum;
 use encoding_rs::Encoding;
 
 use crate::bad_row::{ColumnName, shown};
 use crate::delimited::{self, Dialect};
+use crate::markup::Markup;
 use crate::options::{Delimiter, Layout, Options};
 use crate::record::{Record, Visitor, fold};
 use crate::source::Source;
@@ -31,20 +33,27 @@ pub struct Table<'a> {
     pub(crate) format: Format,
     pub(crate) is_encoding_certain: bool,
     header: Option<Record>,
+    /// The other visible sheets that are not empty, unless the user chose this one.
+    unread_sheets: Vec<String>,
 }
 
 #[derive(Debug)]
 pub(crate) enum Format {
     Text(Dialect),
-    Sheet(String),
+    /// A sheet by name. Its markup is read only once it has been chosen.
+    Sheet(String, Vec<Markup>),
 }
 
 impl Format {
     pub(crate) fn read(&self, source: &Source<'_>, visit: Visitor<'_>) -> Result<(), Failure> {
         match self {
             Self::Text(dialect) => delimited::read(source, *dialect, visit),
-            Self::Sheet(name) => workbook::read(source, name, visit),
+            Self::Sheet(name, markup) => workbook::read(source, name, markup, visit),
         }
+    }
+
+    fn sheet(&self) -> Option<&str> {
+        if let Self::Sheet(name, _) = self { Some(name) } else { None }
     }
 
     pub(crate) fn has_delimiter(&self, delimiter: Delimiter) -> bool {
@@ -76,7 +85,7 @@ impl Fit {
             let is_wide = |row: &&Record| row.cells.len() >= layout.columns_min && row.filled() > 1;
             let wide = rows.iter().filter(is_wide).count();
             // A sheet is not preferred for being longer.
-            let score = if matches!(format, Format::Sheet(_)) { wide.min(1) } else { wide };
+            let score = if matches!(format, Format::Sheet(..)) { wide.min(1) } else { wide };
             // Below a header that is too short, the first wide row is a payment. Titles have no digits.
             let is_text =
                 |row: &&Record| !row.cells.concat().contains(|c: char| c.is_ascii_digit());
@@ -85,8 +94,38 @@ impl Fit {
         }
         let found =
             |row: &Record| layout.titles.iter().filter(|title| has_title(row, title)).count();
+        if let Some(sheet) = format.sheet().filter(|_| rows.iter().any(|row| found(row) > 0)) {
+            join_header_rows(&mut rows, &workbook::merged_cells(source, sheet)?, layout);
+        }
         let header = rows.into_iter().rev().max_by_key(found);
         Ok(Self { format, score: header.as_ref().map_or(0, found), header })
+    }
+}
+
+/// Where a wanted title is merged over several rows, moves the titles down to the last of them. A column keeps its lowest title,
+/// because a higher one may name a group of columns.
+fn join_header_rows(rows: &mut [Record], merged: &[Dimensions], layout: &Layout) {
+    let mut rest = rows;
+    while let [upper, below @ ..] = rest {
+        let Some(lower) = below.first_mut() else { return };
+        // Merged ranges count rows from 0.
+        let joins = |Dimensions { start: (top, column), end: (bottom, _) }: &Dimensions| {
+            u64::from(*top) < upper.row
+                && lower.row.saturating_sub(1) <= u64::from(*bottom)
+                && layout
+                    .titles
+                    .iter()
+                    .any(|title| fold(title) == fold(upper.cell(*column as usize)))
+        };
+        if merged.iter().any(joins) {
+            lower.cells.resize(lower.cells.len().max(upper.cells.len()), String::new());
+            for (cell, title) in lower.cells.iter_mut().zip(upper.cells.drain(..)) {
+                if cell.is_empty() {
+                    *cell = title;
+                }
+            }
+        }
+        rest = below;
     }
 }
 
@@ -108,6 +147,9 @@ impl<'a> Table<'a> {
         let (formats, is_encoding_certain) = formats(source, options, layout)?;
         let fits = formats.into_iter().map(|format| Fit::of(source, format, layout));
         let mut fits = fits.collect::<Result<Vec<_>, _>>()?;
+        let filled = fits.iter().filter(|fit| fit.header.is_some());
+        let mut unread_sheets: Vec<_> =
+            filled.filter_map(|fit| fit.format.sheet()).map(str::to_owned).collect();
         let best = fits.iter().map(|fit| fit.score).max().unwrap_or(0);
         fits.retain(|fit| fit.score == best);
         if let Some(usual) = fits.iter().position(|fit| fit.format.has_delimiter(layout.delimiter))
@@ -117,13 +159,28 @@ impl<'a> Table<'a> {
             return Err(undecided(source, &fits));
         }
         let fit = fits.into_iter().find(|fit| fit.header.is_some() || !layout.has_header);
-        let Some(Fit { format, header, .. }) = fit else {
+        let Some(Fit { mut format, header, .. }) = fit else {
             return Err(
                 source.error("the file is empty", "it needs a header and a row for each payment")
             );
         };
         let header = header.filter(|_| layout.has_header);
-        Ok(Self { source, options, format, is_encoding_certain, header })
+        if let Format::Sheet(name, markup) = &mut format {
+            *markup = workbook::markup(source, name)?;
+            unread_sheets.retain(|other| other != name);
+        }
+        Ok(Self { source, options, format, is_encoding_certain, header, unread_sheets })
+    }
+
+    /// A warning that names the sheets that are left out, which may continue the table.
+    pub fn unread_sheets(&self) -> Option<String> {
+        let names: Vec<_> = self.unread_sheets.iter().map(|name| shown(name)).collect();
+        let read = shown(self.format.sheet().filter(|_| !names.is_empty())?);
+        Some(format!(
+            "{}: only the sheet `{read}` was read, and not `{}`; copy any payments there into it, or confirm with --sheet '{read}'",
+            self.source,
+            names.join("`, `")
+        ))
     }
 
     /// The titles of the columns. Empty for a table without a header.
@@ -204,7 +261,7 @@ impl fmt::Display for Table<'_> {
             Format::Text(Dialect { encoding, delimiter, .. }) => {
                 write!(f, "{}, {}-separated", encoding.name().to_uppercase(), delimiter.name())
             }
-            Format::Sheet(name) => write!(f, "workbook, sheet `{}`", shown(name)),
+            Format::Sheet(name, _) => write!(f, "workbook, sheet `{}`", shown(name)),
         }
     }
 }
@@ -212,7 +269,7 @@ impl fmt::Display for Table<'_> {
 fn undecided(source: &Source<'_>, fits: &[Fit]) -> Failure {
     let flag = |fit: &Fit| match &fit.format {
         Format::Text(dialect) => format!("--delimiter {}", dialect.delimiter.name()),
-        Format::Sheet(name) => format!("--sheet '{}'", shown(name)),
+        Format::Sheet(name, _) => format!("--sheet '{}'", shown(name)),
     };
     let flags: Vec<_> = fits.iter().map(flag).collect();
     source.error(
@@ -243,7 +300,10 @@ fn formats(
                 return Err(source.error(format!("there is no sheet `{wanted}`"), remedy));
             }
         }
-        return Ok((sheets.into_iter().map(Format::Sheet).collect(), true));
+        return Ok((
+            sheets.into_iter().map(|name| Format::Sheet(name, Vec::new())).collect(),
+            true,
+        ));
     }
     let marked = Encoding::for_bom(&head).map(|(encoding, _)| encoding);
     let (encoding, is_certain) = match marked.or(options.encoding).or_else(|| unicode_form(&head)) {

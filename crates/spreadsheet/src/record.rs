@@ -26,14 +26,24 @@ pub struct Record {
     pub cells: Vec<String>,
     /// Why the row could not be split into cells.
     pub fault: Option<BadRow>,
-    /// Indexes of the cells that a workbook stores as numbers.
-    pub(crate) numbers: Vec<usize>,
+    /// The cells that a workbook stores as numbers: the index, and the number with the units of its format.
+    pub(crate) numbers: Vec<(usize, String)>,
+    /// Indexes of the formulas that have no stored result.
+    pub(crate) uncalculated: Vec<usize>,
+    pub(crate) is_hidden: bool,
 }
 
 impl Record {
     /// A row of text cells.
     pub const fn new(row: u64, cells: Vec<String>) -> Self {
-        Self { row, cells, fault: None, numbers: Vec::new() }
+        Self {
+            row,
+            cells,
+            fault: None,
+            numbers: Vec::new(),
+            uncalculated: Vec::new(),
+            is_hidden: false,
+        }
     }
 
     /// A cell that must be filled.
@@ -42,6 +52,7 @@ impl Record {
     /// When it is missing or empty, or has bytes that could not be decoded.
     pub fn text(&self, column: &ColumnName) -> Result<&str, BadRow> {
         match self.cells.get(column.index()) {
+            _ if self.is_uncalculated(column) => Err(BadRow::Uncalculated(column.clone())),
             None => Err(BadRow::Missing { column: column.clone(), found: self.cells.len() }),
             Some(text) if text.is_empty() => Err(BadRow::Empty(column.clone())),
             Some(text) if text.contains(char::REPLACEMENT_CHARACTER) => {
@@ -77,7 +88,17 @@ impl Record {
     }
 
     pub(crate) fn is_number(&self, column: &ColumnName) -> bool {
-        self.numbers.contains(&column.index())
+        self.numbers.iter().any(|(index, _)| *index == column.index())
+    }
+
+    /// A cell with the currency or unit that a spreadsheet shows in it.
+    pub(crate) fn with_units(&self, column: &ColumnName) -> &str {
+        let number = self.numbers.iter().find(|(index, _)| *index == column.index());
+        number.map_or(self.cell(column.index()), |(_, text)| text)
+    }
+
+    pub(crate) fn is_uncalculated(&self, column: &ColumnName) -> bool {
+        self.uncalculated.contains(&column.index())
     }
 
     pub(crate) fn filled(&self) -> usize {
@@ -85,7 +106,7 @@ impl Record {
     }
 
     pub(crate) fn is_blank(&self) -> bool {
-        self.fault.is_none() && self.filled() == 0
+        self.fault.is_none() && self.filled() == 0 && self.uncalculated.is_empty()
     }
 }
 

@@ -1,15 +1,17 @@
 //! Rows of an .xlsx workbook.
 //!
-//! A workbook stores a number as a double. It is taken as the shortest decimal that denotes this double, which is exactly what
-//! was typed for up to 15 digits, and so for every valid amount. No arithmetic is done on the double.
+//! A workbook stores a number as a double. It is read to the 15 digits that a spreadsheet shows, which is exactly what was typed
+//! for every valid amount. No arithmetic is done on the double.
 
 use std::io::{self, Read};
 
 use app::exit::Failure;
-use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx};
+use calamine::{DataRef, Dimensions, Reader, SheetType, SheetVisible, Xlsx};
 
 use crate::bad_row::BadRow;
-use crate::record::{Record, Visitor, clean};
+use crate::markup::{self, Markup, Origin};
+use crate::number_format::Units;
+use crate::record::{EXACT_DIGITS_MAX, Record, Visitor, clean};
 use crate::source::{ROW_BYTES_MAX, Source};
 
 /// Maximum unpacked size of a workbook: about a million rows. Its shared strings are held in memory.
@@ -17,6 +19,10 @@ const UNPACKED_BYTES_MAX: u64 = 256 << 20;
 
 /// Columns of a sheet in Excel.
 const COLUMNS_MAX: usize = 16_384;
+
+/// Decimals of a formula's result that count. A difference keeps the noise of its larger operands, so 15 digits are too many:
+/// `5000.1-4900.2` is 99.9000000000005.
+const RESULT_DECIMALS: usize = 8;
 
 fn damaged(source: &Source<'_>) -> Failure {
     source.error("this is not a readable .xlsx workbook", "save it again as .xlsx or CSV")
@@ -54,11 +60,30 @@ fn check_size(source: &Source<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(crate) fn read(source: &Source<'_>, sheet: &str, visit: Visitor<'_>) -> Result<(), Failure> {
+pub(crate) fn markup(source: &Source<'_>, sheet: &str) -> Result<Vec<Markup>, Failure> {
+    markup::read(source.stream()?, sheet).ok_or_else(|| damaged(source))
+}
+
+pub(crate) fn merged_cells(source: &Source<'_>, sheet: &str) -> Result<Vec<Dimensions>, Failure> {
+    let merged = Xlsx::new(source.stream()?).and_then(|mut it| it.merge_cells_by_sheet_name(sheet));
+    merged.map_err(|_| damaged(source))
+}
+
+/// Without `markup`, every cell counts as visible and typed.
+pub(crate) fn read(
+    source: &Source<'_>,
+    sheet: &str,
+    markup: &[Markup],
+    visit: Visitor<'_>,
+) -> Result<(), Failure> {
     let mut workbook = Xlsx::new(source.stream()?).map_err(|_| damaged(source))?;
     let mut cells = workbook.worksheet_cells_reader(sheet).map_err(|_| damaged(source))?;
     let (mut record, mut bytes) = (Record::default(), 0_usize);
-    while let Some(cell) = cells.next_cell().map_err(|_| damaged(source))? {
+    let formats = cells.styles().iter().map(|style| style.number_format.as_ref());
+    let units: Vec<_> = formats.map(|it| Units::of(it.map_or("", |it| &it.format_code))).collect();
+    let mut markup = markup.iter().copied();
+    while let Some((cell, style)) = cells.next_cell_with_style_id().map_err(|_| damaged(source))? {
+        let Markup { is_hidden, origin } = markup.next().unwrap_or_default();
         let (row, index) = cell.get_position();
         let (row, index) = (u64::from(row).saturating_add(1), index as usize);
         if row > record.row {
@@ -71,25 +96,53 @@ pub(crate) fn read(source: &Source<'_>, sheet: &str, visit: Visitor<'_>) -> Resu
         if row < record.row || !(record.cells.len()..COLUMNS_MAX).contains(&index) {
             return Err(damaged(source));
         }
-        let text = text(cell.get_value());
+        record.is_hidden = is_hidden;
+        let value = cell.get_value();
+        let text = text(value, origin);
         bytes = bytes.saturating_add(text.len());
         if bytes > ROW_BYTES_MAX {
             record.fault = Some(BadRow::TooLong(ROW_BYTES_MAX));
+        } else if is_uncalculated(value, origin) {
+            record.uncalculated.push(index);
         } else if !text.is_empty() {
+            if matches!(value, DataRef::Int(_) | DataRef::Float(_)) {
+                let with_units =
+                    units.get(style).map_or_else(|| text.clone(), |it| it.around(&text));
+                record.numbers.push((index, with_units));
+            }
             record.cells.resize(index, String::new());
             record.cells.push(text);
-            if matches!(cell.get_value(), DataRef::Int(_) | DataRef::Float(_)) {
-                record.numbers.push(index);
-            }
         }
     }
     if record.is_blank() { Ok(()) } else { visit(record).map(drop) }
 }
 
-fn text(value: &DataRef<'_>) -> String {
+fn is_uncalculated(value: &DataRef<'_>, origin: Origin) -> bool {
+    match origin {
+        Origin::Typed => false,
+        Origin::Calculated => matches!(value, DataRef::Empty),
+        Origin::Provisional => matches!(value, DataRef::Empty | DataRef::Float(0.0)),
+    }
+}
+
+/// Removes binary noise. A whole number has none, and may be an id.
+fn without_noise(number: f64, origin: Origin) -> f64 {
+    const DIGITS_AFTER_FIRST: usize = EXACT_DIGITS_MAX as usize - 1;
+    if number.fract() == 0.0 {
+        return number;
+    }
+    let shown = format!("{number:.DIGITS_AFTER_FIRST$e}").parse().unwrap_or(number);
+    if origin == Origin::Typed {
+        shown
+    } else {
+        format!("{shown:.RESULT_DECIMALS$}").parse().unwrap_or(shown)
+    }
+}
+
+fn text(value: &DataRef<'_>, origin: Origin) -> String {
     match value {
         DataRef::Int(number) => number.to_string(),
-        DataRef::Float(number) => number.to_string(),
+        DataRef::Float(number) => without_noise(*number, origin).to_string(),
         DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => {
             clean(text)
         }

@@ -106,8 +106,10 @@ fn from_file(
         currency,
         rows_max: LEGS_MAX,
         is_sum_checked: false,
+        // The result names legs by their positions.
+        skips_zero: false,
     };
-    let file = PaymentFile::read(path, format, &expected)?;
+    let file = PaymentFile::read(path, format, &expected, context.screen())?;
     file.titles_checked.clone()?;
     context.screen().say(format_args!("read as {}", file.detected));
     let leg = |FileRow { number, names: [debit, credit], amount }: &FileRow| {

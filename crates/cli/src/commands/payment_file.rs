@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use app::exit::Failure;
+use app::output::Screen;
 use ledger::{Amount, Currency};
-use spreadsheet::{ColumnName, Layout, Options, PaymentColumns, Source, Table};
+use spreadsheet::{BadRow, ColumnName, Layout, Options, PaymentColumns, Source, Table};
 
 /// Maximum size of such a file: 2 KiB for each row of the largest payroll.
 const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -16,12 +17,16 @@ pub(super) struct Expected {
     pub(super) currency: Currency,
     pub(super) rows_max: usize,
     pub(super) is_sum_checked: bool,
+    /// Whether a row whose amount is zero is skipped, or refused.
+    pub(super) skips_zero: bool,
 }
 
 pub(super) struct PaymentFile {
     pub(super) source: Source<'static>,
     pub(super) columns: [ColumnName; 2],
     pub(super) rows: Vec<FileRow>,
+    /// The numbers of the rows that were skipped, ascending.
+    pub(super) zero_rows: Vec<u64>,
     /// How the file was read.
     pub(super) detected: String,
     /// An error if a title fits two columns. The exact one was read, as the first release did.
@@ -40,8 +45,10 @@ impl PaymentFile {
         path: &Path,
         options: &Options,
         expected: &Expected,
+        screen: &Screen,
     ) -> Result<Self, Failure> {
-        let Expected { titles: [first, second], currency, rows_max, is_sum_checked } = *expected;
+        let Expected { titles: [first, second], currency, rows_max, is_sum_checked, skips_zero } =
+            *expected;
         let source = Source::open(path, FILE_BYTES_MAX)?;
         let table = Table::open(&source, options, &Layout::titled(&[first, second, "amount"]))?;
         let (columns, amount) =
@@ -55,15 +62,23 @@ impl PaymentFile {
         };
         let titles_checked =
             [first, second, "amount"].into_iter().try_for_each(|title| table.check_title(title));
-        let mut rows = Vec::new();
+        if let Some(warning) = table.unread_sheets() {
+            screen.warn(format_args!("{warning}"));
+        }
+        let (mut rows, mut zero_rows) = (Vec::new(), Vec::new());
         let detected = table.payments(&wanted, |record, payment| {
             let number = record.row;
-            if rows.len() == rows_max {
+            if rows.len().saturating_add(zero_rows.len()) == rows_max {
                 return Err(source.error_at(
                     number,
                     format!("the file has more than {rows_max} payments"),
                     "split the file",
                 ));
+            }
+            if skips_zero && let Err(why @ BadRow::Zero(_)) = &payment {
+                screen.warn(format_args!("{source}, row {number}: {why}; the row is skipped"));
+                zero_rows.push(number);
+                return Ok(());
             }
             let payment = payment.map_err(|why| {
                 source.error_at(
@@ -77,7 +92,7 @@ impl PaymentFile {
             rows.push(FileRow { number, names, amount: payment.amount });
             Ok(())
         })?;
-        Ok(Self { source, columns, rows, detected, titles_checked })
+        Ok(Self { source, columns, rows, zero_rows, detected, titles_checked })
     }
 
     /// Adds the file, the row and the column to an error about a cell.

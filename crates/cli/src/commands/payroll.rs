@@ -25,6 +25,7 @@ use super::views::{Amount, units};
 use app::Invocation;
 use app::exit::{self, Failure};
 use app::options::Connection;
+use app::output::Screen;
 use spreadsheet::{Options, shown};
 
 /// Pay many wallets from one account, as a named batch
@@ -66,20 +67,22 @@ pub struct Args {
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let total = read_money(&args.total, &args.currency)?;
-    let file = read(args, total)?;
+    let file = read(args, total, context.screen())?;
     let payer = context.account(&args.payer)?;
     app::block_on(Batch { args, context, payer, total, file }.pay())
 }
 
-fn read(args: &Args, total: Money) -> Result<PaymentFile, Failure> {
+fn read(args: &Args, total: Money, screen: &Screen) -> Result<PaymentFile, Failure> {
     let Money { amount, currency } = total;
     let expected = Expected {
         titles: ["id", "account"],
         currency,
         rows_max: BATCH_REQUESTS_MAX,
         is_sum_checked: true,
+        skips_zero: true,
     };
-    let mut file = PaymentFile::read(&args.file, &args.format, &expected).map_err(wrong_file)?;
+    let mut file =
+        PaymentFile::read(&args.file, &args.format, &expected, screen).map_err(wrong_file)?;
     keep_released_ids(&mut file)?;
     let mut ids = BTreeMap::new();
     for FileRow { number, names: [id, _], .. } in &file.rows {
@@ -122,8 +125,11 @@ fn keep_released_ids(file: &mut PaymentFile) -> Result<(), Failure> {
         id: String,
     }
     let reader = csv::ReaderBuilder::new().trim(csv::Trim::All).from_reader(file.source.read()?);
-    let released = reader.into_deserialize().map_while(Result::ok);
-    for (row, Released { id }) in file.rows.iter_mut().zip(released) {
+    let mut released = reader.into_deserialize().map_while(Result::ok);
+    let mut zero_rows = file.zero_rows.iter().peekable();
+    for row in &mut file.rows {
+        let skipped = std::iter::from_fn(|| zero_rows.next_if(|zero| **zero < row.number)).count();
+        let Some(Released { id }) = released.nth(skipped) else { break };
         if [id.as_str(), id.trim_matches('"')].map(spreadsheet::clean).contains(&row.names[0]) {
             row.names[0] = id;
         }
@@ -181,7 +187,7 @@ impl Batch<'_> {
         }
         self.context.screen().show(&Report::new(
             batch,
-            &self.file.detected,
+            &self.file,
             self.total,
             &plan.steps,
             &results,

@@ -36,7 +36,6 @@ const BAD: &[(&[u8], &str, &str, &str)] = &[
         "4",
         "column D (`amount`) has 3 decimals; round it to 2",
     ),
-    (b"2,2,s1,0.00", "ZERO_AMOUNT", "4", "column D (`amount`) is zero"),
     (
         b"2,2,s1,10000000000000.01",
         "AMOUNT_TOO_LARGE",

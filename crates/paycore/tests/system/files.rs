@@ -15,6 +15,7 @@ mod limits;
 mod payroll;
 mod saved;
 mod tables;
+mod workbooks;
 
 use serde_json::Value;
 

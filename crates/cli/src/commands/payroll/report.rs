@@ -7,6 +7,7 @@ use import::history::Outcome;
 use serde::Serialize;
 
 use super::plan::Step;
+use crate::commands::payment_file::PaymentFile;
 use crate::commands::views::{Amount, units};
 
 const PAID: &str = "paid";
@@ -26,6 +27,8 @@ pub(super) struct Report {
     /// What a dry run would pay.
     to_pay: Amount,
     rows: Vec<RowView>,
+    /// The numbers of the rows whose amount is zero.
+    skipped_rows: Vec<u64>,
 }
 
 #[derive(Debug, Serialize)]
@@ -46,7 +49,7 @@ impl Report {
     /// A dry run has no `results`.
     pub(super) fn new(
         batch: &str,
-        detected: &str,
+        file: &PaymentFile,
         total: Money,
         steps: &[Step<'_>],
         results: &[Result<Posted, Error>],
@@ -85,7 +88,8 @@ impl Report {
         };
         Self {
             batch: batch.to_owned(),
-            detected: detected.to_owned(),
+            detected: file.detected.clone(),
+            skipped_rows: file.zero_rows.clone(),
             dry_run: results.is_empty(),
             total: Amount::new(units(total.amount), total.currency),
             paid: sum(&[PAID, PAID_BEFORE]),
