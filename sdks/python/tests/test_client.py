@@ -1,12 +1,14 @@
 """The client against a scripted gateway, for what a real cluster does not do on demand."""
 
 import json
+import os
 import select
 import socket
 import threading
 import time
 import unittest
 import uuid
+import warnings
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from itertools import islice
 
@@ -41,6 +43,27 @@ def drop(_handler):
 
 def hang(handler):
     handler.rfile.read()
+
+
+def keep_alive(handler):
+    """Answers with the client's port, and keeps the connection."""
+    body = str(handler.client_address[1]).encode()
+    handler.protocol_version = "HTTP/1.1"
+    reply(200, body, **{"Content-Length": len(body), "Connection": "keep-alive"})(handler)
+
+
+def in_child(work):
+    """The result of `work` in a forked process."""
+    reader, writer = os.pipe()
+    if not (child := os.fork()):
+        try:
+            os.write(writer, json.dumps(work()).encode())
+        finally:
+            os._exit(0)
+    os.close(writer)
+    os.waitpid(child, 0)
+    with open(reader) as result:
+        return json.load(result)
 
 
 def has_left(handler, within):
@@ -196,6 +219,34 @@ class ClientTest(unittest.TestCase):
 
         client, _ = self.script(quiet, events('data: "reconnected"\n\n'), attempt_timeout=0.5)
         self.assertEqual(next(client.stream_events("acc_a")).data, "late")
+
+    def test_a_forked_process_neither_uses_nor_closes_its_parents_connection(self):
+        client, _ = self.script(keep_alive)
+        port = client.transfer(TRANSFER)
+        first, second = in_child(lambda: [client.transfer(TRANSFER), client.transfer(TRANSFER)])
+        self.assertNotEqual(first, port)
+        self.assertEqual(second, first)
+        in_child(client.close)
+        self.assertEqual(client.transfer(TRANSFER), port)
+
+    def test_a_forked_process_resumes_a_stream_on_its_own_connection(self):
+        client, requests = self.script(events('id: 1\ndata: 1\n\ndata: "parent"\n\n'), events('data: "child"\n\n'))
+        stream = client.stream_events("acc_a")
+        next(stream)
+        self.assertEqual([in_child(lambda: next(stream).data), next(stream).data], ["child", "parent"])
+        self.assertEqual(requests[1].headers["Last-Event-ID"], "1")
+
+    def test_an_owner_filter_of_none_is_warned_of(self):
+        client, _ = self.script(reply(200, {"data": [], "has_more": False}))
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("ignore")
+            warnings.simplefilter("always", UserWarning)
+            client.list_charges({"account": None, "cursor": None})
+            list(client.iter_charges({"metadata": {"customer": None}, "state": None}))
+        self.assertEqual(
+            [(str(warning.message).split()[0], warning.filename) for warning in caught],
+            [("account", __file__), ("metadata[customer]", __file__)],
+        )
 
     def test_an_id_cannot_change_the_route(self):
         client, requests = self.script(reply(200, {}))

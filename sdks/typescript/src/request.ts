@@ -18,6 +18,9 @@ export interface Request {
   body?: unknown;
 }
 
+/** Filters that say whose rows a list has. A value that is missing by mistake would show a customer everybody's rows. */
+const OWNER_FILTER = /^(account|actor|card|charge|plan|subject|tenant|metadata\[.*)$/;
+
 /** The path and the query string. */
 export function target(request: Request): string {
   const ids = [...(request.ids ?? [])];
@@ -44,5 +47,8 @@ function flatten(name: string, value: unknown): [string, string][] {
   if (typeof value === "number" || typeof value === "bigint") return [[name, digits(value, name)]];
   if (value instanceof Date) return [[name, value.toISOString()]];
   if (Array.isArray(value)) return value.flatMap((item) => flatten(name, item));
+  if ((value === null || value === undefined) && OWNER_FILTER.test(name)) {
+    console.warn(`paycore: ${name} has no value, so the result is not filtered by it; leave it out if you mean that`);
+  }
   return Object.entries(value ?? {}).flatMap(([key, item]) => flatten(`${name}[${key}]`, item));
 }

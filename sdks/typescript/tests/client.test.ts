@@ -76,6 +76,14 @@ test("every attempt has the same key, and every call a new one", async () => {
   assert.ok(Math.abs(parseInt(high + low, 16) - Date.now()) < 60_000);
 });
 
+test("an owner filter without a value is warned of", async (t) => {
+  const warnings: string[] = [];
+  t.mock.method(console, "warn", (text: string) => warnings.push(text.split(" ")[1]));
+  const { client } = await script([reply(200, { data: [] })]);
+  await client.listCharges({ account: undefined, cursor: undefined });
+  assert.deepEqual(warnings, ["account"]);
+});
+
 test("an error that is not retryable is sent once", async () => {
   for (const [answer, name] of [
     [problem(422, "INSUFFICIENT"), "RejectedError"],

@@ -4,8 +4,7 @@ import ssl
 from collections.abc import Sequence
 from typing import Self
 
-import httpx
-
+from ._connections import Connections
 from ._operations import Operations
 from ._transport import Transport
 
@@ -16,7 +15,7 @@ ATTEMPT_TIMEOUT = 10.0
 
 
 class Client(Operations):
-    """A client of one cluster. Threads may share it.
+    """A client of one cluster. Threads and forked processes may share it.
 
     `urls` are the cluster's gateways. The client stays with one until that fails, and then moves to the next.
     `timeout` bounds a call with all its retries, and `attempt_timeout` one request. Both are in seconds.
@@ -38,13 +37,13 @@ class Client(Operations):
             headers["Authorization"] = f"Bearer {api_key}"
         if tenant is not None:
             headers["Paycore-Tenant"] = str(tenant)
-        self._http = httpx.Client(verify=tls or True)
+        self._connections = Connections(tls)
         gateways = [urls] if isinstance(urls, str) else urls
-        super().__init__(Transport(self._http, gateways, headers, timeout, attempt_timeout))
+        super().__init__(Transport(self._connections, gateways, headers, timeout, attempt_timeout))
 
     def close(self) -> None:
-        """Close the connections."""
-        self._http.close()
+        """Close this process's connections."""
+        self._connections.pool().close()
 
     def __enter__(self) -> Self:
         return self

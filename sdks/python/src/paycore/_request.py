@@ -1,6 +1,8 @@
 """A request, and how its path and query are written."""
 
+import inspect
 import re
+import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
@@ -9,6 +11,9 @@ from urllib.parse import quote, urlencode
 # How a second copy of a request is made harmless. A `read` changes nothing, a `keyed` request carries an
 # `Idempotency-Key`, and a `batch` has a key in each item. Nothing protects an `unkeyed` one.
 Safety = Literal["read", "keyed", "batch", "unkeyed"]
+
+# Filters that say whose rows a list has. A value that is missing by mistake would show a customer everybody's rows.
+OWNER_FILTER = re.compile(r"account|actor|card|charge|plan|subject|tenant|metadata\[.*")
 
 
 @dataclass(frozen=True)
@@ -51,3 +56,13 @@ def _pairs(query: Mapping[str, object]) -> Iterator[tuple[str, str]]:
             yield name, str(value).lower()
         elif value is not None:
             yield name, str(value)
+        elif OWNER_FILTER.fullmatch(name):
+            _warn(f"{name} is None, so the result is not filtered by it; leave it out if you mean that")
+
+
+def _warn(message: str) -> None:
+    """Attributes the warning to the first caller outside this package."""
+    frame, level = inspect.currentframe(), 1
+    while frame and frame.f_globals.get("__name__", "").startswith("paycore."):
+        frame, level = frame.f_back, level + 1
+    warnings.warn(message, stacklevel=level)

@@ -17,6 +17,7 @@ from typing import Any, TypedDict, TypeVar, cast
 import httpx
 
 from ._catalogue import REJECTIONS
+from ._connections import Connections, this_process
 from ._errors import CallError, OutcomeUnknownError, RefusedError, RejectedError, UnavailableError
 from ._keys import new_idempotency_key, quote_key
 from ._request import Request
@@ -74,7 +75,7 @@ class Transport:
 
     def __init__(
         self,
-        http: httpx.Client,
+        connections: Connections,
         urls: Sequence[str],
         headers: Mapping[str, str],
         timeout: float,
@@ -85,7 +86,7 @@ class Transport:
         for url in urls:
             if not re.fullmatch(r"https?://[^/?#\s]+(/[^?#\s]*)?", url):
                 raise ValueError(f"urls: {url!r} is not a gateway's URL; write it as https://HOST:PORT")
-        self._http = http
+        self._connections = connections
         self._urls = [url.rstrip("/") for url in urls]
         self._current = 0
         self._headers = headers
@@ -115,6 +116,7 @@ class Transport:
         pauses = _pauses()
         while True:
             headers = {"Accept": EVENT_STREAM} | ({"Last-Event-ID": last_id} if last_id else {})
+            opener = this_process()
             try:
                 with closing(self._call(request, options, headers, _open_stream)) as response:
                     for message in read_messages(response.iter_bytes()):
@@ -122,6 +124,8 @@ class Transport:
                         if message.data:
                             pauses = _pauses()
                             yield Message(last_id, message.event, json.loads(message.data))
+                            if this_process() != opener:
+                                raise httpx.ReadError("the connection belongs to the process that this one forked from")
             except httpx.RequestError as error:
                 if not resumes:
                     kind = UnavailableError if request.safety == "read" else OutcomeUnknownError
@@ -183,9 +187,10 @@ class Transport:
     ) -> T:
         left = max(end - time.monotonic(), 0.001)
         headers["Grpc-Timeout"] = f"{math.ceil(min(left * GATEWAY_SHARE, GATEWAY_TIMEOUT_MAX) * 1000)}m"
-        sent = self._http.build_request(method, url, headers=headers, content=body, timeout=left)
+        http = self._connections.pool()
+        sent = http.build_request(method, url, headers=headers, content=body, timeout=left)
         try:
-            response = self._http.send(sent, stream=True)
+            response = http.send(sent, stream=True)
             if response.is_success:
                 return receive(response, end)
             raise _failure(response, _read(response, end))
