@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use access::Callbacks;
 use ledger::Command;
+use runtime::Instant;
 use tokio::sync::watch;
 use tonic::{Request, Response, Status};
 use wire::card_banks::CardBanks;
@@ -94,9 +95,20 @@ impl Api {
     }
 
     /// Sends a request to its shard without asking the risk engine.
-    pub async fn send(&self, intent: Intent, caller: Caller) -> Result<v1::Posted, Status> {
+    pub async fn send(&self, mut intent: Intent, caller: Caller) -> Result<v1::Posted, Status> {
+        if self.reads.needs_fitting(&intent.request) {
+            intent = Box::pin(self.fitted(intent, caller.deadline)).await?;
+        }
         let finished = self.router.send(caller, std::iter::once(Ok::<_, Refusal>(intent)));
         finished.await.map_err(|_| unknown())?.posted()
+    }
+
+    /// A request in the form that the cluster's level takes.
+    pub(crate) async fn fitted(&self, intent: Intent, deadline: Instant) -> Result<Intent, Status> {
+        let mut intents = [Ok(intent)];
+        self.reads.fit_to_level(&mut intents, deadline).await;
+        let [intent] = intents;
+        intent.map_err(Status::from)
     }
 
     /// Makes an order, then pays it. Whatever ends it between the two, a repetition goes on where it ended; what nobody pays is over
@@ -122,6 +134,7 @@ impl Api {
     ) -> Result<Vec<v1::Outcome>, Status> {
         let caller = caller.into();
         let mut requests: Vec<_> = requests.map(|read| read.map_err(Into::into)).collect();
+        self.reads.fit_to_level(&mut requests, caller.deadline).await;
         self.reads.resolve_reversals(&mut requests, caller.deadline).await;
         if let Some(risk) = &self.risk {
             requests = risk.judge(requests, (caller.proof.as_ref(), caller.deadline)).await;

@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use access::keyring::{KeyEntry, Keyring, Scope, Scopes};
 use access::{ApiKey, Bucket, KeyMac};
-use ledger::directory::LEVEL_2;
 use ledger::{Authority, Command, Directory, TenantId};
 use tokio::sync::watch;
 use wire::audit_log::Fingerprint;
@@ -246,11 +245,6 @@ impl Grant {
         keyring.find(mac).map(|key| key.name.as_str())
     }
 
-    /// The cluster's feature level, once the gateway has read the directory.
-    pub(crate) fn level(&self) -> Option<u32> {
-        self.directory.as_ref().filter(|it| it.version() > 0).map(|it| it.level())
-    }
-
     /// The command that records a risk freeze or unfreeze as the operator's, if it is one.
     fn operator_freeze(&self, command: &Command) -> Option<Command> {
         let (account, scope) =
@@ -261,10 +255,7 @@ impl Grant {
             } else {
                 return None;
             };
-        // Until the directory has been read, a refusal is better than a freeze that a tenant can lift.
-        let is_level_1 = self.level().is_some_and(|level| level < LEVEL_2);
-        (self.scopes.allow(Scope::Admin) && !is_level_1)
-            .then_some(Command::OperatorFreeze { account, scope })
+        self.scopes.allow(Scope::Admin).then_some(Command::OperatorFreeze { account, scope })
     }
 }
 

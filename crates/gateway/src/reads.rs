@@ -7,6 +7,7 @@ mod annotations;
 mod charges;
 mod children;
 mod envelope_views;
+mod level;
 mod lists;
 mod repayment_kinds;
 mod repayments;

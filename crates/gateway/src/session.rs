@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures::{Stream, StreamExt};
+use ledger::directory::LEVEL_2;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Status;
@@ -143,8 +144,9 @@ impl Reader {
         }
         let has_reversal = wanted.iter().any(Request::is_reversal);
         let read = read_all(grant, wanted);
-        if has_reversal || self.risk.is_some() {
+        if has_reversal || self.risk.is_some() || !self.reads.is_level_proven(LEVEL_2) {
             let mut intents: Vec<_> = read.collect();
+            self.reads.fit_to_level(&mut intents, deadline).await;
             if has_reversal {
                 self.reads.resolve_reversals(&mut intents, deadline).await;
             }

@@ -38,8 +38,9 @@ pub async fn answer(
     if !request.stale_ok && !matches!(question, Question::Status(_)) {
         replica.read_index().await.map_err(failure)?;
     }
-    let (index, time, raised) =
-        replica.with_ledger(|ledger| (ledger.index(), ledger.now(), ledger.level_2_since()));
+    let (index, time, raised, level) = replica.with_ledger(|ledger| {
+        (ledger.index(), ledger.now(), ledger.level_2_since(), ledger.directory().level())
+    });
     let mut mentioned = Mentioned::by(&question)?;
     let answer = match question {
         Question::Account(question) => account(replica, &question)?,
@@ -71,6 +72,7 @@ pub async fn answer(
         index,
         time_ms: time.0,
         level_2_since_ms: raised.map(|at| at.0),
+        level,
         answer,
         annotations: Annotations(annotations).encode(),
     })

@@ -1,7 +1,7 @@
 //! Attaches the caller's identity and reason to privileged requests.
 
 use access::Remote;
-use ledger::directory::{LEVEL_2, Name};
+use ledger::directory::Name;
 use ledger::{Attribution, Command};
 use wire::audit_log::{actor, read_reason};
 use wire::convert::{Intent, Refusal};
@@ -25,17 +25,10 @@ impl Grant {
         Attribution { actor, reason: self.reason.clone() }
     }
 
-    /// Whether the cluster is known to have an audit log. Before that, a node may not know attachments.
-    pub(crate) fn is_audited(&self) -> bool {
-        self.directory.as_ref().is_some_and(|directory| directory.level() >= LEVEL_2)
-    }
-
     /// Names the caller in the request's audit record.
     #[cold]
     pub(crate) fn attribute(&self, mut intent: Intent) -> Intent {
-        if self.is_audited() {
-            intent.request.attach(|it| it.attribution = Some(self.attribution()));
-        }
+        intent.request.attach(|it| it.attribution = Some(self.attribution()));
         intent
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use access::ApiKey;
 use access::keyring::Scope;
 use ledger::TenantId;
-use ledger::directory::Name;
+use ledger::directory::{LEVEL_2, Name};
 use tonic::{Request, Response, Status};
 use wire::convert::{
     Intent, Refusal, TenantContext, ToIntent, account_name, invalid, named_account, read_alias,
@@ -308,8 +308,9 @@ impl Directory for DirectoryApi {
         call: Request<v1::RaiseLevelRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, deadline) = (self.operator(&call)?, deadline::of_call(call.metadata()));
+        let is_audited = self.api.reads.has_level(LEVEL_2, &[], deadline).await?;
         let raised = self.change(&grant, &call).await?;
-        if !grant.is_audited() {
+        if !is_audited {
             let record = wire::audit_log::record_raise(call.get_ref().level, grant.attribution());
             if let Err(why) = self.api.record(record, deadline).await {
                 tracing::error!(%why, "the actor of the raise could not be recorded");

@@ -75,12 +75,7 @@ impl Api {
     async fn auditor<T: Sync>(&self, call: &Request<T>) -> Result<(Grant, Caller), Status> {
         let (grant, caller) = self.authorize_read(call)?;
         grant.check_operates().map_err(refused)?;
-        if !grant.is_audited() {
-            self.follower.look(caller.deadline).await?;
-        }
-        if self.follower.known().level() < LEVEL_2 {
-            return Err(status::failure(Failure::LevelTooLow, None));
-        }
+        self.reads.require_level(LEVEL_2, caller.deadline).await?;
         Ok((grant, caller))
     }
 

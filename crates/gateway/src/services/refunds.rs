@@ -31,6 +31,7 @@ impl Api {
         let merchant = self.claim_number(grant, &new, deadline).await?;
         let refund = self.judged(new.into_intent(merchant), &caller).await?;
         let key = refund.request.scoped_key();
+        let began_at_level_2 = self.reads.is_level_proven(LEVEL_2);
         let first = self.answer(refund.clone(), caller).await?;
         let last = self.fund(&refund, first, deadline).await?;
         let Answer { outcome, replayed } = self.reads.original(&key, last, deadline).await?;
@@ -40,11 +41,8 @@ impl Api {
         let id = RefundId::new(charge, posted.transfer);
         let is_new = first.outcome.is_ok() && !replayed;
         let is_recorded = merchant.is_some()
-            || match grant.level() {
-                Some(level) if level < LEVEL_2 => false,
-                Some(_) if is_new => true,
-                Some(_) | None => self.reads.refund_record(id, deadline).await.is_ok(),
-            };
+            || (is_new && began_at_level_2)
+            || self.reads.refund_record(id, deadline).await.is_ok();
         let resource = if is_recorded { convert::refund_name(id) } else { String::new() };
         Ok(v1::Posted { resource, ..convert::posted(&posted, replayed, None) })
     }
@@ -99,6 +97,7 @@ impl Api {
     }
 
     async fn answer(&self, intent: Intent, caller: Caller) -> Result<Answer, Status> {
+        let intent = self.fitted(intent, caller.deadline).await?;
         let finished = self.router.send(caller, std::iter::once(Ok::<_, Refusal>(intent)));
         finished.await.map_err(|_| status::failure(Failure::OutcomeUnknown, None))?.only_answer()
     }

@@ -8,7 +8,6 @@ use tonic::{Code, Request, Response, Status};
 use wire::convert::{self, Forbidden, NewAuthorization, NewStanding, Refusal};
 use wire::proto::v1;
 use wire::proto::v1::wallets_server::Wallets;
-use wire::{Failure, status};
 
 use crate::api::{Api, refused};
 use crate::services::passwords::no_record_as;
@@ -47,8 +46,8 @@ impl Wallets for Api {
         if new.pays_unbound_card() && grant.check_operates().is_err() {
             return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
         }
-        if !new.orders.is_empty() && self.follower.known().level() < LEVEL_2 {
-            return Err(status::failure(Failure::LevelTooLow, None));
+        if !new.orders.is_empty() {
+            self.reads.require_level(LEVEL_2, caller.deadline).await?;
         }
         for order in &new.orders {
             self.send(order.clone(), caller.deadline.into()).await?;

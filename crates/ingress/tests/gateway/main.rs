@@ -24,6 +24,7 @@ mod grpc;
 mod http;
 mod keys;
 mod late;
+mod level;
 #[path = "../../../ledger/tests/mutants/mod.rs"]
 mod mutants;
 mod openapi;

@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 
-use ledger::directory::LEVEL_2;
 use ledger::{Annotation, BATCH_KEY, Command};
 
 use super::context::TenantContext;
@@ -46,20 +45,14 @@ impl Intent {
         Ok(self)
     }
 
-    /// Names the payroll or import of a transfer. Unless the cluster is known to be at level 2, the name
-    /// is dropped: a batch must still be paid there, and no fingerprint depends on the name.
+    /// Names the payroll or import of a transfer. At level 1 the gateway drops the name
+    /// before sending: a batch must still be paid there, and no fingerprint depends on the name.
     #[inline]
-    pub(super) fn in_batch(
-        mut self,
-        batch: &str,
-        context: TenantContext<'_>,
-    ) -> Result<Self, Refusal> {
+    pub(super) fn in_batch(mut self, batch: &str) -> Result<Self, Refusal> {
         if !batch.is_empty() {
             check_batch(batch, &self.request.command)
                 .map_err(|why| Refusal::field("batch", why))?;
-            if context.has_level(LEVEL_2) {
-                self.request.attach(|attachments| attachments.batch = Some(batch.to_owned()));
-            }
+            self.request.attach(|attachments| attachments.batch = Some(batch.to_owned()));
         }
         Ok(self)
     }

@@ -42,11 +42,6 @@ impl<'a> TenantContext<'a> {
         if self.is_directory_read { Ok(()) } else { Err(Refusal::DirectoryUnread) }
     }
 
-    /// Whether the cluster is known to have reached a feature level.
-    pub(super) fn has_level(&self, level: u32) -> bool {
-        self.directory.is_some_and(|directory| directory.level() >= level)
-    }
-
     /// Reads an account's id, or what an alias stands for: `acc_` and a name that is no 32 hexadecimal digits.
     pub(super) fn account(&self, text: &str) -> Result<AccountId, IdError> {
         names::read_account(text).or_else(|error| self.alias(text).ok_or(error))

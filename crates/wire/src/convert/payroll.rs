@@ -51,7 +51,7 @@ pub fn new_payroll(
         sum = sum.saturating_add(amount.minor());
         let transfer = Command::Transfer { debit, credit, amount, currency };
         let transfer = intent(key(&payroll_key(&asked.batch, &row.id))?, context.tenant, transfer);
-        transfers.push(transfer.in_batch(&asked.batch, context)?);
+        transfers.push(transfer.in_batch(&asked.batch)?);
     }
     if sum != total.minor() {
         return Err(Refusal::field(

@@ -77,7 +77,7 @@ impl ToIntent for v1::TransferRequest {
         let ((debit, credit), (amount, currency)) = fields.done(read)?;
         intent(key, tenant, Command::Transfer { debit, credit, amount, currency })
             .annotated(&self.memo, &self.metadata)?
-            .in_batch(&self.batch, context)
+            .in_batch(&self.batch)
     }
 }
 

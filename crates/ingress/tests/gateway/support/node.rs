@@ -94,8 +94,11 @@ impl Shard for FakeNode {
             && matches!(question, Question::Order(_))
             && self.shared.orders_lag.load(Ordering::SeqCst);
         let answer = if lags { None } else { self.answer(question) };
+        let group = if asked.shard == 0 { &self.shared.ledger } else { &self.shared.meta };
+        let level = group.lock().unwrap().directory().level();
         let ledger = self.shared.ledger.lock().unwrap();
         let reply = ReadReply {
+            level,
             index: ledger.index(),
             time_ms: ledger.now().0,
             answer,
