@@ -4,6 +4,7 @@
 //! the service's admission, the score's decision, and the deposit if that is not waived. The caller
 //! waits for the last answer. A cancellation meanwhile wins, and a deposit on its way bounces.
 
+use ledger::directory::LEVEL_3;
 use ledger::{AccountId, AccountKind, Effect, OrderId, Rejection, ServiceOrderState, SubKind};
 
 use super::authorization::Parties;
@@ -118,8 +119,11 @@ impl Transition<'_> {
     }
 
     pub(super) fn cancel(&mut self, reason: String) -> Ruling {
-        use ServiceOrderState::{Confirmed, Created, Revoked};
-        if !matches!(self.body.state(self.present.now), Created | Confirmed) {
+        use ServiceOrderState::{Completed, Confirmed, Created, Revoked};
+        let state = self.body.state(self.present.now);
+        if state == Completed && self.present.level() >= LEVEL_3 {
+            self.check_unpaid()?;
+        } else if !matches!(state, Created | Confirmed) {
             return Err(self.wrong_state());
         }
         self.answer(Err(Rejection::ServiceOrderState { state: Revoked }));

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! created ──confirm──▶ confirmed ──complete──▶ completed ──collect, sync, or lower to 0──▶ done
-//!    ├──30 days──▶ expired  └──cancel──▶ revoked ◀──return everything──┘
+//!    ├──30 days──▶ expired  └──cancel──▶ revoked ◀──cancel, return all─┘
 //!    └──cancel──▶ revoked
 //! ```
 //!

@@ -186,11 +186,15 @@ impl Scene {
     }
 
     pub(super) fn raise_level(&mut self) {
+        self.raise_level_to(LEVEL_2);
+    }
+
+    pub(super) fn raise_level_to(&mut self, level: u32) {
         let address = "node:1".to_owned();
-        let node = NodeRecord { disk: [1; 16], address, level_max: LEVEL_2, is_retired: false };
+        let node = NodeRecord { disk: [1; 16], address, level_max: level, is_retired: false };
         let (name, record) = (Name::Node(1), Record::Node(node));
         self.ask(OPERATOR, Command::Report { books: BOOKS, name, record }).unwrap();
-        self.direct(Name::Level, Record::Level(LEVEL_2)).unwrap();
+        self.direct(Name::Level, Record::Level(level)).unwrap();
     }
 
     /// Restarts every group from a checkpoint.

@@ -29,7 +29,7 @@ pub(super) enum Command {
         #[command(flatten)]
         password: Password,
     },
-    /// Cancel an order that is not completed. The order keeps the --reason
+    /// Cancel an order that is not paid. The order keeps the --reason
     #[command(after_help = "Example:\n  paycore service-order cancel acc_powerbank/R-1")]
     Cancel(Target),
     /// Set the total and collect it. For a pay-later order, start its 7 days

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use ledger::directory::LEVEL_3;
 use ledger::{AccountKind, Rejection, ServiceOrderState};
 use products::bank::Word;
 use products::customer::{self, ServiceAction};
@@ -135,4 +136,21 @@ fn paid_elsewhere_is_accepted_only_after_the_attempt_has_failed() {
         assert_eq!(shop.collected(), 0);
     });
     assert_eq!(codes, [["OK", "COLLECTION_IN_PROGRESS"], ["OK", "OK"]]);
+}
+
+#[test]
+fn a_completed_order_is_cancelled_only_while_nothing_pays_it() {
+    for (total, collected, late) in [(450, 450, "SERVICE_ORDER_STATE"), (OPENING + 1, 0, "OK")] {
+        let prepare = |shop: &mut Shop| {
+            confirmed(shop);
+            shop.scene.raise_level_to(LEVEL_3);
+            [Action::Complete { lines: lines(total), total }, Action::Cancel(String::new())]
+        };
+        let codes = race(prepare, |shop, [_, cancel]| {
+            assert_eq!(shop.collected(), collected);
+            assert_eq!(shop.state() == ServiceOrderState::Revoked, cancel.is_ok());
+            assert!(cancel.is_err() || shop.open_orders() == 0);
+        });
+        assert_eq!(codes, [["OK", "COLLECTION_IN_PROGRESS"], ["OK", late]]);
+    }
 }
