@@ -13,6 +13,7 @@ use serde_json::{Map, Value, json};
 use crate::error::{ApiError, Code, Result};
 use crate::format::ID_CHARS_MAX;
 use crate::input::Input;
+use crate::key_mode::KeyMode;
 use crate::listener::{Listener, Merchant, find_account};
 use crate::signature::Authorization;
 
@@ -29,6 +30,7 @@ const OPENID_CHARS_MAX: usize = 128;
 pub(crate) struct Call {
     pub(crate) listener: Arc<Listener>,
     pub(crate) merchant: Arc<Merchant>,
+    pub(crate) key_mode: KeyMode,
     pub(crate) path: Input,
     /// The body of a `POST`, or else the query.
     pub(crate) input: Input,
@@ -54,7 +56,10 @@ impl Call {
         let merchant = authorization.verify(request.method().as_str(), target, &body)?;
         let input = parse(request, &body).map_err(|why| ApiError::new(Code::PARAM_ERROR, why))?;
         let path = Input { location: "path", fields: request.match_info().iter().collect() };
-        Ok(Self { listener, merchant, path, input })
+        let key_mode =
+            KeyMode::of_request(&listener, header(request, "wechatpay-serial"), request.path());
+        let key_mode = key_mode.unwrap_or(KeyMode::default_for(&merchant));
+        Ok(Self { listener, merchant, key_mode, path, input })
     }
 
     pub(crate) fn check_mchid(&self) -> Result<()> {

@@ -49,6 +49,9 @@ pub(crate) struct MerchantSpec {
     pub(crate) public_key: String,
     /// File with the 32 characters that encrypt the merchant's notifications.
     pub(crate) apiv3_key: String,
+    /// Sign under the platform certificate's serial number, not `public_key_id`, if a request's `Wechatpay-Serial` names neither.
+    #[serde(default)]
+    pub(crate) certificate_mode: bool,
     /// Accounts that the merchant may spend from through the `/sandbox` calls. List test accounts only.
     #[serde(default)]
     pub(crate) test_payers: Vec<String>,

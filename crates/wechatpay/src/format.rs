@@ -12,6 +12,7 @@ use serde_json::Value;
 
 /// Most ids and numbers of the format have at most this many characters. Merchants size their columns by it.
 pub(crate) const ID_CHARS_MAX: usize = 32;
+const NOTIFICATION_ID_CHARS_MAX: usize = 36;
 
 /// The format's three ways to write a time, all in UTC+8.
 pub(crate) const RFC_3339: &str = "%Y-%m-%dT%H:%M:%S%:z";
@@ -30,6 +31,13 @@ pub(crate) fn parse_time(text: &str) -> Option<Time> {
     log_time(text.parse::<Timestamp>().ok()?)
 }
 
+/// Reads an RFC 3339 time that may lie far outside the range of log time, and moves it into that range.
+pub(crate) fn parse_deadline(text: &str) -> Option<Time> {
+    // The calendar library ends just before 9999-12-31, which is a common way to say "never".
+    let time: Timestamp = text.replacen("9999-12-", "9998-12-", 1).parse().ok()?;
+    Some(log_time(time).unwrap_or(Time(0)))
+}
+
 pub(crate) fn parse_compact_time(text: &str) -> Option<Time> {
     log_time(CHINA.to_timestamp(DateTime::strptime(COMPACT, text).ok()?).ok()?)
 }
@@ -46,8 +54,20 @@ pub(crate) fn digits(id: impl Display) -> String {
 
 /// A refund's own id is too long for the format. No call takes a `refund_id`, so a hash will do.
 pub(crate) fn refund_id(id: RefundId) -> String {
-    let hash = hex(digest(&SHA256, id.to_string().as_bytes()).as_ref());
-    format!("{hash:.ID_CHARS_MAX$}")
+    format!("{:.ID_CHARS_MAX$}", hash(&id.to_string()))
+}
+
+/// An event's id, or its hash if it is too long for the format.
+pub(crate) fn notification_id(event: &str) -> String {
+    if event.len() <= NOTIFICATION_ID_CHARS_MAX {
+        return event.to_owned();
+    }
+    format!("{:.ID_CHARS_MAX$}", hash(event))
+}
+
+/// SHA-256, as 64 digits.
+pub(crate) fn hash(text: &str) -> String {
+    hex(digest(&SHA256, text.as_bytes()).as_ref())
 }
 
 pub(crate) fn yuan(fen: i128) -> String {
@@ -67,5 +87,22 @@ pub(crate) fn without_nulls(value: Value) -> Value {
         }
         Value::Array(items) => items.into_iter().map(without_nulls).collect(),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::notification_id;
+
+    /// Only a long log or a large batch gives such event ids, so a cluster in a test does not.
+    #[test]
+    fn a_notification_id_fits_the_format_and_stays_unique() {
+        let longest = "evt_12-123456789-65792-1803859216276";
+        assert_eq!(notification_id(longest), longest);
+        let [first, second] =
+            ["evt_12-1234567890-65792-1803859216276", "evt_12-1234567890-65792-1803859216277"]
+                .map(notification_id);
+        assert_eq!((first.len(), second.len()), (32, 32));
+        assert_ne!(first, second);
     }
 }

@@ -61,11 +61,15 @@ impl Input {
 
     /// One of the merchant's own numbers, such as `out_trade_no`.
     pub(crate) fn number(&self, field: &str, chars_max: usize) -> Result<&str> {
+        self.number_with(field, chars_max, "_-|*")
+    }
+
+    pub(crate) fn number_with(&self, field: &str, chars_max: usize, symbols: &str) -> Result<&str> {
         let number = self.text(field, chars_max)?;
-        if number.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-|*".contains(&byte)) {
+        if number.chars().all(|it| it.is_ascii_alphanumeric() || symbols.contains(it)) {
             return Ok(number);
         }
-        Err(self.wrong(field, "may hold only letters, digits and _-|*"))
+        Err(self.wrong(field, format_args!("may hold only letters, digits and {symbols}")))
     }
 
     pub(crate) fn choice(&self, field: &str, choices: &[&str]) -> Result<Option<&str>> {

@@ -18,6 +18,7 @@ use rsa::traits::PublicKeyParts as _;
 use rsa::{RsaPrivateKey, RsaPublicKey};
 use serde_json::{Value, json};
 
+use crate::certificate::Certificate;
 use crate::format::hex;
 
 /// The size that the signature scheme names.
@@ -61,6 +62,7 @@ impl PemKeyPair {
 /// The listener's own key.
 pub(crate) struct PlatformKey {
     pair: RsaKeyPair,
+    pub(crate) certificate: Certificate,
     /// Derived from the same file, so that all listeners accept the same tokens.
     tokens: hmac::Key,
 }
@@ -70,7 +72,8 @@ impl PlatformKey {
         let wanted = "an unencrypted RSA key of 2,048 bits, after `-----BEGIN PRIVATE KEY-----`";
         let (_, der) = SecretDocument::from_pem(pem).map_err(|_| wanted)?;
         let pair = RsaKeyPair::from_pkcs8(der.as_bytes()).map_err(|_| wanted)?;
-        Ok(Self { pair, tokens: hmac::Key::new(hmac::HMAC_SHA256, der.as_bytes()) })
+        let certificate = Certificate::new(der.as_bytes()).map_err(|_| wanted)?;
+        Ok(Self { pair, certificate, tokens: hmac::Key::new(hmac::HMAC_SHA256, der.as_bytes()) })
     }
 
     pub(crate) fn sign(&self, message: &[u8]) -> String {
@@ -121,12 +124,12 @@ impl ApiV3Key {
         )))
     }
 
-    /// A notification's `resource`.
-    pub(crate) fn encrypt(&self, original_type: &str, plaintext: &Value) -> Value {
+    /// A notification's `resource`, or an `encrypt_certificate`.
+    pub(crate) fn encrypt(&self, original_type: &str, plaintext: String) -> Value {
         // The format uses the nonce's 12 characters as they are, so it carries 9 random bytes.
         let text = URL_SAFE.encode(random::<9>());
         let nonce = Nonce::try_assume_unique_for_key(text.as_bytes()).expect("12 characters");
-        let mut data = plaintext.to_string().into_bytes();
+        let mut data = plaintext.into_bytes();
         self.0
             .seal_in_place_append_tag(nonce, Aad::from(original_type), &mut data)
             .expect("a notification is far below the cipher's length limit");

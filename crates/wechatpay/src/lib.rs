@@ -7,11 +7,14 @@
 mod api;
 mod bills;
 mod call;
+mod certificate;
 mod command;
 mod config;
 mod error;
+mod fees;
 mod format;
 mod input;
+mod key_mode;
 mod keys;
 mod listener;
 mod notifications;

@@ -34,6 +34,7 @@ pub(crate) struct Merchant {
     pub(crate) serial_no: String,
     pub(crate) public_key: MerchantKey,
     pub(crate) apiv3_key: ApiV3Key,
+    pub(crate) certificate_mode: bool,
     pub(crate) test_payers: Vec<AccountId>,
 }
 
@@ -84,6 +85,7 @@ impl Merchant {
             serial_no: spec.serial_no.clone(),
             public_key,
             apiv3_key,
+            certificate_mode: spec.certificate_mode,
             test_payers,
         })
     }

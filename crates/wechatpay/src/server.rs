@@ -1,5 +1,6 @@
 //! The HTTP server: its routes, and the signing of responses.
 
+use std::future::ready;
 use std::net::TcpListener;
 use std::sync::Arc;
 
@@ -11,11 +12,12 @@ use app::exit::Failure;
 use client::Client;
 use serde_json::Value;
 
-use crate::api::{payer, permissions, refunds, service_orders, transactions};
+use crate::api::{certificates, payer, permissions, refunds, service_orders, transactions};
 use crate::call::{Call, Reply};
 use crate::config::Config;
 use crate::error::{ApiError, Code, Result};
 use crate::format::without_nulls;
+use crate::key_mode::{CERTIFICATES_PATH, KeyMode};
 use crate::keys::random_token;
 use crate::listener::Listener;
 use crate::{bills, notifications, signature};
@@ -96,6 +98,7 @@ fn routes(config: &mut ServiceConfig) {
         .route("/permissions/{authorization_code}/confirm", signed(post(), payer::authorize));
     config
         .service((transactions, refunds, service_orders, permissions, payer))
+        .route(CERTIFICATES_PATH, signed(get(), |call: Call| ready(certificates::list(&call))))
         .route("/v3/bill/tradebill", signed(get(), bills::request_trade))
         .route("/v3/bill/fundflowbill", signed(get(), bills::request_funds))
         .route(bills::DOWNLOAD_PATH, signed(get(), bills::download))
@@ -110,21 +113,21 @@ where
 {
     route.to(move |listener: Data<Listener>, request: HttpRequest, payload: Payload| async move {
         match Call::admit(Arc::clone(&listener), &request, payload).await {
-            Ok(call) => respond(Box::pin(handler(call)).await, Some(&listener)),
+            Ok(call) => {
+                let signer = (listener.get_ref(), call.key_mode);
+                respond(Box::pin(handler(call)).await, Some(signer))
+            }
             Err(error) => respond(Err(error), None),
         }
     })
 }
 
 async fn unknown_route(request: HttpRequest) -> HttpResponse {
-    let message = match request.path() {
-        "/v3/certificates" => "there are no platform certificates; use public-key mode".to_owned(),
-        path => format!("{} {path} is not supported", request.method()),
-    };
+    let message = format!("{} {} is not supported", request.method(), request.path());
     respond(Err(ApiError::new(Code::NOT_FOUND, message)), None)
 }
 
-fn respond(reply: Result<Reply>, signer: Option<&Listener>) -> HttpResponse {
+fn respond(reply: Result<Reply>, signer: Option<(&Listener, KeyMode)>) -> HttpResponse {
     const JSON: &str = "application/json; charset=utf-8";
     let encode = |value: Value| without_nulls(value).to_string().into_bytes();
     let (status, content_type, body) = match reply {
@@ -135,7 +138,9 @@ fn respond(reply: Result<Reply>, signer: Option<&Listener>) -> HttpResponse {
     };
     let mut response = HttpResponse::build(status);
     response.content_type(content_type).insert_header(("Request-ID", random_token()));
-    for header in signer.into_iter().flat_map(|signer| signature::headers(signer, &body)) {
+    for header in
+        signer.into_iter().flat_map(|(signer, mode)| signature::headers(signer, mode, &body))
+    {
         response.insert_header(header);
     }
     let mut response = response.body(body);

@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use serde_json::json;
 
 use crate::error::{ApiError, Code, Result};
+use crate::key_mode::KeyMode;
 use crate::keys::random_token;
 use crate::listener::{Listener, Merchant};
 
@@ -70,13 +71,17 @@ fn refuse(field: &str, issue: &str) -> ApiError {
 }
 
 /// The headers that sign a response or a notification.
-pub(crate) fn headers(listener: &Listener, body: &[u8]) -> [(&'static str, String); 5] {
+pub(crate) fn headers(
+    listener: &Listener,
+    mode: KeyMode,
+    body: &[u8],
+) -> [(&'static str, String); 5] {
     let (timestamp, nonce) = (Timestamp::now().as_second(), random_token());
     let signature = listener.key.sign(&message(&format!("{timestamp}\n{nonce}\n"), body));
     [
         ("Wechatpay-Timestamp", timestamp.to_string()),
         ("Wechatpay-Nonce", nonce),
-        ("Wechatpay-Serial", listener.public_key_id.clone()),
+        ("Wechatpay-Serial", mode.serial(listener).to_owned()),
         ("Wechatpay-Signature-Type", SCHEME.to_owned()),
         ("Wechatpay-Signature", signature),
     ]

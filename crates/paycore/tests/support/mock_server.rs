@@ -16,6 +16,7 @@ pub(crate) struct Request {
     pub(crate) target: String,
     /// By lower-case name.
     pub(crate) headers: BTreeMap<String, String>,
+    pub(crate) body: String,
 }
 
 pub(crate) enum Reply {
@@ -100,7 +101,8 @@ fn serve(
     }
 }
 
-fn read(stream: &mut BufReader<impl Read>) -> Option<Request> {
+/// Reads a request, or a response, whose status code is then the `target`.
+pub(crate) fn read(stream: &mut BufReader<impl Read>) -> Option<Request> {
     let mut lines = stream.lines().map_while(Result::ok).take_while(|line| !line.is_empty());
     let target = lines.next()?.split(' ').nth(1)?.to_owned();
     let header = |line: String| {
@@ -108,8 +110,9 @@ fn read(stream: &mut BufReader<impl Read>) -> Option<Request> {
     };
     let headers: BTreeMap<_, _> = lines.filter_map(header).collect();
     let length = headers.get("content-length").map_or(0, |length| length.parse().unwrap());
-    stream.read_exact(&mut vec![0; length]).ok()?;
-    Some(Request { target, headers })
+    let mut body = vec![0; length];
+    stream.read_exact(&mut body).ok()?;
+    Some(Request { target, headers, body: String::from_utf8_lossy(&body).into_owned() })
 }
 
 fn relay(mut client: &TcpStream, to: SocketAddr) -> Option<()> {

@@ -7,6 +7,8 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod certificates;
+mod formats;
 mod notifications;
 mod requests;
 mod sdks;

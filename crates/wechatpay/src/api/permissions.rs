@@ -85,6 +85,7 @@ pub(crate) async fn apply(call: Call) -> Result<Reply> {
         let wrong = call.input.wrong("/authorization_code", "was used with another notify_url");
         return Err(wrong.with_code(Code::INVALID_REQUEST));
     }
+    call.key_mode.save(&call.merchant, "authorization_code", code).await?;
     Ok(Reply::Json(json!({ "apply_permissions_token": code })))
 }
 

@@ -80,6 +80,11 @@ impl ServiceOrder {
         fen(self.order.total.as_ref())
     }
 
+    /// The total, unless it was waived or cancelled.
+    fn to_collect(&self) -> Option<i64> {
+        self.total().filter(|total| *total > 0 && self.order.state() != State::Revoked)
+    }
+
     /// The order without the state and the total that followed its confirmation.
     pub(crate) fn at_confirmation(mut self) -> Self {
         self.order.set_state(State::Confirmed);
@@ -138,13 +143,13 @@ impl ServiceOrder {
             "location": usage.location,
             "attach": creation.attach,
             "notify_url": creation.notify_url,
-            "need_collection": self.total().map(|total| total > 0),
+            "need_collection": self.total().map(|_| self.to_collect().is_some()),
             "collection": self.collection(merchant).await?,
         }))
     }
 
     async fn collection(&self, merchant: &Merchant) -> Result<Value> {
-        let Some(total) = self.total().filter(|total| *total > 0) else { return Ok(Value::Null) };
+        let Some(total) = self.to_collect() else { return Ok(Value::Null) };
         if self.order.state() != State::Done {
             return Ok(json!({
                 "state": "USER_PAYING", "total_amount": total, "paying_amount": total, "paid_amount": 0,

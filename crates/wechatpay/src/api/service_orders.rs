@@ -52,6 +52,7 @@ pub(crate) async fn create(call: Call) -> Result<Reply> {
         let wrong = input.wrong("/out_order_no", "was used with other parameters");
         return Err(wrong.with_code(Code::OUT_TRADE_NO_USED));
     }
+    call.key_mode.save(merchant, "out_order_no", number).await?;
     merchant.client.create_service_order(&request).await?;
     Ok(Reply::Json(ServiceOrder::find(merchant, number).await?.view(merchant).await?))
 }
@@ -197,7 +198,8 @@ impl Invoice {
     }
 
     fn is_on(&self, found: &ServiceOrder) -> bool {
-        found.total() == Some(self.total)
+        found.order.state() != State::Revoked
+            && found.total() == Some(self.total)
             && found.order.items == self.items
             && found.order.discounts == self.discounts
     }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::call::{Call, Reply};
 use crate::error::{ApiError, Code, Result};
-use crate::format::{ID_CHARS_MAX, RFC_3339, china_time, digits, parse_time};
+use crate::format::{ID_CHARS_MAX, RFC_3339, china_time, digits, parse_deadline};
 use crate::input::Input;
 use crate::listener::Merchant;
 
@@ -22,6 +22,7 @@ const OPENID: &str = "wechatpay.openid";
 /// Limits of the format.
 const DESCRIPTION_CHARS_MAX: usize = 127;
 const ATTACH_CHARS_MAX: usize = 128;
+const TTL_MIN: Duration = Duration::from_mins(1);
 
 /// Limits of a charge.
 const MEMO_BYTES_MAX: usize = 256;
@@ -70,6 +71,11 @@ impl Transaction {
 
     pub(crate) fn notify_url(&self) -> Option<&str> {
         self.metadata(NOTIFY_URL)
+    }
+
+    /// The format requires a number. For a charge that was created without one, its id stands in.
+    pub(crate) fn out_trade_no(&self) -> String {
+        self.0.charge.out_trade_no.clone().unwrap_or_else(|| digits(self.0.charge.id))
     }
 
     pub(crate) fn trade_type(&self) -> &str {
@@ -133,7 +139,7 @@ impl Transaction {
         json!({
             "appid": merchant.appid,
             "mchid": merchant.mchid,
-            "out_trade_no": charge.out_trade_no,
+            "out_trade_no": self.out_trade_no(),
             "transaction_id": is_paid.then(|| digits(charge.id)),
             "trade_type": self.trade_type(),
             "trade_state": state.name,
@@ -208,6 +214,7 @@ async fn create(call: &Call, trade_type: &str, openid: Option<&str>) -> Result<C
     if let Some(ttl) = time_to_pay(call).await? {
         request = request.expiring_in(ttl);
     }
+    call.key_mode.save(merchant, "out_trade_no", number).await?;
     // The ledger's test for a repeated order ignores metadata, and compares the time to pay, which shrinks with each
     // attempt. So the stored charge decides.
     match merchant.client.send_charge(&request).await {
@@ -224,19 +231,15 @@ async fn create(call: &Call, trade_type: &str, openid: Option<&str>) -> Result<C
     Ok(stored.charge.id)
 }
 
-/// The time from now until `time_expire`, by the cluster's clock.
+/// The time from now until `time_expire`, by the cluster's clock. The format moves a time that is too early or too late.
 async fn time_to_pay(Call { merchant, input, .. }: &Call) -> Result<Option<Duration>> {
     let (field, wanted) = ("/time_expire", "a time such as 2027-03-01T10:30:00+08:00");
-    let Some(expiry) = input.optional(field, wanted, |value| parse_time(value.as_str()?))? else {
+    let Some(expiry) = input.optional(field, wanted, |value| parse_deadline(value.as_str()?))?
+    else {
         return Ok(None);
     };
     let now = merchant.client.clock().await?.time;
-    let ttl = Duration::from_millis(expiry.0.saturating_sub(now.0));
-    if ttl.is_zero() || ttl > TTL_MAX {
-        let now = china_time(now, RFC_3339);
-        return Err(input.wrong(field, format!("is not in the 30 days after the cluster's {now}")));
-    }
-    Ok(Some(ttl))
+    Ok(Some(Duration::from_millis(expiry.0.saturating_sub(now.0)).clamp(TTL_MIN, TTL_MAX)))
 }
 
 pub(crate) async fn query(call: Call) -> Result<Reply> {

@@ -13,6 +13,9 @@ use crate::listener::Merchant;
 /// Bounds the memory of one bill. It is enough for about 50,000 orders with their settlements.
 const BYTES_MAX: usize = 48 << 20;
 
+/// Each row needs reads of its charge and its refund.
+pub(super) const READS_AT_ONCE: usize = 64;
+
 pub(super) async fn rows<T: DeserializeOwned>(
     merchant: &Merchant,
     date: &str,

@@ -1,24 +1,18 @@
 //! The trade bill: a day's payments and refunds, oldest first.
-//!
-//! The format books a fee with its payment and returns a part with each refund, whereas the ledger takes the rest at settlement.
-//! The fees here are therefore computed, by the ledger's own rule, and add up to what it took.
 
-use client::{Amount, BillKind, ChargeDetails};
+use client::{BillKind, Refund};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use products::merchant::Payment;
-use products::{BusinessDate, Rate};
 use serde::{Deserialize, Serialize};
 use wire::proto::v1;
 
 use super::sheet::{Cell, Sheet};
 use super::source;
+use crate::api::refunds::out_refund_no;
 use crate::api::transactions::Transaction;
 use crate::error::{ApiError, Result};
+use crate::fees;
 use crate::format::{digits, refund_id, yuan};
 use crate::listener::Merchant;
-
-/// Each row needs a read of its charge.
-const READS_AT_ONCE: usize = 64;
 
 /// The `bill_type`, which selects rows and columns.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,8 +34,6 @@ struct Event {
     refunded: String,
     #[serde(default)]
     refund: String,
-    #[serde(default)]
-    out_refund_no: String,
 }
 
 /// What a row adds to the totals, in fen.
@@ -53,7 +45,7 @@ struct Amounts {
 }
 
 struct Row {
-    event: Event,
+    refund: Option<Refund>,
     transaction: Transaction,
     service_order: Option<v1::ServiceOrder>,
     time: String,
@@ -72,7 +64,7 @@ pub(super) async fn build(
         _ => false,
     });
     let reads = stream::iter(events).map(|event| Row::read(merchant, event));
-    let mut rows = reads.buffered(READS_AT_ONCE);
+    let mut rows = reads.buffered(source::READS_AT_ONCE);
     let (mut sheet, mut amounts) = (Sheet::default(), Vec::new());
     while let Some(row) = rows.try_next().await? {
         sheet.push(&row.cells(merchant, selection));
@@ -108,21 +100,25 @@ impl Row {
         let unreadable = || ApiError::unreadable("trade bill");
         let id = wire::convert::charge_id("charge", &event.charge).map_err(|_| unreadable())?;
         let transaction = Transaction::read(merchant, id).await?;
-        let fee_after = |refunded| fee_after(&transaction.0, refunded).ok_or_else(unreadable);
         let amount = source::fen(&event.amount)?;
         let amounts = if event.what == "paid" {
-            Amounts { paid: amount.into(), refunded: 0, fee: fee_after(0)? }
+            let fee = fees::charged(&transaction.0).ok_or_else(unreadable)?;
+            Amounts { paid: amount.into(), refunded: 0, fee: fee.into() }
         } else {
-            let total = source::fen(&event.refunded)?;
-            let fee = fee_after(total)?.saturating_sub(fee_after(total.saturating_sub(amount))?);
-            Amounts { paid: 0, refunded: amount.into(), fee }
+            let earlier = source::fen(&event.refunded)?.saturating_sub(amount);
+            let fee = fees::returned(&transaction.0, earlier, amount).ok_or_else(unreadable)?;
+            Amounts { paid: 0, refunded: amount.into(), fee: i128::from(fee).saturating_neg() }
+        };
+        let refund = match event.refund.parse() {
+            Ok(id) => Some(merchant.client.refund(id).await?),
+            Err(_) => None,
         };
         let service_order = service_order(merchant, &transaction).await?;
-        Ok(Self { time: source::time(&event.time)?, event, transaction, service_order, amounts })
+        Ok(Self { time: source::time(&event.time)?, refund, transaction, service_order, amounts })
     }
 
     fn cells(&self, merchant: &Merchant, selection: Selection) -> Vec<Cell> {
-        let Self { event, transaction, service_order, time, amounts } = self;
+        let Self { refund, transaction, service_order, time, amounts } = self;
         let [trade_type, description, attach] = match service_order {
             Some(order) => ["AUTH", &order.description, &order.out_order_no],
             None => [transaction.trade_type(), transaction.description(), transaction.attach()],
@@ -138,7 +134,7 @@ impl Row {
             ("特约商户号", "0".to_owned()),
             ("设备号", String::new()),
             ("微信订单号", digits(charge.id)),
-            ("商户订单号", charge.out_trade_no.clone().unwrap_or_else(|| digits(charge.id))),
+            ("商户订单号", transaction.out_trade_no()),
             ("用户标识", charge.payer.map(|payer| payer.to_string()).unwrap_or_default()),
             ("交易类型", trade_type.to_owned()),
             ("交易状态", of_refund("REFUND", "SUCCESS")),
@@ -148,8 +144,8 @@ impl Row {
             ("代金券金额", yuan(0)),
             ("退款申请时间", time.clone()),
             ("退款成功时间", time.clone()),
-            ("微信退款单号", event.refund.parse().map_or_else(|_| "0".to_owned(), refund_id)),
-            ("商户退款单号", of_refund(event.out_refund_no.trim_start_matches('\''), "0")),
+            ("微信退款单号", refund.as_ref().map_or_else(|| "0".to_owned(), |it| refund_id(it.id))),
+            ("商户退款单号", refund.as_ref().map_or_else(|| "0".to_owned(), out_refund_no)),
             ("退款金额", yuan(amounts.refunded)),
             ("充值券退款金额", yuan(0)),
             ("退款类型", of_refund("ORIGINAL", "")),
@@ -179,17 +175,6 @@ async fn service_order(
         Err(error) if error.code() != Some("ORDER_NOT_FOUND") => Err(error.into()),
         Ok(_) | Err(_) => Ok(None),
     }
-}
-
-/// What is left of a charge's fee once `refunded` fen have gone back.
-fn fee_after(details: &ChargeDetails, refunded: u64) -> Option<i128> {
-    let paid = Amount::from_minor(details.charge.amount.unsigned_abs()).ok()?;
-    let fee = Rate::from_ppm(details.fee_ppm)?.of(paid.minor());
-    let Ok(refunded) = Amount::from_minor(refunded) else { return Some(fee.into()) };
-    // The returned fee does not depend on the day.
-    let day = BusinessDate::at(details.charge.expires_at);
-    let payment = Payment::new((paid, day), fee, Rate::ZERO).refund(refunded, day).ok()?;
-    Some(fee.saturating_sub(payment.fee_back()).into())
 }
 
 /// A rate with two decimals, or four if it needs them.

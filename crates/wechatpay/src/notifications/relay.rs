@@ -4,13 +4,14 @@ use actix_web::web::{Data, Payload};
 use actix_web::{HttpRequest, HttpResponse};
 use reqwest::StatusCode;
 use reqwest::header::CONTENT_TYPE;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::translate::{Notification, translate};
 use super::webhook;
 use crate::call::read_body;
 use crate::error::{ApiError, Code, Result};
-use crate::format::{RFC_3339, china_time, parse_time, without_nulls};
+use crate::format::{RFC_3339, china_time, notification_id, parse_time, without_nulls};
+use crate::key_mode::KeyMode;
 use crate::listener::Listener;
 use crate::signature;
 
@@ -37,15 +38,18 @@ async fn attempt(listener: &Listener, request: &HttpRequest, payload: Payload) -
         else {
             return Ok(());
         };
+        let number = resource.get(kind.number_field).and_then(Value::as_str).unwrap_or_default();
+        let mode = KeyMode::load(merchant, kind.number_field, number).await?;
+        let plaintext = without_nulls(resource).to_string();
         let body = json!({
-            "id": event.id,
+            "id": notification_id(&event.id),
             "create_time": china_time(time, RFC_3339),
             "event_type": kind.event_type,
             "summary": kind.summary,
             "resource_type": "encrypt-resource",
-            "resource": merchant.apiv3_key.encrypt(kind.original_type, &without_nulls(resource)),
+            "resource": merchant.apiv3_key.encrypt(kind.original_type, plaintext),
         });
-        let sent = post(listener, &url, body.to_string()).await;
+        let sent = post(listener, mode, &url, body.to_string()).await;
         sent.map_err(|why| ApiError::new(Code::SYSTEM_ERROR, why))
     };
     notify.await.inspect_err(|error: &ApiError| {
@@ -54,10 +58,15 @@ async fn attempt(listener: &Listener, request: &HttpRequest, payload: Payload) -
     })
 }
 
-async fn post(listener: &Listener, url: &str, body: String) -> std::result::Result<(), String> {
+async fn post(
+    listener: &Listener,
+    mode: KeyMode,
+    url: &str,
+    body: String,
+) -> std::result::Result<(), String> {
     let url = listener.transport.admit(url).await.ok_or("the address is private, or has no TLS")?;
     let mut request = listener.http.post(url).header(CONTENT_TYPE, "application/json");
-    for (name, value) in signature::headers(listener, body.as_bytes()) {
+    for (name, value) in signature::headers(listener, mode, body.as_bytes()) {
         request = request.header(name, value);
     }
     let response = request.body(body).send().await;

@@ -24,22 +24,34 @@ pub(super) struct Kind {
     pub(super) event_type: &'static str,
     pub(super) original_type: &'static str,
     pub(super) summary: &'static str,
+    /// The field of the resource that has the merchant's number for it.
+    pub(super) number_field: &'static str,
 }
 
-const PAID: Kind =
-    Kind {
-        event_type: "TRANSACTION.SUCCESS", original_type: "transaction", summary: "支付成功"
-    };
-const REFUNDED: Kind =
-    Kind { event_type: "REFUND.SUCCESS", original_type: "refund", summary: "退款成功" };
+const PAID: Kind = Kind {
+    event_type: "TRANSACTION.SUCCESS",
+    original_type: "transaction",
+    summary: "支付成功",
+    number_field: "out_trade_no",
+};
+const REFUNDED: Kind = Kind {
+    event_type: "REFUND.SUCCESS",
+    original_type: "refund",
+    summary: "退款成功",
+    number_field: "out_refund_no",
+};
 const CONFIRMED: Kind = Kind::pay_score("PAYSCORE.USER_CONFIRM", "订单已确认");
 const COLLECTED: Kind = Kind::pay_score("PAYSCORE.USER_PAID", "订单已支付");
-const GRANTED: Kind = Kind::pay_score("PAYSCORE.USER_OPEN_SERVICE", "已授权");
-const WITHDRAWN: Kind = Kind::pay_score("PAYSCORE.USER_CLOSE_SERVICE", "已解除授权");
+const GRANTED: Kind = Kind::permission("PAYSCORE.USER_OPEN_SERVICE", "已授权");
+const WITHDRAWN: Kind = Kind::permission("PAYSCORE.USER_CLOSE_SERVICE", "已解除授权");
 
 impl Kind {
     const fn pay_score(event_type: &'static str, summary: &'static str) -> Self {
-        Self { event_type, original_type: "payscore", summary }
+        Self { event_type, original_type: "payscore", summary, number_field: "out_order_no" }
+    }
+
+    const fn permission(event_type: &'static str, summary: &'static str) -> Self {
+        Self { number_field: "authorization_code", ..Self::pay_score(event_type, summary) }
     }
 
     fn to(self, url: Option<&str>, resource: Value) -> Option<Notification> {

@@ -2,10 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::site::{NATIVE, RIVAL, SHOP, Site, authorization, order};
+use super::site::{
+    NATIVE, REFUNDS, RIVAL, SERVICE_ORDERS, SHOP, Site, authorization, order, service_order,
+};
 use crate::support::mock_server::{MockServer, head};
 
-const REFUNDS: &str = "/v3/refund/domestic/refunds";
 const QUERY: &str = "/v3/pay/transactions/out-trade-no/A%7C1?mchid=acc_shop";
 
 #[test]
@@ -69,7 +70,6 @@ fn wrong_fields(site: &Site, order: &Value) {
         ("/notify_url", json!("notify")),
         ("/notify_url", Value::Null),
         ("/time_expire", json!("2027-03-02T09:00:00")),
-        ("/time_expire", json!("2027-02-28T09:00:00+08:00")),
     ] {
         let answer = site.call(SHOP, NATIVE, &with(order, field, value.clone()));
         let detail = assert_error(answer, 400, "PARAM_ERROR");
@@ -145,23 +145,9 @@ fn failed_payment(site: &Site, order: &Value) {
     assert_error(site.call(SHOP, "/sandbox/transactions/A%7C1/fail", &payer), 400, "ORDERPAID");
 }
 
-/// One body serves all calls, because each ignores the fields of the others.
 fn service_orders(site: &Site, notify_url: &str) {
-    let (path, service) = ("/v3/payscore/serviceorder", site.open_service());
-    let order = json!({
-        "appid": "wx1",
-        "service_id": service,
-        "out_order_no": "S",
-        "service_introduction": "Umbrella",
-        "time_range": { "start_time": "OnAccept" },
-        "risk_fund": { "name": "DEPOSIT", "amount": 9_900 },
-        "notify_url": notify_url,
-        "attach": "1",
-        "need_user_confirm": true,
-        "openid": "acc_empty",
-        "post_payments": [{ "name": "Rent", "amount": 500 }],
-        "total_amount": 500,
-    });
+    let (path, service) = (SERVICE_ORDERS, site.open_service());
+    let order = service_order("S", &service, notify_url);
     assert_error(site.call(RIVAL, path, &order), 403, "NO_AUTH");
     // A refusal for want of an authorization leaves the number free.
     assert_error(site.call(SHOP, path, &with(&order, "/need_user_confirm", false)), 403, "NO_AUTH");

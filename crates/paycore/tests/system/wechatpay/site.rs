@@ -1,6 +1,8 @@
 //! A cluster with a listener, two merchants and two payers.
 
 use std::fs;
+use std::io::{BufReader, Write as _};
+use std::net::TcpStream;
 use std::process::Child;
 use std::sync::LazyLock;
 
@@ -13,7 +15,8 @@ use tokio_rustls::rustls::pki_types::PrivatePkcs8KeyDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use wechatpay::PemKeyPair;
 
-use crate::support::{Cluster, ask, free, get, until};
+use crate::support::mock_server::{self, Request};
+use crate::support::{Cluster, PATIENCE, ask, free, get, until};
 
 /// The merchants' ids, which are also the aliases of their accounts.
 pub(super) const SHOP: &str = "acc_shop";
@@ -21,6 +24,8 @@ pub(super) const RIVAL: &str = "acc_rival";
 
 pub(super) const APIV3_KEY: &str = "0123456789abcdef0123456789ABCDEF";
 pub(super) const NATIVE: &str = "/v3/pay/transactions/native";
+pub(super) const REFUNDS: &str = "/v3/refund/domestic/refunds";
+pub(super) const SERVICE_ORDERS: &str = "/v3/payscore/serviceorder";
 
 /// The listener's key and the merchants' key. Generating them is slow.
 static KEYS: LazyLock<[PemKeyPair; 2]> =
@@ -48,7 +53,7 @@ impl Site {
     pub(super) fn start(nodes: u64) -> Self {
         let cluster = Cluster::builder().nodes(nodes).shards(2).webhooks().config(CLOCK).start();
         cluster.introduced();
-        for alias in [SHOP, RIVAL, "acc_empty", "acc_payer --opening 1000.00"] {
+        for alias in [SHOP, "acc_rival --buckets 8", "acc_empty", "acc_payer --opening 1000.00"] {
             cluster.json(&format!("account open --currency CNY --alias {alias}"));
         }
         let mut site = Self { listener: None, cluster, address: free() };
@@ -154,14 +159,37 @@ impl Site {
         answer
     }
 
+    /// The whole response to a call with this `Wechatpay-Serial`, which must succeed.
+    pub(super) fn exchange(
+        &self,
+        mchid: &str,
+        serial: &str,
+        target: &str,
+        body: &Value,
+    ) -> Request {
+        let body = if body.is_null() { String::new() } else { body.to_string() };
+        let head = head(&authorization(mchid, target, &body, 0), target, &body);
+        let mut stream = TcpStream::connect(&self.address).unwrap();
+        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        write!(stream, "{head}Host: {}\r\nWechatpay-Serial: {serial}\r\n\r\n{body}", self.address)
+            .unwrap();
+        let response = mock_server::read(&mut BufReader::new(stream)).unwrap();
+        assert_eq!(response.target, "200", "{target}: {}", response.body);
+        response
+    }
+
     pub(super) fn send(&self, authorization: &str, target: &str, body: &str) -> (u16, Value) {
-        let (method, length) = (method(body), body.len());
-        let head = format!(
-            "{method} {target} HTTP/1.1\r\nAuthorization: {authorization}\r\nContent-Length: {length}\r\n"
-        );
+        let head = head(authorization, target, body);
         let (status, answer) = ask(&self.address, &head, body).unwrap();
         (status, serde_json::from_str(&answer).unwrap_or_default())
     }
+}
+
+fn head(authorization: &str, target: &str, body: &str) -> String {
+    let (method, length) = (method(body), body.len());
+    format!(
+        "{method} {target} HTTP/1.1\r\nAuthorization: {authorization}\r\nContent-Length: {length}\r\n"
+    )
 }
 
 fn method(body: &str) -> &'static str {
@@ -191,5 +219,35 @@ pub(super) fn order(number: &str, notify_url: &str) -> Value {
         "notify_url": notify_url,
         "time_expire": "2027-03-02T09:00:00+08:00",
         "amount": { "total": 10_000, "currency": "CNY" },
+    })
+}
+
+/// A refund of such an order.
+pub(super) fn refund(order: &str, number: &str, fen: u64, notify_url: &str) -> Value {
+    json!({
+        "out_trade_no": order,
+        "out_refund_no": number,
+        "notify_url": notify_url,
+        "amount": { "refund": fen, "total": 10_000, "currency": "CNY" },
+    })
+}
+
+/// One body serves all calls on a service order or a permission, because each ignores the fields of the others.
+pub(super) fn service_order(number: &str, service: &str, notify_url: &str) -> Value {
+    json!({
+        "appid": "wx1",
+        "service_id": service,
+        "out_order_no": number,
+        "authorization_code": number,
+        "reason": "Goodwill",
+        "service_introduction": "Umbrella",
+        "time_range": { "start_time": "OnAccept" },
+        "risk_fund": { "name": "DEPOSIT", "amount": 9_900 },
+        "notify_url": notify_url,
+        "attach": "1",
+        "need_user_confirm": true,
+        "openid": "acc_empty",
+        "post_payments": [{ "name": "Rent", "amount": 500 }],
+        "total_amount": 500,
     })
 }
