@@ -14,6 +14,8 @@ use tonic::service::Routes;
 use wire::convert::Refusal;
 use wire::proto::gateway::payments_server::{PaymentsServer, SERVICE_NAME};
 
+use crate::AllowedHosts;
+
 type FutureOf<S> = <S as Service<Request<Body>>>::Future;
 
 /// All services of a gateway.
@@ -22,6 +24,7 @@ pub(crate) struct Services {
     pub(crate) payments: PaymentsServer<Api>,
     pub(crate) others: Routes,
     pub(crate) access: Access,
+    pub(crate) hosts: AllowedHosts,
 }
 
 impl Services {
@@ -33,6 +36,8 @@ impl Services {
             && call.uri().path().starts_with("/paycore.")
         {
             let header = |name: &str| call.headers().get(name).map(|value| value.as_bytes());
+            // Over TLS a browser can post to this port too.
+            self.hosts.check(None, header("origin"))?;
             remote.assign(self.access.grant(header(AUTHORIZATION), header(TENANT))?.tenant);
         }
         Ok(())

@@ -5,9 +5,11 @@
 //! cannot disagree.
 
 mod dispatch;
+mod hosts;
 mod http;
 mod in_process;
 mod routes;
 mod server;
 
+pub use hosts::AllowedHosts;
 pub use server::{Gateway, ServeError};

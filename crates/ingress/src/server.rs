@@ -22,7 +22,7 @@ use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX};
 use wire::proto::gateway::payments_server::SERVICE_NAME;
 
 use crate::dispatch::Services;
-use crate::{http, routes};
+use crate::{AllowedHosts, http, routes};
 
 /// How long a gateway that was told to stop waits for what is under way: below the 30 s that a supervisor grants.
 const DRAIN_MAX: Duration = Duration::from_secs(15);
@@ -47,6 +47,7 @@ pub struct Gateway {
     acceptor: Acceptor,
     identity: Option<watch::Receiver<Arc<Identity>>>,
     http: Option<TcpListener>,
+    hosts: AllowedHosts,
     check: Option<ClusterCheck>,
     addresses: Option<watch::Receiver<BTreeMap<u64, String>>>,
     faults: Option<Arc<dyn FaultInjector>>,
@@ -78,6 +79,7 @@ impl Gateway {
             acceptor: Acceptor::plaintext(),
             identity: None,
             http: None,
+            hosts: AllowedHosts::default(),
             check: None,
             addresses: None,
             faults: None,
@@ -106,6 +108,12 @@ impl Gateway {
     #[must_use]
     pub fn with_http(self, listener: TcpListener) -> Self {
         Self { http: Some(listener), ..self }
+    }
+
+    /// Refuses requests that name another host.
+    #[must_use]
+    pub fn with_allowed_hosts(self, hosts: AllowedHosts) -> Self {
+        Self { hosts, ..self }
     }
 
     /// Uses TLS towards callers and nodes. Each new connection uses the identity that is in the channel then.
@@ -149,7 +157,7 @@ impl Gateway {
         listener: TcpListener,
         shutdown: LocalBoxFuture<'_, ()>,
     ) -> Result<(), ServeError> {
-        let Self { setup, acceptor, identity, http, check, addresses, faults } = self;
+        let Self { setup, acceptor, identity, http, hosts, check, addresses, faults } = self;
         let limits = setup.config().limits;
         let mut tasks = JoinSet::new();
         let nodes = Arc::new(Nodes::new(&setup.config().topology, identity));
@@ -166,6 +174,7 @@ impl Gateway {
             payments: routes::payments(&api),
             others: routes::others(&api, Arc::clone(&nodes), faults)?.add_service(health).prepare(),
             access: api.access.clone(),
+            hosts,
         };
         let http = http.map(|listener| (listener, acceptor.clone()));
         let http = http::serve(http, Arc::clone(&api), services.clone(), limits.connections);

@@ -81,6 +81,9 @@ pub(crate) struct Args {
     /// plus 300
     #[arg(long, value_name = "PORT", default_value_t = 7_100, conflicts_with = "random_ports")]
     base_port: u16,
+    /// Hosts that a request's Host and Origin may name beside loopback, separated by commas
+    #[arg(long, value_name = "HOSTS", value_delimiter = ',')]
+    allowed_hosts: Vec<String>,
     /// Use any free ports
     #[arg(long)]
     random_ports: bool,
@@ -132,7 +135,8 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 
     let (stop, stopping) = watch::channel(false);
     let faults = Arc::new(Faults::new(topology.nodes.iter().map(|node| node.id)));
-    let threads = start(&topology, &data, &sockets, &faults, &stopping)?;
+    let threads =
+        start(&topology, &data, &sockets, args.allowed_hosts.clone(), &faults, &stopping)?;
     let shown = app::block_on(async {
         let statuses = ready(&topology, &threads, 0).await?;
         for group in topology.shards().groups().skip(1) {
@@ -252,6 +256,7 @@ fn start(
     topology: &Topology,
     data: &Path,
     sockets: &Sockets,
+    allowed_hosts: Vec<String>,
     faults: &Arc<Faults>,
     stopping: &watch::Receiver<bool>,
 ) -> Result<Vec<Part>, Failure> {
@@ -315,6 +320,7 @@ fn start(
             trace,
             sockets,
             authentication,
+            allowed_hosts: Some(allowed_hosts),
             files,
             faults,
         };

@@ -7,7 +7,7 @@ use gateway::{
     ClusterCheck, FaultInjector, GatewayConfig, Meter, Options, Passwords, Sampling, Standing,
     Vitals,
 };
-use ingress::{Gateway, ServeError};
+use ingress::{AllowedHosts, Gateway, ServeError};
 use tokio::net::TcpListener;
 
 use super::admin::{self, Admin, LivenessProbe, Metrics, Reading, Sample, flag, float, series};
@@ -43,6 +43,9 @@ pub struct Args {
     /// Disable authentication: treat every caller as the operator, even from other machines
     #[arg(long, conflicts_with = "keys")]
     open: bool,
+    /// Refuse requests whose Host or Origin is neither loopback nor in this comma-separated list [default: allow all]
+    #[arg(long, value_name = "HOSTS", value_delimiter = ',')]
+    allowed_hosts: Option<Vec<String>>,
     /// Allow connections without TLS, even to and from other machines
     #[arg(long)]
     plaintext: bool,
@@ -64,6 +67,8 @@ pub struct Plan {
     pub sockets: Sockets,
     /// Whom it lets in.
     pub authentication: Authentication,
+    /// The hosts that requests may name beside loopback; `None` allows all.
+    pub allowed_hosts: Option<Vec<String>>,
     /// What it shows, and whom it trusts; `None` for plaintext.
     pub files: Option<Files>,
     /// What serves the fault routes; `None` outside the demo.
@@ -107,7 +112,17 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let admin = args.admin.clone().or_else(|| spec.and_then(|spec| spec.admin.clone()));
     let (listeners, trace) = (GatewaySpec { grpc, http, admin }, settings.trace.clone());
     let sockets = Sockets::default();
-    let plan = Plan { topology, listeners, trace, sockets, authentication, files, faults: None };
+    let allowed_hosts = args.allowed_hosts.clone();
+    let plan = Plan {
+        topology,
+        listeners,
+        trace,
+        sockets,
+        authentication,
+        allowed_hosts,
+        files,
+        faults: None,
+    };
     serve(plan, Supervisor::of_environment(), Box::pin(app::signals::asked_to_stop()))
 }
 
@@ -141,7 +156,9 @@ async fn serve_until(
     supervisor: Supervisor,
     mut asked: StopSignal<'_>,
 ) -> Result<(), Failure> {
-    let Plan { topology, listeners, trace, sockets, authentication, files, faults } = plan;
+    let Plan { topology, listeners, trace, sockets, authentication, allowed_hosts, files, faults } =
+        plan;
+    let hosts = hosts(allowed_hosts.as_deref(), &authentication)?;
     // The first look begins to listen: who is told that the door is open may ask to close it at once.
     if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
         return asked;
@@ -178,10 +195,7 @@ async fn serve_until(
             .with_tls(identity, topology.tls.callers())
             .map_err(|why| Failure::config(why.to_string()))?,
     };
-    let gateway = match web {
-        None => gateway,
-        Some(listener) => gateway.with_http(listener),
-    };
+    let gateway = web.into_iter().fold(gateway.with_allowed_hosts(hosts), Gateway::with_http);
     let gateway = with_cluster(gateway, &topology);
     let gateway = faults.into_iter().fold(gateway, Gateway::with_faults);
     let (pulse, asked_how) = LivenessProbe::new();
@@ -219,6 +233,23 @@ fn with_cluster(gateway: Gateway, topology: &Topology) -> Gateway {
         settings: topology.fixed_settings(),
         accepted: topology.accepted_changes(),
     })
+}
+
+fn hosts(
+    names: Option<&[String]>,
+    authentication: &Authentication,
+) -> Result<AllowedHosts, Failure> {
+    if let Some(names) = names {
+        return AllowedHosts::only(names)
+            .map_err(|why| Failure::usage(format!("--allowed-hosts: {why}")));
+    }
+    if !matches!(authentication, Authentication::Keys(_)) {
+        tracing::warn!(
+            "without API keys, any web page whose browser reaches this gateway can move money; \
+             pass --allowed-hosts localhost, or --keys FILE"
+        );
+    }
+    Ok(AllowedHosts::default())
 }
 
 /// Whether only this machine reaches a listener.

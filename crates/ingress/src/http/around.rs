@@ -4,12 +4,14 @@ use actix_web::Error;
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::Method;
-use actix_web::http::header::{HeaderMap, HeaderName, HeaderValue};
+use actix_web::http::header::{HOST, HeaderMap, HeaderName, HeaderValue, ORIGIN};
 use actix_web::middleware::Next;
+use actix_web::web::Data;
 use uuid::Uuid;
 
 use super::problem::{About, Problem};
 use super::trace;
+use crate::dispatch::Services;
 
 /// The name of a call, in and out.
 pub(super) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -29,7 +31,10 @@ pub(super) async fn around(
         request.head_mut().method = Method::GET;
     }
 
-    let mut answered = next.call(request).await?;
+    let mut answered = match check_hosts(&request) {
+        Ok(()) => next.call(request).await?,
+        Err(problem) => request.error_response(problem),
+    };
     let trace = trace::of(answered.request());
     let problem = answered.response().error().and_then(|why| why.as_error::<Problem>()).cloned();
     if let Some(problem) = problem {
@@ -45,6 +50,12 @@ pub(super) async fn around(
         trace::end(&trace, &mut answered);
     }
     Ok(answered)
+}
+
+fn check_hosts(request: &ServiceRequest) -> Result<(), Problem> {
+    let services = request.app_data::<Data<Services>>().expect("the application has services");
+    let header = |name| request.headers().get(name).map(HeaderValue::as_bytes);
+    Ok(services.hosts.check(header(HOST), header(ORIGIN))?)
 }
 
 /// The caller's name for the call if it is a plain one, else a new one.

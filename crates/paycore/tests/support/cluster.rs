@@ -43,7 +43,7 @@ pub(crate) struct Cluster {
     pub(super) environment: Vec<(String, String)>,
     /// The shared cluster whose processes this one uses.
     pub(super) host: Option<Arc<Cluster>>,
-    pub(super) runtime: tokio::runtime::Runtime,
+    pub(crate) runtime: tokio::runtime::Runtime,
 }
 
 impl Cluster {

@@ -1,5 +1,6 @@
 //! The binary from outside: real processes, real disks, the command line and the public APIs.
 
+mod allowed_hosts;
 mod annotations;
 mod architecture;
 mod audit;

@@ -113,6 +113,12 @@ pub enum Forbidden {
     /// Use a key of scope `admin`.
     #[error("this call requires an API key of scope `admin`")]
     Operators,
+    /// Call the gateway by an allowed name.
+    #[error("the `Host` header is not allowed; use localhost, or add the host to --allowed-hosts")]
+    Host,
+    /// Serve the page from an allowed host.
+    #[error("the `Origin` header is not allowed; add the page's host to --allowed-hosts")]
+    Origin,
 }
 
 impl Refusal {
