@@ -13,6 +13,7 @@ pub mod logging;
 pub mod options;
 pub mod outbound;
 pub mod output;
+pub mod private_files;
 pub mod receivers;
 pub mod replace_file;
 pub mod settings_file;

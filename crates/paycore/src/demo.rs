@@ -125,6 +125,7 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         log.level = "warn,openraft=error".to_owned();
     }
     app::logging::begin(&log)?;
+    app::private_files::restrict_new();
     let temporary =
         tempfile::tempdir().map_err(|why| Failure::io("a temporary directory", &why))?;
     let data = args.data.clone().unwrap_or_else(|| temporary.path().to_owned());

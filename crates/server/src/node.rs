@@ -91,6 +91,8 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         .or(settings.node.id)
         .ok_or_else(|| Failure::usage("the node id is missing; pass --id N or set node.id"))?;
     let data = args.data.clone().unwrap_or_else(|| settings.node.data_dir.clone());
+    app::private_files::restrict_new();
+    app::private_files::restrict_existing(&data);
     let admin = args.admin.clone();
     let admin = admin.or_else(|| topology.node(id).and_then(|node| node.admin.clone()));
     let ports = Ports { admin, trace: settings.trace.clone(), ..Ports::default() };

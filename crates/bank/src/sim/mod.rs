@@ -77,6 +77,7 @@ impl Args {
 /// Runs the bank until it is asked to stop.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     app::logging::begin(&around.settings.log)?;
+    app::private_files::restrict_new();
     let secret = Secret::read(&args.secret)?;
     let tls = args.tls.acceptor().map_err(|why| Failure::config(format!("{why:#}")))?;
     let notifier = args.notify_ca.as_deref().map(Notifier::trusting).transpose()?;

@@ -381,6 +381,7 @@ fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
         Command::CheckBackup { dir } => offline::check(dir, invocation),
         Command::Restore { dir, topology, node, data, birth } => {
             let topology = load(topology.as_ref(), invocation)?;
+            app::private_files::restrict_new();
             let order = offline::RestoreRequest { dir, node: *node, data, birth: *birth };
             offline::restore(&order, &topology, invocation)
         }

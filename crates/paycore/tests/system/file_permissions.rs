@@ -1,4 +1,4 @@
-//! A command that replaces a file keeps its owner, group and mode.
+//! Ledger data is private to its user. A command that replaces a file keeps its owner, group and mode.
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
@@ -54,4 +54,35 @@ fn a_replaced_file_keeps_its_mode() {
 #[ignore = "needs root; run by `make ignored`"]
 fn a_file_that_root_replaces_keeps_its_owner() {
     rewrite_files(Some(10_001));
+}
+
+fn assert_private(path: &Path) {
+    assert_eq!(permissions(path).2 & 0o077, 0, "{}", path.display());
+    for entry in path.read_dir().into_iter().flatten() {
+        assert_private(&entry.unwrap().path());
+    }
+}
+
+#[test]
+fn data_backups_and_restored_data_are_private() {
+    let mut cluster = Cluster::builder().start();
+    cluster.leader();
+    cluster.json("account open --currency CNY --opening 1.00");
+    let topology = cluster.topology().display().to_string();
+    for command in ["backup saved", "restore saved --node 1 --data restored"] {
+        let (code, _, error) = cluster.run(&format!("cluster {command} --topology {topology}"));
+        assert_eq!(code, 0, "{error}");
+    }
+    cluster.stop_node(1);
+    let home = cluster.home.path();
+    for path in [cluster.data(1), home.join("saved"), home.join("restored")] {
+        assert_private(&path);
+    }
+
+    // As the released versions left it.
+    let log = cluster.data(1).join("log");
+    fs::set_permissions(&log, Permissions::from_mode(0o755)).unwrap();
+    cluster.start_node(1);
+    cluster.leader();
+    assert_eq!(permissions(&log).2, 0o750);
 }

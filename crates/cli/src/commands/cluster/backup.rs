@@ -57,6 +57,7 @@ impl Show for Made {
 impl Operator {
     /// Makes a backup in a folder.
     pub(super) async fn backup(&self, dir: &Path, cluster: &str) -> Result<(), Failure> {
+        app::private_files::restrict_new();
         let began = Instant::now();
         let mut attempt = 1_u32;
         let manifest = loop {
