@@ -99,8 +99,15 @@ impl Api {
         if self.reads.needs_fitting(&intent.request) {
             intent = Box::pin(self.fitted(intent, caller.deadline)).await?;
         }
+        let order = match intent.request.command.bare() {
+            Command::Act { order, .. } => Some(*order),
+            _ => None,
+        };
         let finished = self.router.send(caller, std::iter::once(Ok::<_, Refusal>(intent)));
-        finished.await.map_err(|_| unknown())?.posted()
+        finished.await.map_err(|_| unknown())?.posted().map_err(|why| match order {
+            Some(order) => status::naming(order, why),
+            None => why,
+        })
     }
 
     /// A request in the form that the cluster's level takes.

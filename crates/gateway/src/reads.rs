@@ -317,7 +317,7 @@ impl Reads {
                 let order = read(ledger::codec::get_hot(&bytes).ok())?;
                 Ok(((order, now, convert::position(reply.index, now)), annotation))
             }
-            None => Err(status::rejection(&Rejection::OrderNotFound, false)),
+            None => Err(status::naming(id, status::rejection(&Rejection::OrderNotFound, false))),
             Some(_) => read(None),
         }
     }

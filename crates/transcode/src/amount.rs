@@ -29,7 +29,7 @@ impl SentAmount {
         let (field, why) = if self.has_both {
             ("", "cannot be combined with `units_minor`; send only one".to_owned())
         } else if !u64::try_from(*units_minor).is_ok_and(is_valid) {
-            ("/amount", invalid::number(units_minor, "1 to 10^15 minor units"))
+            ("/amount", invalid::required_number(units_minor, "1 to 10^15 minor units"))
         } else if currency_code != currency && !currency.is_empty() {
             let cause = format!("differs from {:?}", invalid::excerpt(currency));
             let expected = "the currency of the request, or of the resource that it names";

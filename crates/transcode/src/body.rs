@@ -116,7 +116,7 @@ fn fill_absent(message: &mut DynamicMessage, field: &Field) -> Result<(), String
     }
     match field.rule.if_absent.as_str() {
         "" => Ok(()),
-        default => field.set(message, text::parse(&field.form, default)?),
+        default => field.set(message, text::parse(field, default)?),
     }
 }
 
@@ -215,7 +215,7 @@ impl<'de> DeserializeSeed<'de> for Single<'_> {
             Form::Duration => u64::deserialize(from).map(text::milliseconds),
             Form::Text if field.rule.sensitive => strict::quiet(from).map(Value::String),
             Form::Text | Form::Bytes | Form::Time | Form::Enum(..) => {
-                text::parse(&field.form, &String::deserialize(from)?).map_err(Error::custom)
+                text::parse(field, &String::deserialize(from)?).map_err(Error::custom)
             }
             Form::Object(message) => {
                 let allowed: Vec<_> = fields(message).iter().collect();

@@ -89,8 +89,8 @@ impl Parameter {
         let Field { descriptor, form, .. } = self.field;
         let value = match (form, sent) {
             (Form::Enum(..), "") => return Ok(()),
-            (Form::Time, _) => text::parse(form, &rfc3339::restore_plus(sent))?,
-            _ => text::parse(form, sent)?,
+            (Form::Time, _) => text::parse(self.field, &rfc3339::restore_plus(sent))?,
+            _ => text::parse(self.field, sent)?,
         };
         for parent in &self.parents {
             let nested = message.get_field_mut(&parent.descriptor).as_message_mut();

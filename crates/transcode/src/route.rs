@@ -155,7 +155,7 @@ impl Route {
         for (segment, value) in self.template.segments.iter().zip(path) {
             let start = message.get_field(&segment.field.descriptor);
             let whole = [start.as_str().unwrap_or_default(), &segment.prefix, value].concat();
-            text::parse(&segment.field.form, &whole)
+            text::parse(segment.field, &whole)
                 .and_then(|value| segment.field.set(&mut message, value))
                 .map_err(|why| Refusal::field(marked(&segment.name), why))?;
         }

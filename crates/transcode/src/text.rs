@@ -6,15 +6,15 @@ use prost_reflect::Value;
 use wire::convert::invalid;
 
 use crate::descriptors::to_dynamic;
-use crate::field::Form;
+use crate::field::{Field, Form};
 use crate::rfc3339;
 
 /// The value, or what is wrong with the text.
-pub(crate) fn parse(form: &Form, text: &str) -> Result<Value, String> {
+pub(crate) fn parse(field: &Field, text: &str) -> Result<Value, String> {
     let wrong =
         |cause: &str, expected: &str| invalid::text(text, &format!("is not {cause}"), expected);
     let integer = |kind: &str| wrong(&format!("{kind} integer"), "a number such as 100");
-    match form {
+    match &field.form {
         Form::Text => Ok(Value::String(text.to_owned())),
         Form::Bool => {
             text.parse().map(Value::Bool).map_err(|_| wrong("a boolean", "true or false"))
@@ -32,7 +32,11 @@ pub(crate) fn parse(form: &Form, text: &str) -> Result<Value, String> {
         Form::Enum(_, values) => {
             let found = values.iter().find(|(_, name)| name.eq_ignore_ascii_case(text));
             found.map(|(number, _)| Value::EnumNumber(*number)).ok_or_else(|| {
-                let names = values.iter().map(|(_, name)| name.as_str());
+                let allowed = &field.rule.allowed;
+                let names = values.iter().map(|(_, name)| name);
+                let names = names
+                    .filter(|name| allowed.is_empty() || allowed.contains(name))
+                    .map(String::as_str);
                 let names: Vec<_> = names.filter(|name| *name != "unspecified").collect();
                 wrong("a known value", &format!("one of {}", names.join(", ")))
             })

@@ -21,8 +21,11 @@ use crate::proto::cluster::Leader;
 use crate::reply;
 
 mod shorten;
+mod subject;
 #[cfg(test)]
 mod tests;
+
+pub use subject::naming;
 
 /// The domain of our codes.
 pub const DOMAIN: &str = "paycore";

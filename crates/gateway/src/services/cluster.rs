@@ -127,7 +127,10 @@ impl ClusterApi {
         if self.nodes.ids().contains(&node) {
             return Ok(());
         }
-        Err(refused(Refusal::field("node_id", invalid::number(node, "a node of this cluster"))))
+        Err(refused(Refusal::field(
+            "node_id",
+            invalid::required_number(node, "a node of this cluster"),
+        )))
     }
 
     fn client(&self, node: u64) -> Result<ClusterClient<Channel>, Status> {

@@ -64,7 +64,7 @@ impl Faults for FaultsApi {
     ) -> Result<Response<v1::FaultStatus>, Status> {
         let (injector, asked) = (self.injector(&call)?, call.get_ref());
         if injector.status().nodes.iter().all(|node| node.node_id != asked.node_id) {
-            let why = invalid::number(asked.node_id, "a node of this cluster");
+            let why = invalid::required_number(asked.node_id, "a node of this cluster");
             return Err(refused(Refusal::field("node_id", why)));
         }
         if asked.condition() == v1::NodeCondition::Unspecified {

@@ -180,7 +180,7 @@ generate::rejections! {
         },
         #[code("ORDER_NOT_FOUND", 31, NOT_FOUND)]
         #[error("no such order")]
-        #[action("Check the order's id, or the account and product of the credit line. It may belong to another tenant, or may never have been paid.")]
+        #[action("Check the id, or create the object that the message names. It may belong to another tenant, or may never have been paid.")]
         OrderNotFound,
         #[code("ORDER_EXISTS", 32, PRECONDITION)]
         #[error("the order exists already")]
@@ -203,7 +203,7 @@ generate::rejections! {
         #[action("Do not retry. Only the receivers chosen by the sender can claim a share.")]
         EnvelopeForOthers,
         #[code("ENVELOPE_INDIVISIBLE", 37, PRECONDITION)]
-        #[error("the total cannot be divided into so many shares")]
+        #[error("each share must be 1 to 20000 minor units (200.00 CNY), and the shares must add up to the total")]
         #[action("Change the total or the number of shares. Each share must be 1 to 20,000 minor units (0.01 to 200.00 CNY).")]
         EnvelopeIndivisible,
         #[code("OFFER_ENDED", 38, PRECONDITION)]

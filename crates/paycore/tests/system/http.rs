@@ -8,6 +8,7 @@
 )]
 
 mod amounts;
+mod causes;
 mod created;
 mod generators;
 
@@ -67,7 +68,7 @@ impl Demo {
         let mut stream = TcpStream::connect(&self.cluster.http).unwrap();
         write!(
             stream,
-            "{method} {path} HTTP/1.1\r\nHost: demo\r\nConnection: close\r\nIdempotency-Key: {key}\r\n\
+            "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nIdempotency-Key: {key}\r\n\
              Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
             body.len()
         )

@@ -269,7 +269,7 @@ impl ToIntent for v1::SetAutopayRequest {
 fn read_schedule(fields: &mut Fields<'_>, asked: &v1::SetAutopayRequest) -> Option<Schedule> {
     let within = |fields: &mut Fields<'_>, (field, said): (&'static str, u32), (least, most)| {
         if !(least..=most).contains(&said) {
-            fields.wrong(field, invalid::number(said, format_args!("{least} to {most}")));
+            fields.wrong(field, invalid::required_number(said, format_args!("{least} to {most}")));
         }
         u16::try_from(said).ok().filter(|_| (least..=most).contains(&said))
     };
@@ -323,7 +323,7 @@ impl ToIntent for v1::SetCustomerLevelRequest {
             let level = u8::try_from(self.level).ok();
             let level = level.filter(|level| (1..=DAY_MAX.len()).contains(&usize::from(*level)));
             if level.is_none() {
-                fields.wrong("level", invalid::number(self.level, "1 to 5"));
+                fields.wrong("level", invalid::required_number(self.level, "1 to 5"));
             }
             level.map(Action::Trust)
         })

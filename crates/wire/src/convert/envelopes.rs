@@ -112,7 +112,7 @@ fn read_count(
         }
     };
     u16::try_from(count).ok().filter(|_| (1..=SHARES_MAX).contains(&count)).or_else(|| {
-        fields.wrong("share_count", invalid::number(count, "1 to 100"));
+        fields.wrong("share_count", invalid::required_number(count, "1 to 100"));
         None
     })
 }

@@ -156,7 +156,7 @@ impl<'a> Fields<'a> {
     ) -> Option<Amount> {
         let minor = u64::try_from(units_minor).ok();
         minor.and_then(|minor| Amount::from_minor(minor).ok()).or_else(|| {
-            self.wrong(field, invalid::number(units_minor, AMOUNT));
+            self.wrong(field, invalid::required_number(units_minor, AMOUNT));
             None
         })
     }

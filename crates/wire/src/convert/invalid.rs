@@ -38,12 +38,21 @@ pub fn number(value: impl Display, expected: impl Display) -> String {
     format!("{value} is out of range; use {expected}")
 }
 
+/// The same for a number that must be sent. Protobuf reads a missing one as 0.
+#[must_use]
+pub fn required_number(value: impl Display, expected: impl Display) -> String {
+    match value.to_string().as_str() {
+        "0" => format!("missing or 0; use {expected}"),
+        value => number(value, expected),
+    }
+}
+
 /// Describes an enum field that is unset or has a value that the request does not allow.
 #[must_use]
 pub fn choice(value: i32, expected: &str) -> String {
     match value {
         0 => format!("missing; use {expected}"),
-        _ => format!("enum value {value} is not allowed; use {expected}"),
+        _ => format!("this value is not allowed here; use {expected}"),
     }
 }
 

@@ -20,7 +20,7 @@ fn check(demo: &Demo, path: &str, body: &Value, at: &str) {
             r#""USD" differs from "CNY""#,
         ),
         (json!({ "amount": { "amount": 100 } }), "/amount/currency", "missing"),
-        (json!({ "amount": cny(0) }), "/amount/amount", "0 is out of range"),
+        (json!({ "amount": cny(0) }), "/amount/amount", "missing or 0"),
         (json!({ "amount": cny(100), "units_minor": 100 }), "/amount", "send only one"),
     ] {
         let (status, problem) = demo.send("POST", &format!("/v1/{path}"), path, &with(fields));

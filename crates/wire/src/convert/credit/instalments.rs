@@ -24,7 +24,7 @@ pub(super) fn required(
     let terms = terms.unwrap_or_default();
     let periods = u16::try_from(terms.periods).ok().filter(|it| (1..=PERIODS_MAX).contains(it));
     if periods.is_none() {
-        let why = invalid::number(terms.periods, format_args!("1 to {PERIODS_MAX}"));
+        let why = invalid::required_number(terms.periods, format_args!("1 to {PERIODS_MAX}"));
         fields.wrong("instalments.periods", why);
     }
     Some(Instalments { pricing: pricing(fields, terms)?, periods: periods? })

@@ -182,8 +182,10 @@ fn number(
     range: RangeInclusive<u32>,
 ) -> u32 {
     if !range.contains(&value) {
-        fields
-            .wrong(field, invalid::number(value, format!("{} to {}", range.start(), range.end())));
+        fields.wrong(
+            field,
+            invalid::required_number(value, format!("{} to {}", range.start(), range.end())),
+        );
     }
     value
 }
