@@ -195,9 +195,10 @@ impl Part {
                 let minor = Some(amounts.fold(0, u64::saturating_add));
                 Some(Self { by: "autopay", payer, payees, minor, currency: Some(plan.currency) })
             }
-            customer::Action::Service(customer::ServiceAction::Authorize { service, .. }) => {
-                Some(Self::of_service(payer, service))
-            }
+            customer::Action::Service(
+                customer::ServiceAction::Authorize { service, .. }
+                | customer::ServiceAction::AuthorizeWithin { service, .. },
+            ) => Some(Self::of_service(payer, service)),
             customer::Action::Bind(_)
             | customer::Action::Card(_)
             | customer::Action::Label { .. }

@@ -6,7 +6,7 @@
 use bincode::Decode;
 #[cfg(next_level)]
 use ledger::directory::LEVEL_NEXT;
-use ledger::directory::{LEVEL_2, LEVEL_FIRST};
+use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST};
 use ledger::{Input, codec};
 
 use crate::appended::Appended;
@@ -151,7 +151,36 @@ impl Leveled for customer::Action {
             | Self::Remind(..)
             | Self::IdentifyAs(..)
             | Self::Repay(..) => LEVEL_FIRST,
-            Self::Card(..) | Self::Service(_) | Self::Wallet(_) => LEVEL_2,
+            Self::Card(..) => LEVEL_2,
+            Self::Service(action) => action.level(),
+            Self::Wallet(action) => action.level(),
+        }
+    }
+}
+
+impl Leveled for customer::ServiceAction {
+    fn level(&self) -> u32 {
+        match self {
+            Self::Authorize { .. } | Self::Prefer(_) => LEVEL_2,
+            Self::AuthorizeWithin { .. } => LEVEL_3,
+        }
+    }
+}
+
+impl Leveled for customer::wallet::WalletAction {
+    fn level(&self) -> u32 {
+        use customer::wallet::Scope;
+        match self {
+            Self::Protect | Self::Unprotect(_) | Self::Revoke(_) => LEVEL_2,
+            Self::Authorize { payments, .. } => {
+                let names_credit = payments.iter().any(|(payee, _)| payee.credit().is_some());
+                if names_credit { LEVEL_3 } else { LEVEL_2 }
+            }
+            Self::AuthorizeStanding { terms, .. } => match terms.scope {
+                Scope::PaymentCode | Scope::Account(_) => LEVEL_2,
+                Scope::CreditCode(_) => LEVEL_3,
+            },
+            Self::Consent(..) => LEVEL_3,
         }
     }
 }

@@ -90,7 +90,11 @@ fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Jud
     | Action::Card(CardAction::SetPlan(NewPlan { card, .. })) = action
     {
         Judged::Autopay(card)
-    } else if let Action::Service(customer::ServiceAction::Authorize { service, .. }) = action {
+    } else if let Action::Service(
+        customer::ServiceAction::Authorize { service, .. }
+        | customer::ServiceAction::AuthorizeWithin { service, .. },
+    ) = action
+    {
         Judged::Order(service)
     } else {
         return None;

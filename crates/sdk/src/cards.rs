@@ -81,6 +81,7 @@ impl CardRequest {
             name: card_name(account, card),
             entries: entries.collect(),
             from_card: from.map(|from| card_name(account, from)).unwrap_or_default(),
+            password: String::new(),
         }))
     }
 
@@ -271,7 +272,10 @@ impl Client {
                 match message {
                     Message::Verify(message) => cards.verify_card(timed(message, left)).await,
                     Message::Confirm(message) => cards.confirm_card(timed(message, left)).await,
-                    Message::Plan(message) => cards.set_repayment_plan(timed(message, left)).await,
+                    Message::Plan(mut message) => {
+                        message.password = self.password.reveal();
+                        cards.set_repayment_plan(timed(message, left)).await
+                    }
                     Message::Cancel(message) => {
                         cards.cancel_repayment_plan(timed(message, left)).await
                     }

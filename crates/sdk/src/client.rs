@@ -26,6 +26,7 @@ use wire::status;
 
 use crate::credentials::{Credentials, PaymentsApi, Transport};
 use crate::error::Error;
+use crate::passwords::PaymentPassword;
 use crate::posted::Posted;
 use crate::request::Request;
 use crate::retry::Attempts;
@@ -50,6 +51,7 @@ pub struct Client {
     credentials: Credentials,
     inner: PaymentsApi,
     timeout: Duration,
+    pub(crate) password: PaymentPassword,
 }
 
 impl Client {
@@ -97,7 +99,13 @@ impl Client {
     pub fn over(channel: Channel) -> Self {
         let credentials = Credentials::default();
         let inner = credentials.over(channel.clone());
-        Self { channel, credentials, inner, timeout: DEADLINE_DEFAULT }
+        Self {
+            channel,
+            credentials,
+            inner,
+            timeout: DEADLINE_DEFAULT,
+            password: PaymentPassword::default(),
+        }
     }
 
     /// Sends this API key (`pk_…`) with every call.

@@ -56,7 +56,9 @@ impl Client {
             };
             match request.clone() {
                 ClosureRequest::SweepToCard(..) | ClosureRequest::SweepToUnclaimed => {
-                    let message = v1::SweepWalletRequest { idempotency_key, account, card, amount };
+                    let password = self.password.reveal();
+                    let message =
+                        v1::SweepWalletRequest { idempotency_key, account, card, amount, password };
                     service.sweep_wallet(timed(message, left)).await
                 }
                 ClosureRequest::Claim(..) => {

@@ -156,6 +156,7 @@ impl CustomerRequest {
             part: part.into(),
             units_minor,
             or_card: or_card.map(|card| card_name(account, card)).unwrap_or_default(),
+            password: String::new(),
         }))
     }
 
@@ -458,7 +459,10 @@ impl Client {
                     }
                     Wanted::Label(message) => api.label_card(timed(message, left)).await,
                     Wanted::Unbind(message) => api.unbind_card(timed(message, left)).await,
-                    Wanted::Autopay(message) => api.set_autopay(timed(message, left)).await,
+                    Wanted::Autopay(mut message) => {
+                        message.password = self.password.reveal();
+                        api.set_autopay(timed(message, left)).await
+                    }
                     Wanted::Remind(message) => api.set_card_reminder(timed(message, left)).await,
                     Wanted::Stop(message) => api.stop_autopay(timed(message, left)).await,
                     Wanted::Level(message) => api.set_customer_level(timed(message, left)).await,

@@ -122,7 +122,7 @@ pub use repayments::{
     NewRepayment, Repayment, RepaymentKind, RepaymentPage, RepaymentStage, RepaymentState,
 };
 pub use request::Request;
-pub use security::{PasswordStatus, RiskDecision, SecurityStatus};
+pub use security::{CreditAutopayStatus, PasswordStatus, RiskDecision, SecurityStatus};
 pub use session::{Pending, Session};
 pub use suspense::SuspenseCase;
 pub use tls::Tls;

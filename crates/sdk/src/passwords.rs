@@ -73,7 +73,33 @@ impl PasswordRequest {
     }
 }
 
+/// The password that a client sends as consent. Empty if it has none.
+#[derive(Clone, Default)]
+pub(crate) struct PaymentPassword(String);
+
+impl PaymentPassword {
+    pub(crate) fn reveal(&self) -> String {
+        self.0.clone()
+    }
+}
+
+impl fmt::Debug for PaymentPassword {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("PaymentPassword(…)")
+    }
+}
+
 impl Client {
+    /// A client that sends a customer's payment password as consent to an autopay, a repayment plan, a conversion to
+    /// instalments, the closing of a credit line or a sweep. Use it for that one call. A batch carries no password, and
+    /// the requests of service orders have a field for it.
+    #[must_use]
+    pub fn with_payment_password(&self, password: &str) -> Self {
+        let mut client = self.clone();
+        client.password = PaymentPassword(password.to_owned());
+        client
+    }
+
     /// Sets or checks a payment password. Retries like [`Client::send`].
     ///
     /// # Errors

@@ -4,7 +4,7 @@ use ledger::AccountId;
 use wire::convert::account_name;
 use wire::proto::v1::GetSecurityStatusRequest;
 use wire::proto::v1::security_client::SecurityClient;
-pub use wire::proto::v1::{PasswordStatus, RiskDecision, SecurityStatus};
+pub use wire::proto::v1::{CreditAutopayStatus, PasswordStatus, RiskDecision, SecurityStatus};
 
 use crate::client::Client;
 use crate::error::Error;

@@ -36,3 +36,13 @@ pub(super) fn money(money: Option<&v1::Money>) -> String {
     };
     money.and_then(read).map(|amount| amount.to_string()).unwrap_or_default()
 }
+
+/// The daily total and the expiry of a service authorization in force, to append to its line.
+pub(super) fn service_bounds(found: &v1::ServiceAuthorization) -> String {
+    let left = money(found.day_left.as_ref());
+    let day =
+        found.day_max.iter().map(|max| format!(" · {left} of {} left today", money(Some(max))));
+    let until =
+        found.expire_time.iter().map(|at| format!(" · until {}", super::tables::when(Some(at))));
+    day.chain(until).filter(|_| found.authorized).collect()
+}

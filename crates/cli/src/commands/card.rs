@@ -15,6 +15,7 @@ use ledger::Currency;
 use self::show::{BillView, CustomerView};
 use super::balance::freshness;
 use super::context::{CliContext, read_money};
+use super::password::Password;
 use super::views::Done;
 use app::Invocation;
 use app::exit::Failure;
@@ -189,6 +190,8 @@ struct Autopay {
     /// Fallback card to pay from if the account cannot, at the fee in force that day
     #[arg(long, value_name = "CARD")]
     or_card: Option<String>,
+    #[command(flatten)]
+    password: Password,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -411,8 +414,12 @@ fn autopay(args: &Autopay, context: &CliContext<'_>) -> Result<(), Failure> {
         None => None,
     };
     let schedule = Schedule { day: args.day.into(), hour, minute, part, or_card };
-    let set = |card| CustomerRequest::autopay(card, schedule);
-    change("scheduled", (&args.account, &args.card), set, (&args.key, context))
+    let card = plan::resolve(&args.account, &args.card, context)?;
+    let (request, password) =
+        (CustomerRequest::autopay(card, schedule), args.password.read(context)?);
+    finish(("scheduled", None), &args.key, context, async |client, key| {
+        client.with_payment_password(&password).change_customer(&request.with_key(key)).await
+    })
 }
 
 fn move_money(
@@ -432,7 +439,10 @@ fn move_money(
     finish((what, Some(currency)), &args.key, context, send)
 }
 
-fn currency_of(context: &CliContext<'_>, account: AccountId) -> Result<Currency, Failure> {
+pub(super) fn currency_of(
+    context: &CliContext<'_>,
+    account: AccountId,
+) -> Result<Currency, Failure> {
     app::block_on(async {
         let client = context.connect().await?;
         Ok(client.account(account, Freshness::Linearizable).await?.currency)

@@ -10,6 +10,7 @@ use products::closure::IDLE_DAYS_DEFAULT;
 use serde::{Serialize, Serializer};
 
 use super::context::{CliContext, read_money};
+use super::password::Password;
 use super::views::{Amount, Done};
 
 /// Close a wallet that has a balance, or close one by force
@@ -25,7 +26,12 @@ enum Command {
     #[command(
         after_help = "Example:\n  paycore closure sweep acc_mei --card salary --amount 123.45 --currency CNY"
     )]
-    Sweep(Payout),
+    Sweep {
+        #[command(flatten)]
+        password: Password,
+        #[command(flatten)]
+        payout: Payout,
+    },
     /// Pay a closed wallet's unclaimed money to a card
     #[command(
         after_help = "Example:\n  paycore closure claim acc_mei --card salary --amount 123.45 --currency CNY"
@@ -123,7 +129,7 @@ impl Args {
 
     const fn target(&self) -> &Target {
         match &self.command {
-            Command::Sweep(Payout { change, .. })
+            Command::Sweep { payout: Payout { change, .. }, .. }
             | Command::Claim(Payout { change, .. })
             | Command::Dormancy { change, .. }
             | Command::Force(change)
@@ -141,17 +147,19 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let wallet = context.account(&args.target().account)?;
     let mut currency = None;
     let (done, change, request) = match &args.command {
-        Command::Sweep(payout) | Command::Claim(payout) => match payout.read(wallet, &context)? {
-            None => ("closed", &payout.change, ClosureRequest::SweepToUnclaimed),
-            Some((card, money)) => {
-                currency = Some(money.currency);
-                if matches!(args.command, Command::Sweep(_)) {
-                    ("closed", &payout.change, ClosureRequest::SweepToCard(card, money))
-                } else {
-                    ("claimed", &payout.change, ClosureRequest::Claim(card, money))
+        Command::Sweep { payout, .. } | Command::Claim(payout) => {
+            match payout.read(wallet, &context)? {
+                None => ("closed", &payout.change, ClosureRequest::SweepToUnclaimed),
+                Some((card, money)) => {
+                    currency = Some(money.currency);
+                    if matches!(args.command, Command::Sweep { .. }) {
+                        ("closed", &payout.change, ClosureRequest::SweepToCard(card, money))
+                    } else {
+                        ("claimed", &payout.change, ClosureRequest::Claim(card, money))
+                    }
                 }
             }
-        },
+        }
         Command::Dormancy { change, off: true, .. } => {
             ("stopped", change, ClosureRequest::SetDormancy(None))
         }
@@ -170,8 +178,14 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             });
         }
     };
+    let password = if let Command::Sweep { password, .. } = &args.command {
+        password.read(&context)?
+    } else {
+        String::new()
+    };
     app::block_on(async {
         let send = async |client: &Client, key: &str| {
+            let client = client.with_payment_password(&password);
             Box::pin(client.change_closure(wallet, &request, key)).await
         };
         let sent = context.send_new(currency, &change.key, send).await?;

@@ -2,7 +2,7 @@
 
 mod change;
 mod export;
-mod flags;
+pub(super) mod flags;
 mod quote;
 mod read;
 mod schedule;

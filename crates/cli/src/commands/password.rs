@@ -55,6 +55,21 @@ struct One {
     reach: Connection,
 }
 
+// The flag by which a command carries the customer's consent.
+#[derive(Debug, clap::Args)]
+pub(super) struct Password {
+    /// Read the customer's payment password from standard input
+    #[arg(long = "password", help_heading = None)]
+    is_given: bool,
+}
+
+impl Password {
+    /// Empty without the flag.
+    pub(super) fn read(&self, context: &CliContext<'_>) -> Result<String, Failure> {
+        if self.is_given { context.read_secret("the password") } else { Ok(String::new()) }
+    }
+}
+
 impl Args {
     /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {

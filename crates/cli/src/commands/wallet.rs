@@ -70,6 +70,9 @@ struct Allow {
     /// Cover transfers and holds to this account
     #[arg(long, value_name = "PAYEE")]
     to: Option<String>,
+    /// Cover the payment codes of this credit product instead of the wallet's own
+    #[arg(long, value_name = "PRODUCT", conflicts_with = "to")]
+    credit: Option<String>,
     /// Largest single payment
     #[arg(long, value_name = "AMOUNT")]
     each: String,
@@ -212,6 +215,9 @@ fn allow(args: &Allow, context: &CliContext<'_>) -> Result<(), Failure> {
     let mut new = NewStandingAuthorization::new(payer, &password, each, daily.amount)
         .expiring_in(args.lasts)
         .with_key(&key);
+    if let Some(product) = &args.credit {
+        new = new.on_credit(&client::credit::LineId::new(payer, product));
+    }
     if let Some(payee) = payee {
         new = new.for_payee(payee);
     }

@@ -1,7 +1,7 @@
 //! A page of a list, from the leaders of all shards that can have rows.
 
-use ledger::codec;
 use ledger::lists::{Slice, Window};
+use ledger::{AccountId, codec};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::TenantContext;
@@ -18,9 +18,20 @@ impl Reads {
         request: &R,
         deadline: Instant,
     ) -> Result<Page<R::Row>, Status> {
+        self.list_beside(None, context, request, deadline).await
+    }
+
+    /// Like [`Self::list`]. With an account, only the rows on that account's shard are read.
+    pub(crate) async fn list_beside<R: ListRequest>(
+        &self,
+        account: Option<AccountId>,
+        context: TenantContext<'_>,
+        request: &R,
+        deadline: Instant,
+    ) -> Result<Page<R::Row>, Status> {
         let (list, query) = request.read(context).map_err(refused)?;
         let shards = self.router.shards();
-        let home = list.home().map(|id| shards.shard(id.slot()));
+        let home = account.or_else(|| list.home()).map(|id| shards.shard(id.slot()));
         let groups = home.map_or(0..shards.count(), |shard| shard..shard.saturating_add(1));
         let fetch = |shard, window| self.list_slice(shard, &list, window, deadline);
         Pager::new(query, groups, &list).map_err(refused)?.read(fetch).await

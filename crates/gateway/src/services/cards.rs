@@ -115,7 +115,8 @@ impl Cards for Api {
         &self,
         call: Request<v1::SetRepaymentPlanRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.one(call).await.map_err(no_such_card)
+        let asked = call.get_ref();
+        self.schedule_repayments(&call, &asked.name, &asked.password).await.map_err(no_such_card)
     }
 
     async fn cancel_repayment_plan(

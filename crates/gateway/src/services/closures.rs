@@ -13,6 +13,14 @@ impl Api {
         &self,
         call: Request<impl ClosureRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
+        self.change_closure_with_consent(call, "").await
+    }
+
+    async fn change_closure_with_consent(
+        &self,
+        call: Request<impl ClosureRequest>,
+        password: &str,
+    ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let mut call = call.into_inner().read(grant.context()).map_err(refused)?;
         let is_privileged = match &mut call.action {
@@ -31,7 +39,9 @@ impl Api {
             self.reads.account_by_id((tenant, account), (false, caller.deadline)).await?;
         self.send(call.make(wallet.currency), caller.deadline.into()).await?;
         let intent = if is_privileged { grant.attribute(call.act()) } else { call.act() };
-        self.carry_out(Ok(intent), caller).await.map(Response::new)
+        self.carry_out_with_consent(&grant, intent, account, password, caller)
+            .await
+            .map(Response::new)
     }
 }
 
@@ -41,7 +51,8 @@ impl Closures for Api {
         &self,
         call: Request<v1::SweepWalletRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.change_closure(call).await
+        let password = call.get_ref().password.clone();
+        self.change_closure_with_consent(call, &password).await
     }
 
     async fn claim_balance(

@@ -21,10 +21,23 @@ type Reply<T> = Result<Response<T>, Status>;
 impl Api {
     /// Carries out a request that starts an activity of the line or plan with this name.
     async fn start_activity(&self, call: &Request<impl ToIntent>, name: &str) -> Reply<v1::Posted> {
+        let (posted, line) = self.change_line(call, name, "").await?;
+        Ok(with_activity(posted, &line))
+    }
+
+    /// Carries out a request about the line or plan with this name. The password may be empty.
+    async fn change_line(
+        &self,
+        call: &Request<impl ToIntent>,
+        name: &str,
+        password: &str,
+    ) -> Result<(v1::Posted, LineId), Status> {
         let (grant, caller) = self.authorize_write(call)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
         let line = LineId::within(name, grant.context()).map_err(refused)?;
-        Ok(with_activity(self.carry_out(Ok(intent), caller).await?, &line))
+        let posted =
+            self.carry_out_with_consent(&grant, intent, line.account, password, caller).await?;
+        Ok((posted, line))
     }
 }
 
@@ -66,14 +79,18 @@ impl Credit for Api {
         &self,
         call: Request<v1::SetCreditAutopayRequest>,
     ) -> Reply<v1::Posted> {
-        self.one(call).await
+        let asked = call.get_ref();
+        let (posted, _) = self.change_line(&call, &asked.name, &asked.password).await?;
+        Ok(Response::new(posted))
     }
 
     async fn close_credit_line(
         &self,
         call: Request<v1::CloseCreditLineRequest>,
     ) -> Reply<v1::Posted> {
-        self.one(call).await
+        let asked = call.get_ref();
+        let (posted, _) = self.change_line(&call, &asked.name, &asked.password).await?;
+        Ok(Response::new(posted))
     }
 
     async fn pay_with_credit(&self, call: Request<v1::PayWithCreditRequest>) -> Reply<v1::Posted> {
@@ -108,7 +125,9 @@ impl Credit for Api {
     }
 
     async fn convert_credit(&self, call: Request<v1::ConvertCreditRequest>) -> Reply<v1::Posted> {
-        self.start_activity(&call, &call.get_ref().name).await
+        let asked = call.get_ref();
+        let (posted, line) = self.change_line(&call, &asked.name, &asked.password).await?;
+        Ok(with_activity(posted, &line))
     }
 
     async fn settle_credit_plan(

@@ -94,6 +94,21 @@ impl Api {
         self.carry_out(Ok(intent), caller).await
     }
 
+    /// Sets the autopay or the plan of the card with this name. The password may be empty.
+    pub(super) async fn schedule_repayments(
+        &self,
+        call: &Request<impl ToIntent>,
+        name: &str,
+        password: &str,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(call)?;
+        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        let (account, _) = named_card("name", name, grant.context()).map_err(refused)?;
+        self.carry_out_with_consent(&grant, intent, account, password, caller)
+            .await
+            .map(Response::new)
+    }
+
     /// Makes the record of an account's customer, if there is none yet.
     pub(crate) async fn make_customer(
         &self,
@@ -182,7 +197,8 @@ impl Customers for Api {
         &self,
         call: Request<v1::SetAutopayRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.one(call).await
+        let asked = call.get_ref();
+        self.schedule_repayments(&call, &asked.name, &asked.password).await
     }
 
     async fn stop_autopay(

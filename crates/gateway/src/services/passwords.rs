@@ -5,14 +5,17 @@ use std::sync::Arc;
 
 use access::MacKey;
 use argon2::{Algorithm, Argon2, Params, Version};
-use ledger::{AccountId, Rejection, TenantId};
+use ledger::{AccountId, Command, Rejection, TenantId};
+use products::customer::wallet::{RequestDigest, WalletAction};
 use products::customer::{Action, Proof};
 use runtime::{Instant, timeout_at};
 use tonic::Status;
 use wire::convert::{
-    NewPassword, Password, PasswordIntent, PasswordOwner, Refusal, new_password, shown_password,
+    Intent, NewPassword, Password, PasswordIntent, PasswordOwner, Refusal, account_name,
+    new_password, shown_password,
 };
 use wire::proto::v1;
+use wire::status::Said;
 use wire::{Failure, status};
 
 use crate::api::{Api, refused};
@@ -87,6 +90,10 @@ pub(crate) fn no_record_as(
     result
 }
 
+fn is_level_too_low(status: &Status) -> bool {
+    matches!(Said::read(status), Said::Coded { entry, .. } if entry.code == Failure::LevelTooLow.code())
+}
+
 impl Api {
     /// Sets a payment password. An operator needs not know the one so far.
     pub(crate) async fn set_password(
@@ -132,6 +139,56 @@ impl Api {
         self.passwords()?;
         let shown = shown_password(asked, grant.context()).map_err(refused)?;
         self.ask_with_password(shown, Action::Prove, caller).await
+    }
+
+    /// Carries out a request, after recording the owner's consent to it if there is a password.
+    pub(crate) async fn carry_out_with_consent(
+        &self,
+        grant: &Grant,
+        intent: Intent,
+        account: AccountId,
+        password: &str,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        if !password.is_empty() {
+            Box::pin(self.record_consent(grant, &intent, account, password, caller.deadline))
+                .await?;
+        }
+        self.carry_out(Ok(intent), caller).await
+    }
+
+    async fn record_consent(
+        &self,
+        grant: &Grant,
+        intent: &Intent,
+        account: AccountId,
+        password: &str,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let key = intent.request.scoped_key();
+        let Command::Act { order, action } = intent.request.command.bare() else { return Ok(()) };
+        // A retry replays, and would leave the consent unused.
+        if self.reads.is_known(&key, deadline).await? {
+            return Ok(());
+        }
+        let check = v1::CheckPasswordRequest {
+            // Two orders may use the same key, and each needs a consent of its own.
+            idempotency_key: format!("{:x}/{:x}", key.subject, key.key.to_u128()),
+            account: account_name(account),
+            password: password.to_owned(),
+        };
+        let (owner, password) = shown_password(&check, grant.context()).map_err(refused)?;
+        let proof = self.passwords()?.proof((owner.tenant, account), password, deadline).await;
+        let proof = proof.map_err(|failure| status::failure(failure, None))?;
+        let now = self.now(deadline).await?;
+        let consent =
+            Action::Wallet(WalletAction::Consent(proof, RequestDigest::new(*order, action)));
+        let mut result = self.ask_once(owner.asks(&consent, now), deadline.into()).await;
+        // The customer's shard decides which rule holds, whatever level this gateway has heard of.
+        if result.as_ref().is_err_and(is_level_too_low) {
+            result = self.ask_once(owner.asks(&Action::Prove(proof), now), deadline.into()).await;
+        }
+        no_record_as(Rejection::PasswordNotSet, result).map(drop)
     }
 
     /// Sends an action that carries the proof of a password.

@@ -1,12 +1,14 @@
-//! The `Security` service: three reads of the account's shard, whatever the length of its history.
+//! The `Security` service: a bounded number of reads of the account's shard, whatever the length of its history.
 
 use std::cmp::Reverse;
 
 use ledger::directory::LEVEL_2;
-use ledger::{Account, ChildScan, Direction, RiskRecord};
+use ledger::{Account, AccountId, ChildScan, Direction, RiskRecord};
 use products::customer::Body;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
+use wire::convert::TenantContext;
+use wire::lists::ListRequest;
 use wire::proto::v1;
 use wire::proto::v1::security_server::Security;
 use wire::{Failure, convert, status};
@@ -16,7 +18,50 @@ use crate::api::{Api, refused};
 /// Risk decisions in a status: one screen.
 const RISK_DECISIONS_MAX: u16 = 20;
 
+/// Pages of 100 that are searched for service authorizations, and for credit lines.
+const PAGES_MAX: usize = 10;
+
 impl Api {
+    /// The rows of a list on the account's shard, and whether there may be more.
+    async fn rows_beside<R: ListRequest + Send + Sync>(
+        &self,
+        account: AccountId,
+        context: TenantContext<'_>,
+        request: fn(String, Option<v1::ListQuery>) -> R,
+        deadline: Instant,
+    ) -> Result<(Vec<R::Row>, bool), Status> {
+        let (mut rows, mut page_token) = (Vec::new(), String::new());
+        for _ in 0..PAGES_MAX {
+            let query = v1::ListQuery { page_token, ..Default::default() };
+            let request = request(convert::account_name(account), Some(query));
+            let page = self.reads.list_beside(Some(account), context, &request, deadline).await?;
+            rows.extend(page.rows);
+            page_token = page.next_page_token;
+            if page_token.is_empty() {
+                return Ok((rows, false));
+            }
+        }
+        Ok((rows, true))
+    }
+
+    async fn credit_autopays(
+        &self,
+        account: AccountId,
+        context: TenantContext<'_>,
+        deadline: Instant,
+    ) -> Result<Vec<v1::CreditAutopayStatus>, Status> {
+        let request =
+            |account, query| v1::ListCreditLinesRequest { account, query, ..Default::default() };
+        let (mut lines, _) = self.rows_beside(account, context, request, deadline).await?;
+        lines.retain(|line| line.autopay() != v1::CreditAutopay::Off);
+        let status = |line: v1::CreditLine| v1::CreditAutopayStatus {
+            line: line.name,
+            autopay: line.autopay,
+            card: line.autopay_card,
+        };
+        Ok(lines.into_iter().map(status).collect())
+    }
+
     async fn risk_decisions(
         &self,
         account: &Account,
@@ -64,16 +109,24 @@ impl Security for Api {
         let v1::Customer { cards, card_verification, .. } = record
             .map(|record| convert::customer((record, now), position, (&self.banks, &directory)))
             .unwrap_or_default();
-        let password = record.and_then(|record| Body::of(record).password);
+        let body = record.map_or_else(|| Body::new(id), Body::of);
+        let request = |account, query| v1::ListServiceAuthorizationsRequest { query, account };
+        let (mut services, has_more) = self.rows_beside(id, context, request, deadline).await?;
+        // The list also has those in which the account is the merchant.
+        services.retain(|it| it.account == name && (it.authorized || !it.open_orders.is_empty()));
         Ok(Response::new(v1::SecurityStatus {
             account: name,
             currency_code: account.currency.code().to_owned(),
             freezes,
-            password: Some(convert::password_status(password, now)),
+            password: Some(convert::password_status(body.password, now)),
             protection: Some(convert::protection(&account, record, &directory, now)),
             cards,
             card_verification,
             risk_decisions: self.risk_decisions(&account, deadline).await?,
+            service_authorizations: services,
+            has_more_service_authorizations: has_more,
+            funding_order: convert::funding_order(&body).sources,
+            credit_autopays: self.credit_autopays(id, context, deadline).await?,
         }))
     }
 }

@@ -28,7 +28,12 @@ struct ServiceRecord {
 impl ServiceRecord {
     const fn known(&self) -> KnownService {
         let terms = &self.body.terms;
-        KnownService { id: self.order.id, merchant: terms.merchant, mode: terms.policy.mode }
+        KnownService {
+            id: self.order.id,
+            merchant: terms.merchant,
+            mode: terms.policy.mode,
+            currency: self.order.currency,
+        }
     }
 }
 
@@ -102,8 +107,9 @@ impl Api {
         let mut refusal = record.body.check(&record.order, &admit, record.now).err();
         if let (None, Some(customer)) = (refusal, customer) {
             let parties = authorization::Parties { customer, service, merchant };
-            let is_granted = self.authorization_record(grant, parties, caller).await?.is_granted();
-            refusal = (!is_granted).then_some(Rejection::ServiceNotAuthorized);
+            let authorization = self.authorization_record(grant, parties, caller).await?;
+            let now = self.now(caller.deadline).await?;
+            refusal = authorization.check_order(risk_fund.minor(), now).err();
         }
         match refusal {
             Some(why) if self.order_if_any(grant, order, caller).await?.is_none() => {
@@ -113,8 +119,7 @@ impl Api {
         }
     }
 
-    /// Sends a request that needs the customer's record, and the password if there is one. A retry
-    /// skips the password check, which nothing would use up.
+    /// Sends a request that needs the customer's record, and the password if there is one.
     async fn with_consent(
         &self,
         grant: &Grant,
@@ -122,16 +127,13 @@ impl Api {
         check: v1::CheckPasswordRequest,
         caller: Caller,
     ) -> Answer<v1::Posted> {
-        let key = intent.request.scoped_key();
+        let account = named_account("account", &check.account, grant.context()).map_err(refused)?;
         if check.password.is_empty() {
             self.make_customer(grant, (&check.idempotency_key, &check.account), &caller).await?;
-        } else if !self.reads.is_known(&key, caller.deadline).await? {
-            // Two orders may use the same key, and each needs a check of its own.
-            let idempotency_key = format!("{:x}/{:x}", key.subject, key.key.to_u128());
-            let check = v1::CheckPasswordRequest { idempotency_key, ..check };
-            self.check_password(grant, &check, caller.deadline.into()).await?;
         }
-        self.carry_out(Ok(intent), caller).await.map(Response::new)
+        self.carry_out_with_consent(grant, intent, account, &check.password, caller)
+            .await
+            .map(Response::new)
     }
 }
 
@@ -156,6 +158,11 @@ impl ServiceOrders for Api {
     ) -> Answer<v1::Posted> {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.into_inner());
         let intent = grant.read(&asked).map_err(refused)?;
+        if !asked.password.is_empty() {
+            // Consent to an order that does not exist yet would cover whatever terms it is given.
+            let id = convert::service_order_id("name", &asked.name).map_err(refused)?;
+            self.service_order(&grant, id, &caller).await?;
+        }
         let v1::ConfirmServiceOrderRequest {
             idempotency_key,
             customer_account: account,
@@ -288,13 +295,14 @@ impl ServiceOrders for Api {
         let ((grant, caller), asked) = (self.authorize_read(&call)?, call.get_ref());
         let customer =
             named_account("account", &asked.account, grant.context()).map_err(refused)?;
-        let KnownService { id: service, merchant, .. } =
+        let KnownService { id: service, merchant, currency, .. } =
             self.ordered_service(&grant, &asked.service, &caller).await?.known();
         // An account that does not exist is an error, and not merely unauthorized.
         self.currency_of(&grant, &asked.account, &caller).await?;
         let parties = authorization::Parties { customer, service, merchant };
         let body = self.authorization_record(&grant, parties, &caller).await?;
-        Ok(Response::new(convert::service_authorization(body)))
+        let now = self.now(caller.deadline).await?;
+        Ok(Response::new(convert::service_authorization(body, currency, now)))
     }
 
     async fn list_service_authorizations(

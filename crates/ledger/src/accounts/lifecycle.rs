@@ -104,6 +104,7 @@ impl Ledger {
         if !blockers.is_empty() {
             return Err(Rejection::AccountInUse { blockers });
         }
+        self.approve_close(&account)?;
 
         self.write_account(account.after_close(), None);
         self.finish_close(&account);

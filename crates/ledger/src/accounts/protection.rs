@@ -11,7 +11,7 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::account::Account;
-use crate::directory::{Directory, Name, Record};
+use crate::directory::{Directory, LEVEL_3, Name, Record};
 use crate::history::journal::PostedLeg;
 use crate::ledger::Ledger;
 use crate::model::amount::Amount;
@@ -34,6 +34,9 @@ pub trait Guard {
 
     /// Whether the record has itself approved whatever this order takes from a wallet.
     fn has_approved(&self, order: &Order, wallet: AccountId) -> bool;
+
+    /// Whether the wallet's owner has set a payment password.
+    fn has_password(&self, record: &Order) -> bool;
 
     /// Approves and counts a debit. Returns the record's new body, and an event.
     ///
@@ -194,6 +197,14 @@ impl Ledger {
         {
             self.touch_account(wallet);
         }
+    }
+
+    /// A plain close carries no consent, so a protected wallet with a password is closed by a sweep instead.
+    pub(crate) fn approve_close(&self, account: &Account) -> Result<(), Rejection> {
+        let needs_consent = account.protected
+            && self.present().level() >= LEVEL_3
+            && self.record_of(account).is_some_and(|(guard, record)| guard.has_password(&record));
+        if needs_consent { Err(Rejection::PasswordNeeded) } else { Ok(()) }
     }
 
     pub(crate) fn set_protected(&mut self, id: AccountId, protected: bool) {

@@ -331,13 +331,13 @@ generate::rejections! {
         OwnerConflict,
         #[code("PASSWORD_NEEDED", 62, PRECONDITION)]
         #[error("this request needs the customer's payment password")]
-        #[action("Verify the customer's payment password, then send the request within five minutes with a new idempotency key. Each verification is good for one request.")]
+        #[action("Send it again with a new idempotency key, and with the password in its password field (--password). If it has no such field, check the password first: a check is good for one request within five minutes. Close a protected wallet with SweepWallet (paycore closure sweep).")]
         PasswordNeeded,
     }
     added {
         #[code("AUTHORIZATION_NEEDED", 145, PRECONDITION)]
         #[error("the wallet is protected, and has no authorization for this payee and amount")]
-        #[action("Authorize this payee and amount (CreateAuthorization, or paycore wallet authorize), then send the payment with a new idempotency key.")]
+        #[action("Authorize this payee and amount (CreateAuthorization, or paycore wallet authorize), then send the payment with a new idempotency key. For a payment with credit, also name the line and the instalments.")]
         AuthorizationNeeded,
         #[code("AUTHORIZATION_NOT_FOUND", 146, NOT_FOUND)]
         #[error("no such authorization")]

@@ -1,13 +1,14 @@
 //! The money of a closure: the sweep that closes a wallet, and later claims.
 
+use ledger::directory::LEVEL_3;
 use ledger::{
     AccountId, AccountKind, Amount, Blocker, Blockers, Closing, Draw, Effect, Making, Movement,
     Posted, Rejection, Step,
 };
 
-use super::action::{CardPayout, ClosureEvent, encode};
+use super::action::{Action, CardPayout, ClosureEvent, encode};
 use super::order::Closure;
-use crate::customer::wallet::record_id;
+use crate::customer::wallet::{RequestDigest, record_id};
 use crate::event::EventKind;
 use crate::{customer, repayment};
 
@@ -28,20 +29,21 @@ impl Closure<'_> {
         if !blockers.is_empty() {
             return Err(Rejection::AccountInUse { blockers });
         }
-        // A payout has an authorization of its own.
-        let consent = if to_card.is_none() { self.confirm()? } else { None };
+        // A payout rewrites the record itself. The consent that it leaves there is of no use to a closed wallet.
+        let consent = self.confirm(to_card)?.filter(|_| to_card.is_none());
         Ok(self.sweep(to_card)?.with(consent))
     }
 
-    /// A protected wallet is closed only after a password check.
-    fn confirm(&self) -> Result<Option<Effect>, Rejection> {
-        if !self.wallet.protected {
+    /// A protected wallet consents to being closed. Below level 3, a payout's authorization is enough.
+    fn confirm(&self, to_card: Option<CardPayout>) -> Result<Option<Effect>, Rejection> {
+        if !self.wallet.protected || (to_card.is_some() && self.present.level() < LEVEL_3) {
             return Ok(None);
         }
         let record = self.present.open_order(record_id(self.order.tenant, self.wallet.id));
         let record = record.ok_or(Rejection::PasswordNotSet)?;
         let mut customer = customer::Body::of(record);
-        customer.confirm_loosening(self.present)?;
+        let action = Action::Close { account: self.wallet.id, to_card }.encode();
+        customer.use_consent(RequestDigest::new(self.order.id, &action), self.present)?;
         Ok(Some(Effect::Rewrite(record.id, encode(&customer))))
     }
 

@@ -4,15 +4,17 @@
 //! is treated as a card is: the class limits apply to it only in a protected wallet.
 
 use bincode::{Decode, Encode};
+use ledger::directory::LEVEL_3;
 use ledger::{AccountId, Amount, Effect, Limit, Order, Present, Rejection, TenantId};
 
 use super::counters::{Cap, Counted};
 use super::money::payers_card;
 use super::order::encode;
 use super::owner::{Others, owner_of};
-use super::wallet::{Payee, record_id};
+use super::wallet::{CreditTerms, Payee, RequestDigest, record_id};
 use super::{Body, CardId, Way};
 use crate::BusinessDate;
+use crate::credit::order::Instalments;
 use crate::repayment::BankCard;
 use crate::tables::{Cards, Payments};
 
@@ -23,10 +25,11 @@ pub(crate) enum CreditUse {
         payee: AccountId,
         way: Way,
         is_confirmed: bool,
+        plan: Option<Instalments>,
     },
     /// A purchase that the borrower authorized when confirming a service.
     Collection,
-    Draw(Option<CardId>),
+    Draw(Option<CardId>, Option<Instalments>),
     Repayment {
         card: Option<CardId>,
         /// What the card pays beyond the debt, into the wallet.
@@ -57,7 +60,7 @@ impl CreditUse {
     const fn card(self) -> Option<CardId> {
         match self {
             Self::Purchase { .. } | Self::Collection => None,
-            Self::Draw(card) | Self::Repayment { card, .. } | Self::Autopay(card) => card,
+            Self::Draw(card, _) | Self::Repayment { card, .. } | Self::Autopay(card) => card,
         }
     }
 
@@ -108,7 +111,8 @@ impl<'a> Borrower<'a> {
         if present.is_protected(self.account) {
             body.check_unlocked(present.now)?;
         }
-        let consent = self.payee(usage).map(|payee| body.authorize((payee, amount), way, present));
+        let payee = self.payee(&body, usage, amount);
+        let consent = payee.map(|payee| body.authorize((payee, amount), way, present));
         let consent = consent.transpose()?.unwrap_or_default();
         let mut limits = self.limits(&body, usage, consent.is_verified);
         limits.extend(consent.limit);
@@ -126,13 +130,24 @@ impl<'a> Borrower<'a> {
     }
 
     /// The payee that an authorization must name, unless the use was authorized in advance.
-    fn payee(&self, usage: CreditUse) -> Option<Payee> {
-        match usage {
-            CreditUse::Purchase { payee, .. } => Some(Payee::of(payee)),
-            CreditUse::Draw(card) => Some(card.map_or(Payee::Account(self.account), Payee::Card)),
-            CreditUse::Repayment { .. } => Some(Payee::Account(self.line.id.payee())),
-            CreditUse::Collection | CreditUse::Autopay(_) => None,
-        }
+    fn payee(&self, body: &Body, usage: CreditUse, amount: Amount) -> Option<Payee> {
+        let line = self.line.id;
+        let (plain, plan) = match usage {
+            CreditUse::Purchase { payee, plan, .. } => (Payee::of(payee), plan),
+            CreditUse::Draw(card, plan) => {
+                (card.map_or(Payee::Account(self.account), Payee::Card), plan)
+            }
+            CreditUse::Repayment { .. } => return Some(Payee::Account(line.payee())),
+            CreditUse::Collection | CreditUse::Autopay(_) => return None,
+        };
+        let exact = plain.on_credit(CreditTerms { line, plan }).unwrap_or(plain);
+        // An authorization to pay the wallet itself can only mean a draw.
+        let must_name_credit = self.present.level() >= LEVEL_3
+            && self.present.is_protected(self.account)
+            && !matches!(usage, CreditUse::Draw(None, None));
+        let is_named =
+            body.authorized(self.present.now).any(|one| (one.payee, one.amount) == (exact, amount));
+        Some(if must_name_credit || is_named { exact } else { plain })
     }
 
     fn limits(&self, body: &Body, usage: CreditUse, is_verified: bool) -> Vec<Cap> {
@@ -146,8 +161,8 @@ impl<'a> Borrower<'a> {
                 [own, way.limit(&table, is_verified || (is_confirmed && !is_protected))]
             }
             CreditUse::Collection => [own, None],
-            CreditUse::Draw(Some(_)) => [own, Some(body.card_limit(directory, now))],
-            CreditUse::Draw(None) | CreditUse::Repayment { top_up: 1.., .. } => {
+            CreditUse::Draw(Some(_), _) => [own, Some(body.card_limit(directory, now))],
+            CreditUse::Draw(None, _) | CreditUse::Repayment { top_up: 1.., .. } => {
                 of_class = body.top_up_limits(&table);
                 [None, None]
             }
@@ -170,12 +185,27 @@ impl<'a> Borrower<'a> {
         }
     }
 
-    pub(crate) fn confirm_autopay(&mut self, card: Option<CardId>) -> Result<(), Rejection> {
+    pub(crate) fn confirm_autopay(
+        &mut self,
+        card: Option<CardId>,
+        request: RequestDigest,
+    ) -> Result<(), Rejection> {
         if let Some((_, mut body)) = self.record(card)? {
             card.map(|card| payers_card(&body, card)).transpose()?;
-            body.confirm_schedule(self.present)?;
+            body.confirm_schedule(request, self.present)?;
             self.changed = Some(body);
         }
+        Ok(())
+    }
+
+    /// A protected wallet consents to a request that costs fees or is final. A locked password stops it on any account.
+    pub(crate) fn confirm(&mut self, request: RequestDigest) -> Result<(), Rejection> {
+        let Some((_, mut body)) = self.record(None)? else { return Ok(()) };
+        if !self.present.is_protected(self.account) {
+            return body.check_unlocked(self.present.now);
+        }
+        body.use_consent(request, self.present)?;
+        self.changed = Some(body);
         Ok(())
     }
 

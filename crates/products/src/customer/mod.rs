@@ -153,7 +153,8 @@ struct Level2 {
     version: Version2,
     wallet: wallet::Wallet,
     cards: cards::CardState,
-    preferred_sources: Appended<Vec<Source>>,
+    /// The consents of feature level 3 follow them.
+    preferred_sources: Appended<(Vec<Source>, Appended<Vec<wallet::Consented>>)>,
 }
 
 impl Body {
@@ -187,6 +188,11 @@ impl Body {
     const fn level_2_mut(&mut self) -> &mut Level2 {
         let Appended((_, Appended(fields))) = &mut self.added.0.shown_until;
         fields
+    }
+
+    const fn consents(&mut self) -> &mut Vec<wallet::Consented> {
+        let Appended((_, Appended(consents))) = &mut self.level_2_mut().preferred_sources;
+        consents
     }
 
     /// Reads the customer in an order.

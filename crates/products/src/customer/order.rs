@@ -14,7 +14,7 @@ use super::owner::owner_of;
 use super::password::{self, Proof};
 use super::payment::{self, Payment, Way};
 use super::services::{self, ServiceAction};
-use super::wallet::{Payee, WalletAction};
+use super::wallet::{Payee, RequestDigest, WalletAction};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
 use crate::appended::Appended;
 use crate::event::EventKind;
@@ -307,7 +307,9 @@ fn ask(
             body.level = level;
         }
         Action::Limit(day_max) => body.day_max = day_max,
-        Action::Autopay(card, schedule) => reschedule(&mut body, card, schedule, present)?,
+        Action::Autopay(card, schedule) => {
+            reschedule(&mut body, card, schedule, order.id, present)?
+        }
         Action::Move(wanted) => return moved(body, (wanted, None), (order, present)),
         Action::Repay(wanted, portion) => {
             return moved(body, (wanted, Some(portion)), (order, present));
@@ -391,12 +393,14 @@ fn reschedule(
     body: &mut Body,
     card: CardId,
     schedule: Option<Schedule>,
+    record: OrderId,
     present: Present<'_>,
 ) -> Result<(), Rejection> {
     let now = present.now;
     body.card_mut(card)?;
     if schedule.is_some_and(|schedule| schedule.part != Part::Nothing) {
-        body.confirm_schedule(present)?;
+        let request = RequestDigest::new(record, &Action::Autopay(card, schedule).encode());
+        body.confirm_schedule(request, present)?;
     }
     if let Some(other) = schedule.and_then(|schedule| schedule.or_card)
         && body.card_mut(other)?.is_others

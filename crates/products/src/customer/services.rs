@@ -8,10 +8,12 @@ use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, Step};
 
 use super::counters::Counted;
 use super::payment::{self, Payment, Way};
-use super::{Body, money};
+use super::wallet::RequestDigest;
+use super::{Action, Body, money};
+use crate::appended::Appended;
 use crate::event::EventKind;
 use crate::merchant::is_trade_no;
-use crate::service_order::authorization::Parties;
+use crate::service_order::authorization::{Bounds, Parties};
 use crate::service_order::{Reply, Source, Ticket, ToAuthorization, ToCustomer, authorization_id};
 
 /// Sources that a customer can put first. The others follow by themselves.
@@ -31,6 +33,17 @@ pub enum ServiceAction {
     },
     /// Puts these sources first in the funding order.
     Prefer(Vec<Source>),
+    /// As [`Self::Authorize`], with a daily total or an expiry.
+    AuthorizeWithin {
+        /// The service's record.
+        service: OrderId,
+        /// Its merchant.
+        merchant: AccountId,
+        /// The merchant's number for the authorization, or empty.
+        code: String,
+        /// The daily total and the life.
+        bounds: Bounds,
+    },
 }
 
 impl Body {
@@ -40,7 +53,7 @@ impl Body {
         let cards = self.cards.iter().filter(|card| !card.is_others);
         let cards = cards.map(|card| Source::Card(card.id));
         let mut implied: Vec<_> = std::iter::once(Source::Wallet).chain(cards).collect();
-        let mut sources = self.level_2().preferred_sources.0.clone();
+        let mut sources = self.level_2().preferred_sources.0.0.clone();
         sources.retain(|source| *source == Source::Credit || implied.contains(source));
         implied.retain(|source| !sources.contains(source));
         sources.extend(implied);
@@ -53,10 +66,17 @@ pub(super) fn ask(
     action: ServiceAction,
     (record, present): (&Order, Present<'_>),
 ) -> Result<Step, Rejection> {
-    body.confirm_schedule(present)?;
+    let request = RequestDigest::new(record.id, &Action::Service(action.clone()).encode());
+    body.use_consent(request, present)?;
     let customer = body.account;
+    let bounds = if let ServiceAction::AuthorizeWithin { bounds, .. } = action {
+        Some(bounds)
+    } else {
+        None
+    };
     match action {
-        ServiceAction::Authorize { service, merchant, code } => {
+        ServiceAction::Authorize { service, merchant, code }
+        | ServiceAction::AuthorizeWithin { service, merchant, code, .. } => {
             if !code.is_empty() && !is_trade_no(&code) {
                 return Err(Rejection::InvalidCommand);
             }
@@ -64,7 +84,8 @@ pub(super) fn ask(
                 return Err(Rejection::SameAccount);
             }
             let parties = Parties { customer, service, merchant };
-            let grant = ToAuthorization::Grant { parties, code, request: present.transfer() };
+            let request = present.transfer();
+            let grant = ToAuthorization::Grant { parties, code, request, bounds: Appended(bounds) };
             let id = authorization_id(record.tenant, customer, service);
             Ok(body.step().with(grant.to(id)).with(Effect::AnswerLater))
         }
@@ -78,7 +99,7 @@ pub(super) fn ask(
                     money::payers_card(&body, *card)?;
                 }
             }
-            body.level_2_mut().preferred_sources.0 = sources;
+            body.level_2_mut().preferred_sources.0.0 = sources;
             Ok(body.step().report(EventKind::CustomerChanged.to(customer)))
         }
     }
@@ -92,7 +113,11 @@ pub(super) fn receive(
     let (mut body, unchanged) = (Body::of(record), Step::unchanged(record));
     match ToCustomer::read(message)? {
         ToCustomer::Consent => {
-            body.confirm_schedule(present)?;
+            body.use_consent_for_order(from, present)?;
+            Ok(body.step().with(Reply::Consented.to(from)))
+        }
+        ToCustomer::ConsentTo(request) => {
+            body.use_consent(request, present)?;
             Ok(body.step().with(Reply::Consented.to(from)))
         }
         ToCustomer::Sources => {

@@ -7,17 +7,39 @@ use bincode::{Decode, Encode};
 use ledger::directory::LEVEL_2;
 use ledger::lists::Listing;
 use ledger::{
-    AccountId, Effect, Input, Links, Order, OrderId, Present, Product, Rejection, Step, Time,
-    Trigger,
+    AccountId, Amount, Effect, Input, Limit, Links, Order, OrderId, Present, Product, Rejection,
+    Step, Time, Trigger,
 };
 
+use super::day_total::DayTotal;
 use super::event::{Change, ServiceOrderEvent};
 use super::message::{Reply, ToAuthorization, ToCustomer, decode, encode};
+use crate::appended::Appended;
 use crate::lists;
 use crate::versioned::Version2;
 
 /// Open orders of one customer for one service. They take 1 KiB of the record.
 pub const OPEN_ORDERS_MAX: usize = 64;
+
+/// The longest life that a grant can name: ten years. It can also name none.
+pub const GRANT_MS_MAX: u64 = 3_660 * 24 * 60 * 60 * 1_000;
+
+/// What a customer limits a grant to.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Bounds {
+    /// The total of the orders without confirmation in a business day.
+    pub day_max: Option<Amount>,
+    /// Its life, up to [`GRANT_MS_MAX`].
+    pub ttl_ms: Option<u64>,
+}
+
+/// The fields of feature level 3.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+struct Level3 {
+    bounds: Bounds,
+    /// A new grant does not reset it.
+    day: DayTotal,
+}
 
 /// Whom an authorization concerns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -55,16 +77,17 @@ pub struct Body {
     pub code: String,
     /// When it was last granted.
     pub granted_at: Option<Time>,
-    /// When that grant was withdrawn.
+    /// When that grant was withdrawn, or expired.
     pub withdrawn_at: Option<Time>,
     /// The open orders, oldest first.
     pub open_orders: Vec<OrderId>,
+    level_3: Appended<Level3>,
 }
 
 impl Body {
     /// The record of a customer who has never used the service.
     #[must_use]
-    pub const fn new(parties: Parties) -> Self {
+    pub fn new(parties: Parties) -> Self {
         Self {
             version: Version2,
             parties,
@@ -72,6 +95,7 @@ impl Body {
             granted_at: None,
             withdrawn_at: None,
             open_orders: Vec::new(),
+            level_3: Appended::default(),
         }
     }
 
@@ -83,12 +107,44 @@ impl Body {
 
     /// Whether the service may create orders without confirmation.
     #[must_use]
-    pub const fn is_granted(&self) -> bool {
-        self.granted_at.is_some() && self.withdrawn_at.is_none()
+    pub fn is_granted(&self, now: Time) -> bool {
+        self.granted_at.is_some()
+            && self.withdrawn_at.is_none()
+            && self.expires_at().is_none_or(|expiry| now < expiry)
+    }
+
+    /// When the latest grant expires, if it does.
+    #[must_use]
+    pub fn expires_at(&self) -> Option<Time> {
+        Some(self.granted_at?.plus_ms(self.level_3.0.bounds.ttl_ms?))
+    }
+
+    /// The latest grant's daily total, if it has one.
+    #[must_use]
+    pub const fn day_max(&self) -> Option<Amount> {
+        self.level_3.0.bounds.day_max
+    }
+
+    /// What is left of the daily total, in minor units.
+    #[must_use]
+    pub fn day_left(&self, now: Time) -> Option<u64> {
+        Some(self.day_max()?.minor().saturating_sub(self.level_3.0.day.used(now)))
+    }
+
+    /// Checks that an order with this risk fund, in minor units, may start without confirmation.
+    ///
+    /// # Errors
+    /// When no grant is in force, or its daily total has no room.
+    pub fn check_order(&self, risk_fund: u64, now: Time) -> Result<(), Rejection> {
+        if !self.is_granted(now) {
+            return Err(Rejection::ServiceNotAuthorized);
+        }
+        let short = self.day_left(now).filter(|left| *left < risk_fund);
+        short.map_or(Ok(()), |left| Err(Rejection::LimitExceeded { left, limit: Limit::Day }))
     }
 
     fn step(&self) -> Step {
-        Step::new(encode(self), None)
+        Step::new(encode(self), self.expires_at().filter(|_| self.withdrawn_at.is_none()))
     }
 
     fn step_reporting(&self, change: Change) -> Step {
@@ -116,10 +172,17 @@ impl Product for Authorizations {
         if let Trigger::Undelivered { .. } = trigger {
             return Ok(Step::unchanged(order));
         }
+        if let Trigger::Due = trigger {
+            let body = Body::read(order).ok_or(Rejection::InvalidCommand)?;
+            return Ok(
+                Body { withdrawn_at: body.expires_at(), ..body }.step_reporting(Change::Withdrawn)
+            );
+        }
         let Trigger::Asked(action) = trigger else { return Err(Rejection::InvalidCommand) };
         let Action::Withdraw = decode(action)?;
-        let body =
-            Body::read(order).filter(Body::is_granted).ok_or(Rejection::ServiceNotAuthorized)?;
+        let body = Body::read(order)
+            .filter(|body| body.is_granted(present.now))
+            .ok_or(Rejection::ServiceNotAuthorized)?;
         Ok(Body { withdrawn_at: Some(present.now), ..body }.step_reporting(Change::Withdrawn))
     }
 
@@ -155,34 +218,62 @@ fn receive(
 ) -> Result<Step, Rejection> {
     let known = Body::read(order);
     match message {
-        ToAuthorization::Grant { parties, code, request } => {
-            let before = known.unwrap_or_else(|| Body::new(parties));
+        ToAuthorization::Grant { parties, code, request, bounds } => {
+            let bounds = bounds.0.unwrap_or_default();
+            if bounds.ttl_ms.is_some_and(|ms| !(1..=GRANT_MS_MAX).contains(&ms)) {
+                return Err(Rejection::InvalidCommand);
+            }
+            let mut before = known.unwrap_or_else(|| Body::new(parties));
+            before.level_3.0.bounds = bounds;
             let body = Body { code, granted_at: Some(present.now), withdrawn_at: None, ..before };
             let step =
                 body.step_reporting(Change::Granted).with(ToCustomer::Granted(request).to(from));
             Ok(step.with(Effect::RequireOwner(parties.customer)))
         }
         ToAuthorization::Join { parties, needs_grant } => {
+            let body = known.unwrap_or_else(|| Body::new(parties));
+            if needs_grant {
+                // A shard below feature level 3 names no amount, so its order fits no daily total.
+                body.check_order(u64::MAX, present.now)?;
+            }
+            Ok(join(body, order, from, present)?.with(Reply::Joined.to(from)))
+        }
+        ToAuthorization::JoinUnconfirmed { parties, risk_fund } => {
             let mut body = known.unwrap_or_else(|| Body::new(parties));
-            if needs_grant && !body.is_granted() {
-                return Err(Rejection::ServiceNotAuthorized);
-            }
-            if present.freeze(parties.customer, order.tenant).is_some() {
-                return Err(Rejection::AccountFrozen);
-            }
-            if body.open_orders.len() >= OPEN_ORDERS_MAX {
-                return Err(Rejection::TooManyServiceOrders);
-            }
-            body.open_orders.push(from);
-            Ok(body
-                .step()
-                .with(Reply::Joined.to(from))
-                .with(Effect::RequireOwner(parties.customer)))
+            body.check_order(risk_fund.minor(), present.now)?;
+            let reply = if body.day_max().is_some() {
+                body.level_3.0.day.add(from, risk_fund.minor(), present.now);
+                Reply::Counted
+            } else {
+                Reply::Joined
+            };
+            Ok(join(body, order, from, present)?.with(reply.to(from)))
         }
-        ToAuthorization::Leave => {
-            let mut body = known.ok_or(Rejection::OrderNotFound)?;
-            body.open_orders.retain(|open| *open != from);
-            Ok(body.step())
-        }
+        ToAuthorization::Leave => leave(known, from, 0),
+        ToAuthorization::LeavePaid(paid) => leave(known, from, paid),
     }
+}
+
+fn join(
+    mut body: Body,
+    record: &Order,
+    order: OrderId,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let customer = body.parties.customer;
+    if present.freeze(customer, record.tenant).is_some() {
+        return Err(Rejection::AccountFrozen);
+    }
+    if body.open_orders.len() >= OPEN_ORDERS_MAX {
+        return Err(Rejection::TooManyServiceOrders);
+    }
+    body.open_orders.push(order);
+    Ok(body.step().with(Effect::RequireOwner(customer)))
+}
+
+fn leave(known: Option<Body>, order: OrderId, paid: u64) -> Result<Step, Rejection> {
+    let mut body = known.ok_or(Rejection::OrderNotFound)?;
+    body.open_orders.retain(|open| *open != order);
+    body.level_3.0.day.end(order, paid);
+    Ok(body.step())
 }

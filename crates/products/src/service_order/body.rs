@@ -9,6 +9,7 @@ use super::ids::{charge_of, digest, is_service_order};
 use super::message::decode;
 use super::plan::{Collection, HOUR_MS};
 use super::terms::{Source, Terms};
+use crate::appended::Appended;
 use crate::rate::Rate;
 use crate::score::Decision;
 use crate::versioned::Version2;
@@ -45,6 +46,8 @@ pub struct Body {
     pub reason: String,
     /// When it reached its final state.
     pub ended_at: Option<Time>,
+    /// Whether its risk fund counts against an authorization's daily total, and so caps its own total.
+    pub(super) is_counted: Appended<bool>,
 }
 
 /// The public states, and the waits between them. A `request` is a call that awaits its outcome.
@@ -105,6 +108,7 @@ impl Body {
             paid_by: None,
             reason: String::new(),
             ended_at: None,
+            is_counted: Appended(false),
         }
     }
 

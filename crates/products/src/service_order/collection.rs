@@ -13,7 +13,7 @@ use super::event::Change;
 use super::ids::charge_of;
 use super::message::ToCustomer;
 use super::plan::Collection;
-use super::terms::{Source, Terms};
+use super::terms::{Action, Source, Terms};
 use super::transition::{Ruling, Transition};
 use crate::credit::order as credit;
 use crate::rate::Rate;
@@ -45,7 +45,7 @@ impl Transition<'_> {
     pub(super) fn pay_by_hand(&mut self, source: Source) -> Ruling {
         let request = self.answer_later();
         self.open_attempt(vec![source], Some(request))?;
-        self.ask_customer(ToCustomer::Consent)
+        self.ask_for_consent(&Action::Pay(source))
     }
 
     fn open_attempt(&mut self, rest: Vec<Source>, request: Option<TransferId>) -> Ruling {

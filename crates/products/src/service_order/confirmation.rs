@@ -11,8 +11,8 @@ use super::authorization::Parties;
 use super::body::Stage;
 use super::event::Change;
 use super::ids::order_id;
-use super::message::{ToAuthorization, ToCustomer};
-use super::terms::Terms;
+use super::message::ToAuthorization;
+use super::terms::{Action, Terms};
 use super::transition::{Ruling, Transition};
 use crate::score::{self, Benefit, Decision, Gate};
 use crate::service::{self, Admit, Policy};
@@ -44,7 +44,7 @@ impl Transition<'_> {
             return Err(Rejection::ConfirmationInProgress);
         }
         self.start_confirming(customer)?;
-        self.ask_customer(ToCustomer::Consent)
+        self.ask_for_consent(&Action::Confirm(customer))
     }
 
     fn start_confirming(&mut self, customer: AccountId) -> Ruling {
@@ -58,9 +58,14 @@ impl Transition<'_> {
     }
 
     pub(super) fn join(&mut self) -> Ruling {
-        let Terms { service, merchant, customer: named, .. } = self.body.terms;
+        let Terms { service, merchant, customer: named, risk_fund, .. } = self.body.terms;
         let parties = Parties { customer: self.customer()?, service, merchant };
-        self.tell_authorization(&ToAuthorization::Join { parties, needs_grant: named.is_some() });
+        let join = if named.is_some() && self.present.level() >= LEVEL_3 {
+            ToAuthorization::JoinUnconfirmed { parties, risk_fund }
+        } else {
+            ToAuthorization::Join { parties, needs_grant: named.is_some() }
+        };
+        self.tell_authorization(&join);
         Ok(())
     }
 
@@ -76,7 +81,9 @@ impl Transition<'_> {
         let benefit = if self.body.terms.has_deposit() {
             Benefit::DepositWaiver
         } else {
-            self.body.cap = policy.risk_cap.minor();
+            if !self.body.is_counted.0 {
+                self.body.cap = policy.risk_cap.minor();
+            }
             Benefit::PayLater
         };
         let gate = Gate { benefit, threshold: policy.threshold, amount: self.amount() };

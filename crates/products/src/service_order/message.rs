@@ -4,14 +4,16 @@
 use bincode::{Decode, Encode};
 use ledger::{Amount, Effect, OrderId, Rejection, TransferId, codec};
 
-use super::authorization::Parties;
+use super::authorization::{Bounds, Parties};
 use super::terms::Source;
+use crate::appended::Appended;
 use crate::customer::CardId;
+use crate::customer::wallet::RequestDigest;
 
 /// A message to a customer's record.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
 pub(crate) enum ToCustomer {
-    /// Uses up a password check, if the customer has a password.
+    /// [`Self::ConsentTo`] below feature level 3.
     Consent,
     /// Asks for the funding order.
     Sources,
@@ -19,17 +21,23 @@ pub(crate) enum ToCustomer {
     Pay { amount: Amount, card: Option<CardId>, number: u32 },
     /// The authorization that this request asked for is stored.
     Granted(TransferId),
+    /// Uses up the consent to this request, if the customer has a password.
+    ConsentTo(RequestDigest),
 }
 
 /// A message to a customer's authorization of a service.
 #[derive(Clone, Debug, Encode, Decode)]
 pub(crate) enum ToAuthorization {
     /// The customer authorizes the service.
-    Grant { parties: Parties, code: String, request: TransferId },
+    Grant { parties: Parties, code: String, request: TransferId, bounds: Appended<Option<Bounds>> },
     /// The sender becomes one of the customer's open orders.
     Join { parties: Parties, needs_grant: bool },
     /// The sender is no longer open.
     Leave,
+    /// [`Self::Join`] for an order without confirmation, from feature level 3.
+    JoinUnconfirmed { parties: Parties, risk_fund: Amount },
+    /// [`Self::Leave`] for an order that counts against a daily total, and has cost so many minor units.
+    LeavePaid(u64),
 }
 
 /// A message to a service order.
@@ -45,6 +53,8 @@ pub(crate) enum Reply {
     BankAsked,
     /// The payment with this number will never arrive.
     NotPaid(u32),
+    /// [`Self::Joined`], if the risk fund counts against a daily total.
+    Counted,
 }
 
 /// Names one payment that an order has asked for, so that a late answer cannot end a later one.
@@ -92,7 +102,12 @@ mod tests {
         let parties = || Parties { customer, service: OrderId::from_u128(12), merchant };
         let request = TransferId { shard: 21, index: 22, position: 23 };
         let (amount, card) = (Amount::from_minor(31).unwrap(), Some(CardId(32)));
-        let grant = ToAuthorization::Grant { parties: parties(), code: "a".into(), request };
+        let grant = ToAuthorization::Grant {
+            parties: parties(),
+            code: "a".into(),
+            request,
+            bounds: Appended(None),
+        };
         let join = ToAuthorization::Join { parties: parties(), needs_grant: true };
         assert_eq!(encode(&ToCustomer::Consent), [0]);
         assert_eq!(encode(&ToCustomer::Sources), [1]);
@@ -101,10 +116,14 @@ mod tests {
         assert_eq!(encode(&grant), [0, 11, 12, 13, 1, 97, 21, 22, 23]);
         assert_eq!(encode(&join), [1, 11, 12, 13, 1]);
         assert_eq!(encode(&ToAuthorization::Leave), [2]);
+        let join = ToAuthorization::JoinUnconfirmed { parties: parties(), risk_fund: amount };
+        assert_eq!(encode(&join), [3, 11, 12, 13, 31]);
+        assert_eq!(encode(&ToAuthorization::LeavePaid(31)), [4, 31]);
         assert_eq!(encode(&Reply::Consented), [0]);
         assert_eq!(encode(&Reply::Joined), [1]);
         assert_eq!(encode(&Reply::Sources(vec![Source::Credit])), [2, 1, 2]);
         assert_eq!(encode(&Reply::BankAsked), [3]);
         assert_eq!(encode(&Reply::NotPaid(33)), [4, 33]);
+        assert_eq!(encode(&Reply::Counted), [5]);
     }
 }

@@ -25,6 +25,7 @@ mod body;
 mod collection;
 mod completion;
 mod confirmation;
+mod day_total;
 mod event;
 mod ids;
 mod message;

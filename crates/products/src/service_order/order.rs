@@ -177,6 +177,10 @@ impl Transition<'_> {
         match (reply, &mut self.body.stage) {
             (Reply::Consented, Stage::Confirming { .. }) => self.join()?,
             (Reply::Joined, Stage::Confirming { .. }) => self.ask_service()?,
+            (Reply::Counted, Stage::Confirming { .. }) => {
+                self.body.is_counted.0 = true;
+                self.ask_service()?;
+            }
             (Reply::Consented, Stage::Collecting { asked: None, .. }) => {
                 self.ask_next_source(declined)?;
             }
@@ -211,8 +215,12 @@ impl Transition<'_> {
             },
             Some(OrderKind::Sub(SubKind::ServiceAuthorization)) => {
                 match ToAuthorization::read(message)? {
-                    ToAuthorization::Join { .. } => self.declined(why),
-                    ToAuthorization::Leave | ToAuthorization::Grant { .. } => Ok(()),
+                    ToAuthorization::Join { .. } | ToAuthorization::JoinUnconfirmed { .. } => {
+                        self.declined(why)
+                    }
+                    ToAuthorization::Leave
+                    | ToAuthorization::LeavePaid(_)
+                    | ToAuthorization::Grant { .. } => Ok(()),
                 }
             }
             Some(OrderKind::Sub(SubKind::CreditLine)) => {

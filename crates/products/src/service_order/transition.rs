@@ -1,5 +1,6 @@
 //! A step in the making. The rules change a copy of the body and add effects; a rejection drops both.
 
+use ledger::directory::LEVEL_3;
 use ledger::{
     AccountId, Amount, Effect, Movement, Next, Order, Payout, Present, Rejection, Step, TransferId,
 };
@@ -9,8 +10,9 @@ use super::event::{Change, ServiceOrderEvent};
 use super::ids::authorization_id;
 use super::message::{ToAuthorization, ToCustomer, encode};
 use super::plan::{Collection, HOUR_MS};
+use super::terms::Action;
 use crate::customer::CardId;
-use crate::customer::wallet::record_id;
+use crate::customer::wallet::{RequestDigest, record_id};
 use crate::{score, service};
 
 /// How long a paid order stays dormant before it ends. It outlives its charge, whose id would be used
@@ -105,6 +107,16 @@ impl Transition<'_> {
         Ok(())
     }
 
+    pub(super) fn ask_for_consent(&mut self, action: &Action) -> Ruling {
+        if self.present.level() < LEVEL_3 {
+            return self.ask_customer(ToCustomer::Consent);
+        }
+        self.ask_customer(ToCustomer::ConsentTo(RequestDigest::new(
+            self.order.id,
+            &action.encode(),
+        )))
+    }
+
     /// Asks a card or the wallet for the deposit or the total.
     pub(super) fn ask_for_money(&mut self, card: Option<CardId>) -> Ruling {
         self.body.payments = self.body.payments.wrapping_add(1);
@@ -141,7 +153,12 @@ impl Transition<'_> {
 
     /// Enters a final stage. The wallet may close once the message arrives, behind any deposit.
     pub(super) fn end(&mut self, stage: Stage, change: Change) {
-        self.tell_authorization(&ToAuthorization::Leave);
+        let leave = if self.body.is_counted.0 && stage == Stage::Done {
+            ToAuthorization::LeavePaid(self.amount())
+        } else {
+            ToAuthorization::Leave
+        };
+        self.tell_authorization(&leave);
         let outcome =
             if stage == Stage::Done { service::Outcome::Paid } else { service::Outcome::Cancelled };
         self.tell_service(outcome);

@@ -32,7 +32,7 @@ impl Client {
         self.insist(|left| {
             Box::pin(async move {
                 let mut api = CreditClient::new(self.transport());
-                match request.message() {
+                match request.message_with(self.password.reveal()) {
                     Request::Open(it) => api.open_credit_line(timed(it, left)).await,
                     Request::SetLimit(it) => api.set_credit_limit(timed(it, left)).await,
                     Request::SetFrozen(it) => api.set_credit_frozen(timed(it, left)).await,

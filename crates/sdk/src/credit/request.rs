@@ -59,6 +59,7 @@ impl CreditRequest {
             name: line.borrow().to_string(),
             autopay: autopay.into(),
             card: card_id(card),
+            password: String::new(),
         }))
     }
 
@@ -67,6 +68,7 @@ impl CreditRequest {
         Self(Request::Close(v1::CloseCreditLineRequest {
             idempotency_key: new_key(),
             name: line.borrow().to_string(),
+            password: String::new(),
         }))
     }
 
@@ -164,6 +166,7 @@ impl CreditRequest {
             name: line.borrow().to_string(),
             amount: Some(amount.into()),
             charge: charge.map(charge_name).unwrap_or_default(),
+            password: String::new(),
             instalments: Some(plan.into()),
         }))
     }
@@ -279,6 +282,18 @@ impl CreditRequest {
 
     pub(super) fn message(&self) -> Request {
         self.0.clone()
+    }
+
+    /// The message with a payment password, if it has a field for one.
+    pub(super) fn message_with(&self, given: String) -> Request {
+        let mut message = self.message();
+        if let Request::SetAutopay(v1::SetCreditAutopayRequest { password, .. })
+        | Request::Close(v1::CloseCreditLineRequest { password, .. })
+        | Request::Convert(v1::ConvertCreditRequest { password, .. }) = &mut message
+        {
+            *password = given;
+        }
+        message
     }
 
     /// The request for its quote. The gateway refuses one that names no operation.

@@ -7,6 +7,7 @@ use ledger::{AccountId, Amount};
 use wire::convert::{CardId, account_name};
 use wire::proto::v1::{self, AuthorizedKind, StandingScope, VerificationMethod};
 
+use crate::credit::{Instalments, LineId};
 use crate::money::Money;
 
 /// How the payer was verified. The caller attests all but the password.
@@ -55,9 +56,16 @@ impl AuthorizedPayment {
         self
     }
 
+    /// Lets this credit line make the payment, in exactly these instalments. Needs feature level 3.
+    pub fn on_credit(mut self, line: &LineId, plan: Option<Instalments>) -> Self {
+        self.0.credit_line = line.to_string();
+        self.0.instalments = plan.map(Into::into);
+        self
+    }
+
     fn of(kind: AuthorizedKind, payee: impl Display, amount: Money) -> Self {
         let (payee, amount) = (payee.to_string(), Some(amount.into()));
-        Self(v1::AuthorizedPayment { payee, amount, kind: kind.into(), order_key: String::new() })
+        Self(v1::AuthorizedPayment { payee, amount, kind: kind.into(), ..Default::default() })
     }
 }
 
@@ -125,6 +133,12 @@ impl NewStandingAuthorization {
             ..Default::default()
         };
         Self { message }
+    }
+
+    /// Covers the payment codes of a credit line instead of the wallet's own. Needs feature level 3.
+    pub fn on_credit(mut self, line: &LineId) -> Self {
+        self.message.credit_line = line.to_string();
+        self
     }
 
     /// Covers payments to one account instead of payment codes.

@@ -13,6 +13,7 @@ mod views;
 
 pub(super) use events::{event, event_word};
 pub use instalments::instalment_quote;
+pub(super) use instalments::{optional as optional_instalments, shown_instalments};
 pub use names::LineId;
 pub use quote::Quoted;
 pub use requests::{is_lenders, new_purchase};

@@ -4,6 +4,7 @@ mod payment;
 mod requests;
 mod views;
 
+pub(super) use requests::ttl;
 pub use requests::{NewAuthorization, NewStanding, unprotect_wallet};
 pub use views::protection;
 pub(super) use views::{event, event_word};

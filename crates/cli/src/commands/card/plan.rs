@@ -6,6 +6,7 @@ use products::BusinessDate;
 
 use super::{One, change_card, currency_of, find, read_time};
 use crate::commands::context::{CliContext, read_money};
+use crate::commands::password::Password;
 
 /// Plan several dated repayments of a card
 ///
@@ -26,6 +27,8 @@ pub(super) struct Plan {
     /// Pay from this card instead of the balance, at the fee in force on each day
     #[arg(long, value_name = "CARD")]
     from: Option<String>,
+    #[command(flatten)]
+    password: Password,
 }
 
 /// Share a card's bill reminders with other accounts
@@ -54,8 +57,9 @@ pub(super) fn set(args: &Plan, context: &CliContext<'_>) -> Result<(), Failure> 
         read_money(amount, currency.code()).map(|amount| (date.start().plus_ms(ms), amount))
     });
     let request = CardRequest::plan((account, card), entries.collect::<Result<Vec<_>, _>>()?, from);
+    let password = args.password.read(context)?;
     super::finish(("planned", Some(currency)), &args.one.key, context, async |client, key| {
-        client.change_card(&request.with_key(key)).await
+        client.with_payment_password(&password).change_card(&request.with_key(key)).await
     })
 }
 
@@ -74,7 +78,7 @@ pub(super) fn share(
     change_card(what, CardRequest::share_reminder(card, accounts?), &one.key, context)
 }
 
-fn resolve(
+pub(super) fn resolve(
     account: &str,
     card: &str,
     context: &CliContext<'_>,

@@ -4,6 +4,7 @@ use client::ChargeId;
 
 use super::flags::{Card, Change, Quotable, Terms};
 use crate::commands::charge::read_charge;
+use crate::commands::password::Password;
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Command {
@@ -91,6 +92,8 @@ pub(super) enum Command {
         #[arg(index = 2, value_enum)]
         part: Part,
         #[command(flatten)]
+        password: Password,
+        #[command(flatten)]
         card: Card,
         #[command(flatten)]
         on: Change,
@@ -104,6 +107,8 @@ pub(super) enum Command {
         /// The purchase's charge, so that its refunds reduce the plan
         #[arg(long, value_parser = read_charge, requires = "unbilled")]
         charge: Option<ChargeId>,
+        #[command(flatten)]
+        password: Password,
         #[command(flatten)]
         terms: Terms,
         #[command(flatten)]
@@ -143,6 +148,8 @@ pub(super) enum Command {
     /// Close a line for good. Its debt stays payable
     #[command(after_help = "Example:\n  paycore credit close acc_lin")]
     Close {
+        #[command(flatten)]
+        password: Password,
         #[command(flatten)]
         on: Change,
     },

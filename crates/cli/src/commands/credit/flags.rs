@@ -56,7 +56,7 @@ pub(super) struct Card {
 }
 
 #[derive(Debug, clap::Args)]
-pub(super) struct Terms {
+pub(in crate::commands) struct Terms {
     /// Number of monthly instalments
     #[arg(long, value_name = "N")]
     periods: Option<u16>,
@@ -91,7 +91,7 @@ enum Model {
 }
 
 impl Terms {
-    pub(super) fn optional(&self) -> Result<Option<Instalments>, Failure> {
+    pub(in crate::commands) fn optional(&self) -> Result<Option<Instalments>, Failure> {
         self.periods.map(|_| self.required()).transpose()
     }
 

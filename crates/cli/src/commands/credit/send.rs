@@ -22,6 +22,16 @@ pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Fai
     };
     let (request, currency) =
         (request(command, line, code, context)?, Currency::from_code(code).ok());
+    let password = match command {
+        Command::Autopay { password, .. }
+        | Command::Convert { password, .. }
+        | Command::Close { password, .. }
+            if !is_quote =>
+        {
+            password.read(context)?
+        }
+        _ => String::new(),
+    };
     app::block_on(async {
         if is_quote {
             let quote = context.connect().await?.credit_quote(&request).await;
@@ -30,6 +40,7 @@ pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Fai
             ));
         }
         let send = async |client: &Client, key: &str| {
+            let client = client.with_payment_password(&password);
             client.credit(&request.with_key(key)).await.map_err(|why| in_currency(why, currency))
         };
         let sent = context.send_new(currency, &flags.key, send).await?;

@@ -1,9 +1,13 @@
 //! The command line of `paycore service-order`.
 
+use std::time::Duration;
+
 use app::options::{Connection, KeyArg};
+use app::output::duration;
 use clap::{Subcommand, ValueEnum};
 
 use crate::commands::list::flags::ListFlags;
+use crate::commands::password::Password;
 
 /// Rent without a deposit, or buy now and pay later
 ///
@@ -91,15 +95,7 @@ pub(super) enum Command {
     #[command(
         after_help = "Example:\n  paycore service-order authorize acc_tang acc_hospital/visit"
     )]
-    Authorize {
-        /// The merchant's number for the authorization
-        #[arg(long)]
-        code: Option<String>,
-        #[command(flatten)]
-        password: Password,
-        #[command(flatten)]
-        parties: Parties,
-    },
+    Authorize(Authorize),
     /// Withdraw a customer's authorization of a service. Open orders are still collected
     #[command(
         after_help = "Example:\n  paycore service-order withdraw acc_tang acc_hospital/visit"
@@ -183,13 +179,6 @@ pub(super) struct Priced {
 }
 
 #[derive(Debug, clap::Args)]
-pub(super) struct Password {
-    /// Read the customer's payment password from standard input
-    #[arg(long = "password", help_heading = None)]
-    pub(super) is_given: bool,
-}
-
-#[derive(Debug, clap::Args)]
 #[group(skip)]
 pub(super) struct List {
     /// List only those of this merchant or customer
@@ -199,6 +188,23 @@ pub(super) struct List {
     pub(super) flags: ListFlags,
     #[command(flatten)]
     reach: Connection,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Authorize {
+    /// The merchant's number for the authorization
+    #[arg(long)]
+    pub(super) code: Option<String>,
+    /// The most that one day's orders may cost [default: no limit]
+    #[arg(long, value_name = "AMOUNT")]
+    pub(super) daily: Option<String>,
+    /// Time until it expires, such as 90d [default: never]
+    #[arg(long = "for", value_name = "TIME", value_parser = duration)]
+    pub(super) lasts: Option<Duration>,
+    #[command(flatten)]
+    pub(super) password: Password,
+    #[command(flatten)]
+    pub(super) parties: Parties,
 }
 
 #[derive(Debug, clap::Args)]
@@ -242,7 +248,9 @@ impl Args {
             | Command::Collect(target)
             | Command::Pay { target, .. } => &target.reach,
             Command::List { list, .. } | Command::Authorizations(list) => &list.reach,
-            Command::Authorize { parties, .. } | Command::Withdraw(parties) => &parties.reach,
+            Command::Authorize(Authorize { parties, .. }) | Command::Withdraw(parties) => {
+                &parties.reach
+            }
             Command::Create(Create { reach, .. })
             | Command::Funding(Funding { reach, .. })
             | Command::Show { reach, .. } => reach,

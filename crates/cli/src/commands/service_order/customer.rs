@@ -6,17 +6,11 @@ use client::service_orders::ServiceOrderCall;
 use client::{AccountId, Client};
 use wire::proto::v1;
 
-use super::args::{Funding, List, Parties, Password};
+use super::args::{Authorize, Funding, List, Parties};
 use super::view;
-use crate::commands::context::CliContext;
+use crate::commands::context::{CliContext, read_money};
 use crate::commands::list::flags::ListFlags;
 use crate::commands::{card, service};
-
-impl Password {
-    pub(super) fn read(&self, context: &CliContext<'_>) -> Result<String, Failure> {
-        if self.is_given { context.read_secret("the password") } else { Ok(String::new()) }
-    }
-}
 
 /// A source as the API names it.
 pub(super) fn source(
@@ -30,19 +24,26 @@ pub(super) fn source(
     block_on(async { Ok(card::find(&context.connect().await?, customer, text).await?.to_string()) })
 }
 
-pub(super) fn authorize(
-    parties: &Parties,
-    authorization_code: String,
-    password: &Password,
-    context: &CliContext<'_>,
-) -> Result<(), Failure> {
+pub(super) fn authorize(args: &Authorize, context: &CliContext<'_>) -> Result<(), Failure> {
+    let Authorize { code, daily, lasts, password, parties } = args;
+    let day_max = match daily {
+        Some(amount) => {
+            let currency = card::currency_of(context, context.account(&parties.customer)?)?;
+            Some(v1::Money::from(read_money(amount, currency.code())?))
+        }
+        None => None,
+    };
+    let ttl = lasts.map(TryInto::try_into).transpose();
+    let ttl = ttl.map_err(|_| Failure::usage("--for is too long; use at most 3660d"))?;
     let password = password.read(context)?;
     change(parties, context, |idempotency_key, account, service| v1::AuthorizeServiceRequest {
         idempotency_key,
         account,
         service,
-        authorization_code,
+        authorization_code: code.clone().unwrap_or_default(),
         password,
+        day_max,
+        ttl,
     })
 }
 

@@ -66,9 +66,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             block_on(async { show(context, &context.connect().await?, order).await })
         }
         Command::List { state, list: args } => list(args, state.as_deref(), context),
-        Command::Authorize { parties, code, password } => {
-            customer::authorize(parties, code.clone().unwrap_or_default(), password, context)
-        }
+        Command::Authorize(args) => customer::authorize(args, context),
         Command::Withdraw(parties) => customer::withdraw(parties, context),
         Command::Authorizations(args) => customer::list(args, context),
         Command::Funding(args) => customer::funding(args, context),

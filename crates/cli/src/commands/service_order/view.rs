@@ -8,7 +8,7 @@ use serde_json::Value;
 use transcode::to_json;
 use wire::proto::v1;
 
-use crate::commands::api_view::{View, field, id, money};
+use crate::commands::api_view::{View, field, id, money, service_bounds};
 use crate::commands::context::CliContext;
 
 pub(super) const ORDER_COLUMNS: [&str; 6] =
@@ -119,7 +119,13 @@ pub(super) fn order_row(order: &ServiceOrder, context: &CliContext<'_>) -> (Valu
 
 pub(super) fn authorization(found: &ServiceAuthorization, context: &CliContext<'_>) -> View {
     let (json, [customer, service, state, _, open]) = authorization_row(found, context);
-    View { json, text: format!("{state} · {customer} · {service} · open orders: {open}") }
+    View {
+        json,
+        text: format!(
+            "{state} · {customer} · {service} · open orders: {open}{}",
+            service_bounds(found)
+        ),
+    }
 }
 
 pub(super) fn authorization_row(
@@ -127,6 +133,7 @@ pub(super) fn authorization_row(
     context: &CliContext<'_>,
 ) -> (Value, [String; 5]) {
     let state = match found.withdraw_time {
+        Some(_) if found.withdraw_time == found.expire_time => "expired",
         Some(_) => "withdrawn",
         None if found.authorized => "authorized",
         None => "confirms each order",

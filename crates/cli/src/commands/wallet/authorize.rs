@@ -6,11 +6,13 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::output::duration;
 use clap::ValueEnum;
+use client::credit::LineId;
 use client::{AccountId, AuthorizedPayment, Money, NewAuthorization, Verification};
 
 use super::view::View;
 use crate::commands::card;
 use crate::commands::context::{CliContext, read_money, told};
+use crate::commands::credit::flags::Terms;
 
 /// Verify the payer and authorize payments, each once
 ///
@@ -34,6 +36,11 @@ pub(super) struct Args {
     /// The --idempotency-key that the payment will have. Required for an offer, an envelope or a printed code
     #[arg(long, value_name = "KEY")]
     order_key: Option<String>,
+    /// Let the line of this product pay, such as pay-later, in exactly the instalments of --periods
+    #[arg(long, value_name = "PRODUCT")]
+    credit: Option<String>,
+    #[command(flatten)]
+    terms: Terms,
     /// Time until it expires; the default is the maximum
     #[arg(long = "for", value_name = "TIME", value_parser = duration, default_value = "5m")]
     lasts: Duration,
@@ -62,10 +69,19 @@ pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> 
     }
     let payer = context.account(&args.account)?;
     let order_key = args.order_key.as_deref().unwrap_or_default();
+    let line = args.credit.as_ref().map(|product| LineId::new(payer, product));
+    let plan = args.terms.optional()?;
+    if plan.is_some() && line.is_none() {
+        return Err(Failure::usage("--periods needs a line; add --credit pay-later, for example"));
+    }
     let mut payments = Vec::with_capacity(pairs.len());
     for [payee, amount] in pairs {
         let amount = read_money(amount, &args.currency)?;
-        payments.push(payment(payer, payee, amount, order_key, context)?);
+        let payment = payment(payer, payee, amount, order_key, context)?;
+        payments.push(match &line {
+            Some(line) => payment.on_credit(line, plan),
+            None => payment,
+        });
     }
     let password;
     let verification = match args.method {
@@ -100,9 +116,7 @@ fn payment(
         || ["chg_", "card_", "rep_"].iter().any(|prefix| payee.starts_with(prefix));
     let payment = match payee.split_once(':') {
         Some(("card", name)) => AuthorizedPayment::to(card(name)?, amount),
-        Some(("credit", product)) => {
-            AuthorizedPayment::to(client::credit::LineId::new(payer, product), amount)
-        }
+        Some(("credit", product)) => AuthorizedPayment::to(LineId::new(payer, product), amount),
         Some(("top-up", name)) => AuthorizedPayment::top_up(card(name)?, amount),
         Some(("offer", name)) => {
             AuthorizedPayment::offer(context.account(name)?, amount, order_key)

@@ -17,14 +17,20 @@ impl View {
         let mut lines = vec![format!("{}  by {method}, until {until}{replayed}", id(&one.name))];
         lines.extend(one.payments.iter().map(|payment| {
             let way = if payment.kind() == AuthorizedKind::TopUp { "from" } else { "to" };
-            format!("  {} {way} {}", money(payment.amount.as_ref()), id(&payment.payee))
+            let credit = match payment.instalments {
+                Some(plan) => format!(", on credit in {} instalments", plan.periods),
+                None if payment.credit_line.is_empty() => String::new(),
+                None => ", on credit".to_owned(),
+            };
+            format!("  {} {way} {}{credit}", money(payment.amount.as_ref()), id(&payment.payee))
         }));
         Self { json, text: lines.join("\n") }
     }
 
     pub(super) fn standing(one: &StandingAuthorization) -> Self {
         let json = to_json(one);
-        let scope = format!("{} {}", field(&json, "scope"), id(&one.payee));
+        let detail = if one.credit_line.is_empty() { id(&one.payee) } else { "on credit" };
+        let scope = format!("{} {detail}", field(&json, "scope"));
         let each = money(one.payment_max.as_ref());
         let mut text = format!("{}  {}: up to {each} each", id(&one.name), scope.trim_end());
         if one.day_max.is_some() {

@@ -54,8 +54,8 @@ impl Product for CreditLines {
         let body = Body::read(order).ok_or(Rejection::InvalidCommand)?;
         let mut draft = Draft::new(order, body, present);
         match trigger {
-            Trigger::Asked(action) => {
-                let (action, currency) = Action::read(action).ok_or(Rejection::InvalidCommand)?;
+            Trigger::Asked(encoded) => {
+                let (action, currency) = Action::read(encoded).ok_or(Rejection::InvalidCommand)?;
                 if currency.is_some_and(|currency| currency != order.currency) {
                     return Err(Rejection::CurrencyMismatch);
                 }
@@ -63,6 +63,7 @@ impl Product for CreditLines {
                     draft.now = draft.body.line.today().start();
                 }
                 draft.catch_up();
+                draft.use_consent(&action, encoded, present)?;
                 draft.ask(action, present)?;
             }
             Trigger::Due => _ = draft.advance(),

@@ -1,5 +1,6 @@
 //! What a line does for a request, once it is up to date.
 
+use ledger::directory::LEVEL_3;
 use ledger::{
     AccountId, AccountKind, Amount, FinancedPayment, OrderId, Present, Rejection, TransferId,
 };
@@ -16,8 +17,34 @@ use super::{
 use crate::credit::line::{Autopay, Debt, Event, Operation, PLANS_MAX, Pricing, Spending};
 use crate::customer::CardId;
 use crate::customer::credit::CreditUse;
+use crate::customer::wallet::RequestDigest;
 
 impl Draft<'_> {
+    /// Uses up the borrower's consent to an action that moves no money now. Payments have authorizations.
+    pub(super) fn use_consent(
+        &mut self,
+        action: &Action,
+        encoded: &[u8],
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let is_level_3 = present.level() >= LEVEL_3;
+        let converts = matches!(action, Action::ConvertPurchase { .. } | Action::ConvertBill(_));
+        if is_level_3 && converts {
+            self.check_wallet(present)?;
+        }
+        let line = self.order.id;
+        let Some(borrower) = &mut self.borrower else { return Ok(()) };
+        if let Action::SetAutopay { autopay, card } = *action
+            && autopay != Autopay::Off
+        {
+            borrower.confirm_autopay(card, RequestDigest::new(line, encoded))
+        } else if is_level_3 && (converts || matches!(action, Action::Close)) {
+            borrower.confirm(RequestDigest::new(line, encoded))
+        } else {
+            Ok(())
+        }
+    }
+
     pub(super) fn ask(&mut self, action: Action, present: Present<'_>) -> Result<(), Rejection> {
         let operation = action.operation().ok_or(Rejection::InvalidCommand);
         let repayment = self.activity(ActivityKind::Repayment, 0, present);
@@ -87,7 +114,7 @@ impl Draft<'_> {
             Some(_) | None => {}
         }
         let activity = self.activity(ActivityKind::Purchase, amount.minor(), present);
-        let usage = CreditUse::Purchase { payee, way, is_confirmed };
+        let usage = CreditUse::Purchase { payee, way, is_confirmed, plan };
         let pending =
             self.lend(Activity { payee: Some(payee), ..activity }, plan, usage, present)?;
         self.finance(pending, payee, present)
@@ -133,7 +160,7 @@ impl Draft<'_> {
     ) -> Result<(), Rejection> {
         let activity = self.activity(ActivityKind::Draw, amount.minor(), present);
         let pending =
-            self.lend(Activity { card, ..activity }, plan, CreditUse::Draw(card), present)?;
+            self.lend(Activity { card, ..activity }, plan, CreditUse::Draw(card, plan), present)?;
         self.body.pending.push(pending);
         if card.is_some() {
             return Ok(());
@@ -286,9 +313,6 @@ impl Draft<'_> {
 
     fn set_autopay(&mut self, autopay: Autopay, card: Option<CardId>) -> Result<(), Rejection> {
         let is_on = autopay != Autopay::Off;
-        if let Some(borrower) = self.borrower.as_mut().filter(|_| is_on) {
-            borrower.confirm_autopay(card)?;
-        }
         self.body.autopay_card = card.filter(|_| is_on);
         self.report(CreditEvent::AutopaySet(autopay));
         self.perform(Operation::SetAutopay(autopay))

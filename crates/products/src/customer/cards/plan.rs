@@ -6,9 +6,10 @@
 use bincode::{Decode, Encode};
 use ledger::{Amount, Effect, Limit, Order, Present, Rejection, Report, Step, Time};
 
-use super::NewPlan;
+use super::{CardAction, NewPlan};
 use crate::customer::counters::Origin;
-use crate::customer::{Body, CardId, TRIES_MAX, TRY_AGAIN_MS, Wanted, money};
+use crate::customer::wallet::RequestDigest;
+use crate::customer::{Action, Body, CardId, TRIES_MAX, TRY_AGAIN_MS, Wanted, money};
 use crate::event::EventKind;
 use crate::repayment::Kind;
 use crate::tables::Cards;
@@ -107,7 +108,8 @@ impl Body {
         if entries.iter().any(|(_, amount)| amount.minor() > most) {
             return Err(Rejection::LimitExceeded { left: most, limit: Limit::Single });
         }
-        self.confirm_schedule(present)?;
+        let action = Action::Card(CardAction::SetPlan(new.clone())).encode();
+        self.confirm_schedule(RequestDigest::new(order.id, &action), present)?;
 
         self.remove_plan(card);
         let entries = entries.iter().map(|&(at, amount)| PlanEntry {

@@ -6,8 +6,8 @@ use ledger::{
 };
 
 use super::{
-    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Method, Payee, STANDING_MAX,
-    STANDING_MS_MAX, Standing, StandingTerms,
+    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Method, Payee, RequestDigest,
+    STANDING_MAX, STANDING_MS_MAX, Standing, StandingTerms,
 };
 use crate::customer::{Body, Proof, password};
 use crate::event::EventKind;
@@ -57,6 +57,8 @@ pub enum WalletAction {
     },
     /// Ends an authorization of any kind.
     Revoke(AuthorizationId),
+    /// Gives the password for one request.
+    Consent(Proof, RequestDigest),
 }
 
 /// What happened to a wallet's protection.
@@ -93,6 +95,7 @@ impl WalletAction {
     const fn proof(&self) -> Option<Proof> {
         match *self {
             Self::Unprotect(proof)
+            | Self::Consent(proof, _)
             | Self::AuthorizeStanding { proof, .. }
             | Self::Authorize { verification: Verification::Password(proof), .. } => Some(proof),
             Self::Protect | Self::Revoke(_) | Self::Authorize { .. } => None,
@@ -147,6 +150,10 @@ impl WalletAction {
                 add_standing(&mut body, Standing { id, terms, expires }, present)?;
                 WalletEvent::Created(id, Method::Password)
             }
+            Self::Consent(_, request) => {
+                body.add_consent(request, now);
+                return Ok(body.step());
+            }
             Self::Revoke(id) => {
                 revoke(&mut body, id)?;
                 WalletEvent::Revoked(id)
@@ -178,7 +185,8 @@ fn method(body: &Body, verification: Verification, now: Time) -> Result<Method, 
 fn add_bound(body: &mut Body, payments: Vec<Authorized>) -> Result<(), Rejection> {
     payments.first().ok_or(Rejection::InvalidCommand)?;
     for payment in &payments {
-        if let Payee::Card(card) | Payee::TopUp(card) = payment.payee {
+        if let Payee::Card(card) | Payee::TopUp(card) | Payee::CardOnCredit(card, _) = payment.payee
+        {
             body.card(card).ok_or(Rejection::CardNotFound)?;
         }
     }

@@ -5,6 +5,7 @@ use std::fmt;
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, OrderId, Time};
 
+use crate::credit::order::Instalments;
 use crate::customer::CardId;
 
 /// Authorized payments that can wait in one wallet: enough for the longest multi-leg transfer.
@@ -66,9 +67,41 @@ pub enum Payee {
     Card(CardId),
     /// The wallet itself, from this card.
     TopUp(CardId),
+    /// An account or an order, paid with credit.
+    AccountOnCredit(AccountId, CreditTerms),
+    /// A bound card, to which credit is drawn.
+    CardOnCredit(CardId, CreditTerms),
+}
+
+/// The debt that an authorized payment creates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct CreditTerms {
+    /// The line that lends.
+    pub line: OrderId,
+    /// The instalments, if there are any.
+    pub plan: Option<Instalments>,
 }
 
 impl Payee {
+    /// The same payee, paid with credit. `None` if credit cannot pay it.
+    #[must_use]
+    pub const fn on_credit(self, terms: CreditTerms) -> Option<Self> {
+        match self {
+            Self::Account(account) => Some(Self::AccountOnCredit(account, terms)),
+            Self::Card(card) => Some(Self::CardOnCredit(card, terms)),
+            Self::TopUp(_) | Self::AccountOnCredit(..) | Self::CardOnCredit(..) => None,
+        }
+    }
+
+    /// The credit that pays it, if any does.
+    #[must_use]
+    pub const fn credit(self) -> Option<CreditTerms> {
+        match self {
+            Self::AccountOnCredit(_, terms) | Self::CardOnCredit(_, terms) => Some(terms),
+            Self::Account(_) | Self::Card(_) | Self::TopUp(_) => None,
+        }
+    }
+
     /// The payee of a transfer. A charge is one payee under all its ids.
     #[must_use]
     pub fn of(credit: AccountId) -> Self {
@@ -98,6 +131,8 @@ pub enum Scope {
     PaymentCode,
     /// Payments to one account.
     Account(AccountId),
+    /// Charges that a merchant collects with the payer's code, from this credit line.
+    CreditCode(OrderId),
 }
 
 /// The bounds of a standing authorization.

@@ -72,6 +72,10 @@ impl Guard for WalletGuard {
         terms.kind == Kind::Payment && terms.counted.is_some_and(|(maker, _)| maker == record)
     }
 
+    fn has_password(&self, record: &Order) -> bool {
+        Body::of(record).password.is_some()
+    }
+
     fn approve(
         &self,
         record: &Order,

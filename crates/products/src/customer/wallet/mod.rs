@@ -9,6 +9,7 @@
 
 mod action;
 mod authorization;
+mod consent;
 mod guard;
 mod limits;
 mod scheduled;
@@ -16,9 +17,11 @@ mod state;
 
 pub use action::{Verification, WalletAction, WalletEvent};
 pub use authorization::{
-    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Method, Payee, STANDING_MAX,
-    STANDING_MS_MAX, Scope, Standing, StandingTerms,
+    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, CreditTerms, Method, Payee,
+    STANDING_MAX, STANDING_MS_MAX, Scope, Standing, StandingTerms,
 };
+pub(super) use consent::Consented;
+pub use consent::RequestDigest;
 pub(crate) use guard::WalletGuard;
 pub use guard::record_id;
 pub use limits::Allowance;

@@ -5,7 +5,7 @@ use ledger::{Amount, Limit, Present, Rejection, Report, Time};
 
 use super::guard::Revocable;
 use super::limits::attested_limit;
-use super::{Authorized, Payee, Scope, Standing, WalletEvent};
+use super::{Authorized, CreditTerms, Payee, Scope, Standing, WalletEvent};
 use crate::customer::counters::Cap;
 use crate::customer::{Body, Count, Way};
 
@@ -66,7 +66,11 @@ impl Body {
         let covers = |Standing { terms, .. }: &&Standing| {
             amount.minor() <= terms.payment_max.minor()
                 && match terms.scope {
-                    Scope::PaymentCode => way == Way::PaymentCode,
+                    Scope::PaymentCode => way == Way::PaymentCode && payee.credit().is_none(),
+                    Scope::CreditCode(line) => {
+                        way == Way::PaymentCode
+                            && payee.credit() == Some(CreditTerms { line, plan: None })
+                    }
                     Scope::Account(named) => payee == Payee::Account(named),
                 }
         };
@@ -78,14 +82,11 @@ impl Body {
 
     /// A protected wallet uses up one password check for each change that loosens its protection.
     pub(crate) fn confirm_loosening(&mut self, present: Present<'_>) -> Result<(), Rejection> {
-        if present.is_protected(self.account) { self.confirm_schedule(present) } else { Ok(()) }
+        if present.is_protected(self.account) { self.use_check(present) } else { Ok(()) }
     }
 
-    /// A schedule moves money without asking again, so any account with a password shows it first.
-    pub(in crate::customer) fn confirm_schedule(
-        &mut self,
-        present: Present<'_>,
-    ) -> Result<(), Rejection> {
+    /// Uses up a password check, if the account has a password. A protected wallet must have one.
+    pub(super) fn use_check(&mut self, present: Present<'_>) -> Result<(), Rejection> {
         if self.use_password(present.now)? || !present.is_protected(self.account) {
             Ok(())
         } else {
@@ -96,6 +97,7 @@ impl Body {
     /// The old password may have been stolen, so a new one ends what it has authorized.
     pub(in crate::customer) fn revoke_all(&mut self) {
         self.level_2_mut().wallet.authorized.clear();
+        self.consents().clear();
         self.drop_standing(|_| true);
     }
 

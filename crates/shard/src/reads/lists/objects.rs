@@ -84,10 +84,10 @@ impl Reader<'_> {
 
     pub(super) async fn service_authorizations(&self) -> Rows<v1::ServiceAuthorization> {
         let read = products::service_order::authorization::Body::read;
-        Ok(self
-            .orders()
-            .await?
-            .filter_map(|_, order| read(&order).map(convert::service_authorization)))
+        let now = self.replica.with_ledger(Ledger::now);
+        Ok(self.orders().await?.filter_map(|_, order| {
+            Some(convert::service_authorization(read(&order)?, order.currency, now))
+        }))
     }
 
     pub(super) async fn credit_lines(&self) -> Rows<v1::CreditLine> {

@@ -31,11 +31,37 @@ pub(super) fn required(
 }
 
 /// Reads the field `instalments`, if it is set.
-pub(super) fn optional(
+pub(in crate::convert) fn optional(
     fields: &mut Fields<'_>,
     terms: Option<v1::InstalmentTerms>,
 ) -> Option<Instalments> {
     terms.and_then(|terms| required(fields, Some(terms)))
+}
+
+/// The terms that a request would have for a plan.
+pub(in crate::convert) fn shown_instalments(plan: Instalments) -> v1::InstalmentTerms {
+    let (kind, rate, days) = match plan.pricing {
+        Pricing::Listed => (Kind::Listed, None, None),
+        Pricing::MerchantPaid => (Kind::MerchantPaid, None, None),
+        Pricing::Daily => (Kind::Daily, None, None),
+        Pricing::Agreed(Model::FlatFee(rate)) => (Kind::FlatFee, Some(rate), None),
+        Pricing::Agreed(Model::Annuity(rate, days)) => (Kind::Annuity, Some(rate), Some(days)),
+        Pricing::Agreed(Model::EqualPrincipal(rate, days)) => {
+            (Kind::EqualPrincipal, Some(rate), Some(days))
+        }
+    };
+    let day_count = match days {
+        None => v1::DayCount::Unspecified,
+        Some(DayCount::Thirty360) => v1::DayCount::Thirty360,
+        Some(DayCount::Actual365) => v1::DayCount::Actual365,
+        Some(DayCount::ActualActual) => v1::DayCount::ActualActual,
+    };
+    v1::InstalmentTerms {
+        periods: plan.periods.into(),
+        pricing: kind.into(),
+        rate_ppm: rate.map(Rate::ppm),
+        day_count: day_count.into(),
+    }
 }
 
 fn pricing(fields: &mut Fields<'_>, terms: v1::InstalmentTerms) -> Option<Pricing> {

@@ -324,6 +324,13 @@ impl LineRequest for v1::CreditOperation {
     fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
         let missing = || Refusal::field("request", "must have exactly one operation, such as draw");
         match self.request.as_ref().ok_or_else(missing)? {
+            Request::SetAutopay(v1::SetCreditAutopayRequest { password, .. })
+            | Request::Close(v1::CloseCreditLineRequest { password, .. })
+            | Request::Convert(v1::ConvertCreditRequest { password, .. })
+                if !password.is_empty() =>
+            {
+                Err(Refusal::field("password", "a batch cannot carry one; send this request alone"))
+            }
             Request::Open(request) => request.read(context),
             Request::SetLimit(request) => request.read(context),
             Request::SetFrozen(request) => request.read(context),

@@ -1,9 +1,10 @@
 //! Reads the requests of the `ServiceOrders` service.
 
-use ledger::{AccountId, Command, OrderId, TenantId};
+use ledger::{AccountId, Command, Currency, OrderId, TenantId};
 use products::customer::{self, PREFERRED_SOURCES_MAX, ServiceAction};
 use products::merchant::is_trade_no;
 use products::service::Mode;
+use products::service_order::authorization::{Bounds, GRANT_MS_MAX};
 use products::service_order::{
     Action, DESCRIPTION_BYTES_MAX, DISCOUNTS_MAX, ITEMS_MAX, Item, LINES_BYTES_MAX, Lines,
     NAME_BYTES_MAX, REASON_BYTES_MAX, RiskFundKind, Source, Terms, authorization, authorization_id,
@@ -12,6 +13,7 @@ use products::service_order::{
 
 use crate::convert::fields::Fields;
 use crate::convert::names::read_service_order;
+use crate::convert::wallets::ttl;
 use crate::convert::{
     ChargeTariff, Intent, Made, Refusal, ServiceOrderId, TenantContext, ToIntent, customer_of,
     intent, invalid, key, named_account, named_service,
@@ -27,6 +29,8 @@ pub struct KnownService {
     pub merchant: AccountId,
     /// Its mode.
     pub mode: Mode,
+    /// Its currency.
+    pub currency: Currency,
 }
 
 /// Reads a request for a service order.
@@ -36,7 +40,7 @@ pub struct KnownService {
 pub fn new_service_order(
     asked: &v1::CreateServiceOrderRequest,
     context: TenantContext<'_>,
-    KnownService { id: service, merchant, mode }: KnownService,
+    KnownService { id: service, merchant, mode, .. }: KnownService,
     ChargeTariff { fee, .. }: ChargeTariff,
 ) -> Result<(Intent, Terms), Refusal> {
     let key = key(&asked.idempotency_key)?;
@@ -157,7 +161,7 @@ fn act<R>(
 pub fn authorize_service(
     asked: &v1::AuthorizeServiceRequest,
     context: TenantContext<'_>,
-    KnownService { id: service, merchant, .. }: KnownService,
+    KnownService { id: service, merchant, currency, .. }: KnownService,
 ) -> Result<Intent, Refusal> {
     let mut fields = Fields::of(context);
     let account = fields.account("account", &asked.account);
@@ -165,7 +169,24 @@ pub fn authorize_service(
         "" => String::new(),
         code => number(&mut fields, "authorization_code", code),
     };
-    let action = ServiceAction::Authorize { service, merchant, code };
+    let day_max = asked.day_max.as_ref().and_then(|money| {
+        let (field, code) = ("day_max.currency_code", money.currency_code.as_str());
+        if fields.currency(field, code)? != currency {
+            fields.wrong(
+                field,
+                invalid::text(code, "is not the service's currency", currency.code()),
+            );
+        }
+        fields.amount("day_max.units_minor", money.units_minor)
+    });
+    let life = asked.ttl.as_ref();
+    let ttl_ms = life.and_then(|life| ttl(&mut fields, Some(life), (GRANT_MS_MAX, "3,660 days")));
+    let bounds = Bounds { day_max, ttl_ms };
+    let action = if bounds == Bounds::default() {
+        ServiceAction::Authorize { service, merchant, code }
+    } else {
+        ServiceAction::AuthorizeWithin { service, merchant, code, bounds }
+    };
     ask_customer(&asked.idempotency_key, context.tenant, fields.done(account)?, action)
 }
 

@@ -91,11 +91,18 @@ fn collection(collection: Collection, body: &Body) -> v1::ServiceCollection {
 
 /// The view of a customer's authorization of a service.
 #[must_use]
-pub fn service_authorization(body: authorization::Body) -> v1::ServiceAuthorization {
+pub fn service_authorization(
+    body: authorization::Body,
+    currency: Currency,
+    now: Time,
+) -> v1::ServiceAuthorization {
     v1::ServiceAuthorization {
         account: account_name(body.parties.customer),
         service: service_name(body.parties.service),
-        authorized: body.is_granted(),
+        authorized: body.is_granted(now),
+        day_max: body.day_max().map(|max| money(currency, max.minor())),
+        day_left: body.day_left(now).map(|left| money(currency, left)),
+        expire_time: body.expires_at().map(timestamp),
         authorization_code: body.code,
         authorize_time: body.granted_at.map(timestamp),
         withdraw_time: body.withdrawn_at.map(timestamp),

@@ -3,10 +3,10 @@
 //! A call that creates an order pays that order, whose id follows from the call's key. This module
 //! reads the same request as that call will, so the two cannot disagree.
 
-use ledger::{AccountId, Amount, Currency};
-use products::customer::wallet::Payee;
+use ledger::{AccountId, Amount, Currency, OrderId};
+use products::customer::wallet::{CreditTerms, Payee};
 
-use crate::convert::credit::LineId;
+use crate::convert::credit::{LineId, optional_instalments};
 use crate::convert::fields::Fields;
 use crate::convert::{
     Banks, CODE, ChargeTariff, Intent, NewOrder, Refusal, TenantContext, account_name, clearing_id,
@@ -23,6 +23,39 @@ pub(super) struct Payment {
 }
 
 pub(super) fn read(
+    asked: &v1::AuthorizedPayment,
+    (context, payer): (TenantContext<'_>, AccountId),
+    banks: &Banks,
+) -> Result<Payment, Refusal> {
+    let payment = without_credit(asked, (context, payer), banks)?;
+    if asked.credit_line.is_empty() && asked.instalments.is_none() {
+        return Ok(payment);
+    }
+    let line = own_line(&asked.credit_line, context, payer)?;
+    let mut fields = Fields::of(context);
+    let plan = optional_instalments(&mut fields, asked.instalments);
+    let is_payment = matches!(asked.kind(), Kind::Unspecified | Kind::Payment);
+    let payee = payment.payee.on_credit(CreditTerms { line, plan }).filter(|_| is_payment);
+    if payee.is_none() {
+        fields.wrong("credit_line", "credit cannot pay a top-up, an offer or an envelope; omit it");
+    }
+    Ok(Payment { payee: fields.done(payee)?, ..payment })
+}
+
+/// Reads the field `credit_line`.
+pub(super) fn own_line(
+    name: &str,
+    context: TenantContext<'_>,
+    payer: AccountId,
+) -> Result<OrderId, Refusal> {
+    let line = LineId::read(name, context).ok().filter(|line| line.account == payer);
+    line.map(|line| line.order(context.tenant)).ok_or_else(|| {
+        let expected = LineId::new(payer, "PRODUCT").to_string();
+        Refusal::field("credit_line", invalid::text(name, "is not a line of the payer", expected))
+    })
+}
+
+fn without_credit(
     asked: &v1::AuthorizedPayment,
     (context, payer): (TenantContext<'_>, AccountId),
     banks: &Banks,

@@ -153,10 +153,18 @@ impl NewStanding {
         context: TenantContext<'_>,
     ) -> Result<Self, Refusal> {
         let about = (asked.idempotency_key.as_str(), asked.account.as_str());
-        let (owner, ((password, ttl_ms), (terms, currency))) = read(about, context, |fields| {
-            let ttl_ms = ttl(fields, asked.ttl.as_ref(), (STANDING_MS_MAX, "366 days"));
-            password(fields, "password", &asked.password).zip(ttl_ms).zip(terms(fields, asked))
-        })?;
+        let (owner, ((password, ttl_ms), (mut terms, currency))) =
+            read(about, context, |fields| {
+                let ttl_ms = ttl(fields, asked.ttl.as_ref(), (STANDING_MS_MAX, "366 days"));
+                password(fields, "password", &asked.password).zip(ttl_ms).zip(terms(fields, asked))
+            })?;
+        if !asked.credit_line.is_empty() {
+            if terms.scope != Scope::PaymentCode {
+                return Err(Refusal::field("credit_line", "is only for payment codes; omit it"));
+            }
+            terms.scope =
+                Scope::CreditCode(payment::own_line(&asked.credit_line, context, owner.account)?);
+        }
         Ok(Self { owner, password, terms, currency, ttl_ms })
     }
 
@@ -210,7 +218,11 @@ fn terms(
 }
 
 /// The longest life is also the default.
-fn ttl(fields: &mut Fields<'_>, ttl: Option<&Duration>, (max, words): (u64, &str)) -> Option<u64> {
+pub(in crate::convert) fn ttl(
+    fields: &mut Fields<'_>,
+    ttl: Option<&Duration>,
+    (max, words): (u64, &str),
+) -> Option<u64> {
     ttl.map_or(Some(max), whole_ms).filter(|ms| (1..=max).contains(ms)).or_else(|| {
         fields.wrong("ttl", invalid::ttl(ttl, words));
         None

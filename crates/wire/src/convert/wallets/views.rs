@@ -7,6 +7,7 @@ use products::customer::wallet::{
 };
 use products::customer::{Body, Count};
 
+use crate::convert::credit::shown_instalments;
 use crate::convert::envelopes::money;
 use crate::convert::{account_name, card_name, counter_name, timestamp};
 use crate::proto::v1::{self, AuthorizedKind, StandingScope, VerificationMethod};
@@ -44,11 +45,14 @@ pub(super) fn authorization(
     let Some(first) = payments.first() else { return v1::Authorization::default() };
     let payment = |one: &Authorized| {
         let is_top_up = matches!(one.payee, Payee::TopUp(_));
+        let credit = one.payee.credit();
         v1::AuthorizedPayment {
             payee: payee_name(account, one.payee),
             amount: Some(money(currency, one.amount.minor())),
             kind: if is_top_up { AuthorizedKind::TopUp } else { AuthorizedKind::Payment }.into(),
             order_key: String::new(),
+            credit_line: credit.map(|it| counter_name(it.line.payee())).unwrap_or_default(),
+            instalments: credit.and_then(|it| it.plan).map(shown_instalments),
         }
     };
     v1::Authorization {
@@ -66,7 +70,7 @@ pub(super) fn standing(
     (account, currency): Wallet,
 ) -> v1::StandingAuthorization {
     let (scope, payee) = match terms.scope {
-        Scope::PaymentCode => (StandingScope::PaymentCode, String::new()),
+        Scope::PaymentCode | Scope::CreditCode(_) => (StandingScope::PaymentCode, String::new()),
         Scope::Account(payee) => (StandingScope::Account, account_name(payee)),
     };
     v1::StandingAuthorization {
@@ -77,6 +81,10 @@ pub(super) fn standing(
         day_max: Some(money(currency, terms.day_max.minor())),
         day_left: Some(money(currency, terms.day_max.minor().saturating_sub(used))),
         expire_time: Some(timestamp(*expires)),
+        credit_line: match terms.scope {
+            Scope::CreditCode(line) => counter_name(line.payee()),
+            Scope::PaymentCode | Scope::Account(_) => String::new(),
+        },
     }
 }
 
@@ -150,8 +158,10 @@ fn name(account: AccountId, id: AuthorizationId) -> String {
 
 fn payee_name(account: AccountId, payee: Payee) -> String {
     match payee {
-        Payee::Account(id) => counter_name(id),
-        Payee::Card(card) | Payee::TopUp(card) => card_name(account, card),
+        Payee::Account(id) | Payee::AccountOnCredit(id, _) => counter_name(id),
+        Payee::Card(card) | Payee::TopUp(card) | Payee::CardOnCredit(card, _) => {
+            card_name(account, card)
+        }
     }
 }
 

@@ -6,6 +6,7 @@ use transcode::to_json;
 use wire::proto::v1;
 
 use super::{View, field, id, money};
+use crate::commands::api_view::service_bounds;
 use crate::commands::tables::when;
 
 impl View {
@@ -13,10 +14,16 @@ impl View {
         let pending = status.card_verification.iter().map(|pending| {
             format!("{}  ·{}, waits for its code", id(&pending.card), pending.last_four)
         });
+        let more = status
+            .has_more_service_authorizations
+            .then(|| "see `paycore service-order authorizations` for more".to_owned());
         let sections = [
             section("freezes", status.freezes.iter().map(freeze)),
             section("password", status.password.iter().map(password)),
             section("wallet", status.protection.iter().map(|all| Self::protection(all).text)),
+            section("services", status.service_authorizations.iter().map(service).chain(more)),
+            section("funding", std::iter::once(status.funding_order.join(", then "))),
+            section("credit", status.credit_autopays.iter().map(autopay)),
             section("cards", status.cards.iter().map(card).chain(pending)),
             section("risk", status.risk_decisions.iter().map(decision)),
         ];
@@ -40,6 +47,22 @@ fn password(password: &PasswordStatus) -> String {
         None if password.is_set => format!("set; attempts left: {}", password.attempts_left),
         None => "not set".to_owned(),
     }
+}
+
+fn service(one: &v1::ServiceAuthorization) -> String {
+    let state = if one.authorized { "authorized" } else { "not authorized" };
+    format!(
+        "{}  {state} · open orders: {}{}",
+        id(&one.service),
+        one.open_orders.len(),
+        service_bounds(one)
+    )
+}
+
+fn autopay(one: &v1::CreditAutopayStatus) -> String {
+    let json = to_json(one);
+    let source = if one.card.is_empty() { "the wallet" } else { id(&one.card) };
+    format!("{}  autopay {} from {source}", id(&one.line), field(&json, "autopay"))
 }
 
 fn card(card: &v1::Card) -> String {

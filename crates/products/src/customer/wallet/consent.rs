@@ -1,0 +1,95 @@
+//! Consent to one request that is not a payment, such as confirming a service order.
+//!
+//! The gateway first sends the password with a digest of the request, and then the request itself.
+//! They are two commands because a replayed key would otherwise test guesses without counting them.
+//! If the request fails, what is left behind allows only that same request, for five minutes.
+
+use bincode::{Decode, Encode};
+use ledger::directory::LEVEL_3;
+use ledger::{OrderId, Present, Rejection, Time};
+use sha2::{Digest, Sha256};
+
+use crate::customer::{Body, SHOWN_MS};
+
+/// Unused consents in a record. Each is normally used at once, so a new one replaces the oldest.
+const CONSENTS_MAX: usize = 16;
+
+/// Identifies an action on an order, with all its fields.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RequestDigest {
+    order: OrderId,
+    action: u128,
+}
+
+impl RequestDigest {
+    /// The digest of an action as its command carries it.
+    #[must_use]
+    pub fn new(order: OrderId, action: &[u8]) -> Self {
+        let digest = Sha256::digest(action);
+        let action = digest.iter().take(16).fold(0, |bits, byte| bits << 8 | u128::from(*byte));
+        Self { order, action }
+    }
+}
+
+/// A request for which the password was given.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(in crate::customer) struct Consented {
+    request: RequestDigest,
+    expires: Time,
+}
+
+impl Body {
+    pub(super) fn add_consent(&mut self, request: RequestDigest, now: Time) {
+        self.take_consent(now, |given| given == request);
+        let all = self.consents();
+        if all.len() >= CONSENTS_MAX {
+            all.remove(0);
+        }
+        all.push(Consented { request, expires: now.plus_ms(SHOWN_MS) });
+    }
+
+    /// Removes the first valid consent that matches, and says whether there was one.
+    fn take_consent(&mut self, now: Time, matches: impl Fn(RequestDigest) -> bool) -> bool {
+        let all = self.consents();
+        all.retain(|one| now < one.expires);
+        all.iter().position(|one| matches(one.request)).map(|place| all.remove(place)).is_some()
+    }
+
+    /// Uses up the consent to a request, which any account with a password needs. Below feature
+    /// level 3 an unbound password check takes its place.
+    pub(crate) fn use_consent(
+        &mut self,
+        request: RequestDigest,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        if present.level() < LEVEL_3 || self.password.is_none() {
+            return self.use_check(present);
+        }
+        self.check_unlocked(present.now)?;
+        let is_given = self.take_consent(present.now, |given| given == request);
+        if is_given { Ok(()) } else { Err(Rejection::PasswordNeeded) }
+    }
+
+    /// Like [`Self::use_consent`], but an unprotected account may use a password check, as it does to pay.
+    pub(in crate::customer) fn confirm_schedule(
+        &mut self,
+        request: RequestDigest,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        match self.use_consent(request, present) {
+            Err(_) if !present.is_protected(self.account) => self.use_check(present),
+            result => result,
+        }
+    }
+
+    /// Answers a service order whose shard is below feature level 3, and so does not name the request.
+    pub(in crate::customer) fn use_consent_for_order(
+        &mut self,
+        order: OrderId,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        self.check_unlocked(present.now)?;
+        let is_given = self.take_consent(present.now, |given| given.order == order);
+        if is_given { Ok(()) } else { self.use_check(present) }
+    }
+}
