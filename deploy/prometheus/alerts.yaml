@@ -177,6 +177,19 @@ groups:
         annotations:
           summary: "shard {{ $labels.shard }}: banks have paid {{ $value }} minor units of {{ $labels.currency }} after a refund, or unasked"
           action: "Nobody is debited for it by itself. `paycore repayment suspense` lists each payment; ask whoever has had it, and `paycore repayment clear --collect` it."
+      - alert: PaycoreWebhookBacklog
+        expr: max by (job, shard) (max_over_time(paycore_webhook_backlogged_endpoints[2m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "shard {{ $labels.shard }}: {{ $value }} webhook endpoints have 128 or more events that await a retry"
+          action: "The leader's log names the largest (`has a backlog`), and `paycore webhook show` gives the cause. Events are given up after a day."
+      - alert: PaycoreWebhooksGivenUp
+        expr: increase(paycore_webhook_events_given_up_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "node {{ $labels.instance }} has given up webhook events that their receiver did not accept"
+          action: "Its log names each endpoint (`were given up`). Once the receiver works, run the replay that `paycore webhook show` prints."
       - alert: PaycoreKeysReused
         expr: sum by (job) (rate(paycore_idempotency_conflicts_total[15m])) > 0.1
         for: 15m

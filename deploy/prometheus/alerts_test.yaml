@@ -135,6 +135,26 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="PaycoreRepaymentManual",alertstate="firing",instance="n1",job="paycore",severity="warning"}', value: 1}
 
+  - name: a webhook backlog is one alert across a change of leader, and events that are given up are another
+    interval: 1m
+    input_series:
+      - {series: 'paycore_webhook_backlogged_endpoints{job="paycore",instance="n1",shard="0"}', values: '1x9 0x30'}
+      - {series: 'paycore_webhook_backlogged_endpoints{job="paycore",instance="n2",shard="0"}', values: '0x10 1x14 0x14'}
+      - {series: 'paycore_webhook_events_given_up_total{job="paycore",instance="n1"}', values: '0x40'}
+      - {series: 'paycore_webhook_events_given_up_total{job="paycore",instance="n2"}', values: '0x25 200x14'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 14m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="PaycoreWebhookBacklog",alertstate="firing",job="paycore",severity="warning",shard="0"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 35m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="PaycoreWebhooksGivenUp",alertstate="firing",instance="n2",job="paycore",severity="warning"}', value: 1}
+
   - name: what a bank has paid after a refund is one alert, until it is collected
     interval: 1m
     input_series:

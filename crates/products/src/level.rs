@@ -195,6 +195,7 @@ impl Leveled for endpoint::Action {
             | Self::Sent { .. }
             | Self::SetWithoutPostings(..) => LEVEL_FIRST,
             Self::SetWithHeader { .. } | Self::Record(..) | Self::Part(_) => LEVEL_2,
+            Self::RecordRetries(_) | Self::Load(_) => LEVEL_3,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! A webhook endpoint with the reasons for its failed deliveries.
 
-use ledger::Time;
+use ledger::{EventId, Time};
 use wire::proto::v1;
 
 use crate::events::{Delivery, Endpoint};
@@ -82,6 +82,12 @@ pub struct EndpointDetails {
     pub header_name: Option<String>,
     /// When deliveries resume, in log time. Present only during a pause requested with `Retry-After`.
     pub resumes_at: Option<Time>,
+    /// The number of events that await a retry. [`Endpoint::retries`] lists up to 128 of them.
+    pub retry_count: u32,
+    /// The number of events that were given up at feature level 3 or later, and not replayed since.
+    pub given_up_count: u32,
+    /// A replay after this id includes every event that was given up.
+    pub given_up_after: Option<EventId>,
     failures: Vec<Option<DeliveryFailure>>,
 }
 
@@ -96,6 +102,9 @@ impl EndpointDetails {
             endpoint: Endpoint::read(endpoint)?,
             header_name: Some(endpoint.header_name.clone()).filter(|name| !name.is_empty()),
             resumes_at: time(endpoint.resume_time.as_ref()),
+            retry_count: endpoint.retry_count,
+            given_up_count: endpoint.given_up_count,
+            given_up_after: endpoint.given_up_after.parse().ok(),
             failures: endpoint.deliveries.iter().map(DeliveryFailure::read).collect(),
         })
     }

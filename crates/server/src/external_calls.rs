@@ -6,6 +6,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use ledger::{AccountKind, EventId, Order, Time};
 use products::ExternalResult;
+use products::endpoint::Lane;
 use shard::ExternalCalls;
 use wire::proto::v1::Event;
 
@@ -40,6 +41,7 @@ impl ExternalCalls for Runner {
     fn run(
         &self,
         order: Order,
+        lane: Lane,
         events: Vec<(EventId, Event)>,
         now: Time,
         level: u32,
@@ -48,7 +50,7 @@ impl ExternalCalls for Runner {
         async move {
             match sender {
                 Some(sender) if order.kind() == AccountKind::Endpoint => {
-                    sender.send(order, events, now, level).await
+                    sender.send(order, lane, events, now, level).await
                 }
                 Some(_) | None => banks.run(&order, now).await,
             }

@@ -100,6 +100,8 @@ impl Lifecycle {
                     readings.push(of(series::ACCOUNT_ACTORS, depth.actors()));
                     readings.push(of(series::ACCOUNT_MAILBOXES, depth.account_mailboxes()));
                     readings.push(of(series::WAITING, depth.requests()));
+                    readings.push(of(series::WEBHOOK_RETRIES, depth.webhook_retries()));
+                    readings.push(of(series::WEBHOOK_BACKLOGS, depth.backlogged_endpoints()));
                 }
             }
             None => {

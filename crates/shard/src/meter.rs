@@ -22,6 +22,7 @@ use std::time::{Duration, Instant};
 use hashbrown::HashMap;
 use ledger::Operation;
 use metrics::{Counter, Histogram, Recorder, counter, histogram};
+use products::endpoint::Recorded;
 
 use crate::account::Activity;
 use crate::tally::{Cell, Tally};
@@ -35,6 +36,8 @@ const MANUAL: &str = "paycore_manual_inquiries_total";
 const IGNORED: &str = "paycore_late_bank_answers_total";
 const ACTIVATIONS: &str = "paycore_account_activations_total";
 const SEALS: &str = "paycore_seal_checks_total";
+const WEBHOOK_ATTEMPTS: &str = "paycore_webhook_attempts_total";
+const WEBHOOKS_GIVEN_UP: &str = "paycore_webhook_events_given_up_total";
 
 /// Every series that a node's shards have, and what it says.
 pub const SERIES: &[(&str, &str)] = &[
@@ -53,6 +56,8 @@ pub const SERIES: &[(&str, &str)] = &[
     (IGNORED, "Answers of banks about payments whose fate was final by then: they change nothing."),
     (ACTIVATIONS, "Account actors that were activated by a request."),
     (SEALS, "Days that a replica has hashed itself, by result: match or mismatch with the seal."),
+    (WEBHOOK_ATTEMPTS, "Webhook delivery attempts, by result: accepted or failed."),
+    (WEBHOOKS_GIVEN_UP, "Webhook events that were not accepted, and are not retried any more."),
 ];
 
 /// The buckets of its histograms.
@@ -137,6 +142,9 @@ pub struct Meter {
     activations: Counter,
     seal_matches: Counter,
     seal_mismatches: Counter,
+    webhooks_accepted: Counter,
+    webhooks_failed: Counter,
+    webhooks_given_up: Counter,
     depth: Depth,
 }
 
@@ -165,6 +173,11 @@ impl Meter {
         let [seal_matches, seal_mismatches] = metrics::with_local_recorder(&recorder, || {
             ["match", "mismatch"].map(|result| counter!(SEALS, "result" => result))
         });
+        let [webhooks_accepted, webhooks_failed] = metrics::with_local_recorder(&recorder, || {
+            ["accepted", "failed"].map(|result| counter!(WEBHOOK_ATTEMPTS, "result" => result))
+        });
+        let webhooks_given_up =
+            metrics::with_local_recorder(&recorder, || counter!(WEBHOOKS_GIVEN_UP));
         Self {
             recorder,
             operations: HashMap::new(),
@@ -177,6 +190,9 @@ impl Meter {
             activations,
             seal_matches,
             seal_mismatches,
+            webhooks_accepted,
+            webhooks_failed,
+            webhooks_given_up,
             depth: Depth::default(),
         }
     }
@@ -228,6 +244,17 @@ impl Meter {
     /// A bank has answered about a payment whose fate was final by then.
     pub(crate) fn answered_late(&self) {
         self.ignored.increment(1);
+    }
+
+    pub(crate) fn webhook_round(&self, recorded: &Recorded) {
+        self.webhooks_accepted.increment(recorded.accepted);
+        self.webhooks_failed.increment(recorded.failed);
+        self.webhooks_given_up.increment(recorded.given_up.len() as u64);
+    }
+
+    pub(crate) fn webhook_backlog(&self, retries: u64, backlogged_endpoints: u64) {
+        self.depth.webhook_retries.store(retries, Ordering::Relaxed);
+        self.depth.backlogged_endpoints.store(backlogged_endpoints, Ordering::Relaxed);
     }
 
     /// The replica has compared its own hash of a day with the seal.
@@ -292,6 +319,8 @@ pub struct Depth {
     requests: Arc<AtomicU64>,
     actors: Arc<AtomicU64>,
     account_mailboxes: Arc<AtomicU64>,
+    webhook_retries: Arc<AtomicU64>,
+    backlogged_endpoints: Arc<AtomicU64>,
 }
 
 fn store(gauge: &AtomicU64, count: usize) {
@@ -319,6 +348,18 @@ impl Depth {
     #[must_use]
     pub fn messages(&self) -> u64 {
         self.messages.load(Ordering::Relaxed)
+    }
+
+    /// Webhook events that await a retry.
+    #[must_use]
+    pub fn webhook_retries(&self) -> u64 {
+        self.webhook_retries.load(Ordering::Relaxed)
+    }
+
+    /// Webhook endpoints with 128 or more of them.
+    #[must_use]
+    pub fn backlogged_endpoints(&self) -> u64 {
+        self.backlogged_endpoints.load(Ordering::Relaxed)
     }
 
     /// Live account actors.

@@ -12,6 +12,8 @@ mod batching;
 mod external_calls;
 mod sealing;
 mod tenant_webhooks;
+mod webhook_rounds;
+mod webhook_sweep;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -108,6 +110,7 @@ pub struct ShardRuntime<A = AccountState> {
     cross_shard_batches: BTreeMap<CrossShardBatchNo, (u16, oneshot::Sender<CrossShardAnswer>)>,
     batches_read: u64,
     external_calls: external_calls::Queues,
+    webhook_sweep: webhook_sweep::Sweep,
     sealing: sealing::Sealing,
     awaits_round: bool,
     backfilling: bool,
@@ -146,6 +149,7 @@ impl<A: AccountActor> ShardRuntime<A> {
             cross_shard_batches: BTreeMap::new(),
             batches_read: 0,
             external_calls: external_calls::Queues::default(),
+            webhook_sweep: webhook_sweep::Sweep::default(),
             sealing: sealing::Sealing::default(),
             awaits_round: false,
             backfilling: false,
@@ -288,6 +292,7 @@ impl<A: AccountActor> ShardRuntime<A> {
         self.count();
         self.perform(effects);
         self.continue_backfill();
+        self.continue_webhook_sweep(now_ms);
         if idle && !self.ticking && !self.draining {
             self.let_time_pass(now);
         }
@@ -338,6 +343,8 @@ impl<A: AccountActor> ShardRuntime<A> {
         // Whoever wrote them hears that they have to be written again.
         self.cross_shard_batches.clear();
         self.external_calls.clear();
+        self.webhook_sweep = webhook_sweep::Sweep::default();
+        self.meter.webhook_backlog(0, 0);
         if let Some(mut leader_state) = self.leader_state.take() {
             let effects = leader_state.close(Failure::NoLeader);
             self.meter.take(&leader_state.tally());

@@ -4,6 +4,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use ledger::{AccountKind, EventId, Order, Time};
 use products::ExternalResult;
+use products::endpoint::Lane;
 use shard::ExternalCalls;
 use wire::proto::v1::Event;
 
@@ -21,6 +22,7 @@ impl ExternalCalls for Outside {
     fn run(
         &self,
         order: Order,
+        lane: Lane,
         events: Vec<(EventId, Event)>,
         _now: Time,
         _level: u32,
@@ -28,7 +30,7 @@ impl ExternalCalls for Outside {
         let Self { bank, receiver } = self.clone();
         async move {
             if order.kind() == AccountKind::Endpoint {
-                receiver.run(&order, events).await
+                receiver.run(&order, lane, events).await
             } else if order.kind() == AccountKind::Customer {
                 bank.send_bills(&order).await
             } else {

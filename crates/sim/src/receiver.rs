@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ledger::{EventId, EventPlace, Order, OrderId};
 use products::ExternalResult;
-use products::endpoint::{Action, Attempt, Body};
+use products::endpoint::{Body, DeliveryFailure, DeliveryResult, Lane};
 use runtime::simulated;
 use wire::proto::v1::Event;
 
@@ -49,6 +49,7 @@ impl Receiver {
     pub(crate) async fn run(
         self,
         order: &Order,
+        lane: Lane,
         events: Vec<(EventId, Event)>,
     ) -> Vec<ExternalResult> {
         if events.is_empty() {
@@ -59,7 +60,7 @@ impl Receiver {
             (rng.time(0, ROUND_MS), rng.happens(UNSENT))
         };
         simulated::sleep(pause).await;
-        if is_unsent { Vec::new() } else { self.lock().take(order, &events) }
+        if is_unsent { Vec::new() } else { self.lock().take(order, lane, &events) }
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -68,18 +69,23 @@ impl Receiver {
 }
 
 impl State {
-    fn take(&mut self, order: &Order, events: &[(EventId, Event)]) -> Vec<ExternalResult> {
+    fn take(
+        &mut self,
+        order: &Order,
+        lane: Lane,
+        events: &[(EventId, Event)],
+    ) -> Vec<ExternalResult> {
         let attempts = events.iter().map(|(event, _)| {
             let (is_refused, is_silent) = (self.rng.happens(REFUSED), self.rng.happens(UNANSWERED));
             if !is_refused {
                 self.taken.entry(order.id).or_default().insert(event.place);
             }
             let status = match (is_silent, is_refused) {
-                (true, _) => 0,
-                (false, true) => 503,
-                (false, false) => 204,
+                (true, _) => Err(DeliveryFailure::Timeout),
+                (false, true) => Ok(503),
+                (false, false) => Ok(204),
             };
-            Attempt { event: *event, status, pause_s: 0 }
+            DeliveryResult { event: *event, status }
         });
         let attempts = attempts.collect();
         self.rounds = self.rounds.saturating_add(1);
@@ -88,7 +94,7 @@ impl State {
         }
         // Nobody has used this key.
         let key = wire::convert::key(&format!("{} {}", order.id, self.rounds));
-        let action = Action::Sent { round: Body::of(order).round, attempts }.encode();
+        let action = Body::of(order).report(lane, attempts, 0).encode();
         key.ok().map(|key| ExternalResult { action, key }).into_iter().collect()
     }
 }

@@ -46,6 +46,8 @@ pub(crate) struct Orders {
     linked: Linked,
     /// Those that hold unclaimed money, so that listing them scans no others.
     unclaimed: BTreeSet<OrderId>,
+    /// The webhook endpoints, for the same reason. They never end or become dormant.
+    endpoints: BTreeSet<OrderId>,
     /// Those that may become dormant, by deadline.
     idle: BTreeSet<(Time, OrderId)>,
     /// Those that stay awake for pending requests, and how many each has: derived from the channels.
@@ -111,6 +113,7 @@ impl Orders {
             by_deadline: BTreeSet::new(),
             linked: Linked::default(),
             unclaimed: BTreeSet::new(),
+            endpoints: BTreeSet::new(),
             idle: BTreeSet::new(),
             pinned: HashMap::default(),
             products: &NoProducts,
@@ -235,6 +238,11 @@ impl Orders {
         ids.filter_map(|id| self.get(id))
     }
 
+    pub(crate) fn endpoints(&self, after: Option<OrderId>) -> impl Iterator<Item = &Order> {
+        let start = after.map_or(Bound::Unbounded, Bound::Excluded);
+        self.endpoints.range((start, Bound::Unbounded)).filter_map(|id| self.get(id))
+    }
+
     pub(crate) fn image(&mut self) -> Vec<Arc<Page<StoredOrder>>> {
         self.open.image()
     }
@@ -266,6 +274,9 @@ impl Orders {
         });
         if self.len() > len {
             self.review_watchers(id);
+            if id.kind() == Some(AccountKind::Endpoint) {
+                self.endpoints.insert(id);
+            }
         }
     }
 

@@ -11,6 +11,7 @@ use crate::history::journal::{Posting, PostingKey};
 use crate::ledger::Ledger;
 use crate::model::event::{Event, EventFilter, EventKey, EventPlace};
 use crate::model::id::{AccountId, OrderId};
+use crate::orders::order::Order;
 use crate::query::lists::{Slice, Window};
 
 /// Rows that are looked at one after the other in about the time of one that is jumped to.
@@ -75,6 +76,11 @@ impl Ledger {
         }
         found.truncate(limit);
         found
+    }
+
+    /// The shard's webhook endpoints after an id, in the order of their ids.
+    pub fn endpoints(&self, after: Option<OrderId>) -> impl Iterator<Item = &Order> {
+        self.orders.endpoints(after)
     }
 
     /// Tells the leader of a new posting, if the account or its tenant has a webhook endpoint for postings.

@@ -7,6 +7,8 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod backlog;
+
 use std::path::Path;
 use std::sync::Arc;
 

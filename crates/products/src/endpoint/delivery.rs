@@ -3,10 +3,11 @@
 use std::hash::Hasher as _;
 
 use bincode::{Decode, Encode};
+use ledger::directory::LEVEL_3;
 use ledger::{EventId, Time};
 use siphasher::sip::SipHasher13;
 
-use super::{AGAIN_S, AT_ONCE, Body, Delivery, LATE_MAX, LOG_MAX, Late, State};
+use super::{AGAIN_S, AT_ONCE, Action, Body, Delivery, LATE_MAX, LOG_MAX, Late, State};
 
 /// Jitter lengthens each wait by up to this much, so that events that failed together spread out.
 pub const JITTER_PERCENT_MAX: u64 = 20;
@@ -71,60 +72,108 @@ pub struct Round {
     pub pause_s: u32,
 }
 
+/// What recording a round has done.
+#[derive(Debug)]
+pub struct Recorded {
+    /// Attempts that the receiver accepted.
+    pub accepted: u64,
+    /// All other attempts.
+    pub failed: u64,
+    /// The events that are not retried any more.
+    pub given_up: Vec<EventId>,
+    /// The retries for which the body has no room. `None` below feature level 3.
+    pub(super) overflow: Option<Vec<Late>>,
+}
+
 impl Body {
-    /// Records a round by the rules of feature level 1: no jitter, causes or endpoint-wide pause.
-    pub(super) fn record_attempts(&mut self, attempts: &[Attempt], now: Time) {
-        self.round = self.round.wrapping_add(1);
-        for &Attempt { event, status, pause_s } in attempts {
-            let result = DeliveryResult { event, status: Ok(status) };
-            self.record(result, now, |wait_ms| wait_ms.max(pause_ms(pause_s)));
+    /// Records the round that an action reports. `None` if there is none, or it is empty or outdated.
+    pub fn record(&mut self, action: &Action, now: Time, level: u32) -> Option<Recorded> {
+        let overflow = (level >= LEVEL_3).then(Vec::new);
+        let mut recorded = Recorded { accepted: 0, failed: 0, given_up: Vec::new(), overflow };
+        #[expect(clippy::wildcard_enum_match_arm, reason = "most actions report no round")]
+        match action {
+            Action::Sent { round, attempts } if *round == self.round && !attempts.is_empty() => {
+                self.round = self.round.wrapping_add(1);
+                self.record_attempts(attempts, now, &mut recorded);
+            }
+            Action::Record(round) if round.number == self.round && !round.results.is_empty() => {
+                self.round = self.round.wrapping_add(1);
+                self.record_round(round, now, &mut recorded);
+            }
+            Action::RecordRetries(round) if round.number == self.backlog().round => {
+                self.backlog_mut().end_round();
+                self.record_round(round, now, &mut recorded);
+            }
+            _ => return None,
         }
-        if attempts.iter().any(|attempt| OK.contains(&attempt.status)) {
-            self.make_room(now, None);
-        }
+        Some(recorded)
     }
 
-    pub(super) fn record_round(&mut self, Round { results, pause_s, .. }: &Round, now: Time) {
-        self.round = self.round.wrapping_add(1);
-        self.extension_mut().paused_until = (*pause_s > 0).then(|| now.plus_ms(pause_ms(*pause_s)));
-        for result in results {
-            self.record(*result, now, |wait_ms| with_jitter(wait_ms, result.event, now));
+    /// Records a round by the rules of feature level 1: no jitter, causes or endpoint-wide pause.
+    fn record_attempts(&mut self, attempts: &[Attempt], now: Time, recorded: &mut Recorded) {
+        for &Attempt { event, status, pause_s } in attempts {
+            let result = DeliveryResult { event, status: Ok(status) };
+            self.record_result(result, now, recorded, |wait_ms| wait_ms.max(pause_ms(pause_s)));
+        }
+        self.make_room(now, None, recorded);
+    }
+
+    fn record_round(&mut self, round: &Round, now: Time, recorded: &mut Recorded) {
+        let asked = (round.pause_s > 0).then(|| now.plus_ms(pause_ms(round.pause_s)));
+        // One lane must not end a pause that the other was asked for.
+        let running = self.paused_until(now).filter(|_| recorded.overflow.is_some());
+        self.extension_mut().paused_until = asked.max(running);
+        for result in &round.results {
+            self.record_result(*result, now, recorded, |ms| with_jitter(ms, result.event, now));
         }
         // A receiver that asks for a pause is busy. Its events wait, and none is given up.
-        let is_accepted = |result: &DeliveryResult| result.status.is_ok_and(|it| OK.contains(&it));
-        if *pause_s == 0 && results.iter().any(is_accepted) {
-            self.make_room(now, Some(DeliveryFailure::RetryQueueFull));
+        if round.pause_s == 0 {
+            self.make_room(now, Some(DeliveryFailure::RetryQueueFull), recorded);
         }
     }
 
     /// Records one result. `adjust` turns the schedule's wait into the actual one, in milliseconds.
-    fn record(&mut self, result: DeliveryResult, now: Time, adjust: impl FnOnce(u64) -> u64) {
+    fn record_result(
+        &mut self,
+        result: DeliveryResult,
+        now: Time,
+        recorded: &mut Recorded,
+        adjust: impl FnOnce(u64) -> u64,
+    ) {
         let (event, status) = (result.event, result.status.unwrap_or(0));
         let before = self.late.iter().position(|late| late.event == event);
         let tries = before.map_or(0, |place| self.late.remove(place).tries).saturating_add(1);
         self.pass(event);
         let is_accepted = OK.contains(&status);
+        let count = if is_accepted { &mut recorded.accepted } else { &mut recorded.failed };
+        *count = count.saturating_add(1);
         let again = AGAIN_S.get(usize::from(tries).saturating_sub(1)).filter(|_| !is_accepted);
-        // There is always room: a round has no more new events than the queue can take.
-        if let Some(again_s) = again.filter(|_| self.late.len() < LATE_MAX) {
+        if let Some(again_s) = again {
             let next = now.plus_ms(adjust(again_s.saturating_mul(1_000)));
-            self.late.push(Late { event, tries, next });
+            // Below level 3 there is always room: a round has no more new events than fit.
+            if self.late.len() < LATE_MAX {
+                self.late.push(Late { event, tries, next });
+            } else if let Some(overflow) = &mut recorded.overflow {
+                overflow.push(Late { event, tries, next });
+            }
         }
         if status == GONE {
             self.state = State::Gone;
         }
         let is_given_up = !is_accepted && again.is_none();
+        recorded.given_up.extend(is_given_up.then_some(event));
         self.remember(Delivery { event, at: now, tries, status, is_given_up }, result.status.err());
     }
 
-    /// Gives up the most often tried events of a full retry queue, so that a receiver that always
-    /// rejects some events still gets the later ones.
-    fn make_room(&mut self, now: Time, cause: Option<DeliveryFailure>) {
-        if self.late.len() < LATE_MAX {
+    /// Below feature level 3, gives up the most often tried events of a full retry queue if the
+    /// receiver accepts others.
+    fn make_room(&mut self, now: Time, cause: Option<DeliveryFailure>, recorded: &mut Recorded) {
+        if recorded.overflow.is_some() || recorded.accepted == 0 || self.late.len() < LATE_MAX {
             return;
         }
         self.late.sort_by_key(|late| late.tries);
         for Late { event, tries, .. } in self.late.split_off(LATE_MAX.saturating_sub(AT_ONCE)) {
+            recorded.given_up.push(event);
             self.remember(Delivery { event, at: now, tries, status: 0, is_given_up: true }, cause);
         }
     }

@@ -4,22 +4,27 @@
 //! sent, which ones await a retry, and the latest results, so a new leader continues exactly there.
 //! Each event is delivered at least once, always under the same id.
 //!
-//! A failed event does not block later ones until the retry queue is full. If the receiver accepts
-//! nothing, new events then wait. If it accepts some, the most often tried events are given up to
-//! make room. An event is also given up after its last retry. Both kinds can be replayed.
+//! From feature level 3 on, a failed event never blocks another, and is given up only after its last
+//! retry: retries have their own [`Lane`], and those that do not fit into the body go to disk. Below
+//! that level, new events wait while [`LATE_MAX`] await a retry, or push the most often tried ones out.
 
+mod backlog;
 mod delivery;
+mod lane;
 mod order;
 pub mod tenant;
 mod types;
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, AccountKind, EventFilter, EventId, EventPlace, Order, Time, codec};
+use ledger::{AccountId, EventFilter, EventId, EventPlace, Order, Time, codec};
 
+use self::backlog::Backlog;
 use crate::appended::Appended;
 use crate::versioned::Version2;
 
-pub use delivery::{Attempt, DeliveryFailure, DeliveryResult, JITTER_PERCENT_MAX, Round};
+pub use backlog::{GivenUp, Load, RetryPage, RetryQueue};
+pub use delivery::{Attempt, DeliveryFailure, DeliveryResult, JITTER_PERCENT_MAX, Recorded, Round};
+pub use lane::{Lane, Task, Wanted};
 pub use order::{Action, Terms, begins_after};
 pub(crate) use order::{Endpoints, FullTerms};
 pub use types::{TYPES_MAX, Types};
@@ -36,7 +41,7 @@ pub const HEADER_VALUE_BYTES_MAX: usize = 2_048;
 /// The same when encrypted, with a 12-byte nonce and a 16-byte tag.
 pub const HEADER_ENCRYPTED_BYTES_MAX: usize = HEADER_VALUE_BYTES_MAX + 28;
 
-/// Events that wait to be sent again at the most: then no new ones are sent.
+/// Retries that wait in an endpoint's body, and that are sent in one round.
 pub const LATE_MAX: usize = 128;
 
 /// Deliveries that are remembered.
@@ -104,7 +109,7 @@ pub struct Body {
     pub after: EventPlace,
     /// How often the ledger has heard how it went. Who speaks of another round than the present one is not listened to.
     pub round: u64,
-    /// What is to be sent again.
+    /// The retries that are in memory. [`Self::retry_count`] counts all.
     pub late: Vec<Late>,
     /// What was sent last, the newest at the end.
     pub log: Vec<Delivery>,
@@ -121,7 +126,7 @@ struct Extension {
     paused_until: Option<Time>,
     /// The causes for the newest entries of [`Body::log`]. The two lists end together.
     failures: Vec<Option<DeliveryFailure>>,
-    part: Appended<Option<tenant::Part>>,
+    part: Appended<(Option<tenant::Part>, Appended<Backlog>)>,
 }
 
 /// A custom header that is sent with every delivery.
@@ -168,6 +173,16 @@ impl Body {
         self.log.iter().copied().zip(unknown.chain(failures.iter().copied()))
     }
 
+    const fn backlog(&self) -> &Backlog {
+        let Appended((_, Appended(backlog))) = &self.extension().part;
+        backlog
+    }
+
+    const fn backlog_mut(&mut self) -> &mut Backlog {
+        let Appended((_, Appended(backlog))) = &mut self.extension_mut().part;
+        backlog
+    }
+
     const fn extension(&self) -> &Extension {
         let Appended((_, Appended(extension))) = &self.without_postings;
         extension
@@ -177,37 +192,4 @@ impl Body {
         let Appended((_, Appended(extension))) = &mut self.without_postings;
         extension
     }
-}
-
-/// What is to be sent to an endpoint now.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wanted {
-    /// Whose events.
-    pub account: AccountId,
-    /// Those that are sent again.
-    pub late: Vec<EventPlace>,
-    /// The new ones are those after this.
-    pub after: EventPlace,
-    /// Which of them.
-    pub filter: EventFilter,
-    /// How many of them at the most.
-    pub new_max: usize,
-}
-
-/// What is to be sent at a log time, if the order is an endpoint that wants anything.
-#[must_use]
-pub fn wanted(order: &Order, now: Time) -> Option<Wanted> {
-    if order.kind() != AccountKind::Endpoint {
-        return None;
-    }
-    let body = Body::of(order);
-    if body.paused_until(now).is_some() {
-        return None;
-    }
-    let filter = body.filter();
-    let Body { account, state, after, late, .. } = body;
-    let new_max = LATE_MAX.saturating_sub(late.len()).min(AT_ONCE);
-    let late =
-        late.into_iter().filter(|late| late.next <= now).map(|late| late.event.place).collect();
-    (state == State::On).then_some(Wanted { account, late, after, filter, new_max })
 }

@@ -1,6 +1,7 @@
 //! The terms and actions of an endpoint.
 
 use bincode::{Decode, Encode};
+use ledger::directory::LEVEL_3;
 use ledger::{
     AccountId, AccountKind, Effect, EventFilter, EventPlace, Input, Links, Order, OrderId, Present,
     Product, Rejection, Step, Time, Trigger, codec,
@@ -8,8 +9,8 @@ use ledger::{
 
 use super::tenant::PartAction;
 use super::{
-    Attempt, Body, Extension, HEADER_ENCRYPTED_BYTES_MAX, HEADER_NAME_BYTES_MAX, Header, Round,
-    State, URL_BYTES_MAX,
+    Attempt, Body, Extension, HEADER_ENCRYPTED_BYTES_MAX, HEADER_NAME_BYTES_MAX, Header, Load,
+    Recorded, Round, State, URL_BYTES_MAX,
 };
 use crate::appended::Appended;
 use crate::level;
@@ -79,6 +80,10 @@ pub enum Action {
     Record(Round),
     /// An action for a part of a tenant's endpoint.
     Part(PartAction),
+    /// Records a round of the retry lane. Only shard leaders send it.
+    RecordRetries(Round),
+    /// Brings stored retries that are due into the body. Only shard leaders send it.
+    Load(Load),
 }
 
 impl Terms {
@@ -116,13 +121,22 @@ fn encode(content: &impl Encode) -> Vec<u8> {
 }
 
 impl Body {
-    /// As it is kept, and when it is looked at next.
-    fn step(&self, now: Time) -> Step {
-        let again = self.late.iter().map(|late| late.next).min();
-        let look = now.plus_ms(LOOK_MS);
-        let due = again.map_or(look, |again| again.min(look)).max(now.plus_ms(1));
-        let due = self.paused_until(now).unwrap_or(due);
-        Step::new(encode(self), (self.state == State::On).then_some(due))
+    /// Stores the body and sets the timer. An endpoint that is on also starts its next rounds.
+    fn step(&self, present: Present<'_>) -> Step {
+        let is_on = self.state == State::On;
+        let step = Step::new(encode(self), is_on.then(|| self.deadline(present)));
+        step.with(is_on.then_some(Effect::ExternalCall))
+    }
+
+    fn deadline(&self, present: Present<'_>) -> Time {
+        let (now, look) = (present.now, present.now.plus_ms(LOOK_MS));
+        self.paused_until(now).unwrap_or_else(|| match self.next_retry() {
+            Some(next) if next > now => next.min(look),
+            // The retry lane is at work, and its result sets the timer again.
+            Some(_) if present.level() >= LEVEL_3 => now.plus_ms(LOST_MS),
+            Some(_) => now.plus_ms(1),
+            None => look,
+        })
     }
 
     /// Replaces all settings, so that a credential never follows the endpoint to another URL.
@@ -155,13 +169,16 @@ impl Product for Endpoints {
     ) -> Result<Step, Rejection> {
         let now = present.now;
         match trigger {
-            Trigger::Made { terms, seed } => make(terms, seed, (order, now)),
+            Trigger::Made { terms, seed } => make(terms, seed, order, present),
             Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
-                ask(Body::of(order), action, (order, now))
+                ask(Body::of(order), action, order, present)
             }
-            // If nobody says how it went, what is late is sent again before long.
+            Trigger::Due if present.level() >= LEVEL_3 => {
+                Ok(Step::wait(Body::of(order).deadline(present)).with(Effect::ExternalCall))
+            }
+            // The released rule, which can sleep past the next retry.
             Trigger::Due => {
                 let is_late = Body::of(order).late.iter().any(|late| late.next <= now);
                 let due = now.plus_ms(if is_late { LOST_MS } else { LOOK_MS });
@@ -197,7 +214,12 @@ fn check(url: &str, header: Option<&Header>) -> Result<(), Rejection> {
     if is_one && fits { Ok(()) } else { Err(Rejection::InvalidCommand) }
 }
 
-fn make(terms: &[u8], begins: &[u8; 32], (order, now): (&Order, Time)) -> Result<Step, Rejection> {
+fn make(
+    terms: &[u8],
+    begins: &[u8; 32],
+    order: &Order,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
     let (Terms { account, url }, Appended((without_postings, Appended(header)))): FullTerms =
         codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
     let index = begins.first_chunk().map_or(0, |index| u64::from_be_bytes(*index));
@@ -214,13 +236,27 @@ fn make(terms: &[u8], begins: &[u8; 32], (order, now): (&Order, Time)) -> Result
     let mut body =
         Body { account, url, state, secret, old_until, after, round, late, log, without_postings };
     if is_part {
-        body.become_part(now);
-        return Ok(body.step(now));
+        body.become_part(present.now);
+        return Ok(body.step(present));
     }
-    Ok(body.step(now).with(Effect::RequireOwner(account)).with(Effect::ExternalCall))
+    Ok(body.step(present).with(Effect::RequireOwner(account)))
 }
 
-fn ask(mut body: Body, action: Action, (order, now): (&Order, Time)) -> Result<Step, Rejection> {
+fn ask(
+    mut body: Body,
+    action: Action,
+    order: &Order,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let (now, round_before) = (present.now, body.round);
+    if let Some(Recorded { given_up, overflow, .. }) = body.record(&action, now, present.level()) {
+        let Some(overflow) = overflow else { return Ok(body.step(present)) };
+        for event in given_up {
+            body.backlog_mut().give_up(event);
+        }
+        let pages = body.backlog_mut().store(order.id, overflow);
+        return Ok(pages.into_iter().fold(body.step(present), Step::with));
+    }
     match action {
         Action::Set(url) => body.set(url, false, None)?,
         Action::SetWithoutPostings(url) => body.set(url, true, None)?,
@@ -243,18 +279,19 @@ fn ask(mut body: Body, action: Action, (order, now): (&Order, Time)) -> Result<S
             // Whatever is under way now is not what comes next.
             body.round = body.round.wrapping_add(1);
         }
-        Action::Sent { round, attempts } if round == body.round && !attempts.is_empty() => {
-            body.record_attempts(&attempts, now);
-        }
-        Action::Record(round) if round.number == body.round && !round.results.is_empty() => {
-            body.record_round(&round, now);
-        }
+        Action::Load(load) if load.round == body.backlog().round => body.load(load),
+        // They are outdated, and only start the current round.
+        Action::Load(_) | Action::RecordRetries(_) => {}
         Action::Sent { round: number, .. } | Action::Record(Round { number, .. }) => {
             // An outdated round is ignored, and the current one starts at once.
             let restarts = body.state == State::On && number != body.round;
             return Ok(Step::unchanged(order).with(restarts.then_some(Effect::ExternalCall)));
         }
     }
-    // The next round finds out whether there is more to send.
-    Ok(body.step(now).with((body.state == State::On).then_some(Effect::ExternalCall)))
+    // New settings and replays end the rounds of both lanes.
+    if body.round != round_before && present.level() >= LEVEL_3 {
+        body.backlog_mut().end_round();
+        body.forget_replayed();
+    }
+    Ok(body.step(present))
 }

@@ -79,7 +79,7 @@ impl Body {
     /// The state of a tenant's endpoint on this shard. `None` for an account's endpoint.
     #[must_use]
     pub const fn part(&self) -> Option<&Part> {
-        self.extension().part.0.as_ref()
+        self.extension().part.0.0.as_ref()
     }
 
     /// What the other parts must be told of the primary.
@@ -94,7 +94,7 @@ impl Body {
     /// Turns a new endpoint into a part, which is off until it gets its settings.
     pub(super) fn become_part(&mut self, now: Time) {
         let part = Part { revision: 0, types: Types::default(), position: Sequence::start_of(now) };
-        self.extension_mut().part = Appended(Some(part));
+        self.extension_mut().part.0.0 = Some(part);
         self.state = State::Off;
     }
 
@@ -131,6 +131,14 @@ impl Body {
         self.update_part(|part| part.position = part.position.max(event.place.position(event.at)));
     }
 
+    /// Whether an event was sent, and no replay is about to send it again.
+    pub(super) fn has_passed(&self, event: EventId) -> bool {
+        match self.part() {
+            Some(part) => event.place.position(event.at) <= part.position,
+            None => event.place <= self.after,
+        }
+    }
+
     fn configure(&mut self, settings: Settings, revision: u64) -> Result<(), Rejection> {
         let Settings { url, header, types } = settings;
         if !types.is_valid() {
@@ -142,7 +150,7 @@ impl Body {
     }
 
     fn update_part(&mut self, update: impl FnOnce(&mut Part)) {
-        if let Appended(Some(part)) = &mut self.extension_mut().part {
+        if let Appended((Some(part), _)) = &mut self.extension_mut().part {
             update(part);
         }
     }

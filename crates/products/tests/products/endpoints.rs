@@ -10,6 +10,7 @@
 
 mod accounts;
 mod level_2;
+mod level_3;
 
 use std::collections::BTreeSet;
 
@@ -19,7 +20,8 @@ use ledger::{
     EventPlace, OrderId, Outcome, Rejection, Shards,
 };
 use products::endpoint::{
-    AGAIN_S, Action, Attempt, Body, LATE_MAX, LOG_MAX, State, Terms, Wanted, begins_after, wanted,
+    AGAIN_S, Action, Attempt, Body, LATE_MAX, LOG_MAX, Lane, State, Task, Terms, Wanted,
+    begins_after,
 };
 use products::{Business, EventKind, Rate, merchant};
 use proptest::collection::vec;
@@ -121,13 +123,14 @@ impl Run {
 
     /// What a leader sends in one round, of which its receiver answers each with the next of these.
     fn attempts(&self, answers: &[u16]) -> Vec<Attempt> {
-        let order = self.world.ledger.order(&endpoint()).unwrap();
-        let Some(Wanted { account, late, after, filter, new_max }) = wanted(order, self.world.at)
+        let level = self.world.ledger.directory().level();
+        let Some(Task::Send(Wanted { account, late, after, filter, new_max })) =
+            self.body().task(Lane::Main, self.world.at, level)
         else {
             return Vec::new();
         };
         let all = self.all(account);
-        let is_late = |place: &EventPlace| late.contains(place);
+        let is_late = |place: &EventPlace| late.iter().any(|event| event.place == *place);
         let again = all.iter().filter(|(place, _)| is_late(place));
         let new = self.world.events_of(account, after, (filter, new_max));
         let answers = answers.iter().copied().cycle();

@@ -49,6 +49,8 @@ series! {
     ACCOUNT_ACTORS = "paycore_account_actors", "Live account actors on the shard's leader.";
     ACCOUNT_MAILBOXES = "paycore_account_mailbox_depth", "Requests in the mailboxes of the shard's account actors.";
     WAITING = "paycore_queue_requests", "Requests that wait in the shard to be proposed.";
+    WEBHOOK_RETRIES = "paycore_webhook_retries", "Events that await a retry at the shard's active webhook endpoints; 0 on a follower.";
+    WEBHOOK_BACKLOGS = "paycore_webhook_backlogged_endpoints", "Active webhook endpoints at which 128 or more events await a retry; 0 on a follower.";
 
     GATEWAY_LEADER = "paycore_gateway_leader_known", "1 while the gateway has a stream to the shard's leader.";
     GATEWAY_REQUESTS = "paycore_gateway_requests_in_flight", "Requests whose answers have not been read yet.";

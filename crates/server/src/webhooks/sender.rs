@@ -10,7 +10,7 @@ use ledger::directory::LEVEL_2;
 use ledger::{EventId, Order, OrderId, Time};
 use products::ExternalResult;
 use products::endpoint::tenant::key_owner;
-use products::endpoint::{Action, Attempt, Body, DeliveryFailure, DeliveryResult, Header, Round};
+use products::endpoint::{Action, Attempt, Body, DeliveryFailure, DeliveryResult, Header, Lane};
 use reqwest::Url;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use standardwebhooks::Webhook;
@@ -22,7 +22,7 @@ use super::http::{Http, Response};
 use app::config::WebhookTransport;
 use app::exit::Failure;
 
-/// Concurrent deliveries to one endpoint.
+/// Concurrent deliveries in one lane of an endpoint.
 const AT_ONCE: usize = 8;
 
 /// A round starts no delivery after this long, so that a slow receiver yields its slot to others.
@@ -56,6 +56,7 @@ impl Sender {
     pub(crate) async fn send(
         &self,
         order: Order,
+        lane: Lane,
         events: Vec<(EventId, v1::Event)>,
         now: Time,
         level: u32,
@@ -71,7 +72,7 @@ impl Sender {
                 Err(failure) => events.iter().map(|(id, _)| (*id, Err(failure))).collect(),
             };
             // The round's number makes the action idempotent, so any fresh key will do.
-            let action = report(body.round, &outcomes, level).encode();
+            let action = report(&body, lane, &outcomes, level).encode();
             ExternalResult { action, key: untimed_key() }
         };
         self.http.run(round).await.into_iter().collect()
@@ -117,7 +118,11 @@ impl Sender {
                 (id, response)
             })
         });
-        stream::iter(deliveries.fuse()).buffered(AT_ONCE).collect().await
+        // Unordered, so that a slow response occupies only its own slot.
+        let mut outcomes: Vec<Outcome> =
+            stream::iter(deliveries.fuse()).buffer_unordered(AT_ONCE).collect().await;
+        outcomes.sort_by_key(|(event, _)| *event);
+        outcomes
     }
 
     async fn send_one(
@@ -139,23 +144,19 @@ impl Sender {
 }
 
 /// The action that records a round's outcomes, as far as the feature level can express them.
-fn report(round: u64, outcomes: &[Outcome], level: u32) -> Action {
+fn report(body: &Body, lane: Lane, outcomes: &[Outcome], level: u32) -> Action {
     if level < LEVEL_2 {
         let attempts = outcomes.iter().map(|&(event, response)| {
             let (status, pause_s) = response.map_or((0, 0), |it| (it.status, it.pause_s));
             Attempt { event, status, pause_s }
         });
-        return Action::Sent { round, attempts: attempts.collect() };
+        return Action::Sent { round: body.round, attempts: attempts.collect() };
     }
     let pauses = outcomes.iter().filter_map(|(_, response)| Some(response.ok()?.pause_s));
     let results = outcomes
         .iter()
         .map(|&(event, response)| DeliveryResult { event, status: response.map(|it| it.status) });
-    Action::Record(Round {
-        number: round,
-        results: results.collect(),
-        pause_s: pauses.max().unwrap_or(0),
-    })
+    body.report(lane, results.collect(), pauses.max().unwrap_or(0))
 }
 
 /// The request body. Only `data` is encrypted.

@@ -4,27 +4,29 @@
 //! order what came of it, like anybody else who asks something of an order. Nothing here is remembered: an external call that is lost with its
 //! leader, or for want of room, is said again when the order is next due.
 //!
-//! An endpoint's order changes only when the ledger hears how its events were sent. That there are new ones, the leader sees in the entry that
-//! brings them; until the ledger has heard of those before, they wait, so that none is sent twice without need. An order has one external call at a
-//! time: what comes up meanwhile is done behind it.
+//! An order has one call at a time in each [`Lane`]; only endpoints use the second. A lane's next round waits until the ledger has recorded
+//! the previous one, so that no event is sent twice without need.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Debug;
+use std::sync::Arc;
 use std::time::Instant;
 
-use consensus::Replica;
 use futures::future::BoxFuture;
 use ledger::batch::put_record;
 use ledger::{
-    AccountId, AccountKind, Command, EventFilter, EventId, Order, OrderId, Request, TenantId, Time,
+    AccountId, AccountKind, Command, EventId, Key, Order, OrderId, Request, Sequence, TenantId,
+    Time, codec,
 };
 use products::endpoint::tenant::part_id;
-use products::endpoint::{Body, Wanted, wanted};
+use products::endpoint::{Action, Body, Lane};
 use products::{ExternalResult, repayment};
-use wire::convert::{Annotations, endpoint_of};
+use wire::convert::endpoint_of;
 use wire::proto::v1::Event;
+use xxhash_rust::xxh3::xxh3_128;
 
-use super::tenant_webhooks::{self, Found};
+use super::webhook_rounds::{Found, find};
+use super::webhook_sweep::account_label;
 use super::{End, ShardRuntime};
 use crate::account::AccountActor;
 use crate::leader_state::{FrameIn, SessionId};
@@ -38,6 +40,9 @@ const WAITING_MAX: usize = 65_536;
 /// How long what came of an external call may wait to be proposed.
 const PATIENCE_MS: u64 = 10_000;
 
+/// A round whose result has not reached the ledger is repeated after this long.
+const LOST_MS: u64 = 60_000;
+
 /// No gateway's stream: nobody waits for what the order says.
 const NOBODY: SessionId = SessionId(u64::MAX);
 
@@ -49,17 +54,19 @@ pub trait ExternalCalls: Debug + Send + Sync {
     fn run(
         &self,
         order: Order,
+        lane: Lane,
         events: Vec<(EventId, Event)>,
         now: Time,
         level: u32,
     ) -> BoxFuture<'static, Vec<ExternalResult>>;
 }
 
-/// The external calls of a leader term. Receivers of events may be as slow as they like: no bank waits for them.
+/// The external calls of a leader term. No bank waits for a webhook receiver, and no new event for a retry.
 #[derive(Debug, Default)]
 pub(super) struct Queues {
     banks: Queue,
     endpoints: Queue,
+    retries: Queue,
 }
 
 #[derive(Debug, Default)]
@@ -69,31 +76,59 @@ struct Queue {
     queued: BTreeSet<OrderId>,
     /// Whose external calls are run, and whether something has come up since.
     running: BTreeMap<OrderId, bool>,
-    /// Endpoints of whose last external call the ledger has not heard yet, and since when it is told, by the replica's clock.
-    telling: BTreeMap<OrderId, u64>,
+    /// The rounds whose results were proposed, and when, by the replica's clock.
+    proposed: BTreeMap<OrderId, (Progress, u64)>,
+}
+
+/// Where an endpoint's lane stands. Every result that the ledger records changes it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Progress {
+    round: u64,
+    position: Option<Sequence>,
+}
+
+impl Progress {
+    fn of(body: &Body, lane: Lane) -> Self {
+        let position = body.part().filter(|_| lane == Lane::Main).map(|part| part.position);
+        Self { round: body.round_of(lane), position }
+    }
 }
 
 impl Queues {
     /// Forgets what has not begun.
     pub(super) fn clear(&mut self) {
-        for queue in [&mut self.banks, &mut self.endpoints] {
+        for queue in [&mut self.banks, &mut self.endpoints, &mut self.retries] {
             queue.waiting.clear();
             queue.queued.clear();
-            queue.telling.clear();
+            queue.proposed.clear();
         }
     }
 
-    fn of(&mut self, order: OrderId) -> &mut Queue {
-        if order.kind() == Some(AccountKind::Endpoint) {
-            &mut self.endpoints
-        } else {
-            &mut self.banks
+    /// Whether background work should leave the remaining room to new events.
+    pub(super) fn is_crowded(&self) -> bool {
+        self.endpoints.waiting.len().max(self.retries.waiting.len()) >= WAITING_MAX / 2
+    }
+
+    fn of(&mut self, order: OrderId, lane: Lane) -> &mut Queue {
+        match lane {
+            Lane::Retry => &mut self.retries,
+            Lane::Main if order.kind() == Some(AccountKind::Endpoint) => &mut self.endpoints,
+            Lane::Main => &mut self.banks,
+        }
+    }
+
+    fn push(&mut self, order: OrderId, lane: Lane) {
+        if !self.of(order, lane).push(order) {
+            tracing::warn!(%order, "too many external calls are waiting; this one will be retried");
         }
     }
 
     /// The next external call whose turn has come.
-    fn next(&mut self) -> Option<OrderId> {
-        self.banks.next().or_else(|| self.endpoints.next())
+    fn next(&mut self) -> Option<(OrderId, Lane)> {
+        match self.banks.next().or_else(|| self.endpoints.next()) {
+            Some(order) => Some((order, Lane::Main)),
+            None => Some((self.retries.next()?, Lane::Retry)),
+        }
     }
 }
 
@@ -128,6 +163,9 @@ pub(super) struct ExternalCall {
     leader_term: u64,
     order: OrderId,
     tenant: TenantId,
+    lane: Lane,
+    /// Where the lane stood at the start, if the order is an endpoint.
+    progress: Option<Progress>,
     heard: Vec<ExternalResult>,
 }
 
@@ -145,30 +183,32 @@ impl<A: AccountActor> ShardRuntime<A> {
         let parts = tenants.map(|(tenant, _)| part_id(*tenant, slot));
         let own = accounts.iter().map(|(tenant, account)| endpoint_of(*tenant, *account));
         let endpoints = own.chain(parts);
-        let mut endpoints: Vec<OrderId> = self.replica.with_ledger(|ledger| {
+        let endpoints: Vec<OrderId> = self.replica.with_ledger(|ledger| {
             endpoints.filter(|endpoint| ledger.order(endpoint).is_some()).collect()
         });
-        let recent_ms = self.now_ms().saturating_sub(PATIENCE_MS);
-        let telling = &self.external_calls.endpoints.telling;
-        endpoints.retain(|endpoint| telling.get(endpoint).is_none_or(|since| *since < recent_ms));
-        self.enqueue(&endpoints);
+        for endpoint in endpoints {
+            self.external_calls.push(endpoint, Lane::Main);
+        }
+        self.run_external_calls();
     }
 
     /// Takes in the external calls that an entry brought.
     pub(super) fn take_external_calls(&mut self, orders: &[OrderId]) {
-        for order in orders {
-            self.external_calls.of(*order).telling.remove(order);
-        }
-        self.enqueue(orders);
-    }
-
-    fn enqueue(&mut self, orders: &[OrderId]) {
-        for order in orders {
-            if !self.external_calls.of(*order).push(*order) {
-                tracing::warn!(%order, "too many external calls are waiting; this one will be retried");
+        for &order in orders {
+            self.external_calls.push(order, Lane::Main);
+            if order.kind() == Some(AccountKind::Endpoint) {
+                self.external_calls.push(order, Lane::Retry);
             }
         }
         self.run_external_calls();
+    }
+
+    pub(super) fn repeat_lost_rounds(&mut self, now_ms: u64) {
+        let Queues { endpoints, retries, .. } = &self.external_calls;
+        let proposed = endpoints.proposed.iter().chain(&retries.proposed);
+        let lost = proposed.filter(|(_, (_, at_ms))| at_ms.saturating_add(LOST_MS) <= now_ms);
+        let lost: Vec<OrderId> = lost.map(|(order, _)| *order).collect();
+        self.take_external_calls(&lost);
     }
 
     fn run_external_calls(&mut self) {
@@ -178,46 +218,87 @@ impl<A: AccountActor> ShardRuntime<A> {
             self.external_calls.clear();
             return;
         };
-        while let Some(id) = self.external_calls.next() {
-            let order = self.replica.with_ledger(|ledger| ledger.order(&id).cloned());
-            let Some(order) = order else {
-                self.external_calls.of(id).running.remove(&id);
-                continue;
-            };
-            let payment = repayment::errand(&order).map(|external_call| external_call.payment);
-            if payment.and_then(|payment| payment.manual_since(self.log_now())).is_some() {
-                self.meter.inquired_after_manual();
+        while let Some((id, lane)) = self.external_calls.next() {
+            if self.start_external_call(id, lane, Arc::clone(&runner)).is_none() {
+                self.external_calls.of(id, lane).running.remove(&id);
             }
-            let (leader_term, tenant, runner) = (self.leader_terms, order.tenant, runner.clone());
-            let now = self.log_now();
-            let level = self.replica.with_ledger(|ledger| ledger.directory().level());
-            let (replica, wanted) = (self.replica.clone(), wanted(&order, now));
-            self.work(async move {
-                let found = match wanted {
-                    Some(wanted) => find(&replica, &order, wanted).await,
-                    None => Found::Events(Vec::new()),
-                };
-                let heard = match found {
-                    Found::Events(events) => runner.run(order, events, now, level).await,
-                    Found::Skip(skip) => vec![skip],
-                };
-                End::ExternalCall(ExternalCall { leader_term, order: id, tenant, heard })
-            });
         }
+    }
+
+    /// `None` if the order has nothing to do in this lane now.
+    fn start_external_call(
+        &mut self,
+        id: OrderId,
+        lane: Lane,
+        runner: Arc<dyn ExternalCalls>,
+    ) -> Option<()> {
+        let order = self.replica.with_ledger(|ledger| ledger.order(&id).cloned())?;
+        let (now_ms, now) = (self.now_ms(), self.log_now());
+        let (level, applied_at) =
+            self.replica.with_ledger(|ledger| (ledger.directory().level(), ledger.now()));
+        // Whatever the ledger has found due is due, even if this node's clock is behind.
+        let due_by = now.max(applied_at);
+        let payment = repayment::errand(&order).map(|external_call| external_call.payment);
+        if payment.and_then(|payment| payment.manual_since(now)).is_some() {
+            self.meter.inquired_after_manual();
+        }
+        let (mut progress, mut task) = (None, None);
+        if order.kind() == AccountKind::Endpoint {
+            let body = Body::of(&order);
+            let current = Progress::of(&body, lane);
+            let proposed = &mut self.external_calls.of(id, lane).proposed;
+            if let Some(&(before, at_ms)) = proposed.get(&id)
+                && before == current
+                && now_ms < at_ms.saturating_add(PATIENCE_MS)
+            {
+                return None;
+            }
+            proposed.remove(&id);
+            (progress, task) = (Some(current), Some(body.task(lane, due_by, level)?));
+        }
+        let (leader_term, tenant) = (self.leader_terms, order.tenant);
+        let replica = Arc::clone(&self.replica);
+        self.work(async move {
+            let found = match task {
+                Some(task) => find(&replica, &order, lane, task, due_by).await,
+                None => Some(Found::Events(Vec::new())),
+            };
+            let heard = match found {
+                Some(Found::Events(events)) => runner.run(order, lane, events, now, level).await,
+                Some(Found::Action(action)) => {
+                    // The action names its round, so it can be its own key. A random one would make simulations differ.
+                    let action = action.encode();
+                    let key = Key::from_digest(xxh3_128(&action).to_be_bytes());
+                    vec![ExternalResult { action, key }]
+                }
+                None => Vec::new(),
+            };
+            End::ExternalCall(ExternalCall {
+                leader_term,
+                order: id,
+                tenant,
+                lane,
+                progress,
+                heard,
+            })
+        });
+        Some(())
     }
 
     /// An external call has ended: what was heard is asked of its order, if this is still the leader term in which it began.
     pub(super) fn external_call_ended(&mut self, external_call: ExternalCall) {
-        let ExternalCall { leader_term, order, tenant, heard } = external_call;
+        let ExternalCall { leader_term, order, tenant, lane, progress, heard } = external_call;
         let now_ms = self.now_ms();
-        let queue = self.external_calls.of(order);
+        let queue = self.external_calls.of(order, lane);
         let again = queue.running.remove(&order).unwrap_or(false);
         // Once an endpoint has heard how it went, it says itself whether there is more to do.
-        let is_told = order.kind() == Some(AccountKind::Endpoint)
+        if let Some(progress) = progress
+            && let Some(result) = heard.first()
             && leader_term == self.leader_terms
-            && !heard.is_empty();
-        if is_told {
-            queue.telling.insert(order, now_ms);
+            && self.leader_state.is_some()
+        {
+            queue.proposed.insert(order, (progress, now_ms));
+            self.count_round(order, &result.action);
         } else if again {
             queue.push(order);
         }
@@ -228,6 +309,24 @@ impl<A: AccountActor> ShardRuntime<A> {
             self.ask(leader_term, (order, tenant), heard);
         }
         self.run_external_calls();
+    }
+
+    /// Counts and logs what a round's result will do. That happens before it is proposed, so that no event is given up unreported.
+    fn count_round(&self, id: OrderId, action: &[u8]) {
+        let (endpoint, level) = self
+            .replica
+            .with_ledger(|ledger| (ledger.order(&id).cloned(), ledger.directory().level()));
+        let (Some(endpoint), Ok(action)) = (endpoint, codec::get_hot::<Action>(action)) else {
+            return;
+        };
+        let mut body = Body::of(&endpoint);
+        let Some(recorded) = body.record(&action, self.log_now(), level) else { return };
+        self.meter.webhook_round(&recorded);
+        if let Some(oldest) = recorded.given_up.iter().min() {
+            let (tenant, account) = (endpoint.tenant.0, account_label(body.account));
+            let events = recorded.given_up.len();
+            tracing::warn!(tenant, %account, events, %oldest, "webhook events were given up");
+        }
     }
 
     /// Whether a bank's answer comes when its repayment knows already. The ledger is told all the same: it alone decides.
@@ -276,37 +375,6 @@ impl<A: AccountActor> ShardRuntime<A> {
         self.count();
         self.perform(effects);
     }
-}
-
-async fn find(replica: &Replica, endpoint: &Order, wanted: Wanted) -> Found {
-    let body = Body::of(endpoint);
-    let Some(part) = body.part() else {
-        return Found::Events(events(replica, endpoint, wanted).await);
-    };
-    let found = tenant_webhooks::find(replica, endpoint.tenant, (&body, part), &wanted).await;
-    found.unwrap_or(Found::Events(Vec::new()))
-}
-
-/// What an account's endpoint is to be sent now: first what is sent again, and then the new events in their order.
-async fn events(replica: &Replica, endpoint: &Order, wanted: Wanted) -> Vec<(EventId, Event)> {
-    let Wanted { account, late, after, filter, new_max } = wanted;
-    let shard = replica.shard();
-    let mut found = Vec::with_capacity(late.len().saturating_add(new_max));
-    let again = late.into_iter().map(|place| (place.before(), (EventFilter::All, 1)));
-    for (after, which) in again.chain([(after, (filter, new_max))]) {
-        // A replica that cannot read stops; the next leader goes on.
-        let Ok(events) = replica.events(account, after, which).await else { return Vec::new() };
-        found.extend(events.into_iter().map(|(place, event)| {
-            let id = EventId { shard, place, at: event.at };
-            (id, event)
-        }));
-    }
-    let objects = found.iter().flat_map(|(_, it)| Annotations::of_event(account, it)).collect();
-    let Ok(annotations) = replica.annotations(endpoint.tenant, objects).await else {
-        return Vec::new();
-    };
-    let (annotations, owner) = (Annotations(annotations), (account, endpoint.currency));
-    found.into_iter().map(|(id, event)| (id, annotations.event((id, &event), owner))).collect()
 }
 
 #[cfg(test)]

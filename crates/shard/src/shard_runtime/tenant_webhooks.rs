@@ -3,13 +3,11 @@
 use consensus::Replica;
 use ledger::lists::Window;
 use ledger::{Direction, EventId, Sequence, TenantId};
-use products::ExternalResult;
 use products::endpoint::tenant::{Part, PartAction};
 use products::endpoint::{Action, Body, Wanted};
-use wire::convert::untimed_key;
 use wire::lists::EventList;
-use wire::proto::v1::Event;
 
+use super::webhook_rounds::Found;
 use crate::reads::tenant_events;
 
 /// Events that one round looks at when there is a filter.
@@ -17,14 +15,6 @@ const SCANNED_MAX: u16 = 256;
 
 /// Skipping costs a log entry, so fewer filtered events are looked at again by the next round instead.
 const SKIPPED_MIN: usize = 32;
-
-/// The work of one round.
-pub(super) enum Found {
-    /// The retries that are due, and then new events in log order.
-    Events(Vec<(EventId, Event)>),
-    /// There is nothing to send, and this moves the part past the filtered events.
-    Skip(ExternalResult),
-}
 
 /// Reads a round. `None` if the shard cannot be read now; the endpoint's timer tries again.
 pub(super) async fn find(
@@ -38,8 +28,8 @@ pub(super) async fn find(
         tenant_events(replica, EventList { tenant, account: None, without_postings }, window)
     };
     let mut rows = Vec::new();
-    for late in body.late.iter().filter(|late| wanted.late.contains(&late.event.place)) {
-        let before = late.event.place.before().position(late.event.at);
+    for late in &wanted.late {
+        let before = late.place.before().position(late.at);
         rows.extend(read(before, 1, false).await.ok()?.rows);
     }
     if wanted.new_max > 0 {
@@ -51,8 +41,8 @@ pub(super) async fn find(
         let admitted = new.rows.into_iter().filter(|(_, event)| part.types.admits(&event.r#type));
         rows.extend(admitted.take(wanted.new_max));
         if let Some(to) = end.filter(|_| rows.is_empty()) {
-            let action = Action::Part(PartAction::Skip { round: body.round, to }).encode();
-            return Some(Found::Skip(ExternalResult { action, key: untimed_key() }));
+            let action = Action::Part(PartAction::Skip { round: body.round, to });
+            return Some(Found::Action(action));
         }
     }
     let shard = replica.shard();

@@ -25,9 +25,14 @@ fn missed(view: &View<'_>, account: AccountId, events: &[(EventPlace, Event)]) -
         let late: BTreeSet<EventPlace> = body.late.iter().map(|late| late.event.place).collect();
         let places = events.iter().map(|(place, _)| place);
         let done = places.filter(|place| **place <= body.after && !late.contains(place));
-        missed.extend(done.filter(|place| !taken.contains(place)).map(|place| {
-            format!("{account:?} was never sent {place:?}, and node {node} says that it was")
-        }));
+        let untaken: Vec<_> = done.filter(|place| !taken.contains(place)).collect();
+        // The body only counts the retries that are on disk.
+        let stored = body.retry_count().saturating_sub(body.late.len() as u64);
+        if untaken.len() as u64 > stored {
+            missed.push(format!(
+                "{account:?} was never sent {untaken:?}, and node {node} will retry only {stored}"
+            ));
+        }
     }
     missed
 }

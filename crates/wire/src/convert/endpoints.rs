@@ -207,16 +207,21 @@ pub fn endpoint(order: &Order, position: v1::Position) -> v1::Endpoint {
             is_given_up,
             failure: failure(status, cause).into(),
         };
+    let count = |count: u64| u32::try_from(count).unwrap_or(u32::MAX);
+    let before = |event: EventId| EventId { place: event.place.before(), ..event }.to_string();
     v1::Endpoint {
         account: account_name(body.account),
         url: body.url.clone(),
         state: state.into(),
-        retries: body.late.iter().copied().map(retry).collect(),
+        retries: body.retries().map(retry).collect(),
         deliveries: body.deliveries().map(delivery).collect(),
         position: Some(position),
         without_postings,
         header_name: body.header().map(|header| header.name.clone()).unwrap_or_default(),
         resume_time: paused_until.map(timestamp),
+        retry_count: count(body.retry_count()),
+        given_up_count: body.given_up().map_or(0, |it| count(it.count)),
+        given_up_after: body.given_up().map(|it| before(it.oldest)).unwrap_or_default(),
     }
 }
 

@@ -4,6 +4,7 @@ use ledger::{AccountId, Command, Currency, Order, OrderId, Slot, TenantId};
 use products::endpoint::tenant::{PartAction, Settings, part_id};
 use products::endpoint::{Action, Body, Header, LATE_MAX, LOG_MAX, Terms, Types};
 
+use super::answers::timestamp;
 use super::directory::read_bound;
 use super::endpoints::{check_target, endpoint};
 use super::fields::Fields;
@@ -95,9 +96,14 @@ pub fn resource(
         if instant(shown.resume_time) > instant(whole.resume_time) {
             whole.resume_time = shown.resume_time;
         }
+        whole.retry_count = whole.retry_count.saturating_add(shown.retry_count);
+        whole.given_up_count = whole.given_up_count.saturating_add(shown.given_up_count);
         whole.retries.extend(shown.retries);
         whole.deliveries.extend(shown.deliveries);
     }
+    let parts = others.iter().flatten().chain([primary]);
+    let given_up = parts.filter_map(|(order, _)| Body::of(order).given_up());
+    whole.given_up_since_time = given_up.map(|it| it.oldest.at).min().map(timestamp);
     whole.retries.sort_by_key(|retry| instant(retry.next_time));
     whole.retries.truncate(LATE_MAX);
     whole.deliveries.sort_by_key(|delivery| instant(delivery.time));

@@ -149,6 +149,14 @@ fn view(endpoint: &TenantEndpoint) -> View {
     if endpoint.resume_time.is_some() {
         lines.push(format!("paused     until {} (Retry-After)", field(&json, "resume_time")));
     }
+    if endpoint.retry_count > 0 {
+        lines.push(format!("retries    {} waiting", endpoint.retry_count));
+    }
+    if endpoint.given_up_count > 0 {
+        let since = field(&json, "given_up_since_time");
+        let replay = format!("paycore feed webhook replay --since {since}");
+        lines.push(format!("given up   {}; to send again: {replay}", endpoint.given_up_count));
+    }
     let rows = |name: &str| json.get(name).and_then(Value::as_array).into_iter().flatten();
     for (row, delivery) in rows("deliveries").zip(&endpoint.deliveries) {
         let result = match delivery.status {

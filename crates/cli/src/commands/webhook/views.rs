@@ -28,6 +28,10 @@ pub(super) struct EndpointView {
     header_name: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     resume_time: Option<String>,
+    retry_count: u32,
+    given_up_count: u32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    given_up_after: Option<String>,
     retries: Vec<AttemptView>,
     deliveries: Vec<AttemptView>,
 }
@@ -63,6 +67,9 @@ impl EndpointView {
             without_postings: endpoint.filter == EventFilter::WithoutPostings,
             header_name: details.header_name.clone(),
             resume_time: details.resumes_at.map(time),
+            retry_count: details.retry_count,
+            given_up_count: details.given_up_count,
+            given_up_after: details.given_up_after.map(|event| event.to_string()),
             retries: retries.collect(),
             deliveries: deliveries.collect(),
         }
@@ -80,6 +87,13 @@ impl Show for EndpointView {
         lines.extend(
             self.resume_time.iter().map(|at| format!("paused     until {at} (Retry-After)")),
         );
+        if self.retry_count > 0 {
+            lines.push(format!("retries    {} waiting", self.retry_count));
+        }
+        if let Some(after) = &self.given_up_after {
+            let replay = format!("paycore webhook replay {} --after {after}", self.account);
+            lines.push(format!("given up   {}; to send again: {replay}", self.given_up_count));
+        }
         for AttemptView { event, time, tries, status, failure, is_given_up } in &self.deliveries {
             let result = match status {
                 Some(0) | None => format!("failed ({})", failure.unwrap_or_default()),

@@ -33,6 +33,7 @@ pub(super) const KINDS: &[(&str, Decoder)] = &[
     ("customer/terms", decode::<customer::Terms>),
     ("endpoint/action", decode::<endpoint::Action>),
     ("endpoint/body", decode::<endpoint::Body>),
+    ("endpoint/retry-page", decode::<endpoint::RetryPage>),
     ("endpoint/terms", decode::<endpoint::Terms>),
     ("envelope/action", decode::<envelope::Action>),
     ("envelope/body", decode::<envelope::Body>),

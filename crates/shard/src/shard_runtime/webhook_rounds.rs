@@ -1,0 +1,74 @@
+//! Reads what one round of a webhook endpoint needs from memory and the volumes.
+
+use consensus::Replica;
+use ledger::{EventFilter, EventId, Order, Time};
+use products::endpoint::{Action, Body, DeliveryFailure, DeliveryResult, Lane, Task, Wanted};
+use wire::convert::Annotations;
+use wire::proto::v1::Event;
+
+use super::tenant_webhooks;
+
+/// The work of one round.
+pub(super) enum Found {
+    /// The retries that are due, and then new events in log order.
+    Events(Vec<(EventId, Event)>),
+    /// Nothing is sent, and this is proposed instead.
+    Action(Action),
+}
+
+/// Reads a round. `None` if the shard cannot be read now; the endpoint's timer tries again.
+pub(super) async fn find(
+    replica: &Replica,
+    endpoint: &Order,
+    lane: Lane,
+    task: Task,
+    now: Time,
+) -> Option<Found> {
+    let body = Body::of(endpoint);
+    let wanted = match task {
+        Task::Send(wanted) => wanted,
+        Task::Load(queue) => {
+            let pages = replica.children(&[queue.scan(endpoint.id)]).await.ok()?.pop()?;
+            return Some(Found::Action(Action::Load(queue.load(&body, &pages, now)?)));
+        }
+    };
+    let found = match body.part() {
+        Some(part) => {
+            tenant_webhooks::find(replica, endpoint.tenant, (&body, part), &wanted).await?
+        }
+        None => Found::Events(account_events(replica, endpoint, &wanted).await?),
+    };
+    if let (Lane::Retry, Found::Events(events)) = (lane, &found) {
+        // An event that history no longer has counts as failed, or it would stay due for ever.
+        let lost = wanted.late.iter().filter(|late| events.iter().all(|(id, _)| id != *late));
+        let status = Err(DeliveryFailure::Internal);
+        let results: Vec<_> = lost.map(|&event| DeliveryResult { event, status }).collect();
+        if !results.is_empty() {
+            return Some(Found::Action(body.report(lane, results, 0)));
+        }
+    }
+    Some(found)
+}
+
+async fn account_events(
+    replica: &Replica,
+    endpoint: &Order,
+    wanted: &Wanted,
+) -> Option<Vec<(EventId, Event)>> {
+    let &Wanted { account, after, filter, new_max, .. } = wanted;
+    let mut found = Vec::new();
+    for late in &wanted.late {
+        let before = late.place.before();
+        found.extend(replica.events(account, before, (EventFilter::All, 1)).await.ok()?);
+    }
+    if new_max > 0 {
+        found.extend(replica.events(account, after, (filter, new_max)).await.ok()?);
+    }
+    let objects = found.iter().flat_map(|(_, it)| Annotations::of_event(account, it)).collect();
+    let annotations = Annotations(replica.annotations(endpoint.tenant, objects).await.ok()?);
+    let events = found.into_iter().map(|(place, event)| {
+        let id = EventId { shard: replica.shard(), place, at: event.at };
+        (id, annotations.event((id, &event), (account, endpoint.currency)))
+    });
+    Some(events.collect())
+}
