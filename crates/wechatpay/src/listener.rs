@@ -1,4 +1,4 @@
-//! What all requests share: the configuration with its keys read and its aliases resolved. It never changes.
+//! What all requests share: the configuration with its keys read and its aliases resolved.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use client::{Account, AccountId, Client, Currency, Freshness};
 
 use crate::config::{Config, MerchantSpec};
 use crate::keys::{ApiV3Key, MerchantKey, PlatformKey};
+use crate::notifications::StalledUrls;
 
 /// The time that the format gives a merchant to answer a notification.
 const NOTIFICATION_TIMEOUT: Duration = Duration::from_secs(5);
@@ -23,6 +24,7 @@ pub(crate) struct Listener {
     /// The address guard for notifications, and the client that obeys it.
     pub(crate) transport: WebhookTransport,
     pub(crate) http: reqwest::Client,
+    pub(crate) stalled: StalledUrls,
 }
 
 /// A merchant. All merchants share the listener's tenant, so a read by id must check that `account` owns the result.
@@ -54,7 +56,15 @@ impl Listener {
             merchants.insert(mchid.clone(), Arc::new(merchant));
         }
         let (url, public_key_id) = (config.url.clone(), config.public_key_id.clone());
-        Ok(Self { url, key, public_key_id, merchants, transport, http })
+        Ok(Self {
+            url,
+            key,
+            public_key_id,
+            merchants,
+            transport,
+            http,
+            stalled: StalledUrls::default(),
+        })
     }
 }
 

@@ -9,8 +9,10 @@
 //! acknowledged its notification. The queue and the retry plan are thus the ledger's, and outlive any process.
 
 mod relay;
+mod stalled;
 mod translate;
 mod webhook;
 
 pub(crate) use relay::relay;
+pub(crate) use stalled::StalledUrls;
 pub(crate) use webhook::{subscribe, webhook_path};

@@ -69,7 +69,13 @@ async fn post(
     for (name, value) in signature::headers(listener, mode, body.as_bytes()) {
         request = request.header(name, value);
     }
-    let response = request.body(body).send().await;
+    let request = request.body(body).build().map_err(|error| error.without_url().to_string())?;
+    let url = request.url().to_string();
+    listener.stalled.run(url, send(listener.http.clone(), request)).await
+}
+
+async fn send(http: reqwest::Client, request: reqwest::Request) -> std::result::Result<(), String> {
+    let response = http.execute(request).await;
     match response.map_err(|error| format!("{:#}", app::outbound::cause(error)))?.status() {
         StatusCode::OK | StatusCode::NO_CONTENT => Ok(()),
         status => Err(format!("the merchant answered {status}")),

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::site::{NATIVE, SHOP, Site, order};
-use crate::support::mock_server::{MockServer, head};
+use crate::support::mock_server::{MockServer, Reply, head};
 use crate::support::until;
 
 #[test]
@@ -50,6 +50,33 @@ fn a_notification_is_retried_until_accepted_and_never_sent_to_a_blocked_address(
     let endpoint = &site.cluster.endpoint;
     let (_, error) = site.cluster.refused(&format!("wechatpay wechatpay.toml -e {endpoint}"));
     assert!(error.contains("has another webhook endpoint"), "{error}");
+}
+
+#[test]
+fn a_notify_url_that_refuses_or_hangs_blocks_no_other() {
+    let site = Site::start(1);
+    let receiver = MockServer::start(None, |request, _| match request.target.as_str() {
+        "/refuses" => head("404 Not Found"),
+        "/hangs" => Reply::Stall,
+        _ => head("200 OK"),
+    });
+    for (path, count) in [("refuses", 130), ("hangs", 16), ("accepts", 1)] {
+        for number in 0..count {
+            let number = format!("{path}-{number}");
+            let mut order = order(&number, &format!("http://{}/{path}", receiver.address));
+            order["amount"]["total"] = json!(100);
+            site.ok(NATIVE, &order);
+            let payer = json!({ "openid": "acc_payer" });
+            site.ok(&format!("/sandbox/transactions/{number}/pay"), &payer);
+        }
+    }
+    until("the last order's notification", || {
+        receiver.requests().into_iter().find(|request| request.target == "/accepts")
+    });
+    until("the others await a retry", || {
+        (site.read("/v1/accounts/acc_shop/endpoint")["retry_count"] == 146).then_some(())
+    });
+    assert!(site.cluster.log_of("wechatpay").contains("the URL has stalled before"));
 }
 
 #[test]
