@@ -46,6 +46,7 @@ mod posted;
 mod problem;
 mod requests;
 mod server;
+mod server_sent;
 mod trace;
 mod transfers;
 

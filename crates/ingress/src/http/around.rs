@@ -10,7 +10,7 @@ use actix_web::web::Data;
 use uuid::Uuid;
 
 use super::problem::{About, Problem};
-use super::trace;
+use super::{server_sent, trace};
 use crate::dispatch::Services;
 
 /// The name of a call, in and out.
@@ -41,7 +41,8 @@ pub(super) async fn around(
         let path = answered.request().path().to_owned();
         let trace_id = trace.as_ref().and_then(|trace| trace.id());
         let about = About { path: &path, request_id: &request_id, trace_id, is_read };
-        answered = answered.into_response(problem.response(&about));
+        let retry = server_sent::retry_later(answered.request(), problem.entry);
+        answered = answered.into_response(retry.unwrap_or_else(|| problem.response(&about)));
     }
     if let Ok(name) = HeaderValue::from_str(&request_id) {
         answered.headers_mut().insert(REQUEST_ID, name);

@@ -6,9 +6,9 @@ use transcode::Json;
 use wire::convert::Refusal;
 use wire::proto::v1;
 
-use super::events::{LAST_EVENT_ID, server_sent};
 use super::extract::Call;
 use super::outcome::Answer;
+use super::server_sent::{self, LAST_EVENT_ID};
 
 /// Stream the tenant's events
 ///
@@ -34,7 +34,7 @@ pub(super) async fn watch(call: Call) -> Answer {
         request.cursor = String::from_utf8_lossy(cursor.as_bytes()).into_owned();
     }
     let items = call.api.feed(call.grant, &request, call.deadline).await?;
-    Ok(server_sent(Box::pin(items.map_ok(|item| write_item(&item)))))
+    Ok(server_sent::send(Box::pin(items.map_ok(|item| write_item(&item)))))
 }
 
 fn read_query(query: &str) -> Result<v1::WatchFeedRequest, Refusal> {

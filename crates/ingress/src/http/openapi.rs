@@ -18,7 +18,7 @@ use utoipa_swagger_ui::{Config, SwaggerUi};
 
 use self::conventions::{Conventions, add_parameter, complete, header};
 use self::webhook::Webhook;
-use super::events::{EVENT_STREAM, LAST_EVENT_ID};
+use super::server_sent::{EVENT_STREAM, LAST_EVENT_ID};
 use super::{aliases, batch, bills, feed, problem};
 
 #[derive(OpenApi)]

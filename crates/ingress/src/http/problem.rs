@@ -28,7 +28,7 @@ pub(super) const REPLAYED_HEADER: HeaderName = HeaderName::from_static("idempote
 /// Why a call was not done.
 #[derive(Clone, Debug)]
 pub(super) struct Problem {
-    entry: &'static Entry,
+    pub(super) entry: &'static Entry,
     message: String,
     metadata: BTreeMap<String, String>,
     violations: Vec<FieldViolation>,

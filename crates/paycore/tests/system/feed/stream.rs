@@ -10,7 +10,7 @@ use crate::support::bank::Bank;
 use crate::support::{Cluster, PATIENCE, get, until};
 
 /// Reads up to `count` events after a cursor, and moves the cursor. HTTP/1.0 has no chunks to decode.
-fn read_events(cluster: &Cluster, cursor: &mut String, count: usize) -> Vec<Value> {
+pub(super) fn read_events(cluster: &Cluster, cursor: &mut String, count: usize) -> Vec<Value> {
     let mut socket = TcpStream::connect(&cluster.http).unwrap();
     socket.set_read_timeout(Some(PATIENCE)).unwrap();
     write!(socket, "GET /v1/feed HTTP/1.0\r\nHost: test\r\nLast-Event-ID: {cursor}\r\n\r\n")
@@ -27,6 +27,44 @@ fn read_events(cluster: &Cluster, cursor: &mut String, count: usize) -> Vec<Valu
         }
     }
     events
+}
+
+/// The head of a stream's response, and its first message.
+pub(super) fn open_stream(cluster: &Cluster, path: &str, headers: &str) -> String {
+    let mut socket = TcpStream::connect(&cluster.http).unwrap();
+    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    let head = format!("GET {path} HTTP/1.0\r\nHost: {}\r\n", cluster.http);
+    write!(socket, "{head}Accept: text/event-stream\r\n{headers}\r\n\r\n").unwrap();
+    let (mut reader, mut text) = (BufReader::new(socket), String::new());
+    while !text.ends_with("\n\n") && reader.read_line(&mut text).unwrap() > 0 {}
+    text
+}
+
+#[test]
+fn streams_pass_a_proxy_and_an_event_source_outlasts_an_outage() {
+    let mut cluster = Cluster::builder().nodes(1).shards(1).start();
+    cluster.introduced();
+    let account = open_accounts(&Bank::open(&cluster.endpoint))[0];
+    let events = format!("/v1/accounts/{account}/events");
+    let requests =
+        [("/v1/feed", "Cache-Control: no-cache"), (events.as_str(), "Last-Event-ID: evt_0-0-0-1")];
+    for (path, header) in requests {
+        let head = open_stream(&cluster, path, header);
+        assert!(head.contains("x-accel-buffering: no"), "{head}");
+    }
+    cluster.kill_node(1);
+    let cluster = &cluster;
+    std::thread::scope(|scope| {
+        for (path, header) in requests {
+            scope.spawn(move || {
+                let head = open_stream(cluster, path, header);
+                assert!(head.contains(" 200 ") && head.contains("\nretry: "), "{head}");
+                assert!(head.contains("text/event-stream"), "{head}");
+                let to_sdk = open_stream(cluster, path, &format!("{header}\r\nGrpc-Timeout: 100m"));
+                assert!(to_sdk.contains(" 503 "), "{to_sdk}");
+            });
+        }
+    });
 }
 
 #[test]
