@@ -9,6 +9,7 @@ mod children;
 mod envelope_views;
 mod level;
 mod lists;
+mod lost_cursors;
 mod repayment_kinds;
 mod repayments;
 mod scores;

@@ -77,7 +77,11 @@ pub fn rate_limited(wait: Duration) -> Status {
 /// source for the HTTP API, which has no such limit.
 #[must_use]
 pub fn refusal(refusal: &Refusal) -> Status {
-    let whole = coded(refusal.entry(), refusal.to_string(), HashMap::new(), &refusal.violations());
+    let mut metadata = HashMap::new();
+    if let Refusal::CursorLost { since, .. } = refusal {
+        metadata.insert("since".to_owned(), crate::convert::timestamp(*since).to_string());
+    }
+    let whole = coded(refusal.entry(), refusal.to_string(), metadata, &refusal.violations());
     if shorten::fits(&whole) {
         return whole;
     }

@@ -34,7 +34,11 @@ impl Reads {
         let home = account.or_else(|| list.home()).map(|id| shards.shard(id.slot()));
         let groups = home.map_or(0..shards.count(), |shard| shard..shard.saturating_add(1));
         let fetch = |shard, window| self.list_slice(shard, &list, window, deadline);
-        Pager::new(query, groups, &list).map_err(refused)?.read(fetch).await
+        let pager = Pager::new(query, groups, &list).map_err(refused)?;
+        if matches!(list, List::Events(_)) {
+            self.check_cursor(&list, &pager.read_up_to(), deadline).await?;
+        }
+        pager.read(fetch).await
     }
 
     /// One shard's rows in a window of a list.

@@ -35,7 +35,7 @@ impl Reads {
             stale_ok: false,
             without_postings: true,
         };
-        let (page, limit) = self.events(context, &events, deadline).await?;
+        let (page, limit) = self.events_after_cursor(context, &events, deadline).await?;
         let begun: Vec<(OrderId, bool)> = page.events.iter().filter_map(may_begin).collect();
 
         let mut repayments = Vec::new();

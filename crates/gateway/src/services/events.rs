@@ -145,7 +145,7 @@ impl Api {
             without_postings,
         };
         // The first look shows whether there is such an account.
-        let (page, _) = self.reads.events(grant.context(), &asked, deadline).await?;
+        let (page, _) = self.reads.events_after_cursor(grant.context(), &asked, deadline).await?;
         asked.stale_ok = true;
         let watcher = Watcher {
             reads: Arc::clone(&self.reads),
@@ -257,7 +257,8 @@ impl Events for Api {
         call: Request<v1::ListEventsRequest>,
     ) -> Result<Response<v1::ListEventsResponse>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        let (page, _) = self.reads.events(grant.context(), &call.into_inner(), deadline).await?;
+        let (page, _) =
+            self.reads.events_after_cursor(grant.context(), &call.into_inner(), deadline).await?;
         Ok(Response::new(page))
     }
 

@@ -89,6 +89,13 @@ impl Reader {
         v1::FeedItem { event, cursor: self.cursor.text() }
     }
 
+    /// Checks the cursor against all events, because it may be from another filter.
+    async fn check_cursor(&self, deadline: Instant) -> Result<(), Status> {
+        let all = EventList { tenant: self.grant.tenant, account: None, without_postings: false };
+        let positions: Vec<_> = (0..self.shards).map(|it| (it, self.cursor.position(it))).collect();
+        self.reads.check_cursor(&List::Events(all), &positions, deadline).await
+    }
+
     /// Reads every shard once. The result is that of the first shard that failed.
     async fn poll(&mut self, deadline: Instant) -> Result<(), Status> {
         let (tenant, without_postings) = (self.grant.tenant, !self.types.admits_postings());
@@ -149,6 +156,7 @@ impl Api {
             pause: Duration::ZERO,
             _place: place.ok_or_else(|| status::failure(Failure::Overloaded, None))?,
         };
+        reader.check_cursor(deadline).await?;
         reader.poll(deadline).await?;
         let rest = stream::unfold(Box::new(reader), |mut reader| async {
             let item = reader.next().await?;

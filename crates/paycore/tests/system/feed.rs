@@ -8,6 +8,7 @@
 )]
 
 mod nats;
+mod restore;
 mod stream;
 mod webhook;
 

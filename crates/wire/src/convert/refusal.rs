@@ -2,6 +2,9 @@
 
 use std::borrow::Cow;
 
+use ledger::Time;
+
+use super::timestamp;
 use crate::catalogue;
 
 /// An invalid field.
@@ -28,6 +31,18 @@ pub enum Refusal {
     /// Use the page token as it came, for the same account.
     #[error("the page token is malformed or belongs to a different list")]
     PageTokenInvalid,
+    /// The reader has seen events that the ledger no longer has.
+    #[error(
+        "the cursor, at {}, is past events that were lost in a restore; discard the events from {} on, and read again from that time",
+        timestamp(*.until),
+        timestamp(*.since)
+    )]
+    CursorLost {
+        /// The reader has exactly the ledger's events before this time.
+        since: Time,
+        /// The time of the newest event that was read.
+        until: Time,
+    },
     /// Nothing was done under this key so far.
     #[error("no outcome is recorded for this idempotency key, operation and subject")]
     OutcomeNotFound,
@@ -140,6 +155,7 @@ impl Refusal {
             Self::MissingKey => "MISSING_KEY",
             Self::BatchTooLarge(_) => "BATCH_TOO_LARGE",
             Self::PageTokenInvalid => "PAGE_TOKEN_INVALID",
+            Self::CursorLost { .. } => "CURSOR_LOST",
             Self::OutcomeNotFound => "OUTCOME_NOT_FOUND",
             Self::AliasNotFound(_) => "ALIAS_NOT_FOUND",
             Self::TableNotFound => "TABLE_NOT_FOUND",
@@ -190,12 +206,13 @@ impl Refusal {
 
     /// One of each that has a code of its own, for tests of the catalogue.
     #[must_use]
-    pub fn every() -> [Self; 18] {
+    pub fn every() -> [Self; 19] {
         [
             Self::field("amount", "wrong"),
             Self::MissingKey,
             Self::BatchTooLarge(0),
             Self::PageTokenInvalid,
+            Self::CursorLost { since: Time(0), until: Time(1) },
             Self::OutcomeNotFound,
             Self::AliasNotFound("acc_lin".to_owned()),
             Self::TableNotFound,

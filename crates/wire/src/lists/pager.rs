@@ -70,6 +70,16 @@ impl Pager {
         Ok(Self { window, groups, positions, list })
     }
 
+    /// Each group with the position up to which it has been read. Empty unless the list is read oldest first.
+    #[must_use]
+    pub fn read_up_to(&self) -> Vec<(u16, Sequence)> {
+        if self.window.direction == Direction::NewestFirst {
+            return Vec::new();
+        }
+        let positions = self.groups.clone().zip(&self.positions);
+        positions.filter_map(|(group, &position)| Some((group, position?))).collect()
+    }
+
     /// Reads the page. `fetch` reads a window of one group, and is called for several groups at once.
     ///
     /// # Errors
