@@ -98,6 +98,7 @@ impl Args {
 pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> {
     let result = match &args.command {
         Command::Set(Set { url, types, header, change }) => {
+            super::event_types::warn_of_unknown(types, context.screen());
             let header = header.read()?.map(|(name, value)| EndpointHeader { name, value });
             let (url, types) = (url.clone(), types.clone());
             context.change(&change.key, |client, idempotency_key| async move {

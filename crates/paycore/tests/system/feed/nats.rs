@@ -1,5 +1,9 @@
 //! `paycore feed nats` against a real `nats-server`.
 
+mod fixture;
+mod login;
+mod recovery;
+
 use std::process::{Child, Command, Stdio};
 
 use async_nats::jetstream::consumer::pull::OrderedConfig;

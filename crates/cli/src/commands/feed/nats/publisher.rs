@@ -1,0 +1,195 @@
+//! Appends events to a stream without gaps.
+//!
+//! Each message carries the feed's cursor, so the stream's last message says exactly where to resume. Messages are pipelined,
+//! and each names the sequence and id that it must follow: if one is lost, NATS refuses those behind it, and no gap opens.
+//! The checkpoint takes over when retention has removed the last message.
+
+use std::time::Duration;
+
+use app::exit::Failure;
+use app::output::Screen;
+use async_nats::jetstream::Context;
+use async_nats::jetstream::message::PublishMessage;
+use async_nats::jetstream::stream::{Config, RawMessageErrorKind, Stream};
+use client::Client;
+use client::feed::FeedItem;
+use futures::{StreamExt, TryStreamExt};
+use tokio::time::{MissedTickBehavior, interval};
+
+use super::Args;
+use super::checkpoint::Checkpoint;
+use super::interruption::Interruption;
+
+/// Messages that await their acknowledgement.
+const IN_FLIGHT_MAX: usize = 500;
+
+/// A feed without new events notices this soon that its stream has changed.
+const CHECK_EVERY: Duration = Duration::from_secs(2);
+
+const CURSOR_HEADER: &str = "Paycore-Cursor";
+
+pub(super) struct Publisher<'a> {
+    args: &'a Args,
+    jetstream: Context,
+    stream: Stream,
+    checkpoint: Checkpoint,
+    /// The stream's last sequence.
+    last: u64,
+    /// Whether NATS has acknowledged a message, or the stream has passed a check.
+    pub(super) has_worked: bool,
+}
+
+impl<'a> Publisher<'a> {
+    /// Creates the stream if it is missing.
+    pub(super) async fn open(args: &'a Args, jetstream: Context) -> Result<Self, Interruption> {
+        let subjects = vec![format!("{}.>", args.subject)];
+        let config = Config { name: args.stream.clone(), subjects, ..Default::default() };
+        let stream = jetstream.get_or_create_stream(config).await;
+        let stream = stream.map_err(|why| Interruption::of_open(&args.stream, &why))?;
+        let info = stream.cached_info();
+        if info.config.no_ack {
+            let why = format!("the NATS stream {} has no_ack set; turn it off", args.stream);
+            return Err(Failure::config(why).into());
+        }
+        let checkpoint = Checkpoint::open(jetstream.clone(), info).await?;
+        let last = info.state.last_sequence;
+        Ok(Self { args, jetstream, stream, checkpoint, last, has_worked: false })
+    }
+
+    /// Publishes from where the stream ends, until something fails.
+    pub(super) async fn run(
+        &mut self,
+        client: &Client,
+        screen: &Screen,
+    ) -> Result<(), Interruption> {
+        let cursor = self.cursor().await?;
+        if cursor.is_none() && self.last > 0 {
+            screen.warn(format_args!(
+                "the stream has neither its last message nor a checkpoint; starting over, so events may repeat"
+            ));
+        }
+        let mut feed = client.feed(self.args.selection.request(cursor));
+        // The first item has no event.
+        if let Some(start) = feed.try_next().await.map_err(Interruption::of_feed)? {
+            self.checkpoint.save(self.last, &start.cursor).await?;
+        }
+        let (mut batches, mut checks) = (feed.ready_chunks(IN_FLIGHT_MAX), interval(CHECK_EVERY));
+        checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        checks.reset();
+        loop {
+            tokio::select! {
+                batch = batches.next() => {
+                    let Some(batch) = batch else { return Ok(()) };
+                    let batch = batch.into_iter().collect::<Result<Vec<_>, _>>();
+                    self.publish(&batch.map_err(Interruption::of_feed)?).await?;
+                }
+                _ = checks.tick() => self.check_stream().await?,
+            }
+        }
+    }
+
+    async fn check_stream(&mut self) -> Result<(), Interruption> {
+        let info = self.stream.get_info().await.map_err(Interruption::of_nats)?;
+        let (found, last) = (info.state.last_sequence, self.last);
+        if info.created != self.stream.cached_info().created {
+            return Err(Interruption::of_nats("the stream was created anew"));
+        }
+        if found != last {
+            return Err(Interruption::of_nats(format!("the stream ends at {found}, not {last}")));
+        }
+        self.has_worked = true;
+        Ok(())
+    }
+
+    async fn publish(&mut self, batch: &[FeedItem]) -> Result<(), Interruption> {
+        let config = &self.stream.cached_info().config;
+        let (mut acks, mut sequence, mut previous) = (Vec::new(), self.last, None);
+        for FeedItem { event, cursor } in batch {
+            let Some(event) = event else { continue };
+            let body = serde_json::to_vec(&transcode::Json::of(event));
+            let mut message = PublishMessage::build()
+                .payload(body.map_err(Interruption::of_nats)?.into())
+                .header("Content-Type", "application/cloudevents+json")
+                .header(CURSOR_HEADER, cursor.as_str())
+                .message_id(&event.id)
+                .expected_stream(&config.name)
+                .expected_last_sequence(sequence);
+            if let Some(previous) = previous.replace(&event.id) {
+                message = message.expected_last_message_id(previous);
+            }
+            let sent = self.jetstream.send_publish(self.subject(&event.r#type).await?, message);
+            acks.push((sent.await.map_err(|why| Interruption::of_publish(config, &why))?, cursor));
+            sequence = sequence.saturating_add(1);
+        }
+        let mut duplicate: Option<&str> = None;
+        for (ack, cursor) in acks {
+            let ack = ack.await;
+            // A duplicate takes no sequence, so NATS refuses the next new message. No message has the cursor past it.
+            if let (Err(_), Some(cursor)) = (&ack, duplicate) {
+                self.checkpoint.save(self.last, cursor).await?;
+            }
+            let ack = ack.map_err(|why| Interruption::of_publish(config, &why))?;
+            duplicate = ack.duplicate.then_some(cursor.as_str());
+            self.last = self.last.max(ack.sequence);
+            self.has_worked = true;
+        }
+        // A stream without any message keeps its start, so that correcting --type skips nothing.
+        match batch.last() {
+            Some(item) if self.last > 0 => self.checkpoint.save(self.last, &item.cursor).await,
+            _ => Ok(()),
+        }
+    }
+
+    /// The subject of an event type. To NATS, one that no stream takes looks like a stream that is briefly down.
+    async fn subject(&self, event_type: &str) -> Result<String, Interruption> {
+        let kind = event_type.trim_start_matches("paycore.").trim_end_matches(".v1");
+        let subject = format!("{}.{kind}", self.args.subject);
+        let takes = |config: &Config| config.subjects.iter().any(|it| is_match(it, &subject));
+        if takes(&self.stream.cached_info().config) {
+            return Ok(subject);
+        }
+        let config = self.stream.get_info().await.map_err(Interruption::of_nats)?.config;
+        if takes(&config) {
+            return Err(Interruption::of_nats("the stream's subjects have changed"));
+        }
+        let (name, subjects) = (config.name, config.subjects);
+        let why = format!("the NATS stream {name} does not take {subject}; it takes {subjects:?}");
+        Err(Failure::config(why).with_hint("change the stream's subjects, or --subject").into())
+    }
+
+    /// The cursor that belongs to the stream's last sequence.
+    async fn cursor(&self) -> Result<Option<String>, Interruption> {
+        let last = self.last;
+        // A checkpoint ahead of the stream is from before the stream lost its tail.
+        let saved = self.checkpoint.load().await?.filter(|(sequence, _)| *sequence <= last);
+        if last == 0 || saved.as_ref().is_some_and(|(sequence, _)| *sequence == last) {
+            return Ok(saved.map(|(_, cursor)| cursor));
+        }
+        match self.stream.get_raw_message(last).await {
+            Ok(message) => match message.headers.get(CURSOR_HEADER) {
+                Some(cursor) => Ok(Some(cursor.as_str().to_owned())),
+                None => Err(Interruption::Permanent(
+                    Failure::usage(format!("message {last} of the stream is not from a feed"))
+                        .with_hint("give the feed a stream of its own with --stream and --subject"),
+                )),
+            },
+            Err(why) if why.kind() == RawMessageErrorKind::NoMessageFound => {
+                Ok(saved.map(|(_, cursor)| cursor))
+            }
+            Err(why) => Err(Interruption::of_nats(why)),
+        }
+    }
+}
+
+/// Matches a subject against a NATS filter, in which `*` is one token and `>` is all the rest.
+fn is_match(filter: &str, subject: &str) -> bool {
+    let mut tokens = subject.split('.');
+    for wanted in filter.split('.') {
+        match tokens.next() {
+            Some(_) if wanted == ">" => return true,
+            Some(token) if wanted == "*" || wanted == token => {}
+            _ => return false,
+        }
+    }
+    tokens.next().is_none()
+}
