@@ -1,17 +1,22 @@
 //! What a person's commands remember between them: the endpoint, the API key, and names for accounts.
 //!
-//! An alias (`acc_lin`) is a name for an account's id. Commands look here first, and only then ask for the
-//! cluster's aliases. An alias decides who is paid, so it is never moved to another account by accident:
-//! [`Aliases::add`] refuses that, and the file is changed under a lock and replaced whole.
+//! An alias (`acc_lin`) is a name for an account. The cluster keeps aliases, and the context file gets only those that the
+//! cluster did not take. Earlier releases also left copies of the cluster's there, so `meaning` checks every name with the
+//! cluster. The file is changed under a lock and replaced whole.
+
+mod labels;
+mod meaning;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use ledger::AccountId;
+use ledger::{AccountId, Time};
 use serde::{Deserialize, Serialize};
 
+use self::labels::Label;
+pub use self::meaning::Meaning;
 use crate::config::settings::Secret;
 use crate::config::{Problem, nearest};
 use crate::exit::Failure;
@@ -23,7 +28,10 @@ const ALIASES_MAX: usize = 10_000;
 /// An alias's length at the most.
 const ALIAS_BYTES_MAX: usize = 64;
 
-const ACCOUNTS: &str = "accounts/";
+/// An id or an alias without `accounts/` in front.
+pub fn bare(text: &str) -> &str {
+    text.strip_prefix("accounts/").unwrap_or(text)
+}
 
 /// The file: `$PAYCORE_CONTEXT`, else `context.toml` beside the user's settings.
 ///
@@ -55,10 +63,11 @@ struct Kept {
 }
 
 /// Names of accounts, and the file they are kept in.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Aliases {
     path: PathBuf,
     kept: Kept,
+    labels: Vec<Label>,
 }
 
 impl Aliases {
@@ -68,7 +77,7 @@ impl Aliases {
     /// When it is there and cannot be read, or holds something else.
     pub fn open(path: PathBuf) -> Result<Self, Failure> {
         let kept = read(&path)?;
-        Ok(Self { path, kept })
+        Ok(Self { labels: labels::read(&path), path, kept })
     }
 
     /// The settings that the context names.
@@ -79,41 +88,77 @@ impl Aliases {
         endpoint.chain(api_key).collect()
     }
 
+    /// The endpoint that the context file has for an API key.
+    pub fn endpoint_of(&self, key: &Secret) -> Option<&str> {
+        self.kept.endpoint.as_deref().filter(|_| self.kept.api_key.as_ref() == Some(key))
+    }
+
     /// Where the context is kept.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The account that a person means by a text: an alias, or an id with or without `accounts/` in front.
+    /// The context file's entry for an alias. Use [`Self::meaning`] to decide whom to pay.
     ///
     /// # Errors
-    /// When it is neither.
-    pub fn resolve(&self, text: &str) -> Result<AccountId, Failure> {
-        let name = text.strip_prefix(ACCOUNTS).unwrap_or(text);
-        if let Some(id) = self.kept.aliases.get(name) {
-            return id.parse().map_err(|_| self.spoilt(name, id));
-        }
-        name.parse().map_err(|_| {
-            let known = self.kept.aliases.keys().map(String::as_str);
-            let hint = match nearest(name, known) {
-                Some(alias) => format!("did you mean `{alias}`?"),
-                None => "an id is acc_ and 32 hexadecimal digits; create aliases with `paycore alias put`"
-                    .to_owned(),
-            };
-            Failure::coded("INVALID_FIELD", format!("`{text}` is not an account id or alias"))
-                .with_hint(hint)
-        })
+    /// When the entry is not an account id.
+    pub fn local(&self, alias: &str) -> Result<Option<AccountId>, Failure> {
+        let id = self.kept.aliases.get(alias);
+        id.map(|id| id.parse::<AccountId>().map_err(|_| self.spoilt(alias, id))).transpose()
     }
 
-    /// Whether a text is one of these aliases.
+    /// The error for a text that means no account.
+    pub fn unknown(&self, text: &str) -> Failure {
+        let name = bare(text);
+        let known = self.kept.aliases.keys().chain(self.labels.iter().map(|label| &label.alias));
+        let hint = if let Some(id) = self.given(name).last() {
+            format!(
+                "it named {id}, but was deleted or belongs to another cluster or tenant; check --endpoint and --tenant, or use the id"
+            )
+        } else if let Some(alias) = nearest(name, known.map(String::as_str)) {
+            format!("did you mean `{alias}`?")
+        } else {
+            "an id is acc_ and 32 hexadecimal digits; create aliases with `paycore alias put`"
+                .to_owned()
+        };
+        Failure::coded("INVALID_FIELD", format!("`{text}` is not an account id or alias"))
+            .with_hint(hint)
+    }
+
+    /// Whether the context file has an entry for a text.
     pub fn contains(&self, text: &str) -> bool {
-        self.kept.aliases.contains_key(text.strip_prefix(ACCOUNTS).unwrap_or(text))
+        self.kept.aliases.contains_key(bare(text))
     }
 
-    /// The alias of an account, if it has one: what a person calls it.
-    pub fn alias_of(&self, account: AccountId) -> Option<&str> {
+    /// The accounts that were given an alias on this machine, in any cluster or tenant, oldest first.
+    pub fn given(&self, alias: &str) -> Vec<AccountId> {
+        let labels = self.labels.iter().filter(|label| label.alias == alias);
+        labels.map(|label| label.account).chain(self.local(alias).ok().flatten()).collect()
+    }
+
+    /// The aliases that an account was given on this machine. They may mean another account by now.
+    pub fn labels_of(&self, account: AccountId) -> Vec<&str> {
         let id = account.to_string();
-        self.kept.aliases.iter().find(|(_, named)| **named == id).map(|(alias, _)| alias.as_str())
+        let local = self.kept.aliases.iter().filter(|(_, named)| **named == id);
+        let labels = self.labels.iter().filter(|label| label.account == account);
+        local.map(|(alias, _)| alias.as_str()).chain(labels.map(|it| it.alias.as_str())).collect()
+    }
+
+    /// Remembers that an account was given an alias.
+    ///
+    /// # Errors
+    /// When the label cannot be written.
+    pub fn label(
+        &mut self,
+        alias: &str,
+        account: AccountId,
+        opened_at: Option<Time>,
+    ) -> Result<(), Failure> {
+        check_alias(alias)?;
+        let _lock = self.lock()?;
+        self.labels =
+            labels::add(&self.path, Label { alias: alias.to_owned(), account, opened_at })?;
+        Ok(())
     }
 
     /// Refuses a text that cannot become an alias, or is one already: asked before an account is opened for it.
@@ -143,13 +188,15 @@ impl Aliases {
         })
     }
 
-    /// Names an account, whatever the alias named before: for whoever makes all accounts anew, as `demo` does.
+    /// Removes a local alias, and keeps it as a label.
     ///
     /// # Errors
-    /// When it is no alias, or cannot be kept.
-    pub fn set(&mut self, alias: &str, account: AccountId) -> Result<(), Failure> {
+    /// When a file cannot be written.
+    pub fn remove(&mut self, alias: &str) -> Result<(), Failure> {
+        let Some(account) = self.local(alias)? else { return Ok(()) };
+        self.label(alias, account, None)?;
         self.change(alias, |aliases| {
-            aliases.insert(alias.to_owned(), account.to_string());
+            aliases.remove(alias);
             Ok(())
         })
     }
@@ -241,10 +288,10 @@ mod tests {
         aliases.add("acc_lin", LIN).unwrap();
         aliases.add("acc_wang", WANG).unwrap();
         let again = Aliases::open(aliases.path().to_path_buf()).unwrap();
-        assert_eq!(again.resolve("acc_lin"), Ok(LIN));
-        assert_eq!(again.resolve("accounts/acc_lin"), Ok(LIN));
-        assert_eq!(again.resolve(&WANG.to_string()), Ok(WANG));
-        assert_eq!(again.alias_of(WANG), Some("acc_wang"));
+        assert_eq!(again.local("acc_lin"), Ok(Some(LIN)));
+        assert!(again.contains("accounts/acc_lin"));
+        assert_eq!(again.literal_meaning(&WANG.to_string()), Some(Ok(Some(WANG))));
+        assert_eq!(again.labels_of(WANG), ["acc_wang"]);
     }
 
     #[test]
@@ -256,16 +303,17 @@ mod tests {
         late.add("acc_lin", LIN).unwrap();
         assert_eq!(late.add("acc_lin", WANG).unwrap_err().exit(), 64);
         assert_eq!(late.check_new("acc_lin").unwrap_err().exit(), 64);
-        assert_eq!(Aliases::open(aliases.path().into()).unwrap().resolve("acc_lin"), Ok(LIN));
-        late.set("acc_lin", WANG).unwrap();
-        assert_eq!(Aliases::open(aliases.path().into()).unwrap().resolve("acc_lin"), Ok(WANG));
+        assert_eq!(Aliases::open(aliases.path().into()).unwrap().local("acc_lin"), Ok(Some(LIN)));
+        late.remove("acc_lin").unwrap();
+        let again = Aliases::open(aliases.path().into()).unwrap();
+        assert_eq!((again.local("acc_lin"), again.given("acc_lin")), (Ok(None), vec![LIN]));
     }
 
     #[test]
     fn what_is_no_account_is_refused_with_what_was_meant() {
         let (_home, mut aliases) = aliases();
         aliases.add("acc_wang", LIN).unwrap();
-        let wrong = aliases.resolve("acc_wnag").unwrap_err();
+        let wrong = aliases.unknown("acc_wnag");
         assert_eq!((wrong.exit(), wrong.hint()), (2, Some("did you mean `acc_wang`?")));
         for bad in ["", "a b", "家", &"a".repeat(65), &LIN.to_string()] {
             assert_eq!(aliases.check_new(bad).unwrap_err().exit(), 64, "{bad}");
@@ -284,6 +332,6 @@ mod tests {
         }
         fs::write(aliases.path(), "[aliases]\nacc_lin = \"acc_1\"\n").unwrap();
         let aliases = Aliases::open(aliases.path().into()).unwrap();
-        assert_eq!(aliases.resolve("acc_lin").unwrap_err().exit(), 78);
+        assert_eq!(aliases.local("acc_lin").unwrap_err().exit(), 78);
     }
 }

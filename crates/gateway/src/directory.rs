@@ -10,6 +10,7 @@ mod aliases;
 mod api;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ledger::directory::{Heard, Name, Record};
@@ -43,6 +44,8 @@ pub(crate) struct Follower {
     is_read: watch::Sender<bool>,
     /// Allows one read at a time, and holds the start of the last one that succeeded.
     looking: Mutex<Option<Instant>>,
+    /// Whether the last periodic read failed.
+    is_cut_off: AtomicBool,
 }
 
 impl Follower {
@@ -51,7 +54,14 @@ impl Follower {
         nodes: Arc<dyn Dial>,
         known: watch::Sender<Arc<Directory>>,
     ) -> Self {
-        Self { reads, nodes, known, is_read: watch::Sender::new(false), looking: Mutex::new(None) }
+        Self {
+            reads,
+            nodes,
+            known,
+            is_read: watch::Sender::new(false),
+            looking: Mutex::new(None),
+            is_cut_off: AtomicBool::new(false),
+        }
     }
 
     /// Turns true once the whole directory has been read.
@@ -71,7 +81,9 @@ impl Follower {
             let now = Instant::now();
             let limit = if *self.is_read.borrow() { LOOK_MAX } else { FIRST_LOOK_MAX };
             let deadline = now.checked_add(limit).unwrap_or(now);
-            if let Err(why) = self.look(deadline).await {
+            let looked = self.look(deadline).await;
+            self.is_cut_off.store(looked.is_err(), Ordering::Relaxed);
+            if let Err(why) = looked {
                 tracing::debug!(%why, "the directory could not be read; what is known stays");
             }
             next.await;

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use app::context::Aliases;
 use app::exit::Failure;
 use ledger::AccountId;
 use spreadsheet::shown;
@@ -57,7 +58,7 @@ impl Import {
             all(existing.map(async |(placeholder, NamedAccount { name, row, section, .. })| {
                 let id = self.resolve(history, name).await?.ok_or_else(|| {
                     let cause = format!(
-                        "the {section} `{}` is neither an account id nor an alias",
+                        "the {section} `{}` is neither an account id nor an alias of this tenant",
                         shown(name)
                     );
                     self.source.error_at(
@@ -106,13 +107,8 @@ impl Import {
         history: &impl History,
         name: &str,
     ) -> Result<Option<AccountId>, Failure> {
-        if let Some(aliases) = self.job.aliases.as_ref().filter(|aliases| aliases.contains(name)) {
-            return aliases.resolve(name).map(Some);
-        }
-        match name.trim_start_matches("accounts/").parse() {
-            Ok(id) => Ok(Some(id)),
-            Err(_) => history.alias(name).await,
-        }
+        let none = Aliases::default();
+        history.meaning(self.job.aliases.as_ref().unwrap_or(&none), name).await?
     }
 }
 

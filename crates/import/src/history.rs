@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use app::context::{Aliases, Meaning};
 use app::exit::Failure;
 use client::{AccountId, Client, Error, Operation, Subject, Time, TransferId};
 use futures::{StreamExt, TryStreamExt, stream};
@@ -65,8 +66,8 @@ pub trait History {
         until: Option<Time>,
     ) -> Result<Vec<(AccountId, u64)>, Failure>;
 
-    /// The account that an alias names.
-    async fn alias(&self, alias: &str) -> Result<Option<AccountId>, Failure>;
+    /// What an id or an alias means.
+    async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure>;
 
     /// Reads a bookmark.
     async fn bookmark(&self, name: &str) -> Result<Option<Bookmark>, Failure>;
@@ -130,11 +131,8 @@ impl History for ClusterHistory<'_> {
         Ok(debits.filter_map(read).collect())
     }
 
-    async fn alias(&self, alias: &str) -> Result<Option<AccountId>, Failure> {
-        if wire::convert::read_alias(alias).is_none() {
-            return Ok(None);
-        }
-        unless("ALIAS_NOT_FOUND", retry(|| self.0.alias(alias)).await)
+    async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {
+        Ok(retry(|| aliases.meaning(self.0, name)).await?)
     }
 
     async fn bookmark(&self, name: &str) -> Result<Option<Bookmark>, Failure> {

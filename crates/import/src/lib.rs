@@ -6,7 +6,7 @@
 //! 1. `job` reads the `map` and the file into a `plan`, whose rows wait in a `spool` on disk.
 //! 2. `resume` recognises a run that began under the `released` rules, and keeps them for it.
 //! 3. `accounts` finds the accounts that the rows mean, and `overlap` stops if an earlier import (`run_log`) paid some rows.
-//!    `keying`, `spelling`, `rounding`, `identities` and `unrecorded` stop if a paid row may have got a new key.
+//!    `keying`, `spelling`, `rounding`, `identities`, `moved` and `unrecorded` stop if a paid row may have got a new key.
 //! 4. `run` opens the accounts and makes the `payments`, in batches that `settle` repeats until every outcome is known.
 //! 5. `tally`, `report` and `progress` say what happened.
 //!
@@ -17,12 +17,14 @@
 //! - An unknown outcome stays unknown until the ledger answers.
 
 mod accounts;
+pub mod alias_trail;
 pub mod history;
 mod identities;
 mod job;
 mod keying;
 mod keys;
 mod map;
+mod moved;
 mod overlap;
 mod payments;
 mod plan;

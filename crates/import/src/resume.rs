@@ -80,15 +80,17 @@ impl Import {
         }
         let mut plan = current?;
         self.check(&mut plan)?;
-        let accounts = self.find_accounts(history, &mut plan).await?;
+        let (accounts, existing) = self.find_accounts(history, &mut plan).await?;
         let mut run = Admitted { plan, accounts, keys, scheme: by_line };
+        let fingerprint = run.plan.fingerprint()?;
+        let is_unchanged = recorded.as_ref() == Some(&fingerprint);
+        let has_changed = recorded.is_some() && !is_unchanged;
+        self.check_aliases(history, &mut run, &existing, has_changed).await?;
         let is_begun = may_be_unrecorded && run.is_begun(history, self.periods, true).await?;
         if is_begun && !self.map.has_identity() {
             self.screen.warn(format_args!("this import began at feature level 1: {UNPROTECTED}"));
             return Ok(run);
         }
-        let fingerprint = run.plan.fingerprint()?;
-        let is_unchanged = recorded.as_ref() == Some(&fingerprint);
         // Keys that are in use show that this `identity` is not new.
         let is_accepted = is_begun || is_unchanged || self.job.has_new_identity;
         if !is_accepted {
@@ -113,11 +115,12 @@ impl Import {
         Ok(run)
     }
 
+    /// Returns all accounts that are there, and the existing ones by placeholder.
     async fn find_accounts(
         &self,
         history: &impl History,
         plan: &mut Plan,
-    ) -> Result<Accounts, Failure> {
+    ) -> Result<(Accounts, Accounts), Failure> {
         let existing = self.find_existing(history, plan).await?;
         plan.resolve(&existing)?;
         if plan.reading.payer.existing == Some(true) {
@@ -125,8 +128,8 @@ impl Import {
             self.check_identities_in_file(plan)?;
         }
         let mut accounts = find_derived(history, plan).await?;
-        accounts.extend(existing.into_values().map(|id| (id, id)));
-        Ok(accounts)
+        accounts.extend(existing.values().map(|id| (*id, *id)));
+        Ok((accounts, existing))
     }
 
     async fn check_names(

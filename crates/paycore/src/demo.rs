@@ -426,10 +426,7 @@ async fn open_accounts(topology: &Topology) -> Result<(), Failure> {
         let name = posted.into_inner().resource;
         let id = name.trim_start_matches("accounts/").parse::<AccountId>();
         let id = id.map_err(|why| Failure::internal(format!("{name}: {why}")))?;
-        // The user may have an `acc_shop` in another cluster, and this file may be its only record.
-        if alias != "acc_shop" || aliases.resolve(alias).is_err() {
-            aliases.set(alias, id)?;
-        }
+        aliases.label(alias, id, None)?;
         let named = Alias { alias: alias.to_owned(), account: name };
         let request = PutAliasRequest {
             idempotency_key: format!("paycore demo: name {alias}"),

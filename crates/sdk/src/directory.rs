@@ -4,11 +4,24 @@
 //! Messages are the wire's own: they are read by people and tools, not by programs that move money.
 
 use ledger::AccountId;
+use tonic::Response;
 use wire::proto::v1;
+use wire::status::ALIAS_DELETED;
 
 use crate::client::{Client, timed};
 use crate::error::Error;
 use crate::posted::Posted;
+
+/// What the cluster knows of one of the tenant's aliases.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AliasState {
+    /// It names this account.
+    Account(AccountId),
+    /// It has been deleted. Gateways before 0.3.0 report this as [`Self::Unknown`].
+    Deleted,
+    /// The tenant has never had it.
+    Unknown,
+}
 
 /// Asks for a change of the directory, again while that makes sense.
 macro_rules! change {
@@ -87,6 +100,32 @@ impl Client {
         let answer = self.read(request, ask).await?;
         let account = wire::convert::account_id("account", &answer.account);
         account.map_err(|_| Error::Unreadable("alias"))
+    }
+
+    /// Like [`Self::alias`], but tells a deleted alias from one that never existed.
+    ///
+    /// # Errors
+    /// An [`Error`] if the call is refused or fails.
+    pub async fn alias_state(&self, alias: &str) -> Result<AliasState, Error> {
+        let request = v1::GetAliasRequest { alias: alias.to_owned() };
+        let ask = |client: Self, request: tonic::Request<v1::GetAliasRequest>| async move {
+            match client.directory_api().get_alias(request).await {
+                Ok(found) => Ok(Response::new(Some(found.into_inner().account))),
+                Err(status) if status.metadata().contains_key(ALIAS_DELETED) => {
+                    Ok(Response::new(None))
+                }
+                Err(status) => Err(status),
+            }
+        };
+        let answer: Result<Option<String>, Error> = self.read(request, ask).await;
+        match answer {
+            Ok(Some(account)) => wire::convert::account_id("account", &account)
+                .map(AliasState::Account)
+                .map_err(|_| Error::Unreadable("alias")),
+            Ok(None) => Ok(AliasState::Deleted),
+            Err(error) if error.code() == Some("ALIAS_NOT_FOUND") => Ok(AliasState::Unknown),
+            Err(error) => Err(error),
+        }
     }
 
     /// Returns the published table in effect at a given time, or else the built-in one. Custom tables are for

@@ -90,6 +90,7 @@ pub use customers::{
     Schedule,
 };
 pub use dial::Dial;
+pub use directory::AliasState;
 pub use endpoint_details::{DeliveryFailure, EndpointDetails};
 pub use envelopes::{Envelope, EnvelopeShare, EnvelopeState, NewEnvelope, Split};
 pub use error::Error;

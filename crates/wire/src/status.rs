@@ -36,6 +36,8 @@ const LEADER_ID: &str = "leader_id";
 const LEADER_ADDRESS: &str = "leader_address";
 /// Metadata of `ErrorInfo`: `true` when a rejection is a repeated one.
 pub const REPLAYED: &str = "replayed";
+/// A gRPC trailer of `GetAlias`: the alias that was not found has been deleted.
+pub const ALIAS_DELETED: &str = "paycore-alias-deleted";
 
 /// The ledger's "no" as a status.
 ///

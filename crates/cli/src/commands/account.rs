@@ -44,7 +44,7 @@ struct Open {
     #[arg(long, value_name = "AMOUNT")]
     opening: Option<String>,
     /// Name for the account, such as acc_lin, for use in commands and over HTTP and gRPC. A name that lacks the `acc_`
-    /// prefix or is taken in the cluster works only on this machine
+    /// prefix works only on this machine
     #[arg(long, value_name = "NAME")]
     alias: Option<String>,
     /// Owner's identifier. An owner's accounts share a shard, so transfers between them are fastest
@@ -238,31 +238,30 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
     if let Some(id) = args.id {
         request = request.with_account(id);
     }
-    let mut aliases = context.aliases().clone();
-    // A repeated command finds the alias there, naming the account that it opened before; then `add` decides.
+    // A repeated command finds that the alias names the account that it opened before.
     if let (Some(alias), None) = (&args.alias, &args.key.idempotency_key) {
-        aliases.check_new(alias)?;
+        context.aliases().check_new(alias)?;
+        super::alias::check_unused(alias, context)?;
     }
     app::block_on(async {
         let sent = context.send(request, None, &args.key).await?;
         let named = match (&args.alias, sent.posted.account.or(args.id)) {
-            (Some(alias), Some(account)) => aliases.add(alias, account),
+            (Some(alias), Some(account)) => {
+                Box::pin(super::alias::give(&sent, alias, account, context)).await
+            }
             (Some(_), None) => Err(Failure::internal("the response has no account id")),
-            (None, _) => Ok(()),
+            (None, _) => Ok(None),
         };
-        let alias = args.alias.as_deref().filter(|_| named.is_ok());
         let identified = match identity {
             Some(identity) => Box::pin(identify(args, identity, &sent, context)).await,
             None => Ok(()),
         };
         let mut done = Done::new("opened", &sent);
-        if let Some((alias, account)) = alias.zip(sent.posted.account.or(args.id)) {
-            let scope =
-                Box::pin(super::alias::publish(&sent.client, alias, account, context)).await;
-            done = done.with_alias(alias, scope);
+        if let (Some(alias), Ok(Some(scope))) = (&args.alias, &named) {
+            done = done.with_alias(alias, *scope);
         }
         context.screen().show(&done)?;
-        identified.and(named)
+        identified.and(named.map(drop))
     })
 }
 
@@ -308,7 +307,7 @@ fn show(args: &Show, context: &CliContext<'_>) -> Result<(), Failure> {
     app::block_on(async {
         let account =
             context.connect().await?.annotated_account(id, freshness(args.stale_ok)).await?;
-        let view = AccountView::new(&account, context.aliases().alias_of(id));
+        let view = AccountView::new(&account, context.alias_of(id));
         context.screen().show(&AnnotationView::of(&account).below(view))
     })
 }

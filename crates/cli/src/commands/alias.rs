@@ -6,7 +6,7 @@ use serde::Serialize;
 use wire::convert::{account_name, read_alias};
 use wire::proto::v1;
 
-use super::context::{Asked, CliContext};
+use super::context::{Asked, CliContext, Sent};
 use super::views::AliasScope;
 use app::Invocation;
 use app::exit::Failure;
@@ -83,14 +83,14 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
                 let alias = Some(named);
                 client.put_alias(v1::PutAliasRequest { idempotency_key, alias }).await
             };
-            context.change(key, ask).map(|()| warn_if_shadowed(alias, Some(account), &context))
+            context.change(key, ask).map(|()| remove_local(alias, &context))
         }
         Command::Drop { alias, key, .. } => {
             let ask = |client: Client, idempotency_key| async move {
                 let alias = alias.clone();
                 client.delete_alias(v1::DeleteAliasRequest { idempotency_key, alias }).await
             };
-            context.change(key, ask).map(|()| warn_if_shadowed(alias, None, &context))
+            context.change(key, ask).map(|()| remove_local(alias, &context))
         }
         Command::Show { alias, .. } => app::block_on(async {
             let account = context.connect().await?.alias(alias).await?;
@@ -99,46 +99,82 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     }
 }
 
-/// Stores a new account's local alias in the cluster too.
+/// Refuses an alias that was given on this machine and is still in use.
+pub(super) fn check_unused(alias: &str, context: &CliContext<'_>) -> Result<(), Failure> {
+    if !context.aliases().given(alias).is_empty()
+        && let Some(account) = context.find_account(alias)?
+    {
+        return Err(Failure::usage(format!("alias `{alias}` already refers to {account}"))
+            .with_hint("choose another alias, or delete this one with `paycore alias drop`"));
+    }
+    Ok(())
+}
+
+/// Names a new account in the cluster, or else in the context file. Returns `None` if the command is a repetition, and the alias
+/// has been moved since.
 ///
-/// A failure is only a warning: the account is open and the local alias works, and scripts may use the same local alias for
-/// different accounts in different context files.
-pub(super) async fn publish(
-    client: &Client,
+/// An alias that is taken in the cluster is kept locally too, so that a later command stops instead of paying the other account.
+pub(super) async fn give(
+    opened: &Sent,
     alias: &str,
     account: AccountId,
     context: &CliContext<'_>,
-) -> AliasScope {
-    let cause = if read_alias(alias).is_some() {
-        let alias = Some(v1::Alias { alias: alias.to_owned(), account: account_name(account) });
+) -> Result<Option<AliasScope>, Failure> {
+    let (mut aliases, screen) = (context.aliases().clone(), context.screen());
+    if aliases.local(alias)? != Some(account) {
+        aliases.check_new(alias)?;
+    }
+    let is_repeated = opened.posted.replayed && aliases.given(alias).contains(&account);
+    let problem = if read_alias(alias).is_some() {
+        let named = Some(v1::Alias { alias: alias.to_owned(), account: account_name(account) });
         // Storing the same alias again changes nothing, so a repeated command needs no fixed key.
-        let request = v1::PutAliasRequest { idempotency_key: client::new_key(), alias };
-        match client.put_alias(request).await {
-            Ok(_) => return AliasScope::Cluster,
+        let request = v1::PutAliasRequest { idempotency_key: client::new_key(), alias: named };
+        match opened.client.put_alias(request).await {
+            Ok(_) => None,
             Err(error) if error.code() == Some("NAME_TAKEN") => {
-                "over HTTP and gRPC it already refers to another account".to_owned()
+                if is_repeated && !aliases.contains(alias) {
+                    screen.warn(format_args!("alias `{alias}` now refers to another account"));
+                    return Ok(None);
+                }
+                if !is_repeated {
+                    check_unused(alias, context)?;
+                }
+                Some(
+                    "in the cluster it refers to another account, so commands will refuse it"
+                        .to_owned(),
+                )
             }
-            Err(error) => format!("the cluster did not confirm it ({error})"),
+            Err(error) => Some(format!("the cluster did not confirm it ({error})")),
         }
     } else {
-        "a cluster alias is `acc_` followed by a name".to_owned()
+        Some("a cluster alias is `acc_` followed by a name".to_owned())
     };
-    context.screen().warn(format_args!(
-        "alias `{alias}` works only on this machine: {cause}; \
+    if let Err(why) = aliases.label(alias, account, Some(opened.posted.at)) {
+        screen.warn(format_args!("cannot remember the alias for display: {why}"));
+    }
+    let Some(problem) = problem else { return Ok(Some(AliasScope::Cluster)) };
+    aliases.add(alias, account)?;
+    screen.warn(format_args!(
+        "alias `{alias}` is kept only on this machine: {problem}; \
          to name the account for all callers, run `paycore alias put acc_NAME {account}`"
     ));
-    AliasScope::Local
+    Ok(Some(AliasScope::Local))
 }
 
-/// Commands resolve local aliases first, so one that differs from the cluster's would pay another account than HTTP does.
-fn warn_if_shadowed(alias: &str, in_cluster: Option<AccountId>, context: &CliContext<'_>) {
-    if let Ok(local) = context.aliases().resolve(alias)
-        && Some(local) != in_cluster
-    {
-        context.screen().warn(format_args!(
-            "on this machine `{alias}` still refers to {local}; remove it from {}",
-            context.aliases().path().display()
-        ));
+/// The user has said what the alias means, which replaces this tenant's local alias of that name.
+fn remove_local(alias: &str, context: &CliContext<'_>) {
+    let (alias, mut aliases) = (app::context::bare(alias), context.aliases().clone());
+    let removed = app::block_on(async {
+        if let Some(local) = aliases.local(alias)?
+            && aliases.belongs_to(&context.connect().await?, alias, local).await?
+        {
+            aliases.remove(alias)?;
+            context.screen().say(format_args!("removed the local alias `{alias}` for {local}"));
+        }
+        Ok(())
+    });
+    if let Err(why) = removed {
+        context.screen().warn(format_args!("`{alias}` is still in the context file: {why}"));
     }
 }
 

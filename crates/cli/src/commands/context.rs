@@ -8,6 +8,7 @@ use client::{Account, AccountId, Client, Freshness, Money, Posted, Request};
 use ledger::{Blocker, Blockers, Currency, ReleasedRejection as Rejection};
 use serde::Serialize;
 
+use super::resolver::Resolver;
 use app::Invocation;
 use app::context::Aliases;
 use app::exit::Failure;
@@ -20,7 +21,7 @@ pub(super) const READ_BACK_MAX: Duration = Duration::from_secs(2);
 /// Takes requests to the cluster, and knows what people call their accounts.
 pub(super) struct CliContext<'a> {
     around: &'a Invocation,
-    aliases: Aliases,
+    resolver: Resolver,
 }
 
 /// What was decided of something that is no money.
@@ -46,7 +47,17 @@ impl<'a> CliContext<'a> {
     /// # Errors
     /// When the context file is spoilt.
     pub(super) fn new(around: &'a Invocation) -> Result<Self, Failure> {
-        Ok(Self { around, aliases: around.aliases()? })
+        let (aliases, client) = (around.aliases()?, &around.settings.client);
+        if let Some(own) = client.api_key.as_ref().and_then(|key| aliases.endpoint_of(key))
+            && own.trim_end_matches('/') != client.endpoint.trim_end_matches('/')
+        {
+            around.screen.warn(format_args!(
+                "the API key that {} keeps for {own} is sent to {}; set PAYCORE_CONTEXT for another cluster",
+                aliases.path().display(),
+                client.endpoint
+            ));
+        }
+        Ok(Self { around, resolver: Resolver::new(client.clone(), aliases) })
     }
 
     pub(super) const fn screen(&self) -> &Screen {
@@ -54,27 +65,26 @@ impl<'a> CliContext<'a> {
     }
 
     pub(super) const fn aliases(&self) -> &Aliases {
-        &self.aliases
+        &self.resolver.aliases
     }
 
-    /// The account that a person means: by its id, by a name of this machine's, or by one that the cluster keeps. Not to be
-    /// asked inside another call.
+    /// The account that an id or an alias means.
     ///
     /// # Errors
-    /// When nobody can say which.
+    /// When it means none, the context file contradicts the cluster, or the cluster cannot be asked.
     pub(super) fn account(&self, text: &str) -> Result<AccountId, Failure> {
-        let unknown = match self.aliases.resolve(text) {
-            Ok(account) => return Ok(account),
-            Err(unknown) if wire::convert::read_alias(text).is_none() => return Err(unknown),
-            Err(unknown) => unknown,
-        };
-        app::block_on(async {
-            let asked = self.connect().await?.alias(text).await;
-            asked.map_err(|error| match error.code() {
-                Some("ALIAS_NOT_FOUND") => unknown,
-                Some(_) | None => error.into(),
-            })
-        })
+        self.find_account(text)?.ok_or_else(|| self.aliases().unknown(text))
+    }
+
+    /// Like [`Self::account`], but an unknown name is no error.
+    pub(super) fn find_account(&self, text: &str) -> Result<Option<AccountId>, Failure> {
+        self.resolver.meaning(text)
+    }
+
+    /// An alias that the account was given on this machine, and that still means it.
+    pub(super) fn alias_of(&self, account: AccountId) -> Option<&str> {
+        let mut labels = self.aliases().labels_of(account).into_iter();
+        labels.find(|alias| self.find_account(alias) == Ok(Some(account)))
     }
 
     /// Resolves a payee if it is an account. Charges and codes have no aliases.
@@ -134,7 +144,7 @@ impl<'a> CliContext<'a> {
 
     /// What a person calls an account.
     pub(super) fn name(&self, account: AccountId) -> String {
-        self.aliases.alias_of(account).map_or_else(|| account.to_string(), str::to_owned)
+        self.alias_of(account).map_or_else(|| account.to_string(), str::to_owned)
     }
 
     /// Connects.

@@ -41,6 +41,7 @@ pub mod payroll;
 pub mod read_all;
 pub mod refund;
 pub mod repayment;
+mod resolver;
 pub mod reverse;
 pub mod score;
 pub mod service;

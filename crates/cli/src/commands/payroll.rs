@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use client::{AccountId, Client, Freshness, Money, Request};
+use import::alias_trail::AliasTrail;
 use import::history::{ClusterHistory, History, Outcome, all};
 use wire::convert::{payroll_key, payroll_name};
 use wire::limits::BATCH_REQUESTS_MAX;
@@ -26,7 +27,7 @@ use app::Invocation;
 use app::exit::{self, Failure};
 use app::options::Connection;
 use app::output::Screen;
-use spreadsheet::{Options, shown};
+use spreadsheet::{Options, plain, shown};
 
 /// Pay many wallets from one account, as a named batch
 ///
@@ -159,6 +160,18 @@ impl Batch<'_> {
         let outcomes = all(ids.into_iter().map(outcome)).await?.into_iter().collect();
         let plan =
             Plan::new(&rows, &journal.rows, &outcomes).map_err(|again| self.paid_again(&again))?;
+        let scope = format!("payroll {}", plain(batch));
+        let trail = AliasTrail::read(
+            &history,
+            self.context.aliases(),
+            &scope,
+            &self.args.payer,
+            self.payer,
+        )
+        .await?;
+        if let Some(trail) = trail.as_ref().filter(|_| plan.to_pay() > 0) {
+            self.check_former_payers(&history, trail, &rows).await?;
+        }
         self.check_total(&plan, &journal)?;
         self.check_payer(&client, plan.to_pay()).await?;
         self.check_ids(&history, &plan, &outcomes).await?;
@@ -170,6 +183,9 @@ impl Batch<'_> {
 
         let mut results = Vec::new();
         if !self.args.dry_run {
+            if let Some(trail) = &trail {
+                trail.record(&history).await?;
+            }
             if !plan.new_rows.is_empty()
                 && !journal.append(&history, units(self.total.amount), &plan.new_rows).await?
             {
@@ -197,14 +213,39 @@ impl Batch<'_> {
 
     async fn resolve(&self, history: &impl History, row: &FileRow) -> Result<Row, Failure> {
         let [id, name] = &row.names;
-        let account = match self.context.aliases().resolve(name) {
-            Ok(account) => account,
-            Err(unknown) => history
-                .alias(name)
-                .await?
-                .ok_or_else(|| self.file.locate(row.number, &self.file.columns[1], unknown))?,
-        };
+        let aliases = self.context.aliases();
+        let found = history.meaning(aliases, name).await?;
+        let account = found
+            .and_then(|account| account.ok_or_else(|| aliases.unknown(name)))
+            .map_err(|why| self.file.locate(row.number, &self.file.columns[1], why))?;
         Ok(Row { id: id.clone(), account, amount: row.amount })
+    }
+
+    /// Keys and journals belong to the paying account, so another account under the same alias would pay every row again.
+    async fn check_former_payers(
+        &self,
+        history: &impl History,
+        trail: &AliasTrail,
+        rows: &[Row],
+    ) -> Result<(), Failure> {
+        let Args { batch, payer: alias, .. } = self.args;
+        for &former in &trail.former {
+            let journal = Journal::read(history, former, batch).await?;
+            let keys: BTreeSet<_> =
+                rows.iter().chain(&journal.rows).map(|row| payroll_key(batch, &row.id)).collect();
+            let outcomes = all(keys.iter().map(|key| history.outcome(former, key))).await?;
+            if outcomes.iter().any(|outcome| matches!(outcome, Outcome::Paid(..))) {
+                let message = format!(
+                    "batch {batch} was paid from {former}, but `{alias}` has moved to {}; nothing was paid now",
+                    self.payer
+                );
+                let hint = format!(
+                    "to finish the batch, give {former} as the payer; for other payments, use another --batch"
+                );
+                return Err(Failure::usage(message).with_hint(hint));
+            }
+        }
+        Ok(())
     }
 
     fn paid_again(&self, PaidAgain { index, earlier }: &PaidAgain<'_>) -> Failure {

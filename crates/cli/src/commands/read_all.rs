@@ -198,7 +198,7 @@ fn account(found: &Found<Account>, context: &CliContext<'_>) -> RecordView<Accou
     let amount = |minor| Amount::new(minor, record.currency);
     let frozen = if record.freezes.is_empty() { "" } else { " · frozen" };
     let closed = if record.closed { " · closed" } else { "" };
-    let view = AccountView::new(record, context.aliases().alias_of(record.id));
+    let view = AccountView::new(record, context.alias_of(record.id));
     let text = format!(
         "{} · shard {shard} · tenant {} · {} · balance {} · held {} · available {} · version {}{frozen}{closed}",
         context.name(record.id),

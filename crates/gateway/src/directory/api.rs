@@ -1,12 +1,14 @@
 //! The directory services: the operator's, and a tenant's for its own aliases.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use access::ApiKey;
 use access::keyring::Scope;
 use ledger::TenantId;
 use ledger::directory::{LEVEL_2, Name};
+use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use wire::convert::{
     Intent, Refusal, TenantContext, ToIntent, account_name, invalid, named_account, read_alias,
@@ -19,7 +21,6 @@ use crate::api::Api;
 use crate::auth::Grant;
 use crate::call::Caller;
 use crate::deadline;
-use crate::directory::Follower;
 
 /// How often a call that waits for the shards asks the meta group: about one round trip to them.
 const SHARDS_POLL: Duration = Duration::from_millis(20);
@@ -76,28 +77,42 @@ impl Api {
         Err(status::failure(wire::Failure::OutcomeUnknown, None))
     }
 
-    /// Resolves one of the caller's aliases.
-    pub(crate) async fn alias(&self, grant: &Grant, alias: String) -> Result<v1::Alias, Status> {
-        if read_alias(&alias).is_none() {
+    /// Resolves one of the caller's aliases, which may just have been changed through another gateway. While the meta group is
+    /// unavailable, this gateway's copy answers, so that payments go on.
+    async fn alias(
+        &self,
+        grant: &Grant,
+        alias: String,
+        deadline: runtime::Instant,
+    ) -> Result<v1::Alias, Status> {
+        let Some(name) = read_alias(&alias) else {
             return Err(refused(Refusal::field("alias", invalid::alias(&alias))));
-        }
-        // An unknown alias may just have been created through another gateway.
-        let known = |grant: &Grant, follower: &Follower| {
-            if !*follower.is_read.borrow() {
-                return Err(Refusal::DirectoryUnread);
-            }
-            let directory = follower.known();
-            named_account("alias", &alias, TenantContext::new(grant.tenant, &directory))
         };
-        let mut account = known(grant, &self.follower);
-        if account.is_err() {
+        let (name, follower) = (Name::Alias(grant.tenant, name.to_owned()), &self.follower);
+        let is_known = follower.known().get(&name).is_some();
+        if !(is_known && follower.is_cut_off.load(Ordering::Relaxed)) {
             let now = runtime::Instant::now();
-            let soon = now.checked_add(super::LOOK_MAX).unwrap_or(now);
-            self.see(soon).await;
-            account = known(grant, &self.follower);
+            let half = deadline.saturating_duration_since(now).checked_div(2).unwrap_or_default();
+            let soon = now.checked_add(half.min(super::LOOK_MAX)).unwrap_or(now);
+            if let Err(why) = follower.look(soon).await {
+                tracing::debug!(%why, "an alias is resolved from the last copy of the directory");
+            }
         }
-        let account = account_name(account.map_err(refused)?);
-        Ok(v1::Alias { alias, account })
+        if !*follower.is_read.borrow() {
+            return Err(refused(Refusal::DirectoryUnread));
+        }
+        let directory = follower.known();
+        let account = named_account("alias", &alias, TenantContext::new(grant.tenant, &directory));
+        let account = account.map_err(|unknown| {
+            let mut error = refused(unknown);
+            if directory.version_of(&name) > 0 {
+                error
+                    .metadata_mut()
+                    .insert(status::ALIAS_DELETED, MetadataValue::from_static("true"));
+            }
+            error
+        })?;
+        Ok(v1::Alias { alias, account: account_name(account) })
     }
 
     /// Refreshes this gateway's copy. A failure is only logged, because it undoes no change.
@@ -245,7 +260,8 @@ impl Directory for DirectoryApi {
         call: Request<v1::GetAliasRequest>,
     ) -> Result<Response<v1::Alias>, Status> {
         let grant = self.grant(&call)?;
-        self.api.alias(&grant, call.into_inner().alias).await.map(Response::new)
+        let deadline = deadline::of_call(call.metadata());
+        self.api.alias(&grant, call.into_inner().alias, deadline).await.map(Response::new)
     }
 
     async fn list_aliases(

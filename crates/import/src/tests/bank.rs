@@ -13,6 +13,7 @@ use ledger::{
 
 use crate::history::{Bookmark, History, Outcome, Written};
 use crate::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
+use app::context::{Aliases, Meaning};
 use app::exit::Failure;
 
 /// How one call goes.
@@ -158,8 +159,8 @@ impl History for Bank {
         Ok(Vec::new())
     }
 
-    async fn alias(&self, _: &str) -> Result<Option<AccountId>, Failure> {
-        Ok(None)
+    async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {
+        Ok(aliases.literal_meaning(name).unwrap_or(Ok(None)))
     }
 
     async fn bookmark(&self, name: &str) -> Result<Option<Bookmark>, Failure> {

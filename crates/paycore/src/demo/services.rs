@@ -74,10 +74,7 @@ pub(super) async fn open(gateway: &str) -> Result<(), Failure> {
     let opened: [_; 4] = tokio::try_join!(rental, purchase, visit, customer)?.into();
     let mut aliases = Aliases::open(context::path()?)?;
     for (alias, id) in opened {
-        // The user may have the same alias for an account in another cluster.
-        if aliases.resolve(alias).is_err() {
-            aliases.set(alias, id)?;
-        }
+        aliases.label(alias, id, None)?;
     }
     Ok(())
 }

@@ -7,6 +7,7 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod aliases;
 mod bookmarks;
 mod edits;
 mod forms;

@@ -120,10 +120,14 @@ fn an_alias_given_at_opening_works_over_http_and_is_never_moved() {
     assert!(over_http().contains(id), "{}", over_http());
 
     assert_eq!(cluster.run("alias put acc_chen acc_chen").2, "");
-    for words in ["alias drop acc_chen", "alias put acc_chen acc_lin"] {
-        let (code, _, err) = cluster.run(words);
-        assert!(code == 0 && err.contains(&format!("still refers to {id}")), "{words}: {err}");
-    }
+    let mut balance = cluster.command("balance acc_chen");
+    balance.env("PAYCORE_CONTEXT", cluster.home.path().join("other.toml"));
+    assert_eq!(balance.output().unwrap().status.code(), Some(2), "the other user's is ambiguous");
+
+    cluster.json("alias drop acc_chen");
+    cluster.json("alias put acc_chen acc_lin");
+    assert!(cluster.json(open)["alias"].is_null(), "a late retry");
+    assert_eq!(cluster.json("balance acc_chen")["balance"]["amount"], 500);
 }
 
 #[test]

@@ -56,7 +56,16 @@ impl Log {
         let action = self.action.as_deref().unwrap_or_default().to_uppercase();
         let action = v1::AuditAction::from_str_name(&format!("AUDIT_ACTION_{action}"));
         let subject = match self.subject.as_deref().unwrap_or_default() {
-            account if account.starts_with("acc_") => context.account(account)?.to_string(),
+            account if account.starts_with("acc_") => {
+                // The log spans all tenants, so the name may be one that the operator gave for another.
+                let found = match context.aliases().given(account).as_slice() {
+                    [only] if self.reach.credentials.tenant.is_none() => {
+                        context.find_account(account)?.unwrap_or(*only)
+                    }
+                    _ => context.account(account)?,
+                };
+                found.to_string()
+            }
             other => other.to_owned(),
         };
         let filter = AuditFilter::default().action(action.unwrap_or_default()).subject(subject);
