@@ -1,7 +1,8 @@
 //! Catches one name in two spellings, which would open a second account or pay a row again.
 //!
 //! All spellings of a name share a [plain](spreadsheet::plain) one. A name that was used in its plain spelling is found in the
-//! ledger, as an account or a key. Any other spelling leaves a bookmark under the plain one.
+//! ledger, as an account or a key. Any other spelling leaves a bookmark under the plain one. Names are personal data
+//! and the ledger cannot erase, so the bookmark has only a hash and a row number. Release 0.2.0 wrote the name in place of the row.
 
 use std::collections::HashMap;
 
@@ -130,7 +131,7 @@ pub(super) async fn record(history: &impl History, run: &mut Admitted) -> Result
     let accounts = derived(plan).filter(|(id, account)| account.plain != **id);
     let written = all(accounts.map(async |(id, account)| {
         let name = keys.bookmark("account", &account.plain.to_string());
-        history.write(&name, &format!("{id} {}", shown(&account.name))).await
+        history.write(&name, &format!("{id} row {}", account.row)).await
     }));
     if !written.await?.is_empty() {
         history.write(&keys.bookmark("spelling", "accounts"), "").await?;
@@ -140,13 +141,8 @@ pub(super) async fn record(history: &impl History, run: &mut Admitted) -> Result
     while let Some(chunk) = chunk(&mut rows, CHUNK_ROWS)? {
         history.write(&keys.bookmark("spelling", "identities"), "").await?;
         all(chunk.iter().map(async |row| {
-            let (key, identity) = (
-                keys.payment(Scheme::Content, row, 1),
-                row.identity.as_deref().unwrap_or_default(),
-            );
-            history
-                .write(&identity_bookmark(keys, row), &format!("{key} {}", shown(identity)))
-                .await
+            let key = keys.payment(Scheme::Content, row, 1);
+            history.write(&identity_bookmark(keys, row), &format!("{key} row {}", row.line)).await
         }))
         .await?;
     }

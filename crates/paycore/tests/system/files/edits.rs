@@ -41,11 +41,11 @@ fn another_spelling_of_a_name_or_an_identity_pays_nothing() {
     home.rows("001,t,007,5 2,t,8,5 a3,t,b,5 202612270000123756,t,b,5 202612270000987000,t,b,5")
         .import("");
     for (rows, cause) in [
-        ("1,t,007,5 009,t,b,1", "`001` in an earlier import"),
+        ("1,t,007,5 009,t,b,1", "`row 2` in an earlier import"),
         ("002,t,8,5", "`2` in an earlier import"),
-        ("A3,t,b,5", "`a3` in an earlier import"),
-        ("2,T,8,5", "`t` in an earlier import"),
-        ("4,t,7,5", "`007` in an earlier import"),
+        ("A3,t,b,5", "`row 4` in an earlier import"),
+        ("2,T,8,5", "`row 2` in an earlier import"),
+        ("4,t,7,5", "`row 2` in an earlier import"),
         ("4,t,008,5", "leading zeros"),
         ("b1,t,b,5 B1,t,b,5", "identity of row 2"),
         ("202612270000123000,t,b,5", "rounded"),
@@ -118,4 +118,19 @@ fn covers_all_says_how_to_fund_a_corrected_row() {
     let (_, payer) = report.lines().find_map(|line| line.split_once(",t,,")).unwrap();
     home.json(&format!("transfer acc_firm {payer} 10 --currency CNY"));
     assert_eq!(home.import("--skip-paid"), [1_000, 500]);
+}
+
+#[test]
+fn names_and_identities_do_not_reach_the_nodes() {
+    let home = Workspace::alone();
+    home.identity("{no}");
+    home.rows("private-order,private-payer,private-payee,5").import("--batch public-batch");
+    let mut log = String::new();
+    for file in std::fs::read_dir(home.0.data(1).join("log")).unwrap() {
+        log.push_str(&String::from_utf8_lossy(
+            &std::fs::read(file.unwrap().path()).unwrap_or_default(),
+        ));
+    }
+    assert_eq!([log.contains("public-batch"), log.contains("private-")], [true, false]);
+    assert_eq!(home.import(""), [0, 500]);
 }
