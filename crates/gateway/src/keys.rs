@@ -32,6 +32,11 @@ impl Keys {
         Self { file, directory, made }
     }
 
+    /// Whether the key file has a key of this name, which hides the directory's.
+    pub(crate) fn is_in_file(&self, name: &str) -> bool {
+        self.file.borrow().entries().any(|key| key.name == name)
+    }
+
     /// The keyring of this moment: whoever calls after a change is judged by it.
     pub(crate) fn now(&self) -> Arc<Keyring> {
         let (file, directory) = (self.file.borrow(), self.directory.borrow());

@@ -39,7 +39,7 @@ enum Command {
     List(list::Args),
     /// Revoke an API key stored in the cluster
     ///
-    /// Every gateway rejects the key within 2 seconds.
+    /// Every gateway rejects the key within 2 seconds. To revoke a key in a key file, delete its entry.
     #[command(after_help = "Example:\n  paycore keys revoke shop")]
     Revoke {
         /// Name of the key
@@ -123,6 +123,9 @@ fn new(args: &New, around: &Invocation) -> Result<(), Failure> {
         expires: args.expires.map(|at| at.to_string()),
         key,
     })?;
+    if let Some(at) = args.expires.filter(|at| *at <= Timestamp::now()) {
+        around.screen.warn(format_args!("--expires {at} has passed, so this key will not work"));
+    }
     around.screen.say(format_args!("save this key now: it cannot be shown again"));
     Ok(())
 }

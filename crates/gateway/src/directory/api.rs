@@ -136,6 +136,15 @@ impl DirectoryApi {
         Ok(grant)
     }
 
+    /// Refuses the name of a key in this gateway's key file, which no change of the directory affects.
+    fn check_key_name(&self, field: &'static str, name: &str, remedy: &str) -> Result<(), Status> {
+        if self.api.access.keys.as_ref().is_some_and(|keys| keys.is_in_file(name)) {
+            let cause = format!("{name:?} is a key in the gateway's key file; {remedy}");
+            return Err(refused(Refusal::field(field, cause)));
+        }
+        Ok(())
+    }
+
     /// Asks for a change, and sees it before it answers.
     async fn change<T: ToIntent>(
         &self,
@@ -224,6 +233,7 @@ impl Directory for DirectoryApi {
         let mac = keyring.mac(&secret);
         let key = wire::convert::untimed_key();
         let wanted = call.into_inner().api_key.unwrap_or_default();
+        self.check_key_name("api_key.name", &wanted.name, "choose another name")?;
         let intent = wire::convert::api_key_intent(&wanted, *mac.bytes(), key);
         self.api.carry_out(intent.map(|it| grant.attribute(it)), deadline).await?;
         self.api.see(deadline).await;
@@ -234,7 +244,13 @@ impl Directory for DirectoryApi {
         &self,
         call: Request<v1::RevokeApiKeyRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.change(&self.operator(&call)?, &call).await
+        // A stored key of that name is revoked in any case, or it would become valid when the file's entry is deleted.
+        let revoked = self.change(&self.operator(&call)?, &call).await;
+        if !revoked.as_ref().is_err_and(|why| why.code() != tonic::Code::NotFound) {
+            let remedy = "it stays valid until you delete its entry there, on every gateway";
+            self.check_key_name("name", &call.get_ref().name, remedy)?;
+        }
+        revoked
     }
 
     async fn put_alias(

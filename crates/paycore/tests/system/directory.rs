@@ -206,3 +206,25 @@ fn keys_are_listed_without_secrets() {
     let table = "name  tenant      scope   expires\nroot  0           admin   never";
     assert_eq!(done("keys list --file keys.toml"), table);
 }
+
+#[test]
+fn a_name_in_the_key_file_can_be_neither_created_nor_revoked() {
+    let guarded = Guarded::start(1);
+    let root = &guarded.root;
+    let refused = |words: &str| {
+        let (code, out, err) = guarded.run(words, root);
+        assert!(code == 2 && out.is_empty() && err.contains("key file"), "{words}: {code}: {err}");
+    };
+    let new = "keys new --tenant 0 --scope admin --name";
+    refused(&format!("{new} root"));
+    refused("keys revoke root");
+
+    guarded.done(&format!("{new} both"), root);
+    let in_file = guarded.done(&format!("{new} both --file keys.toml"), root);
+    until("the file is read", || (guarded.run("keys list", &in_file).0 == 0).then_some(()));
+    refused("keys revoke both");
+    assert_eq!(guarded.done("keys list", root), "no keys", "the hidden key is revoked");
+
+    let (_, _, err) = guarded.run(&format!("{new} late --expires 2020-01-01T00:00:00Z"), root);
+    assert!(err.contains("will not work"), "{err}");
+}
