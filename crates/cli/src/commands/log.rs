@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde::Serialize;
-use storage::log::{Finding, RealDisk, inspect};
+use storage::log::{Finding, RealDisk, has_log, inspect};
 
 use app::Invocation;
 use app::exit::Failure;
@@ -20,9 +20,9 @@ pub struct Args {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// List a log's contents and any damage, without changing it
-    #[command(after_help = "Example:\n  paycore log inspect /var/lib/paycore/log")]
+    #[command(after_help = "Example:\n  paycore log inspect /var/lib/paycore")]
     Inspect {
-        /// Directory of log segments
+        /// A node's data directory, or the `log` directory in it
         #[arg(value_name = "DIR")]
         directory: PathBuf,
         /// Show only segments, their ends and damage
@@ -59,7 +59,7 @@ fn walk(directory: &Path, brief: bool, screen: &Screen) -> Result<(), Failure> {
         )
         .with_hint("use -o jsonl"));
     }
-    let disk = RealDisk::look(directory).map_err(|why| Failure::io(directory.display(), &why))?;
+    let disk = find_log(directory)?;
     let mut damages = 0_u64;
     let mut shown = Ok(());
     inspect(&disk, &mut |finding| {
@@ -83,6 +83,19 @@ fn walk(directory: &Path, brief: bool, screen: &Screen) -> Result<(), Failure> {
         return Err(Failure::new(app::exit::IO, what));
     }
     Ok(())
+}
+
+fn find_log(directory: &Path) -> Result<RealDisk, Failure> {
+    let inner = Some(directory.join("log")).filter(|inner| inner.is_dir());
+    for path in inner.as_deref().into_iter().chain([directory]) {
+        let failed = |why: std::io::Error| Failure::io(path.display(), &why);
+        let disk = RealDisk::look(path).map_err(failed)?;
+        if has_log(&disk).map_err(failed)? {
+            return Ok(disk);
+        }
+    }
+    Err(Failure::new(app::exit::IO, format!("{} contains no Raft log", directory.display()))
+        .with_hint("give the directory that one node has as --data"))
 }
 
 /// What recovery would not get past. A torn end is none: every crash may leave one.

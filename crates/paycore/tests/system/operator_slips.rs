@@ -300,3 +300,17 @@ fn a_new_demo_has_four_shards_and_kept_data_keeps_its_count() {
         assert!(screen.contains(shards), "{data}: {screen}");
     }
 }
+
+#[test]
+fn log_inspect_finds_the_log_of_a_data_directory_and_calls_only_damage_damage() {
+    let mut cluster = Cluster::builder().start();
+    cluster.leader();
+    cluster.stop_node(1);
+    let whole = cluster.run("log inspect n1 --brief");
+    assert_eq!((whole.0, &whole), (0, &cluster.run("log inspect n1/log --brief")));
+    let (code, _, err) = cluster.run("log inspect .");
+    assert!(code == 74 && err.contains("no Raft log"), "{err}");
+    std::fs::remove_file(cluster.data(1).join("log/identity")).unwrap();
+    let (code, _, err) = cluster.run("log inspect n1 --brief");
+    assert!(code == 74 && err.contains("damaged"), "{err}");
+}

@@ -95,6 +95,14 @@ pub fn inspect<D: Disk>(disk: &D, tell: &mut dyn FnMut(Finding)) -> Result<(), L
     Ok(())
 }
 
+/// Whether a directory has any file of a log.
+///
+/// # Errors
+/// When it cannot be listed.
+pub fn has_log<D: Disk>(disk: &D) -> std::io::Result<bool> {
+    Ok(disk.list()?.iter().any(|name| name == IDENTITY || segment_number(name).is_some()))
+}
+
 fn segment(file: &str, bytes: &[u8], salt: u64, is_newest: bool, tell: &mut dyn FnMut(Finding)) {
     let file = || file.to_owned();
     let len = bytes.len() as u64;

@@ -91,7 +91,7 @@ pub use error::{ADVICE_NEW_ID, Action, Damage, LogError, Misuse};
 pub use failure::Watcher;
 pub use format::DiskId;
 pub use group_log::GroupLog;
-pub use inspect::{Finding, inspect};
+pub use inspect::{Finding, has_log, inspect};
 pub use queue::{Done, Wakeup};
 pub use real_disk::RealDisk;
 pub use recovery::{Cut, Recovered};
