@@ -160,8 +160,11 @@ impl Failure {
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         let key = key.into();
         if matches!(self.exit, TEMPORARY | UNKNOWN) {
+            // A failure without a code arose here, and its own remedy comes first.
+            let own = self.hint.as_ref().filter(|_| self.code.is_none() && self.key.is_none());
+            let first = own.map(|hint| format!("{hint}; then ")).unwrap_or_default();
             self.hint = Some(format!(
-                "repeat the command with --idempotency-key {key}: it takes effect once"
+                "{first}repeat the command with --idempotency-key {key}: it takes effect once"
             ));
         }
         self.key = Some(key);

@@ -5,6 +5,7 @@
 
 pub mod config;
 pub mod context;
+mod endpoint_check;
 pub mod exit;
 pub mod input;
 mod invocation;

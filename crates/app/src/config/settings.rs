@@ -130,7 +130,7 @@ impl Client {
     /// Connects to the gateway.
     ///
     /// # Errors
-    /// When the endpoint does not answer, a TLS file cannot be read, or the API key is malformed.
+    /// When the endpoint does not answer or needs other TLS settings, a TLS file cannot be read, or the API key is malformed.
     pub async fn connect(&self) -> Result<client::Client, Failure> {
         let tls = self.tls()?;
         let connecting = async {
@@ -139,7 +139,10 @@ impl Client {
                 Some(tls) => client::Client::connect_tls(&self.endpoint, tls).await,
             }
         };
-        let Ok(client) = tokio::time::timeout(self.timeout(), connecting).await else {
+        let connecting = tokio::time::timeout(self.timeout(), Box::pin(connecting));
+        let (checked, connected) = tokio::join!(crate::endpoint_check::check(self), connecting);
+        checked?;
+        let Ok(client) = connected else {
             let message = format!("{} does not answer", self.endpoint);
             return Err(client::Error::NotConnected { message }.into());
         };

@@ -285,6 +285,7 @@ fn a_cluster_that_is_not_there_is_75() {
     let (code, out, err) = shell.run(&transfer);
     assert_eq!((code, out.as_str()), (75, ""), "{err}");
     assert!(err.contains("--idempotency-key"), "the key that repeats it: {err}");
+    assert!(err.contains("check --endpoint"), "{err}");
     let (code, _, err) = shell.run(&format!("{transfer} -o json --idempotency-key k1"));
     let told: serde_json::Value = serde_json::from_str(&err).unwrap();
     assert_eq!((code, told["error"]["idempotency_key"].as_str()), (75, Some("k1")));

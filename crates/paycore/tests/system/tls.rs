@@ -371,3 +371,30 @@ fn no_listener_accepts_the_wrong_certificate() {
         assert_eq!(mode & 0o777, 0o600, "{file}");
     }
 }
+
+#[test]
+fn the_cli_names_the_setting_that_does_not_fit_the_gateway() {
+    let (cluster, plain) = (Cluster::builder().tls("required").start(), Cluster::shared_tenant());
+    let open = "account open --currency CNY";
+    cluster.leader();
+    cluster.json(open);
+    let https = |address: &str| format!("https://{address}");
+    for (endpoint, unset, remedy) in [
+        (cluster.endpoint.clone(), "CA CERT KEY", "with https://"),
+        (https(&cluster.endpoint), "CA", "client.ca"),
+        (https(&cluster.endpoint), "CERT KEY", "client.cert"),
+        (https(&cluster.endpoint).replace("127.0.0.1", "localhost"), "", "host name"),
+        (https(&cluster.http), "", "gRPC port"),
+        (plain.http.clone(), "CA CERT KEY", "gRPC port"),
+        (https(&plain.endpoint), "", "with http://"),
+    ] {
+        let mut command = cluster.command(&format!("{open} -e {endpoint}"));
+        for setting in unset.split_whitespace() {
+            command.env_remove(format!("PAYCORE__CLIENT__{setting}"));
+        }
+        let output = command.output().unwrap();
+        let err = String::from_utf8(output.stderr).unwrap();
+        assert!(err.contains(remedy) && !err.contains("repeat"), "{endpoint}: {err}");
+        assert_eq!(output.status.code(), Some(78), "{endpoint}: {err}");
+    }
+}

@@ -1,0 +1,138 @@
+//! Finds client settings that cannot work with an endpoint, before a request is sent.
+//!
+//! A gRPC client sends its request without waiting for the server's first byte. A wrong scheme or a missing client certificate
+//! then looks like a lost answer, which is retried and reported as an unknown outcome. So a second connection waits for that byte.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::pki_types::pem::PemObject;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use tokio_rustls::rustls::{
+    AlertDescription, CertificateError, ClientConfig, Error, RootCertStore,
+};
+
+use crate::config::settings::Client;
+use crate::exit::Failure;
+
+/// Enough for a handshake with a distant server. One that stays silent is left to the request's own time-out.
+const CHECK_MAX: Duration = Duration::from_secs(3);
+
+/// The HTTP/2 connection preface and an empty SETTINGS frame.
+const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
+
+/// The first byte of a TLS alert record.
+const TLS_ALERT: u8 = 21;
+
+/// What is wrong with the endpoint, and what to do.
+type Mismatch = (&'static str, &'static str);
+
+const NOT_GRPC: Mismatch =
+    ("answers with HTTP/1, not gRPC", "use the gateway's gRPC port, and https:// if it has TLS");
+
+/// Fails only if repeating the command cannot help.
+pub(crate) async fn check(settings: &Client) -> Result<(), Failure> {
+    let limit = CHECK_MAX.min(settings.timeout());
+    let Ok(Some(answer)) = tokio::time::timeout(limit, Box::pin(first_byte(settings))).await else {
+        return Ok(());
+    };
+    let mismatch = match &answer {
+        Ok(TLS_ALERT) => Some((
+            "expects TLS",
+            "begin the endpoint with https://, and set client.ca or PAYCORE__CLIENT__CA if its CA is private",
+        )),
+        Ok(b'H') => Some(NOT_GRPC),
+        Ok(_) => None,
+        Err(why) => why.get_ref().and_then(|why| why.downcast_ref::<Error>()).and_then(explain),
+    };
+    let Some((cause, remedy)) = mismatch else { return Ok(()) };
+    let detail = answer.err().map(|why| format!(" ({why})")).unwrap_or_default();
+    let message = format!("{} {cause}{detail}; nothing was sent", settings.endpoint);
+    Err(Failure::config(message).with_hint(remedy))
+}
+
+fn explain(error: &Error) -> Option<Mismatch> {
+    Some(match error {
+        Error::InvalidMessage(_) => ("does not use TLS", "begin the endpoint with http://"),
+        Error::InvalidCertificate(
+            CertificateError::UnknownIssuer | CertificateError::BadSignature,
+        ) => (
+            "has a certificate from an untrusted CA",
+            "set client.ca or PAYCORE__CLIENT__CA to the PEM file of the gateway's CA",
+        ),
+        Error::InvalidCertificate(_) => (
+            "has an unusable certificate",
+            "use a host name that the certificate lists, or have the certificate replaced",
+        ),
+        Error::AlertReceived(AlertDescription::NoApplicationProtocol) => NOT_GRPC,
+        Error::AlertReceived(
+            AlertDescription::CertificateRequired
+            | AlertDescription::CertificateExpired
+            | AlertDescription::BadCertificate
+            | AlertDescription::DecryptError
+            | AlertDescription::UnknownCA,
+        ) => (
+            "requires a valid client certificate",
+            "set client.cert and client.key to a certificate from the cluster's CA and its key",
+        ),
+        _ => return None,
+    })
+}
+
+/// `None` if no connection can be made. The real connection reports why.
+async fn first_byte(settings: &Client) -> Option<io::Result<u8>> {
+    let uri: http::Uri = settings.endpoint.parse().ok()?;
+    let host = uri.host()?.trim_matches(['[', ']']);
+    let tls = if uri.scheme_str() == Some("https") { Some(connector(settings)?) } else { None };
+    let port = uri.port_u16().unwrap_or(if tls.is_some() { 443 } else { 80 });
+    let stream = TcpStream::connect((host, port)).await.ok()?;
+    stream.set_nodelay(true).ok()?;
+    let Some(tls) = tls else { return Some(greet(stream).await) };
+    let name = ServerName::try_from(host.to_owned()).ok()?;
+    Some(match tls.connect(name, stream).await {
+        Ok(stream) => greet(stream).await,
+        Err(why) => Err(why),
+    })
+}
+
+async fn greet(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<u8> {
+    // A server that has already closed the connection has sent its reason first.
+    drop(stream.write_all(PREFACE).await);
+    stream.read_u8().await
+}
+
+fn connector(settings: &Client) -> Option<TlsConnector> {
+    let certificates = |file: &std::path::Path| -> Option<Vec<CertificateDer<'static>>> {
+        CertificateDer::pem_file_iter(file).ok()?.map(Result::ok).collect()
+    };
+    // A pipe has been emptied for the real connection.
+    if [&settings.ca, &settings.cert, &settings.key]
+        .into_iter()
+        .flatten()
+        .any(|file| !file.is_file())
+    {
+        return None;
+    }
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(match settings.ca.as_deref() {
+        Some(file) => certificates(file)?,
+        None => rustls_native_certs::load_native_certs().certs,
+    });
+    let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .ok()?
+        .with_root_certificates(roots);
+    let mut config = match settings.cert.as_deref().zip(settings.key.as_deref()) {
+        Some((cert, key)) => builder
+            .with_client_auth_cert(certificates(cert)?, PrivateKeyDer::from_pem_file(key).ok()?)
+            .ok()?,
+        None => builder.with_no_client_auth(),
+    };
+    config.alpn_protocols = vec![b"h2".to_vec()];
+    Some(TlsConnector::from(Arc::new(config)))
+}
