@@ -20,6 +20,7 @@ mod balances;
 mod convert;
 mod export;
 mod format;
+mod gaps;
 mod hash;
 mod sealer;
 mod source;
@@ -29,6 +30,7 @@ mod text;
 mod verify;
 
 pub use export::Export;
+pub use gaps::{Gap, gaps};
 pub use hash::Hash;
 pub use sealer::{Comparison, Sealer, Step};
 pub use source::{ReadError, Source, audit_records, seals};

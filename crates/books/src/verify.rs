@@ -96,6 +96,12 @@ impl Verifier {
         checked.map_err(|problem| self.fault(self.line, problem))
     }
 
+    /// The first and last date that the export claims to cover, once its header has been read.
+    #[must_use]
+    pub fn range(&self) -> Option<(BusinessDate, BusinessDate)> {
+        self.header.as_ref().map(|header| (header.from, header.to))
+    }
+
     /// Ends the export, and returns a summary for each shard. The last is the meta group's.
     ///
     /// # Errors

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 
 use ::books::Verifier;
 use serde_json::Value;
+use sha2::{Digest, Sha256};
 
 use crate::support::{Cluster, get, until};
 use crate::tenants::key;
@@ -58,6 +59,49 @@ fn assert_every_record_is_protected(export: &str) {
         moved.swap(at, partner);
         let found = [changed, dropped, moved].map(|forged| faulty_line(&forged));
         assert_eq!(found, [at, at, at.min(partner)].map(|at| Some(at as u64 + 1)), "{line}");
+    }
+}
+
+/// The export without some days of some shards, with new line numbers and checksums.
+fn without(export: &str, shards: &[u64], days: &[&str]) -> String {
+    let (mut forged, mut number, mut check, mut is_dropped) = (String::new(), 0, [0_u8; 8], false);
+    for line in export.lines() {
+        let record: Value = serde_json::from_str(line).unwrap();
+        if record["type"] == "opening" {
+            is_dropped = shards.contains(&record["shard"].as_u64().unwrap())
+                && days.iter().any(|day| record["date"] == format!("2027-03-{day}"));
+        }
+        if is_dropped && record["type"] != "end" {
+            continue;
+        }
+        let fields = line.split_once(',').unwrap().1.rsplit_once(',').unwrap().0;
+        let hash = Sha256::new().chain_update(check).chain_update(format!("{{{fields}}}"));
+        check.copy_from_slice(&hash.finalize()[..8]);
+        number += 1;
+        let digits = u64::from_be_bytes(check);
+        forged.push_str(&format!("{{\"n\":{number},{fields},\"check\":\"{digits:016x}\"}}\n"));
+    }
+    forged
+}
+
+/// Both exports end with 3 March. `whole` is from the start of the chain, and `later` from 2 March.
+fn assert_missing_days_are_found(cluster: &Cluster, whole: &str, later: &str) {
+    let verify = |text: &str, flags: &str| {
+        std::fs::write(cluster.home.path().join("books.jsonl"), text).unwrap();
+        cluster.run(&format!("audit verify books.jsonl {flags}"))
+    };
+    assert!(verify(later, "").1.starts_with("VERIFIED hash chain"));
+    for (forged, gap) in [
+        (without(whole, &[1], &["01"]), "shard 1 has no day before 2027-03-02"),
+        (without(whole, &[0, 1, 2], &["01"]), "shard 0 has no day before 2027-03-02"),
+        (without(later, &[1], &["02"]), "shard 1 has no day before 2027-03-03"),
+        (without(later, &[2], &["03"]), "meta has no day after 2027-03-02"),
+        (without(later, &[0], &["02", "03"]), "shard 0 has no days"),
+    ] {
+        let (code, out, err) = verify(&forged, "");
+        assert!(code == 1 && err.contains(gap), "{gap}: {out}{err}");
+        let (_, out, _) = verify(&forged, "--allow-gaps");
+        assert!(out.starts_with("VERIFIED WITH GAPS") && out.contains(gap), "{gap}: {out}");
     }
 }
 
@@ -116,6 +160,7 @@ fn replicas_agree_on_each_day_and_any_change_to_an_export_is_located() {
     assert_eq!(export_over_http(&cluster), whole);
     assert!(whole.matches("\"journal\"").count() >= 24, "{whole}");
     assert_eq!(whole.matches("\"action\":\"clock\"").count(), 3);
+    let later = export(&cluster, "--from 2027-03-02 --to 2027-03-03");
     cluster.ids().into_iter().for_each(|node| cluster.kill_node(node));
     let verify = |text: &str| {
         std::fs::write(cluster.home.path().join("books.jsonl"), text).unwrap();
@@ -126,6 +171,7 @@ fn replicas_agree_on_each_day_and_any_change_to_an_export_is_located() {
     let (code, _, err) = verify(&first_day);
     assert!(code == 1 && err.contains("no day has the trusted hash"), "{err}");
     assert_every_record_is_protected(&whole);
+    assert_missing_days_are_found(&cluster, &whole, &later);
 }
 
 #[test]

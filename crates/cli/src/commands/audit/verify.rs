@@ -14,7 +14,7 @@ use serde::Serialize;
 /// Verify an export of the books, without a cluster
 ///
 /// Checks the hash chain, that every journal balances, and that opening balances plus postings give the closing
-/// balances. Exits with 1 and names the line of the first fault.
+/// balances. Exits with 1 and names the line of the first fault, or the shard whose first or last days are missing.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore audit verify books.jsonl")]
 pub(super) struct Verify {
@@ -24,6 +24,9 @@ pub(super) struct Verify {
     /// Require a day with this hash, which proves that day and its shard's earlier ones. Give one for each shard
     #[arg(long, value_name = "HASH", value_delimiter = ',')]
     trusted_hash: Vec<Hash>,
+    /// Accept a shard that lacks days at either end of the export, because it was down on those dates
+    #[arg(long)]
+    allow_gaps: bool,
 }
 
 impl Verify {
@@ -42,14 +45,33 @@ impl Verify {
         for line in app::input::lines(input).map_err(unreadable)? {
             verifier.line(&line.map_err(unreadable)?).map_err(invalid)?;
         }
+        let (from, to) = verifier.range().unwrap_or_default();
         let shards = verifier.finish().map_err(invalid)?;
-        around.screen.show(&Report { shards: shards.iter().enumerate().map(Shard::new).collect() })
+        let mut gaps = Vec::new();
+        for gap in books::gaps(&shards, from, to) {
+            let problem = format!("{} {}", group_name(gap.shard, shards.len()), gap.problem);
+            if gap.is_suspect && !self.allow_gaps {
+                let problem = format!("days are missing: {problem}");
+                return Err(invalid(Fault { line: None, day: None, problem }).with_hint(
+                    "export the books again; if `paycore audit seals` never listed those days, pass --allow-gaps",
+                ));
+            }
+            gaps.push(problem);
+        }
+        around
+            .screen
+            .show(&Report { shards: shards.iter().enumerate().map(Shard::new).collect(), gaps })
     }
+}
+
+fn group_name(shard: usize, groups: usize) -> String {
+    if shard.saturating_add(1) == groups { "meta".to_owned() } else { format!("shard {shard}") }
 }
 
 #[derive(Serialize)]
 struct Report {
     shards: Vec<Shard>,
+    gaps: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -98,12 +120,17 @@ impl Shard {
 
 impl Show for Report {
     fn text(&self, paint: Paint) -> String {
-        let mut text = format!("{} hash chain, journals and balances", paint.good("VERIFIED"));
+        let verdict = if self.gaps.is_empty() {
+            paint.good("VERIFIED")
+        } else {
+            paint.bold("VERIFIED WITH GAPS")
+        };
+        let mut text = format!("{verdict} hash chain, journals and balances");
         for shard in &self.shards {
-            let is_meta = shard.shard.saturating_add(1) == self.shards.len();
-            let name = if is_meta { "meta".to_owned() } else { format!("shard {}", shard.shard) };
+            let name = group_name(shard.shard, self.shards.len());
             text.push_str(&format!("\n  {name}: {}", shard.text()));
         }
+        text.extend(self.gaps.iter().map(|gap| format!("\n  gap: {gap}")));
         text
     }
 }
