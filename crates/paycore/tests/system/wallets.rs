@@ -7,6 +7,7 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod consent;
 mod operations;
 mod race;
 mod table;

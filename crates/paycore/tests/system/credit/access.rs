@@ -48,7 +48,7 @@ fn every_use_of_a_protected_wallets_line_needs_its_authorization() {
     scene.with_input("834159", "password set me");
     scene.json("wallet protect me");
     for (operation, payment) in [
-        ("pay me shop 30 --periods 3", "shop 30"),
+        ("pay me shop 30 --periods 3", "shop 30 --credit pay-later --periods 3"),
         ("draw me 20", "me 20"),
         ("cancel me 5", "credit:pay-later 5"),
         ("repay me 15", "credit:pay-later 15"),
@@ -59,6 +59,9 @@ fn every_use_of_a_protected_wallets_line_needs_its_authorization() {
         scene.json(&format!("wallet authorize me {payment} --currency CNY --method face"));
         scene.json(&format!("credit {operation}"));
     }
-    scene.fails("credit autopay me full", "_NEEDED");
+    for change in ["credit autopay me full", "credit close me"] {
+        scene.fails(change, "PASSWORD_NEEDED");
+        scene.with_input("834159", &format!("{change} --password"));
+    }
     assert_eq!(scene.line("owed"), 0);
 }

@@ -1,14 +1,10 @@
-//! Every operation that can debit a wallet, under each protection. The proto descriptors say which
-//! operations exist, so a new one fails this test until it is in one of the lists.
-
-use std::collections::BTreeSet;
+//! Every operation that debits a wallet directly, under each protection. `consent` has all other writes.
 
 use client::{
     AuthorizedPayment, Client, CustomerRequest, NewAuthorization, NewCard,
     NewStandingAuthorization, PasswordRequest, Rejection, Request, Verification,
 };
 use ledger::Limit;
-use prost::Message;
 
 use super::operations::Scene;
 use super::{PASSWORD, available, fen, open, used};
@@ -17,7 +13,7 @@ use crate::support::sim::BankSim;
 use crate::support::{Cluster, free};
 
 /// An RPC, and after a space its variant.
-const DEBITS: &[&str] = &[
+pub(super) const DEBITS: &[&str] = &[
     "ReturnShare",
     "RefundCharge",
     "ReverseTransfer",
@@ -45,35 +41,6 @@ const DEBITS: &[&str] = &[
     "CreateWithdrawal",
 ];
 
-/// The debit comes at another time than its authorization, is a card's, or closes the wallet. `products` tests these with its own clock.
-const INDIRECT: &str = "PostHold SetAutopay SetRepaymentPlan CreateTopUp SweepWallet ClaimBalance
-    ConfirmServiceOrder CompleteServiceOrder CollectServiceOrder PayServiceOrder";
-
-/// The calls of credit lines. `credit::access` tests those that can spend.
-const CREDIT: &str = "PayWithCredit DrawCredit CancelCreditDraw RepayCredit SettleCreditPlan PrepayCreditPlan
-    SetCreditAutopay SubmitCreditBatch OpenCreditLine SetCreditLimit SetCreditFrozen CloseCreditLine ConvertCredit
-    BounceCreditRepayment RestructureCredit AccelerateCredit WriteOffCredit";
-
-/// The first words of methods that only read.
-const READS: &str = "Get List BatchList Find Lookup Read Watch Download Export Audit";
-
-const NEVER_DEBIT: &str = "AcceptOffer AdvanceClock BindCard CancelRepaymentPlan CheckPassword ClaimEnvelope
-    CloseAccount CloseCharge ConfirmCard CorrectRepayment CreateApiKey CreateAuthorization CreateBookmark
-    CancelClosure DismissObjection ForceClose ObjectToClosure SetDormancy
-    CreateCharge CreatePaymentCode CreateStandingAuthorization DeleteAlias FreezeAccount LabelCard OpenAccount
-    OpenScore BatchOpenScores SetScoreInputs RecordComplaint BlacklistCustomer SubmitAppeal ReviewAppeal DecideAppeal
-    ProtectWallet PublishTable PutAlias PutTenant RaiseLevel ReleaseUnclaimed ReplayEvents ResolveRepayment
-    CreateService ReviewService SignService RecordSandboxRun ConfigureService PromoteService WaiveServiceGates
-    SuspendService ResumeService OffboardService
-    CreateServiceOrder CancelServiceOrder ModifyServiceOrder ReturnServiceOrder SyncServiceOrder AuthorizeService
-    WithdrawServiceAuthorization SetFundingOrder
-    ReturnOffer RevokeApiKey RevokeAuthorization RotateEndpointSecret SetAccountMetadata SetCardReminder
-    SetCustomerIdentity SetCustomerLevel SetCustomerLimit SetEndpoint SetPassword SetTenantIsolation SetTenantPair
-    SetWalletDefaults SettleBankDay SettleCharge ShareCardReminder ShareCharge StopAutopay StopEndpoint UnbindCard
-    SetTenantEndpoint StopTenantEndpoint RotateTenantEndpointSecret ReplayTenantEvents
-    MoveLeader DrainNode UndrainNode SetNodeCondition StartRush StopRush
-    UnfreezeAccount UnprotectWallet VerifyCard VoidHold WithdrawTable WriteDownPayment";
-
 /// What a class 1 account may ever pay, in fen.
 const CLASS_1_MAX: u64 = 100_000;
 
@@ -89,11 +56,6 @@ enum Case {
 #[test]
 fn every_debit_meets_every_protection() {
     use Case::{Authorized, ClassLimit, LockedPassword, NoAuthorization, OwnLimit};
-    assert_eq!(
-        unlisted(),
-        [""; 0],
-        "add each to DEBITS, or to NEVER_DEBIT if it cannot debit a wallet"
-    );
     let address = free();
     let cluster = Cluster::builder().shards(2).start_with_bank(&address, 60);
     let _bank = BankSim::start(&cluster, &address, "");
@@ -102,16 +64,6 @@ fn every_debit_meets_every_protection() {
     let cases = [Authorized, NoAuthorization, LockedPassword, OwnLimit, ClassLimit];
     bank.runtime
         .block_on(futures::future::join_all(cases.map(|case| Box::pin(run(&bank.client, case)))));
-}
-
-fn unlisted() -> Vec<String> {
-    let lists = DEBITS.iter().chain([&INDIRECT, &CREDIT, &NEVER_DEBIT]);
-    let listed: BTreeSet<_> = lists.flat_map(|list| list.split_whitespace()).collect();
-    let is_read = |name: &str| READS.split(' ').any(|word| name.starts_with(word));
-    let files = prost_types::FileDescriptorSet::decode(wire::proto::DESCRIPTORS).unwrap().file;
-    let methods = files.iter().flat_map(|file| &file.service).flat_map(|service| &service.method);
-    let names = methods.map(|method| method.name());
-    names.filter(|name| !listed.contains(name) && !is_read(name)).map(str::to_owned).collect()
 }
 
 async fn run(client: &Client, case: Case) {

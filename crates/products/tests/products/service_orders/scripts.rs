@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use jiff::tz::offset;
 use ledger::{AccountKind, Authority, Command, Currency, EventPlace, FreezeScope, Rejection, Time};
 use products::bank::Word;
-use products::customer::wallet::WalletAction;
+use products::customer::wallet::{RequestDigest, WalletAction, record_id};
 use products::customer::{self, Proof, ServiceAction};
 use products::service_order::{
     Action, Item, Lines, RiskFundKind, Source, authorization, authorization_id, charge_of,
@@ -74,6 +74,8 @@ impl Script {
         let shop = &mut self.shop;
         match (name, &words[..]) {
             ("score", [input]) => shop.open_score(input.parse().unwrap()),
+            ("level", [level]) => shop.scene.raise_level_to(level.parse().unwrap()),
+            ("consent", [name, words @ ..]) => consent(shop, name, words)?,
             ("card", []) => shop.bind_card(),
             ("credit", [limit]) => shop.open_line(fen(limit)),
             ("create", [number, risk_fund, flags @ ..]) => {
@@ -166,12 +168,31 @@ fn source(word: &str) -> Source {
     word.parse().unwrap_or(Source::Card(CARD))
 }
 
+/// Gives the password for the request that another command would send.
+fn consent(shop: &mut Shop, name: &str, words: &[&str]) -> Result<(), Rejection> {
+    let request = match customer_action(shop, name, words) {
+        Some(asked) => RequestDigest::new(record_id(TENANT, shop.customer), &asked.encode()),
+        None => RequestDigest::new(shop.order, &action(shop, name, words).encode()),
+    };
+    shop.tell_customer(&customer::Action::Wallet(WalletAction::Consent(Proof([1; 32]), request)))
+}
+
 fn customer_action(shop: &Shop, name: &str, words: &[&str]) -> Option<customer::Action> {
     use customer::Action::{Limit, Password, Prove, Service, Wallet};
     let Shop { service, merchant, .. } = *shop;
     Some(match (name, words) {
         ("authorize", [code]) => {
             Service(ServiceAction::Authorize { service, merchant, code: (*code).into() })
+        }
+        ("authorize", [code, "daily", day_max, "hours", hours]) => {
+            let ttl_ms = Some(hours.parse::<u64>().unwrap() * 3_600_000);
+            let bounds = authorization::Bounds { day_max: Some(minor(fen(day_max))), ttl_ms };
+            Service(ServiceAction::AuthorizeWithin {
+                service,
+                merchant,
+                code: (*code).into(),
+                bounds,
+            })
         }
         ("prefer", _) => {
             Service(ServiceAction::Prefer(words.iter().copied().map(source).collect()))
