@@ -81,6 +81,7 @@ pub struct Failure {
     message: String,
     hint: Option<String>,
     key: Option<String>,
+    details: Option<Box<serde_json::Value>>,
 }
 
 impl Failure {
@@ -120,6 +121,7 @@ impl Failure {
             message: message.into(),
             hint: entry.map(|entry| entry.action.to_owned()),
             key: None,
+            details: None,
             code: Some(code),
         }
     }
@@ -141,12 +143,18 @@ impl Failure {
 
     /// An exit code of its own, for commands whose summary says the rest.
     pub fn new(exit: u8, message: impl Into<String>) -> Self {
-        Self { exit, code: None, message: message.into(), hint: None, key: None }
+        Self { exit, code: None, message: message.into(), hint: None, key: None, details: None }
     }
 
     /// The same, with what to do about it.
     pub fn with_hint(mut self, hint: impl Into<String>) -> Self {
         self.hint = Some(hint.into());
+        self
+    }
+
+    /// Adds facts that only the JSON form has.
+    pub fn with_details(mut self, details: serde_json::Value) -> Self {
+        self.details = Some(Box::new(details));
         self
     }
 
@@ -199,6 +207,7 @@ impl Failure {
                 message: &self.message,
                 hint: self.hint(),
                 idempotency_key: self.key.as_deref(),
+                details: self.details.as_deref(),
                 exit: self.exit,
             },
         })
@@ -219,6 +228,8 @@ struct Error<'a> {
     hint: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     idempotency_key: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    details: Option<&'a serde_json::Value>,
     exit: u8,
 }
 

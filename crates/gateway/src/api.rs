@@ -104,7 +104,11 @@ impl Api {
             _ => None,
         };
         let finished = self.router.send(caller, std::iter::once(Ok::<_, Refusal>(intent)));
-        finished.await.map_err(|_| unknown())?.posted().map_err(|why| match order {
+        let mut finished = finished.await.map_err(|_| unknown())?;
+        if finished.has_splits() {
+            Box::pin(self.reads.explain_splits(&mut finished)).await;
+        }
+        finished.posted().map_err(|why| match order {
             Some(order) => status::naming(order, why),
             None => why,
         })
@@ -147,7 +151,11 @@ impl Api {
             requests = risk.judge(requests, (caller.proof.as_ref(), caller.deadline)).await;
         }
         let finished = self.router.send(caller, requests.into_iter());
-        Ok(finished.await.map_err(|_| unknown())?.outcomes())
+        let mut finished = finished.await.map_err(|_| unknown())?;
+        if finished.has_splits() {
+            Box::pin(self.reads.explain_splits(&mut finished)).await;
+        }
+        Ok(finished.outcomes())
     }
 
     /// Turns true when the gateway starts to drain.

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use ledger::{Answer, TenantId};
+use ledger::{Answer, ScopedKey, TenantId};
 use runtime::Instant;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tonic::Status;
@@ -28,6 +28,17 @@ enum Place {
     Replied(Reply),
     /// The edge's own refusal.
     Refused(Refusal),
+    /// The shard's rejection, with details that the gateway added.
+    Explained(Box<v1::Rejected>),
+}
+
+/// A multi-leg transfer of a call. If legs come back, its rejection is explained with this.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Split {
+    pub(crate) place: usize,
+    pub(crate) key: ScopedKey,
+    pub(crate) legs: usize,
+    pub(crate) deadline: Instant,
 }
 
 impl Place {
@@ -36,7 +47,9 @@ impl Place {
             Self::Replied(Reply::Answer(Answer { outcome: Ok(_), .. }) | Reply::Share { .. }) => {
                 Told::Posted
             }
-            Self::Replied(Reply::Answer(Answer { outcome: Err(_), .. })) => Told::Rejected,
+            Self::Replied(Reply::Answer(Answer { outcome: Err(_), .. })) | Self::Explained(_) => {
+                Told::Rejected
+            }
             Self::Replied(Reply::Failure(failure)) if !failure.is_unknown() => Told::Failed,
             Self::Replied(Reply::Failure(_)) | Self::Waiting => Told::Unknown,
             Self::Refused(Refusal::DirectoryUnread) => Told::Failed,
@@ -112,6 +125,7 @@ struct State {
 #[derive(Debug)]
 struct End {
     made: Vec<(usize, Made)>,
+    splits: Vec<Split>,
     permit: Permit,
     way: Way,
     begun: Instant,
@@ -137,7 +151,8 @@ impl Opening {
         let state = Mutex::new(State { places, missing, violation_bytes: 0, end: None });
         let Caller { deadline, trace, .. } = caller.into();
         let call = Arc::new(Call { deadline, trace, state });
-        let end = End { made: Vec::new(), permit, way, begun: Instant::now(), meter };
+        let end =
+            End { made: Vec::new(), splits: Vec::new(), permit, way, begun: Instant::now(), meter };
         Self { call, end }
     }
 
@@ -159,6 +174,12 @@ impl Opening {
     /// Remembers what the request at this place makes. Places come in order.
     pub(crate) fn makes(&mut self, place: usize, made: Option<Made>) {
         self.end.made.extend(made.map(|made| (place, made)));
+    }
+
+    /// Remembers that the request at this place is a multi-leg transfer.
+    #[cold]
+    pub(crate) fn note_split(&mut self, place: usize, key: ScopedKey, legs: usize) {
+        self.end.splits.push(Split { place, key, legs, deadline: self.call.deadline });
     }
 
     /// The edge refuses the request at this place.
@@ -222,11 +243,13 @@ impl Call {
         if state.missing > 0 {
             return;
         }
-        let Some(End { made, permit, way, begun, meter }) = state.end.take() else { return };
+        let Some(End { made, splits, permit, way, begun, meter }) = state.end.take() else {
+            return;
+        };
         let places = std::mem::take(&mut state.places);
         drop(state);
         meter.answered(way.kind(), begun.elapsed(), places.iter().map(Place::told));
-        let finished = |room| Finished { places, made, _held: (permit, room) };
+        let finished = |room| Finished { places, made, splits, _held: (permit, room) };
         // A receiver that is gone has hung up, and nobody needs the answer.
         match way {
             Way::Once(to) => drop(to.send(finished(None))),
@@ -241,18 +264,38 @@ impl Call {
     }
 }
 
-/// A reply, or the edge's own refusal.
-type Said<'a> = Result<Reply, &'a Refusal>;
+/// A shard's reply, or an outcome that the gateway wrote.
+type Said = Result<Reply, Box<v1::Outcome>>;
 
 /// A call that has every reply. Until it is dropped it counts as in flight: a slow reader's answers take memory too.
 #[derive(Debug)]
 pub(crate) struct Finished {
     places: Vec<Place>,
     made: Vec<(usize, Made)>,
+    splits: Vec<Split>,
     _held: (Permit, Option<OwnedSemaphorePermit>),
 }
 
 impl Finished {
+    pub(crate) const fn has_splits(&self) -> bool {
+        !self.splits.is_empty()
+    }
+
+    /// The multi-leg transfers that have a reply.
+    pub(crate) fn splits(&self) -> impl Iterator<Item = (Split, Reply)> {
+        self.splits.iter().filter_map(|split| {
+            let Place::Replied(reply) = self.places.get(split.place)? else { return None };
+            Some((*split, *reply))
+        })
+    }
+
+    /// Replaces a rejection with its detailed form.
+    pub(crate) fn explain(&mut self, place: usize, rejected: v1::Rejected) {
+        if let Some(place) = self.places.get_mut(place) {
+            *place = Place::Explained(Box::new(rejected));
+        }
+    }
+
     /// What became of the only request of a unary call.
     pub(crate) fn posted(mut self) -> Result<v1::Posted, Status> {
         let made = self.made.first().map(|(_, made)| *made);
@@ -269,6 +312,7 @@ impl Finished {
             }
             Some(Place::Replied(Reply::Failure(failure))) => Err(status::failure(failure, None)),
             Some(Place::Refused(refusal)) => Err(status::refusal(&refusal)),
+            Some(Place::Explained(rejected)) => Err(status::rejected(*rejected)),
             Some(Place::Waiting) | None => Err(status::failure(Failure::OutcomeUnknown, None)),
         }
     }
@@ -295,9 +339,9 @@ impl Finished {
 
     /// What became of each request, in order.
     pub(crate) fn outcomes(&self) -> Vec<v1::Outcome> {
-        let outcome = |(said, made): (Said<'_>, Option<Made>)| match said {
+        let outcome = |(said, made): (Said, Option<Made>)| match said {
             Ok(reply) => convert::outcome(&reply, made),
-            Err(refusal) => v1::Outcome::from(refusal),
+            Err(outcome) => *outcome,
         };
         self.said().map(outcome).collect()
     }
@@ -308,19 +352,23 @@ impl Finished {
         for (said, made) in self.said() {
             match said {
                 Ok(reply) => outcomes.push(&reply, made),
-                Err(refusal) => outcomes.push_message(refusal.into()),
+                Err(outcome) => outcomes.push_message(*outcome),
             }
         }
         outcomes
     }
 
     /// What was said to each request, in order, and what it made.
-    fn said(&self) -> impl Iterator<Item = (Said<'_>, Option<Made>)> {
+    fn said(&self) -> impl Iterator<Item = (Said, Option<Made>)> {
         let mut made = self.made.iter().peekable();
         self.places.iter().enumerate().map(move |(place, said)| {
             let said = match said {
                 Place::Replied(reply) => Ok(*reply),
-                Place::Refused(refusal) => Err(refusal),
+                Place::Refused(refusal) => Err(Box::new(v1::Outcome::from(refusal))),
+                Place::Explained(rejected) => {
+                    let result = Some(v1::outcome::Result::Rejected(rejected.as_ref().clone()));
+                    Err(Box::new(v1::Outcome { result }))
+                }
                 Place::Waiting => Ok(Reply::Failure(Failure::OutcomeUnknown)),
             };
             (said, made.next_if(|(at, _)| *at == place).map(|(_, made)| *made))

@@ -13,6 +13,7 @@ mod lost_cursors;
 mod repayment_kinds;
 mod repayments;
 mod scores;
+mod splits;
 mod statements;
 mod transfers;
 
@@ -408,7 +409,11 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Outcome, Status> {
         let scoped = convert::scoped_key(asked, context).map_err(refused)?;
-        Ok(convert::outcome(&self.final_reply(&scoped, deadline).await?, None))
+        let reply = self.final_reply(&scoped, deadline).await?;
+        Ok(match self.explain_stored(scoped, reply, deadline).await {
+            Some(rejected) => v1::Outcome { result: Some(v1::outcome::Result::Rejected(rejected)) },
+            None => convert::outcome(&reply, None),
+        })
     }
 
     /// What a shard keeps under a key.

@@ -139,6 +139,9 @@ impl Router {
             return call.call().reply([(place, Reply::Failure(failure))]);
         }
         call.makes(place, made);
+        if let Command::MultiTransfer { legs, .. } = request.command.bare() {
+            call.note_split(place, request.scoped_key(), legs.len());
+        }
         let link = if request.command.is_for_meta() {
             &self.meta
         } else {

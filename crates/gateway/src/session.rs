@@ -62,9 +62,19 @@ pub(crate) fn open(
     let risk = api.risk.clone().map(|risk| (risk, proof));
     let reader = Reader { router, risk, reads, access, grant, told, room };
     let _goes_on = runtime::spawn(reader.run(frames, draining));
-    UnboundedReceiverStream::new(answers)
-        .map(|told| told.map(|(id, finished)| finished.answer(id)))
-        .boxed()
+    let reads = Arc::clone(&api.reads);
+    UnboundedReceiverStream::new(answers).then(move |told| answer(Arc::clone(&reads), told)).boxed()
+}
+
+async fn answer(
+    reads: Arc<Reads>,
+    told: Result<(u64, Finished), Status>,
+) -> Result<Outcomes, Status> {
+    let (id, mut finished) = told?;
+    if finished.has_splits() {
+        Box::pin(reads.explain_splits(&mut finished)).await;
+    }
+    Ok(finished.answer(id))
 }
 
 /// Reads requests on a caller's behalf. Those past the tenant's rate go no further.

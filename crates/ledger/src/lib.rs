@@ -97,7 +97,7 @@ pub use history::fetched::Fetched;
 pub use history::frozen::History;
 pub use history::journal::{
     BookedJournal, BookedLeg, BookedSide, JournalBlock, JournalKind, Posting, PostingKey,
-    ReturnedLeg,
+    RefusedLeg, ReturnedLeg,
 };
 pub use history::retention::RETENTION_MS;
 pub use ledger::{Books, Ledger, Totals};

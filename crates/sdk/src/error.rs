@@ -7,6 +7,7 @@ use tonic::Status;
 use wire::catalogue::{self, Kind};
 use wire::convert::FieldViolation;
 use wire::proto::v1;
+use wire::split::ReturnedSplit;
 use wire::status::Said;
 
 /// The command line's exit code when nobody knows the outcome.
@@ -22,6 +23,7 @@ const EXIT_PROTOCOL: u8 = 76;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The ledger rejected the request. This is final for its idempotency key. Fix the cause and send a new request.
+    /// A multi-leg transfer with the code `RETURNED` may be paid in part: see [`Self::returned_split`] first.
     #[error("{code}: {message}")]
     Rejected {
         /// The error code.
@@ -131,6 +133,13 @@ impl Error {
             Some(value.as_str())
         })?
         .released()
+    }
+
+    /// The legs of a multi-leg transfer that came back. The others stay paid, so resend only these.
+    #[must_use]
+    pub fn returned_split(&self) -> Option<ReturnedSplit> {
+        let Self::Rejected { metadata, .. } = self else { return None };
+        ReturnedSplit::read(metadata)
     }
 
     /// The exit code that the CLI uses for this error.

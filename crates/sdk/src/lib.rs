@@ -139,3 +139,4 @@ pub use wire::convert::{
     RepaymentId, ServiceOrderId, UnclaimedId,
 };
 pub use wire::proto::v1::{AuditAction, AuditRecord, DaySeal};
+pub use wire::split::{ReturnedLeg, ReturnedSplit};

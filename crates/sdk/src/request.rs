@@ -43,7 +43,8 @@ impl Request {
         }))
     }
 
-    /// A transfer of 1 to 64 legs, debited atomically. A leg that another shard cannot credit is refunded (`RETURNED`).
+    /// A transfer of 1 to 64 legs, debited atomically. A leg that another shard cannot credit is refunded (`RETURNED`),
+    /// and the others stay paid: see [`crate::Error::returned_split`].
     /// `initiator` must be one of the debited accounts.
     #[must_use]
     pub fn multi_transfer(initiator: AccountId, currency: Currency, legs: &[Leg]) -> Self {

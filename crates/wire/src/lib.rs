@@ -24,6 +24,7 @@ mod obstacle;
 pub mod proto;
 pub mod reply;
 pub mod session;
+pub mod split;
 pub mod spreadsheet;
 pub mod status;
 pub mod transfers;

@@ -54,6 +54,19 @@ pub fn rejection(rejection: &Rejection, replayed: bool) -> Status {
     coded(entry, rejection.to_string(), metadata, &[])
 }
 
+/// A rejection that already has its message and metadata, as a status.
+#[must_use]
+pub fn rejected(rejected: crate::proto::v1::Rejected) -> Status {
+    let Some(entry) = catalogue::find(&rejected.code) else {
+        return failure(Failure::OutcomeUnknown, None);
+    };
+    let mut metadata = rejected.metadata;
+    if rejected.replayed {
+        metadata.insert(REPLAYED.to_owned(), true.to_string());
+    }
+    coded(entry, rejected.message, metadata, &[])
+}
+
 /// A failure as a status; `leader` is who to ask instead, where that is known.
 #[must_use]
 pub fn failure(failure: Failure, leader: Option<&Leader>) -> Status {

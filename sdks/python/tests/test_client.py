@@ -125,6 +125,21 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(key.version, 7)
         self.assertAlmostEqual((key.int >> 80) / 1000, time.time(), delta=60)
 
+    def test_a_split_that_is_paid_in_part_has_its_own_error(self):
+        def error(**metadata):
+            client, _ = self.script(UNKNOWN, problem(422, "RETURNED", metadata=metadata))
+            with self.assertRaises(paycore.RejectedError) as caught:
+                client.transfer(TRANSFER)
+            return caught.exception
+
+        name = "transfers/tr_0-9-0"
+        partly = error(returned_legs="1,2", returned_reasons="ACCOUNT_CLOSED,", paid_legs="0", transfer=name)
+        self.assertIsInstance(partly, paycore.PartlyPaidError)
+        self.assertEqual(partly.returned_legs, {1: "ACCOUNT_CLOSED", 2: None})
+        self.assertEqual((partly.paid_legs, partly.transfer), ([0], name))
+        for unpaid in [error(returned_legs="0,1", paid_legs=""), error(legs="1")]:
+            self.assertIs(type(unpaid), paycore.RejectedError)
+
     def test_an_error_that_is_not_retryable_is_sent_once(self):
         for answer, kind in [
             (problem(422, "INSUFFICIENT"), paycore.RejectedError),

@@ -25,9 +25,32 @@ export class CallError extends PaycoreError {
   }
 }
 
-/** The ledger rejected the request. This is final for its key: fix the cause, and use a new key. */
+/**
+ * The ledger rejected the request. This is final for its key: fix the cause, and use a new key.
+ * The exception is a multi-leg transfer with the code `RETURNED`: check for `PartlyPaidError` first.
+ */
 export class RejectedError extends CallError {
   override name = "RejectedError";
+}
+
+/**
+ * Some legs of a multi-leg transfer came back, and the others stay paid. Send only the returned legs again.
+ * Its `name` stays `RejectedError`, which programs may compare; use `instanceof`.
+ */
+export class PartlyPaidError extends RejectedError {
+  /** Each returned leg's index in the request, and its error code if that is known. */
+  readonly returnedLegs: { index: number; reason: string | undefined }[] = items(this, "returned_legs").map(
+    (index, place) => ({ index: Number(index), reason: items(this, "returned_reasons")[place] || undefined }),
+  );
+  /** The indexes of the legs that stay paid. */
+  readonly paidLegs: number[] = items(this, "paid_legs").map(Number);
+  /** The transfer's name. It can be missing, mainly below feature level 3. */
+  readonly transfer: string | undefined = this.problem?.metadata["transfer"];
+}
+
+function items({ problem }: CallError, field: string): string[] {
+  const text = problem?.metadata[field];
+  return text ? text.split(",") : [];
 }
 
 /** The request is invalid, is not allowed, or names something that does not exist. Its key is not used up. */

@@ -4,6 +4,7 @@ export { Client } from "./client.js";
 export {
   CallError,
   OutcomeUnknownError,
+  PartlyPaidError,
   PaycoreError,
   RefusedError,
   RejectedError,

@@ -5,7 +5,14 @@
  * rejection settles the call. Any other error is about a later attempt alone, so the call ends as `OutcomeUnknownError`.
  */
 
-import { type CallError, OutcomeUnknownError, RefusedError, RejectedError, UnavailableError } from "./errors.js";
+import {
+  type CallError,
+  OutcomeUnknownError,
+  PartlyPaidError,
+  RefusedError,
+  RejectedError,
+  UnavailableError,
+} from "./errors.js";
 import { REJECTIONS } from "./generated/catalogue.js";
 import type { Schemas } from "./generated/schemas.js";
 import { decode, encode } from "./json.js";
@@ -250,6 +257,7 @@ async function failure(response: Response, host: string): Promise<Failure> {
 
 function verdict({ message, problem, cause }: Failure, isUnknown: boolean, idempotencyKey?: string): CallError {
   const details = { problem, idempotencyKey, cause };
+  if (problem?.code === "RETURNED" && problem.metadata?.["paid_legs"]) return new PartlyPaidError(message, details);
   if (problem && REJECTIONS.has(problem.code)) return new RejectedError(message, details);
   if (isUnknown) return new OutcomeUnknownError(`the request may have been applied; the last attempt got ${message}`, details);
   return problem && !problem.retryable ? new RefusedError(message, details) : new UnavailableError(message, details);

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
 
-import { type CallError, Client, type ClientOptions } from "paycore";
+import { type CallError, Client, type ClientOptions, PartlyPaidError, RejectedError } from "paycore";
 
 type Answer = (response: ServerResponse) => void;
 
@@ -64,6 +64,24 @@ async function take<T>(count: number, items: AsyncIterable<T>): Promise<T[]> {
   for await (const item of items) if (taken.push(item) === count) break;
   return taken;
 }
+
+test("a split that is paid in part has its own error", async () => {
+  const error = async (metadata: object) => {
+    const { client } = await script([UNKNOWN, problem(422, "RETURNED", { metadata })]);
+    return client.transfer(TRANSFER).catch((thrown: unknown) => thrown);
+  };
+  const transfer = "transfers/tr_0-9-0";
+  const partly = await error({ returned_legs: "1,2", returned_reasons: "ACCOUNT_CLOSED,", paid_legs: "0", transfer });
+  assert.ok(partly instanceof PartlyPaidError);
+  assert.deepEqual(partly.returnedLegs, [
+    { index: 1, reason: "ACCOUNT_CLOSED" },
+    { index: 2, reason: undefined },
+  ]);
+  assert.deepEqual([partly.paidLegs, partly.transfer, partly.name], [[0], transfer, "RejectedError"]);
+  for (const unpaid of [await error({ returned_legs: "0,1", paid_legs: "" }), await error({ legs: "1" })]) {
+    assert.ok(unpaid instanceof RejectedError && !(unpaid instanceof PartlyPaidError));
+  }
+});
 
 test("every attempt has the same key, and every call a new one", async () => {
   const { client, requests } = await script([NO_LEADER, UNKNOWN, drop, reply(502, "<html>", "text/html"), POSTED]);

@@ -271,6 +271,9 @@ const NEWER_WAYS_OUT: [(Blockers, &str); 2] = [
 
 /// A failure in a person's words: the ledger counts minor units, people do not.
 pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure {
+    if let Some(split) = error.returned_split() {
+        return super::multi_transfer::returned(error.into(), &split);
+    }
     let rejection = error.rejection();
     let failure = Failure::from(error);
     if let Some(Rejection::PasswordLocked { until }) = rejection {

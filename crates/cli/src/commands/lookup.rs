@@ -104,7 +104,8 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         }
     };
     app::block_on(async {
-        let found = context.connect().await?.outcome(subject, operation, &args.key).await?;
+        let found = context.connect().await?.outcome(subject, operation, &args.key).await;
+        let found = found.map_err(|error| super::context::told(error, None))?;
         context.screen().show(&Found::new(&found))
     })
 }

@@ -1,9 +1,10 @@
-//! `paycore multi-transfer`: several legs, all or nothing.
+//! `paycore multi-transfer`: several legs with atomic debits.
 
 use std::path::{Path, PathBuf};
 
-use client::{Currency, Leg, Request};
+use client::{Currency, Leg, Request, ReturnedSplit};
 use ledger::batch::LEGS_MAX;
+use serde_json::json;
 
 use super::annotation::AnnotationArgs;
 use super::context::{CliContext, read_currency, read_money};
@@ -83,6 +84,33 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         let done = Done::new("transferred", &sent).with_amount(sum, currency);
         context.screen().show(&done.with_postings(postings))
     })
+}
+
+/// Adds the returned legs to a failure.
+pub(super) fn returned(failure: Failure, split: &ReturnedSplit) -> Failure {
+    let (mut named, mut legs) = (Vec::new(), Vec::new());
+    for leg in &split.returned {
+        let reason = leg.reason.as_ref().map(|code| format!(" ({code})")).unwrap_or_default();
+        named.push(format!("the {} leg{reason}", ordinal(leg.index.saturating_add(1))));
+        legs.push(json!({"index": leg.index, "reason": leg.reason}));
+    }
+    let transfer = split.transfer.map(|id| id.to_string());
+    let see = transfer.as_ref().map(|id| format!("; see `paycore get-transfer {id}`"));
+    let (named, see) = (named.join(", "), see.unwrap_or_default());
+    failure
+        .with_hint(format!("fix the cause, then send only {named} under a new key{see}"))
+        .with_details(json!({"transfer": transfer, "returned_legs": legs, "paid_legs": split.paid}))
+}
+
+/// For numbers up to 100.
+fn ordinal(number: usize) -> String {
+    let suffix = match number % 10 {
+        1 if number != 11 => "st",
+        2 if number != 12 => "nd",
+        3 if number != 13 => "rd",
+        _ => "th",
+    };
+    format!("{number}{suffix}")
 }
 
 fn from_flag(leg: &str) -> Result<Written, Failure> {

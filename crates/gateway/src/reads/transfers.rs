@@ -63,15 +63,24 @@ impl TransferReader<'_> {
 
     /// Those of the transfers that exist, and that the tenant has a part in.
     async fn views(self, names: &[TransferId]) -> Result<Vec<TransferView>, Status> {
-        let batches = self.by_shard(names, |id| id.shard).into_iter();
-        let asks = batches.map(|(shard, names)| self.ask(shard, TransferQuestion::Records(names)));
-        let records: Vec<TransferRecord> = read(read_rows(&try_join_all(asks).await?.concat()))?;
+        let records = self.records(names).await?;
         let payees = self.payees(&records).await?;
         let views = records.into_iter().filter_map(|record| {
             let id = record.journal.id;
             TransferView::new(self.tenant, record, |payee| payees.get(&(id, payee)).copied())
         });
         Ok(views.collect())
+    }
+
+    /// A transfer as its payer's shard knows it, whichever tenant it belongs to.
+    pub(super) async fn record(self, id: TransferId) -> Result<Option<TransferRecord>, Status> {
+        Ok(self.records(&[id]).await?.pop())
+    }
+
+    async fn records(self, names: &[TransferId]) -> Result<Vec<TransferRecord>, Status> {
+        let batches = self.by_shard(names, |id| id.shard).into_iter();
+        let asks = batches.map(|(shard, names)| self.ask(shard, TransferQuestion::Records(names)));
+        read(read_rows(&try_join_all(asks).await?.concat()))
     }
 
     async fn payees(

@@ -276,7 +276,7 @@ pub(super) struct TransferLeg {
 }
 
 /// Posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded
-/// (`RETURNED`).
+/// (`RETURNED`). The other legs stay paid, so resend only those in the error's `returned_legs`.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct MultiTransfer {

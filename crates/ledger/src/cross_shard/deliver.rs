@@ -170,6 +170,7 @@ impl Ledger {
             if let Some(refusal) = refusal {
                 self.cuts.returned(from, payment.currency, payment.amount.minor());
                 self.mark_returned(payment);
+                self.record_refusal(payment, refusal);
                 returned.push((*payment, refusal));
             }
             self.leg_settled(payment, refusal);

@@ -76,6 +76,10 @@ impl Waiting {
         waiting.map(|pending| Place::of(&pending.scoped)).collect()
     }
 
+    pub(crate) fn get(&self, transfer: &TransferId) -> Option<&Pending> {
+        self.entries.get(self.place(transfer)?)?.1.as_ref()
+    }
+
     pub(crate) fn get_mut(&mut self, transfer: &TransferId) -> Option<&mut Pending> {
         let place = self.place(transfer)?;
         self.entries.get_mut(place)?.1.as_mut()

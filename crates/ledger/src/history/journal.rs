@@ -17,7 +17,7 @@ use bincode::{Decode, Encode};
 pub(crate) use self::blocks::BlockWriter;
 pub use self::blocks::JournalBlock;
 pub use self::booked::{BookedJournal, BookedLeg, BookedSide};
-pub use self::settlement::ReturnedLeg;
+pub use self::settlement::{RefusedLeg, ReturnedLeg};
 use crate::accounts::account::{Account, AccountKind};
 use crate::model::amount::Amount;
 use crate::model::id::{AccountId, Time, TransferId};

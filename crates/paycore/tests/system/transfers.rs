@@ -10,6 +10,7 @@
 mod by_name;
 mod list;
 mod page_time;
+mod splits;
 
 use client::{
     AccountId, Amount, Client, Currency, Error, Leg, ListPage, ListQuery, Money, Posted, Request,

@@ -8,6 +8,7 @@ from ._client import Client
 from ._errors import (
     CallError,
     OutcomeUnknownError,
+    PartlyPaidError,
     PaycoreError,
     RefusedError,
     RejectedError,
@@ -23,6 +24,7 @@ __all__ = [
     "Client",
     "Message",
     "OutcomeUnknownError",
+    "PartlyPaidError",
     "PaycoreError",
     "RefusedError",
     "RejectedError",

@@ -1,5 +1,7 @@
 """Errors. The class of a failed call says whether money may have moved, and so what to do next."""
 
+from itertools import zip_longest
+
 from .models import Problem
 
 
@@ -22,7 +24,30 @@ class CallError(PaycoreError):
 
 
 class RejectedError(CallError):
-    """The ledger rejected the request. This is final for its key: fix the cause, and use a new key."""
+    """The ledger rejected the request. This is final for its key: fix the cause, and use a new key.
+
+    The exception is a multi-leg transfer with the code `RETURNED`: catch `PartlyPaidError` first.
+    """
+
+
+class PartlyPaidError(RejectedError):
+    """Some legs of a multi-leg transfer came back, and the others stay paid. Send only the returned legs again.
+
+    `returned_legs` maps each one's index in the request to its error code, and `paid_legs` has the other indexes.
+    `transfer` is the transfer's name. It and the codes can be `None`, mainly below feature level 3.
+    """
+
+    def __init__(self, message: str, problem: Problem | None = None, idempotency_key: str | None = None) -> None:
+        super().__init__(message, problem, idempotency_key)
+        metadata = problem["metadata"] if problem else {}
+        returned = zip_longest(_items(metadata.get("returned_legs")), _items(metadata.get("returned_reasons")))
+        self.returned_legs: dict[int, str | None] = {int(index): code or None for index, code in returned}
+        self.paid_legs: list[int] = [int(index) for index in _items(metadata.get("paid_legs"))]
+        self.transfer: str | None = metadata.get("transfer")
+
+
+def _items(text: str | None) -> list[str]:
+    return text.split(",") if text else []
 
 
 class RefusedError(CallError):

@@ -18,7 +18,7 @@ import httpx
 
 from ._catalogue import REJECTIONS
 from ._connections import Connections, this_process
-from ._errors import CallError, OutcomeUnknownError, RefusedError, RejectedError, UnavailableError
+from ._errors import CallError, OutcomeUnknownError, PartlyPaidError, RefusedError, RejectedError, UnavailableError
 from ._keys import new_idempotency_key, quote_key
 from ._request import Request
 from ._sse import Message, read_messages
@@ -234,6 +234,8 @@ def _failure(response: httpx.Response, body: bytes) -> _FailedAttempt:
 
 def _verdict(last: _FailedAttempt, is_unknown: bool, key: str | None) -> CallError:
     problem = last.problem
+    if problem and problem["code"] == "RETURNED" and problem.get("metadata", {}).get("paid_legs"):
+        return PartlyPaidError(str(last), problem, key)
     if problem and problem["code"] in REJECTIONS:
         return RejectedError(str(last), problem, key)
     if is_unknown:

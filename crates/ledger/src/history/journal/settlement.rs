@@ -3,12 +3,17 @@
 //! A leg that arrives costs no record. It is pending while its channel holds it, returned if it has
 //! a mark, and posted otherwise.
 
+use bincode::{Decode, Encode};
+
+use super::JournalKind;
 use super::booked::BookedLeg;
 use crate::codec;
-use crate::cross_shard::channels::Payment;
+use crate::cross_shard::channels::{Payment, Refusal};
+use crate::directory::LEVEL_3;
 use crate::history::children::{Child, Family, Parent, Sequence};
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, TenantId, Time, TransferId};
+use crate::model::key::ScopedKey;
 
 impl Parent {
     /// A [`ReturnedLeg`] for each leg of the transfer that another shard refused.
@@ -23,6 +28,23 @@ impl Parent {
     pub fn returned_to(tenant: TenantId) -> Self {
         Self { family: Family(74), owner: tenant.0.into() }
     }
+
+    /// A [`RefusedLeg`] for each returned leg of the multi-leg transfer with this key. From level 3.
+    #[must_use]
+    pub fn refused_legs(key: &ScopedKey) -> Self {
+        Self::named(Family(79), key)
+    }
+}
+
+/// What a stored outcome has no room for: the transfer of a returned leg, and the leg's own reason.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RefusedLeg {
+    /// The transfer.
+    pub transfer: TransferId,
+    /// The leg's index in the request, from 0.
+    pub leg: u8,
+    /// Why the payee's shard refused it.
+    pub why: Refusal,
 }
 
 /// The mark of a returned leg. It has no leg number, because level-1 history has none.
@@ -81,6 +103,19 @@ impl Ledger {
     #[must_use]
     pub fn reversal(&self, transfer: &TransferId) -> Option<TransferId> {
         self.recent.reversal(transfer).copied()
+    }
+
+    /// Records why a leg of a multi-leg transfer came back. Its request must still be pending.
+    #[cold]
+    pub(crate) fn record_refusal(&mut self, payment: &Payment, why: Refusal) {
+        let Payment { transfer, leg, kind, is_whole, .. } = *payment;
+        if is_whole || kind != JournalKind::Transfer || self.directory.level() < LEVEL_3 {
+            return;
+        }
+        let Some(pending) = self.channels.waiting().get(&transfer) else { return };
+        let (parent, mut bytes) = (Parent::refused_legs(&pending.scoped), Vec::new());
+        codec::put_cold(&RefusedLeg { transfer, leg, why }, &mut bytes);
+        self.add_child(parent, &bytes);
     }
 
     pub(crate) fn mark_returned(&mut self, payment: &Payment) {
