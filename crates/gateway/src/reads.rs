@@ -10,6 +10,7 @@ mod envelope_views;
 mod level;
 mod lists;
 mod lost_cursors;
+mod order_names;
 mod repayment_kinds;
 mod repayments;
 mod scores;

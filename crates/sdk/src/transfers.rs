@@ -22,6 +22,8 @@ pub struct Transfer {
     pub id: TransferId,
     /// Why the money moved.
     pub kind: JournalKind,
+    /// The kind's own name, such as `credit`, if `kind` is only the nearest listed one.
+    pub exact_kind: Option<String>,
     /// Pending if any leg is; otherwise returned if any leg is; otherwise posted.
     pub state: TransferState,
     /// The legs that debit or credit the tenant's accounts.
@@ -97,7 +99,7 @@ impl Client {
     /// Reads a transfer.
     ///
     /// # Errors
-    /// `TRANSFER_NOT_FOUND` unless an account of the tenant has a part in it, and `LEVEL_TOO_LOW` below feature level 2.
+    /// `TRANSFER_NOT_FOUND` unless an account or an order of the tenant has a part in it, and `LEVEL_TOO_LOW` below feature level 2.
     pub async fn get_transfer(&self, id: TransferId) -> Result<Transfer, Error> {
         let ask = |client: Self, request| async move {
             TransfersClient::new(client.transport()).get_transfer(request).await
@@ -131,6 +133,7 @@ impl Transfer {
         Some(Self {
             id: transfer_id(&transfer.name)?,
             kind: read_kind(transfer.kind())?,
+            exact_kind: Some(transfer.exact_kind.clone()).filter(|name| !name.is_empty()),
             state: read_state(transfer.state())?,
             legs: transfer.legs.iter().map(read_leg).collect::<Option<_>>()?,
             at: time(transfer.create_time.as_ref())?,

@@ -38,6 +38,8 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 pub(super) struct TransferView {
     transfer: String,
     kind: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    exact_kind: Option<String>,
     state: String,
     create_time: String,
     legs: Vec<LegView>,
@@ -66,6 +68,7 @@ impl TransferView {
         Self {
             transfer: transfer.id.to_string(),
             kind: word(transfer.kind),
+            exact_kind: transfer.exact_kind.clone(),
             state: word(transfer.state),
             create_time: time(transfer.at),
             legs: transfer.legs.iter().map(|leg| LegView::new(leg, context)).collect(),
@@ -87,7 +90,7 @@ impl TransferView {
     }
 
     fn reason(&self) -> String {
-        let kind = &self.kind;
+        let kind = self.exact_kind.as_ref().unwrap_or(&self.kind);
         self.reverses.as_ref().map_or_else(|| kind.clone(), |id| format!("{kind} of {id}"))
     }
 

@@ -33,6 +33,8 @@ impl Reads {
         if asked.repayment_kind() != v1::RepaymentKind::Unspecified {
             page.postings.retain(|posting| posting.repayment_kind == asked.repayment_kind);
         }
+        let account = named_account("parent", &asked.parent, context).map_err(refused)?;
+        self.name_counterparties(context.tenant, account, &mut page.postings, how).await?;
         Ok(page)
     }
 

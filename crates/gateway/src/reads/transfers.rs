@@ -3,11 +3,14 @@
 mod list;
 mod reversal;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use futures::future::{try_join, try_join_all};
-use ledger::{AccountId, Annotated, Annotation, Rejection, TenantId, TransferId, codec};
+use ledger::{
+    AccountId, Annotated, Annotation, BookedJournal, ChildScan, OrderId, Parent, Rejection,
+    TenantId, TransferId, codec,
+};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::{self, TransferView};
@@ -43,10 +46,47 @@ impl Reads {
 impl TransferReader<'_> {
     pub(crate) async fn get(self, name: &str) -> Result<v1::TransferDetails, Status> {
         let id = convert::transfer_id("name", name).map_err(refused)?;
-        let Some((view, annotation)) = self.annotated(&[id]).await?.remove(&id) else {
+        let mut found = self.annotated(&[id]).await?.remove(&id);
+        if found.is_none() {
+            found = self.view_of_orders(id).await?.map(|view| (view, Annotation::default()));
+        }
+        let Some((view, annotation)) = found else {
             return Err(status::rejection(&Rejection::TransferNotFound, false));
         };
-        view.to_proto(&annotation).map_err(refused)
+        let mut details = view.to_proto(&annotation).map_err(refused)?;
+        if let Some(order) = self.order_of(&view.journal).await? {
+            details.order_resource =
+                self.reads.order_resource(self.tenant, order, (false, self.deadline)).await?;
+        }
+        Ok(details)
+    }
+
+    /// A transfer in which only orders of the tenant have a part, such as a charge that a credit line pays.
+    async fn view_of_orders(self, id: TransferId) -> Result<Option<TransferView>, Status> {
+        let Some(record) = self.record(id).await? else { return Ok(None) };
+        let order = self.order_of(&record.journal).await?;
+        let mut named: BTreeSet<OrderId> = order.into_iter().collect();
+        for leg in &record.journal.legs {
+            named.extend(leg.counterparty.and_then(OrderId::credited_by));
+        }
+        let mut own = Vec::new();
+        for named in named {
+            if self.reads.own_order(self.tenant, named, (false, self.deadline)).await?.is_some() {
+                own.push(named);
+            }
+        }
+        Ok(TransferView::of_orders(record, order, &own))
+    }
+
+    /// The order that made or took a journal: from its legs, or else from the shard's record.
+    async fn order_of(self, journal: &BookedJournal) -> Result<Option<OrderId>, Status> {
+        let named = TransferView::order_of(journal);
+        if named.is_some() || journal.legs.iter().any(|leg| leg.debit.owner().is_some()) {
+            return Ok(named);
+        }
+        let scans = [ChildScan::newest(Parent::paying_order(journal.id))];
+        let found = self.reads.children(journal.id.shard, &scans, self.deadline).await?.concat();
+        Ok(found.first().and_then(|child| codec::get_cold(&child.value).ok()))
     }
 
     async fn annotated(

@@ -292,6 +292,12 @@ impl AccountKind {
         AccountId::in_slot(named, slot)
     }
 
+    /// Whether an id is that of a system account of this kind, for any currency, shard, peer or bank.
+    #[must_use]
+    pub fn has_system_id(self, id: AccountId) -> bool {
+        self.system_id(Currency::CNY, id.slot()).to_u128() >> 44 == id.to_u128() >> 44
+    }
+
     /// The peer shard that a due account's id names.
     #[must_use]
     pub const fn peer_of(id: AccountId) -> u16 {

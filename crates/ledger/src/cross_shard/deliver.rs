@@ -218,6 +218,7 @@ impl Ledger {
         for (order, payment, why) in unclaimed {
             let Payment { transfer, leg, credit: receiver, amount, currency, .. } = payment;
             let payout = Payout { receiver, amount };
+            self.record_paying_order(transfer, order);
             self.keep_unclaimed((transfer, leg), (order, currency), (payout, why));
         }
     }

@@ -11,4 +11,5 @@ mod access;
 mod berka;
 mod cards;
 mod http;
+mod ids;
 mod scene;

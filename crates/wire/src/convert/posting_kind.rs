@@ -3,7 +3,7 @@
 //! A released client fails a whole statement at the first `v1::JournalKind` that it does not know.
 //! So that enum is closed: a new kind is sent as the nearest listed one, with its own name beside it.
 
-use ledger::{AccountId, AccountKind, JournalKind, OrderId};
+use ledger::{AccountId, AccountKind, JournalKind, OrderId, OrderKind, Posting};
 
 use crate::proto::v1;
 
@@ -29,15 +29,20 @@ impl PostingKind {
         })
     }
 
+    /// The kind of a statement's line. On a control account, the counterparty can be a wallet instead of the order.
+    pub(super) fn of_posting(posting: &Posting) -> Self {
+        let names_order = OrderId::of_payee(posting.counter).is_some();
+        Self::of(posting.kind, if names_order { posting.counter } else { posting.key.account })
+    }
+
     fn of_order(counter: AccountId) -> Self {
-        let Some(order) = OrderId::credited_by(counter) else {
-            return Self::listed(v1::JournalKind::Unclaimed);
-        };
-        // A product that the nodes have and this gateway does not.
-        let Some(product) = order.product() else {
+        let product = OrderId::credited_by(counter).and_then(OrderId::product);
+        // No order is named, or one of a product that the nodes have and this gateway does not.
+        let Some(control) = product.map(OrderKind::control).or_else(|| control_kind(counter))
+        else {
             return Self::added("order");
         };
-        Self::listed(match product.control() {
+        Self::listed(match control {
             AccountKind::CreditLine => return Self::added("credit"),
             AccountKind::ServiceOrder => return Self::added("service_order"),
             AccountKind::Envelope => v1::JournalKind::Envelope,
@@ -80,9 +85,33 @@ impl PostingKind {
     }
 }
 
+/// The kind of a control account. Credit lines pay from credit clearing instead of theirs.
+fn control_kind(account: AccountId) -> Option<AccountKind> {
+    if AccountKind::CreditClearing.has_system_id(account) {
+        return Some(AccountKind::CreditLine);
+    }
+    let mut kinds = AccountKind::CONTROLS.into_iter().chain(AccountKind::CREDIT);
+    kinds.find(|kind| kind.control().is_some() && kind.has_system_id(account))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_account_for_unclaimed_money_gives_that_kind() {
+        for (account, expected) in [
+            (AccountKind::Unclaimed, (v1::JournalKind::Unclaimed, "")),
+            (AccountKind::Envelope, (v1::JournalKind::Envelope, "")),
+            (AccountKind::ServiceOrder, (v1::JournalKind::Transfer, "service_order")),
+            (AccountKind::CreditClearing, (v1::JournalKind::Transfer, "credit")),
+            (AccountKind::DueTo(3), (v1::JournalKind::Transfer, "order")),
+        ] {
+            let id = account.system_id(ledger::Currency::CNY, ledger::Slot::of(7));
+            let PostingKind { listed, exact } = PostingKind::of(JournalKind::Order, id);
+            assert_eq!((listed, exact), expected);
+        }
+    }
 
     #[test]
     fn every_payment_to_a_charge_has_the_kind_charge() {

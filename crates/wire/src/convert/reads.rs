@@ -261,7 +261,7 @@ pub fn hold(hold: &Hold, position: v1::Position) -> Result<v1::Hold, Refusal> {
 pub fn posting(posting: &Posting, shard: u16, currency: Currency) -> Result<v1::Posting, Refusal> {
     let key = posting.key;
     let side = if key.is_credit() { v1::Side::Credit } else { v1::Side::Debit };
-    let kind = PostingKind::of(posting.kind, posting.counter);
+    let kind = PostingKind::of_posting(posting);
     // Released clients fail a whole statement at a collection that they do not know.
     let is_service_order = ledger::OrderId::of_payee(posting.counter)
         .is_some_and(products::service_order::is_service_order);

@@ -57,9 +57,7 @@ impl WantedPostings {
         let is_over = page.postings.last().is_some_and(is_too_old);
         let is_wanted = |posting: &Posting| {
             !is_too_old(posting)
-                && self.kind.is_none_or(|kind| {
-                    kind == PostingKind::of(posting.kind, posting.counter).listed
-                })
+                && self.kind.is_none_or(|kind| kind == PostingKind::of_posting(posting).listed)
         };
         page.postings.retain(is_wanted);
         is_over

@@ -21,9 +21,11 @@ pub struct TransferView {
     pub legs: Vec<LegView>,
     /// The transfer that reversed it.
     pub reversed_by: Option<TransferId>,
+    /// The order that made or took it on the payer's shard, if that is known.
+    order: Option<OrderId>,
 }
 
-/// A leg that debits or credits an account of the tenant.
+/// A leg that debits or credits an account or an order of the tenant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LegView {
     /// The paying account or order.
@@ -45,7 +47,7 @@ impl TransferView {
         payee_record: impl Fn(AccountId) -> Option<PayeeRecord>,
     ) -> Option<Self> {
         let TransferRecord { journal, states, mut reversed_by } = record;
-        let mut legs = Vec::new();
+        let (order, mut legs) = (Self::order_of(&journal), Vec::new());
         for (&booked, state) in journal.legs.iter().zip(states) {
             let remote = remote_payee(&booked).and_then(&payee_record);
             reversed_by = reversed_by.or(remote.and_then(|payee| payee.reversed_by));
@@ -53,13 +55,40 @@ impl TransferView {
             let is_payee_own = owner == Some(tenant);
             if booked.debit.owner() == Some(tenant) || (is_payee_own && state != LegState::Returned)
             {
-                // A payout to another shard records its payee, and of its order only the control account.
-                let payer = remote.map_or(booked.party(&booked.debit), |_| booked.debit.account);
-                let payee = booked.party(&booked.credit);
-                legs.push(LegView { payer, payee, is_payee_own, state, booked });
+                legs.push(LegView::new(booked, state, order, is_payee_own));
             }
         }
-        (!legs.is_empty()).then_some(Self { journal, legs, reversed_by })
+        (!legs.is_empty()).then_some(Self { journal, legs, reversed_by, order })
+    }
+
+    /// The view of a tenant that has no account in the transfer, but owns these of its orders.
+    /// `order` is the one that made the transfer. Its internal bookings are shown only if it paid nobody.
+    #[must_use]
+    pub fn of_orders(
+        record: TransferRecord,
+        order: Option<OrderId>,
+        own: &[OrderId],
+    ) -> Option<Self> {
+        let TransferRecord { journal, states, reversed_by } = record;
+        let is_own = |party| OrderId::credited_by(party).is_some_and(|id| own.contains(&id));
+        let all = journal.legs.iter().zip(states);
+        let (internal, mut legs): (Vec<_>, Vec<_>) = all
+            .map(|(&booked, state)| LegView::new(booked, state, order, false))
+            .filter(|leg| {
+                is_own(leg.payer) || (is_own(leg.payee) && leg.state != LegState::Returned)
+            })
+            .partition(|leg| leg.payer == leg.payee);
+        if legs.is_empty() {
+            legs = internal.into_iter().map(LegView::between_system_accounts).collect();
+        }
+        (!legs.is_empty()).then_some(Self { journal, legs, reversed_by, order })
+    }
+
+    /// The order that made or took a journal on its own shard. A leg to another shard names only its payee.
+    #[must_use]
+    pub fn order_of(journal: &BookedJournal) -> Option<OrderId> {
+        let mut local = journal.legs.iter().filter(|leg| !is_outbound(leg));
+        local.find_map(|leg| OrderId::credited_by(leg.counterparty?))
     }
 
     /// The state of its visible legs together.
@@ -74,8 +103,8 @@ impl TransferView {
     /// When an amount does not fit the wire.
     pub fn to_proto(&self, annotation: &Annotation) -> Result<v1::TransferDetails, Refusal> {
         let BookedJournal { id, at, kind, reverses, .. } = self.journal;
-        let order = self.legs.iter().find_map(LegView::product_order);
-        let kind = PostingKind::of(kind, order.map_or(AccountId::from_u128(0), OrderId::payee));
+        let product = self.order.map(OrderId::payee).or(self.legs.first().map(LegView::product));
+        let kind = PostingKind::of(kind, product.unwrap_or(AccountId::from_u128(0)));
         let (memo, metadata) = annotation_fields(annotation);
         Ok(v1::TransferDetails {
             name: transfer_name(id),
@@ -88,19 +117,25 @@ impl TransferView {
             reversed_by: self.reversed_by.map(transfer_name).unwrap_or_default(),
             memo,
             metadata,
+            order_resource: String::new(),
         })
     }
 }
 
 impl LegView {
-    /// An order id that names the product of this leg.
-    fn product_order(&self) -> Option<OrderId> {
-        OrderId::of_payee(self.payee).or(OrderId::of_payee(self.payer)).or_else(|| {
-            let (currency, slot) = (self.booked.currency, self.payer.slot());
-            let mut controls = AccountKind::CONTROLS.into_iter();
-            let control = controls.find(|kind| kind.system_id(currency, slot) == self.payer)?;
-            Some(OrderId::new(control, 0, slot))
-        })
+    fn new(booked: BookedLeg, state: LegState, order: Option<OrderId>, is_payee_own: bool) -> Self {
+        let paying_order = order.filter(|_| booked.debit.owner().is_none());
+        let payer = paying_order.map_or(booked.debit.account, OrderId::payee);
+        Self { payer, payee: booked.party(&booked.credit), is_payee_own, state, booked }
+    }
+
+    const fn between_system_accounts(self) -> Self {
+        Self { payer: self.booked.debit.account, payee: self.booked.credit.account, ..self }
+    }
+
+    /// The control account or the order that names the product of a leg to another shard.
+    const fn product(&self) -> AccountId {
+        if AccountKind::reserves(self.payer) { self.payer } else { self.payee }
     }
 
     fn details(&self) -> Result<v1::LegDetails, Refusal> {
@@ -111,6 +146,10 @@ impl LegView {
             state: state(self.state).into(),
         })
     }
+}
+
+fn is_outbound(leg: &BookedLeg) -> bool {
+    AccountKind::DueTo(0).has_system_id(leg.credit.account)
 }
 
 const fn state(state: LegState) -> v1::TransferState {

@@ -12,7 +12,7 @@ use crate::cross_shard::channels::{Payment, Refusal};
 use crate::directory::LEVEL_3;
 use crate::history::children::{Child, Family, Parent, Sequence};
 use crate::ledger::Ledger;
-use crate::model::id::{AccountId, TenantId, Time, TransferId};
+use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::model::key::ScopedKey;
 
 impl Parent {
@@ -21,6 +21,12 @@ impl Parent {
     pub fn returns_of(transfer: TransferId) -> Self {
         let owner = u128::from(transfer.index) << u16::BITS | u128::from(transfer.position);
         Self { family: Family(73), owner }
+    }
+
+    /// The [`OrderId`] that paid a transfer, where the journal names only payees on other shards. From level 3.
+    #[must_use]
+    pub fn paying_order(transfer: TransferId) -> Self {
+        Self { family: Family(78), ..Self::returns_of(transfer) }
     }
 
     /// An empty child for each returned leg of the tenant, keyed by its transfer's place in the log.
@@ -116,6 +122,15 @@ impl Ledger {
         let (parent, mut bytes) = (Parent::refused_legs(&pending.scoped), Vec::new());
         codec::put_cold(&RefusedLeg { transfer, leg, why }, &mut bytes);
         self.add_child(parent, &bytes);
+    }
+
+    /// Records the order that paid a transfer, so that its tenant can read the transfer.
+    pub(crate) fn record_paying_order(&mut self, transfer: TransferId, order: OrderId) {
+        if self.directory.level() >= LEVEL_3 {
+            let mut bytes = Vec::new();
+            codec::put_cold(&order, &mut bytes);
+            self.add_child(Parent::paying_order(transfer), &bytes);
+        }
     }
 
     pub(crate) fn mark_returned(&mut self, payment: &Payment) {

@@ -97,6 +97,11 @@ impl Ledger {
 
         if !legs.is_empty() {
             self.write(position, &Journal::new(kind, &legs));
+            let is_unnamed = away.len() == legs.len() || financed.dispatch.is_some();
+            // Claims are too many for a record each. Their receiver's tenant reads them by its account.
+            if is_unnamed && order.kind() != AccountKind::Envelope {
+                self.record_paying_order(transfer, order.id);
+            }
         }
         for (leg, refused) in unclaimed {
             if movement.is_refund && self.return_to_closure(order, refused.0) {
