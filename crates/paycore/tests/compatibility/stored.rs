@@ -9,6 +9,7 @@ pub(crate) mod api;
 mod backfill;
 mod cursors;
 pub(crate) mod deployment;
+mod early_gateway;
 mod evidence;
 mod files;
 mod fixture;
