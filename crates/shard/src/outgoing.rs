@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use consensus::Replica;
-use ledger::directory::LEVEL_2;
+use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::{
     AccountId, Command, HoldId, Input, Ledger, MESSAGES_MAX, OrderKind, Rejection, Request, Shards,
     Time, UNSETTLED_MAX,
@@ -24,6 +24,10 @@ pub trait Books {
     fn told(&self) -> Time;
     /// The cluster's feature level, as the shard's log says it.
     fn level(&self) -> u32;
+    /// Whether an account of this shard is closed.
+    fn is_closed(&self, _account: AccountId) -> bool {
+        false
+    }
 }
 
 impl Books for Ledger {
@@ -49,6 +53,10 @@ impl Books for Ledger {
 
     fn level(&self) -> u32 {
         self.directory().level()
+    }
+
+    fn is_closed(&self, account: AccountId) -> bool {
+        self.account(&account).is_some_and(|account| account.closed)
     }
 }
 
@@ -83,6 +91,10 @@ impl Books for WholeBooks<'_> {
 
     fn level(&self) -> u32 {
         self.ledger.level()
+    }
+
+    fn is_closed(&self, account: AccountId) -> bool {
+        Books::is_closed(self.ledger, account)
     }
 }
 
@@ -163,11 +175,13 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         }
         // Who paid from another shard gets his money back there.
         Command::Reverse { transfer, .. } => pays_shard(transfer.shard),
-        // A merchant's freeze goes to the shards of its buckets.
+        // A merchant's freeze goes to the shards of its buckets, and a closed account's to all.
         Command::Freeze { account, .. }
         | Command::Unfreeze { account, .. }
         | Command::OperatorFreeze { account, .. } => {
-            if books.level() >= LEVEL_2 {
+            if books.level() >= LEVEL_3 && books.is_closed(*account) {
+                (0..place.0.count()).for_each(pays_shard);
+            } else if books.level() >= LEVEL_2 {
                 account.all_buckets().for_each(|bucket| pays_shard(shard(&bucket)));
             }
         }

@@ -4,7 +4,7 @@
 //!
 //! Invariants:
 //! - `available = posted − held ≥ 0` for every bounded account, at every log index (I4).
-//! - A closed account has neither balance nor holds, and never changes again (I12).
+//! - A closed account has neither balance nor holds, and never opens again (I12). Only its freezes change.
 
 mod encoding;
 

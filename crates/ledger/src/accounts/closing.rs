@@ -62,6 +62,7 @@ impl Ledger {
     /// Lists an account as closed. Each of its credit lines gets an empty message from itself, and cancels its limit.
     pub(crate) fn finish_close(&mut self, account: &Account) {
         self.list_account(&account.id);
+        self.send_freeze_at_close(account.id);
         let product = self.products.product(SubKind::CreditLine.into());
         let Some(find) = product.and_then(|product| product.of_account()) else { return };
         for id in find(&self.directory, account.tenant, account.id) {

@@ -2,7 +2,7 @@
 
 use crate::accounts::account::{Account, AccountKind, Authority, FreezeScope, Side};
 use crate::accounts::buckets::Buckets;
-use crate::directory::LEVEL_2;
+use crate::directory::{LEVEL_2, LEVEL_3};
 use crate::history::journal::{Journal, JournalKind, PostedLeg};
 use crate::ledger::Ledger;
 use crate::model::amount::{Amount, Currency};
@@ -44,6 +44,15 @@ impl Ledger {
         Ok(())
     }
 
+    /// From level 3 on, a closed account can be frozen too: the ledger may hold money for it, now or later.
+    fn freezable(&self, tenant: TenantId, id: AccountId) -> Result<Account, Rejection> {
+        let account = self.owned(&id, tenant)?;
+        if self.directory.level() < LEVEL_3 {
+            account.check_open()?;
+        }
+        Ok(account)
+    }
+
     pub(crate) fn freeze_account(
         &mut self,
         tenant: TenantId,
@@ -51,8 +60,7 @@ impl Ledger {
         authority: Authority,
         scope: FreezeScope,
     ) -> Result<(), Rejection> {
-        let account = self.owned(&id, tenant)?;
-        account.check_open()?;
+        let account = self.freezable(tenant, id)?;
 
         self.write_account(account.after_freeze(authority, Some(scope)), None);
         Ok(())
@@ -64,8 +72,7 @@ impl Ledger {
         id: AccountId,
         authority: Authority,
     ) -> Result<(), Rejection> {
-        let account = self.owned(&id, tenant)?;
-        account.check_open()?;
+        let account = self.freezable(tenant, id)?;
         account.freezes.of(authority).ok_or(Rejection::NotFrozen)?;
         if authority == Authority::Risk && account.freezes.has_operator_risk() {
             return Err(Rejection::AccountFrozen);
@@ -82,8 +89,7 @@ impl Ledger {
         id: AccountId,
         scope: Option<FreezeScope>,
     ) -> Result<(), Rejection> {
-        let account = self.owned(&id, tenant)?;
-        account.check_open()?;
+        let account = self.freezable(tenant, id)?;
         scope
             .or(account.freezes.with_closing(false).of(Authority::Risk))
             .ok_or(Rejection::NotFrozen)?;

@@ -1,7 +1,10 @@
-//! Freezes of merchants whose charges live in buckets on other shards.
+//! Freezes of accounts whose money is on other shards.
 //!
 //! A charge must know whether its merchant is frozen. From feature level 2 on, the merchant's shard
 //! sends each change to the shards of its buckets, which keep a copy and confirm it.
+//!
+//! Any shard may hold unclaimed money for a closed account. From level 3 on, the freezes of a closed
+//! account therefore go to all of them.
 //!
 //! Invariant: a freeze or unfreeze has no outcome until every one of those shards has confirmed it.
 
@@ -12,7 +15,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::account::{Account, FreezeScope};
 use crate::cross_shard::channels::{Message, Pending};
-use crate::directory::LEVEL_2;
+use crate::directory::{LEVEL_2, LEVEL_3};
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, TenantId, TransferId};
 use crate::model::key::ScopedKey;
@@ -41,6 +44,27 @@ impl Ledger {
         scope.filter(|_| self.directory.level() >= LEVEL_2)
     }
 
+    /// Whether a freeze holds the unclaimed money of a closed account, of any shard and tenant.
+    pub(crate) fn freezes_unclaimed(&self, id: AccountId) -> bool {
+        let mut copies = self.bucket_freezes.range((id, TenantId(0))..=(id, TenantId(u32::MAX)));
+        self.directory.level() >= LEVEL_3
+            && (copies.next().is_some() || self.closed_and_frozen(id).is_some())
+    }
+
+    fn closed_and_frozen(&self, id: AccountId) -> Option<Account> {
+        let account = self.accounts.get(&id)?.account;
+        (account.closed && account.freezes.stops_debit()).then_some(account)
+    }
+
+    /// Closing an account does not end its freezes.
+    pub(crate) fn send_freeze_at_close(&mut self, id: AccountId) {
+        if self.directory.level() >= LEVEL_3
+            && let Some(account) = self.closed_and_frozen(id)
+        {
+            self.send_freeze(&account, None);
+        }
+    }
+
     /// Sends the freeze that a request has just changed. Returns whether its key now waits.
     #[cold]
     pub(crate) fn await_buckets(
@@ -62,9 +86,9 @@ impl Ledger {
         open != 0
     }
 
-    /// Sends the freezes that were placed at level 1. Runs once, when the shard reaches level 2.
-    pub(crate) fn send_earlier_freezes(&mut self) {
-        let accounts = self.accounts.values().map(|stored| stored.account);
+    /// Sends the freezes that an earlier level did not send. Runs once, when the shard reaches a level.
+    pub(crate) fn send_earlier_freezes(&mut self, is_unsent: fn(&Account) -> bool) {
+        let accounts = self.accounts.values().map(|stored| stored.account).filter(is_unsent);
         let mut frozen: Vec<_> = accounts.filter(|account| account.freezes.stops_debit()).collect();
         // The table's order differs between replicas.
         frozen.sort_unstable_by_key(|account| account.id);
@@ -77,7 +101,10 @@ impl Ledger {
     fn send_freeze(&mut self, account: &Account, request: Option<TransferId>) -> u64 {
         let (merchant, tenant, scope) = (account.id, account.tenant, account.freezes.widest());
         let away = merchant.all_buckets().filter(|bucket| !self.is_here(bucket));
-        let peers: BTreeSet<u16> = away.map(|bucket| self.shard_of(&bucket)).collect();
+        let mut peers: BTreeSet<u16> = away.map(|bucket| self.shard_of(&bucket)).collect();
+        if account.closed && self.directory.level() >= LEVEL_3 {
+            peers.extend((0..self.books.shards.count()).filter(|peer| *peer != self.books.shard));
+        }
         let freeze = BucketFreeze { merchant, tenant, scope, request };
         for peer in &peers {
             self.channels.send(*peer, Message::Freeze(freeze));

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use crate::cross_shard::channels::Message;
 use crate::directory::{
-    Directory, Heard, LEVEL_2, Name, NodeRecord, Placement, Record, TABLE_NOTICE_MS, TELL_EVERY_MS,
+    Directory, Heard, LEVEL_2, LEVEL_3, Name, NodeRecord, Placement, Record, TABLE_NOTICE_MS,
+    TELL_EVERY_MS,
 };
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
@@ -238,8 +239,11 @@ impl Ledger {
                 directory.take(name.clone(), *version, record.clone());
                 if level_before < LEVEL_2 && directory.level() >= LEVEL_2 {
                     self.begin_backfill();
-                    self.send_earlier_freezes();
+                    self.send_earlier_freezes(|_| true);
                     self.begin_migration();
+                }
+                if level_before < LEVEL_3 && self.directory.level() >= LEVEL_3 {
+                    self.send_earlier_freezes(|account| account.closed);
                 }
                 self.note_level(record);
                 self.output.heard_meta = true;

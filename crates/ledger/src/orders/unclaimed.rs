@@ -83,7 +83,7 @@ impl Product for Unclaimed {
         present: Present<'_>,
     ) -> Result<Step, Rejection> {
         match trigger {
-            Trigger::Asked(action) => release(order, action),
+            Trigger::Asked(action) => release(order, action, present),
             Trigger::Due => retry(order, present),
             Trigger::Made { .. }
             | Trigger::Paid { .. }
@@ -134,7 +134,8 @@ fn retry(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
     })
 }
 
-fn release(order: &Order, action: &[u8]) -> Result<Step, Rejection> {
+fn release(order: &Order, action: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
+    let owner = receiver(order);
     let receiver = payee(action).ok_or(Rejection::InvalidCommand)?;
     if order.ended_at.is_some() {
         return Err(Rejection::OrderNotFound);
@@ -142,6 +143,9 @@ fn release(order: &Order, action: &[u8]) -> Result<Step, Rejection> {
     // A release must not be a way around a freeze.
     if order.due.is_some() {
         return Err(Rejection::UnclaimedStillOwed);
+    }
+    if owner.is_some_and(|owner| present.ledger.freezes_unclaimed(owner)) {
+        return Err(Rejection::AccountFrozen);
     }
     if AccountKind::reserves(receiver) || OrderId::of_payee(receiver).is_some() {
         return Err(Rejection::AccountNotFound);

@@ -2,8 +2,8 @@
 
 use ledger::directory::LEVEL_3;
 use ledger::{
-    AccountId, AccountKind, Amount, Blocker, Blockers, Closing, Draw, Effect, Making, Movement,
-    Posted, Rejection, Step,
+    AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Closing, Draw, Effect, Making,
+    Movement, Posted, Rejection, Step,
 };
 
 use super::action::{Action, CardPayout, ClosureEvent, encode};
@@ -63,13 +63,18 @@ impl Closure<'_> {
             .report(EventKind::AccountClosed.to(payer)))
     }
 
-    /// A closed wallet cannot be unfrozen, so the operator's approval takes the place of that.
+    /// A freeze holds the swept money. After a forced close, the operator's approval overrules any but a court's.
     pub(super) fn claim(self, payout: CardPayout, is_approved: bool) -> Result<Step, Rejection> {
         let (available, requested) = (self.order.balance, payout.amount.minor());
         if available < requested {
             return Err(Rejection::Insufficient { available, requested });
         }
-        if (self.is_for_risk() || self.wallet.freezes.stops_debit()) && !is_approved {
+        let is_stopped = if is_approved && self.body.notice.is_some() {
+            self.wallet.freezes.of(Authority::Judicial).is_some()
+        } else {
+            self.is_for_risk() || self.wallet.freezes.stops_debit()
+        };
+        if is_stopped {
             return Err(Rejection::AccountFrozen);
         }
         let payer = self.order.id.payee();
