@@ -57,8 +57,8 @@ impl Api {
     }
 
     /// The deadline, trace and proof of an authenticated call. No other call is traced.
-    pub(crate) fn caller<T>(&self, call: &Request<T>) -> Caller {
-        self.head(call).caller()
+    pub(crate) fn caller<T>(&self, grant: &Grant, call: &Request<T>) -> Caller {
+        self.head(call).caller(grant)
     }
 
     fn head<'a, T>(&'a self, call: &'a Request<T>) -> Head<'a> {
@@ -97,17 +97,19 @@ impl Head<'_> {
 
     fn count(self, grant: Grant) -> Result<(Grant, Caller), Status> {
         grant.charge_one().map_err(status::rate_limited)?;
-        Ok((grant, self.caller()))
+        let caller = self.caller(&grant);
+        Ok((grant, caller))
     }
 
-    fn caller(self) -> Caller {
+    fn caller(self, grant: &Grant) -> Caller {
         let header = |name: &str| self.metadata.get(name).and_then(|value| value.to_str().ok());
         let trace = match Outer::current() {
             Some(outer) => outer.trace,
             None => self.api.router.sampling().begin(header, || About::rpc(self.method())),
         };
         let proof = header(PROOF).map(Arc::from);
-        Caller { deadline: deadline::of_call(self.metadata), trace, proof }
+        let operator = grant.operator_write(self.message_type);
+        Caller { deadline: deadline::of_call(self.metadata), trace, proof, operator }
     }
 
     /// The full name of the method that takes the call's message.

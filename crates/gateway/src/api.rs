@@ -99,6 +99,9 @@ impl Api {
         if self.reads.needs_fitting(&intent.request) {
             intent = Box::pin(self.fitted(intent, caller.deadline)).await?;
         }
+        if let Some(operator) = &caller.operator {
+            Box::pin(operator.attach(&mut intent, &self.reads, caller.deadline)).await?;
+        }
         let order = match intent.request.command.bare() {
             Command::Act { order, .. } => Some(*order),
             _ => None,
@@ -149,6 +152,9 @@ impl Api {
         self.reads.resolve_reversals(&mut requests, caller.deadline).await;
         if let Some(risk) = &self.risk {
             requests = risk.judge(requests, (caller.proof.as_ref(), caller.deadline)).await;
+        }
+        if let Some(operator) = &caller.operator {
+            Box::pin(operator.attach_all(&mut requests, &self.reads, caller.deadline)).await;
         }
         let finished = self.router.send(caller, requests.into_iter());
         let mut finished = finished.await.map_err(|_| unknown())?;

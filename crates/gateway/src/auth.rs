@@ -18,6 +18,7 @@ use wire::convert::{
     CredentialFault, Forbidden, Intent, Refusal, TenantContext, ToIntent, invalid,
 };
 
+pub(crate) use self::attribution::is_privileged;
 use crate::keys::Keys;
 use crate::outer::Outer;
 
@@ -226,7 +227,7 @@ impl Grant {
                 if let Some(marked) = self.operator_freeze(command) {
                     *intent.request.command.bare_mut() = marked;
                 }
-                if is_lenders || attribution::is_privileged(intent.request.command.bare()) {
+                if is_lenders || is_privileged(intent.request.command.bare()) {
                     return Ok(self.attribute(intent));
                 }
                 Ok(intent)

@@ -13,6 +13,7 @@ use wire::{Failure, Reply, status};
 
 use crate::budget::Permit;
 use crate::meter::{CallKind, Meter, Told};
+use crate::operator_write::OperatorWrite;
 use crate::trace::Traced;
 
 /// Bytes of validation errors that one batch reports in full. Without a bound, a large batch of invalid requests would get a
@@ -92,12 +93,14 @@ pub struct Caller {
     pub trace: Option<Arc<Traced>>,
     /// How the payer has proven who he is, for the risk engine.
     pub proof: Option<Arc<str>>,
+    /// Set if its writes go into the audit log.
+    pub operator: Option<Box<OperatorWrite>>,
 }
 
 impl From<Instant> for Caller {
     /// A caller whose call is not traced.
     fn from(deadline: Instant) -> Self {
-        Self { deadline, trace: None, proof: None }
+        Self { deadline, trace: None, proof: None, operator: None }
     }
 }
 

@@ -90,13 +90,13 @@ pub struct Payment {
 }
 
 /// One payer's part of a request.
-struct Part {
+pub(crate) struct Part {
     by: &'static str,
     /// An account, or a charge as the payee that it is.
     payer: AccountId,
-    payees: Vec<AccountId>,
-    minor: Option<u64>,
-    currency: Option<Currency>,
+    pub(crate) payees: Vec<AccountId>,
+    pub(crate) minor: Option<u64>,
+    pub(crate) currency: Option<Currency>,
 }
 
 impl Part {
@@ -244,8 +244,8 @@ impl Part {
 
 /// The payments that an intent would make. What only gives back (refunds, reversals) and what a hold was placed for is none; but a share that
 /// comes back to a charge is, because only the charge can tell it from its payment.
-fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
-    match request.command.detached() {
+pub(crate) fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
+    match request.command.bare() {
         Command::Transfer { debit, credit, amount, currency } => {
             vec![Part::of("transfer", *debit, *credit, (*amount, *currency))]
         }

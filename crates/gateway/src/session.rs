@@ -145,7 +145,7 @@ impl Reader {
         let parent = head.traceparent.as_deref();
         let said = |name: &str| parent.filter(|_| name == TRACEPARENT);
         let trace = self.router.sampling().begin(said, about);
-        let caller = Caller { deadline, trace, proof: None };
+        let caller = Caller { deadline, trace, proof: None, operator: None };
         let mut call = self.router.open(caller, wanted.len(), way);
         // Refusing must cost little when there is most to refuse: nobody reads what the frame asks for.
         if self.router.is_too_full_for(grant.tenant, wanted.len()) {
@@ -154,7 +154,12 @@ impl Reader {
         }
         let has_reversal = wanted.iter().any(Request::is_reversal);
         let read = read_all(grant, wanted);
-        if has_reversal || self.risk.is_some() || !self.reads.is_level_proven(LEVEL_2) {
+        let operator = grant.operator_write("SessionRequest");
+        if has_reversal
+            || self.risk.is_some()
+            || operator.is_some()
+            || !self.reads.is_level_proven(LEVEL_2)
+        {
             let mut intents: Vec<_> = read.collect();
             self.reads.fit_to_level(&mut intents, deadline).await;
             if has_reversal {
@@ -162,6 +167,9 @@ impl Reader {
             }
             if let Some((risk, proof)) = &self.risk {
                 intents = risk.judge(intents, (proof.as_ref(), deadline)).await;
+            }
+            if let Some(operator) = &operator {
+                Box::pin(operator.attach_all(&mut intents, &self.reads, deadline)).await;
             }
             for (place, read) in intents.into_iter().enumerate() {
                 self.router.route(&mut call, place, read);

@@ -254,7 +254,7 @@ impl Ledger {
                 }
                 let executed = self.execute_annotated(position, request, fetched);
                 if !matches!(request.command, Command::Transfer { .. }) && executed.is_ok() {
-                    self.audit_request(request, fetched);
+                    self.audit_request(position, request, fetched);
                 }
                 if request.command.is_reported() && executed.is_ok() {
                     self.report_done(position, request, fetched);

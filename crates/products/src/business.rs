@@ -40,6 +40,10 @@ impl Products for Business {
         Some(&customer::wallet::WalletGuard)
     }
 
+    fn owner(&self, order: &Order) -> Option<AccountId> {
+        crate::privileged::owner(order)
+    }
+
     fn product(&self, kind: OrderKind) -> Option<&dyn Product> {
         REGISTRY.iter().find(|(registered, _)| *registered == kind).map(|(_, product)| *product)
     }

@@ -1,10 +1,32 @@
 //! The product inputs that the audit log records.
 
-use ledger::{AuditAction, Input, Order, Privileged, codec};
+use ledger::{
+    AccountId, AccountKind, AuditAction, Input, Order, OrderKind, Privileged, SubKind, codec,
+};
 
 use crate::bank::Word;
-use crate::customer;
 use crate::repayment::{Action, Kind, Terms};
+use crate::service_order::authorization;
+use crate::{closure, credit, customer, endpoint, score};
+
+/// [`ledger::Products::owner`].
+pub(crate) fn owner(order: &Order) -> Option<AccountId> {
+    Some(match order.id.product()? {
+        OrderKind::Main(AccountKind::Customer) => {
+            codec::get_hot::<customer::Body>(&order.body).ok()?.account
+        }
+        OrderKind::Main(AccountKind::Endpoint) => {
+            codec::get_hot::<endpoint::Body>(&order.body).ok()?.account
+        }
+        OrderKind::Sub(SubKind::Closure) => closure::Body::read(order)?.account,
+        OrderKind::Sub(SubKind::CreditLine) => credit::order::Body::read(order)?.account,
+        OrderKind::Sub(SubKind::Score) => score::Body::read(&order.body)?.account,
+        OrderKind::Sub(SubKind::ServiceAuthorization) => {
+            authorization::Body::read(order)?.parties.customer
+        }
+        OrderKind::Main(_) | OrderKind::Sub(_) => return None,
+    })
+}
 
 /// A password that was set without the old one.
 pub(crate) fn of_customer(order: &Order, input: Input<'_>) -> Option<Privileged> {

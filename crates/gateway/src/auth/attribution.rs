@@ -34,7 +34,7 @@ impl Grant {
 }
 
 /// Whether a command is privileged in every call. Services attribute the others themselves.
-pub(super) const fn is_privileged(command: &Command) -> bool {
+pub(crate) const fn is_privileged(command: &Command) -> bool {
     if let Command::Direct { name, .. } = command {
         return !matches!(name, Name::Alias(..));
     }

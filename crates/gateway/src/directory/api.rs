@@ -152,7 +152,9 @@ impl DirectoryApi {
         call: &Request<T>,
     ) -> Result<Response<v1::Posted>, Status> {
         let deadline = deadline::of_call(call.metadata());
-        self.api.change_directory(grant.read(call.get_ref()), deadline).await.map(Response::new)
+        let operator = grant.operator_write(std::any::type_name::<T>());
+        let caller = Caller { operator, ..Caller::from(deadline) };
+        self.api.change_directory(grant.read(call.get_ref()), caller).await.map(Response::new)
     }
 
     /// Changes a record, and waits within the call's deadline until every shard has applied it.

@@ -93,7 +93,7 @@ impl Payments for Api {
         call: Request<v1::SubmitBatchRequest>,
     ) -> Result<Response<v1::SubmitBatchResponse>, Status> {
         let grant = self.authorize_batch(&call)?;
-        let caller = self.caller(&call);
+        let caller = self.caller(&grant, &call);
         let requests = call.into_inner().requests;
         check_batch(requests.len()).map_err(refused)?;
         let outcomes = self.carry_out_all(read_all(&grant, requests), caller).await?;

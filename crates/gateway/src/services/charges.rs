@@ -89,7 +89,7 @@ impl Charges for Api {
         call: Request<v1::SubmitPayrollRequest>,
     ) -> Result<Response<v1::SubmitPayrollResponse>, Status> {
         let grant = self.authorize_batch(&call)?;
-        let caller = self.caller(&call);
+        let caller = self.caller(&grant, &call);
         let outcomes = self.payroll(&grant, call.get_ref(), caller).await?;
         Ok(Response::new(v1::SubmitPayrollResponse { outcomes }))
     }

@@ -170,7 +170,7 @@ impl Credit for Api {
         call: Request<v1::SubmitCreditBatchRequest>,
     ) -> Reply<v1::SubmitCreditBatchResponse> {
         let grant = self.authorize_batch(&call)?;
-        let caller = self.caller(&call);
+        let caller = self.caller(&grant, &call);
         let operations = call.into_inner().operations;
         check_batch(operations.len()).map_err(refused)?;
         let outcomes = self.carry_out_all(read_all(&grant, operations), caller).await?;

@@ -128,6 +128,9 @@ impl Api {
             return Err(refused(Refusal::field("credit_product", why)));
         }
         let code = self.payment_codes()?.write(context.tenant, payer, until, product);
+        if let Some(operator) = grant.operator_write("CreatePaymentCodeRequest") {
+            Box::pin(operator.record_alone(self, payer, deadline)).await?;
+        }
         Ok(v1::PaymentCode { code, expire_time: Some(timestamp(until)) })
     }
 

@@ -29,7 +29,10 @@ impl Api {
         let new = NewRefund::read(asked, grant.context()).map_err(refused)?;
         let (charge, deadline) = (new.charge, caller.deadline);
         let merchant = self.claim_number(grant, &new, deadline).await?;
-        let refund = self.judged(new.into_intent(merchant), &caller).await?;
+        let mut refund = self.judged(new.into_intent(merchant), &caller).await?;
+        if let Some(operator) = &caller.operator {
+            Box::pin(operator.attach(&mut refund, &self.reads, deadline)).await?;
+        }
         let key = refund.request.scoped_key();
         let began_at_level_2 = self.reads.is_level_proven(LEVEL_2);
         let first = self.answer(refund.clone(), caller).await?;
@@ -85,7 +88,14 @@ impl Api {
         loop {
             let next = match funding.after(answer) {
                 ControlFlow::Break(last) => return Ok(last),
-                ControlFlow::Continue(FundingStep::Pay(transfer)) => *transfer,
+                ControlFlow::Continue(FundingStep::Pay(mut transfer)) => {
+                    // This step moves the money, so it is recorded even if no other follows.
+                    if let Some(attached) = refund.request.command.attachments() {
+                        let record = attached.operator_write.clone();
+                        transfer.request.attach(|it| it.operator_write = record);
+                    }
+                    *transfer
+                }
                 ControlFlow::Continue(FundingStep::Ask(ScopedKey { key, .. })) => {
                     let mut again = refund.clone();
                     again.request.key = key;

@@ -15,6 +15,7 @@ use wire::{Failure, status};
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
+use crate::operator_write::OperatorWrite;
 use crate::services::payments::is_rejected;
 
 impl Api {
@@ -23,12 +24,16 @@ impl Api {
         &self,
         grant: &Grant,
         asked: &v1::CreateRepaymentRequest,
-        caller: Caller,
+        mut caller: Caller,
     ) -> Result<v1::Posted, Status> {
         let new = new_repayment(asked, grant.context(), &self.banks).map_err(refused)?;
         // What the customer's record does not make, no limit counts and no fee is taken of.
         if new.make.is_some() && grant.check_operates().is_err() {
             return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
+        }
+        // Only the operator can pay an unbound card, so that is recorded in its own tenant too.
+        if new.make.is_some() {
+            caller.operator = Some(Box::new(OperatorWrite::new(grant, "CreateRepaymentRequest")));
         }
         self.make_and_pay(new, caller).await
     }

@@ -48,7 +48,7 @@ impl Scores for Api {
         call: Request<v1::BatchOpenScoresRequest>,
     ) -> Result<Response<v1::BatchOpenScoresResponse>, Status> {
         let grant = self.authorize_batch(&call)?;
-        let caller = self.caller(&call);
+        let caller = self.caller(&grant, &call);
         let (requests, deadline) = (&call.get_ref().requests, caller.deadline);
         if !(1..=BATCH_ACCOUNTS_MAX).contains(&requests.len()) {
             let why =

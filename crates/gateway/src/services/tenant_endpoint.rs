@@ -14,21 +14,28 @@ use super::events::hide_path;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
+use crate::operator_write::OperatorWrite;
 
 /// One call on a tenant's endpoint.
 pub(super) struct TenantEndpoint<'a> {
     api: &'a Api,
     grant: &'a Grant,
     deadline: Instant,
+    operator: Option<Box<OperatorWrite>>,
 }
 
 impl Api {
-    pub(super) const fn tenant_endpoint<'a>(
+    pub(super) fn tenant_endpoint<'a>(
         &'a self,
         grant: &'a Grant,
         caller: &Caller,
     ) -> TenantEndpoint<'a> {
-        TenantEndpoint { api: self, grant, deadline: caller.deadline }
+        TenantEndpoint {
+            api: self,
+            grant,
+            deadline: caller.deadline,
+            operator: caller.operator.clone(),
+        }
     }
 }
 
@@ -83,7 +90,8 @@ impl TenantEndpoint<'_> {
 
     /// Changes the primary, and copies it to every other part. A retry with the same key completes the copies.
     async fn change(&self, intent: Intent) -> Result<v1::Posted, Status> {
-        let posted = self.send(intent).await?;
+        let caller = Caller { operator: self.operator.clone(), ..Caller::from(self.deadline) };
+        let posted = self.api.send(intent, caller).await?;
         let primary = Body::of(&self.part(Slot::of(0)).await?.0);
         if let Some(shared) = primary.shared() {
             let copy = Action::Part(PartAction::Copy(shared));

@@ -52,17 +52,17 @@ impl From<AmountError> for Problem {
 
 impl Call {
     /// Like [`Self::carry_out`], for a body that takes both forms.
-    pub(super) async fn carry_out_with_amounts(
+    pub(super) async fn carry_out_with_amounts<T: Wanted + Amounts>(
         self,
         key: IdempotencyKey,
         name: String,
-        mut body: impl Wanted + Amounts,
+        mut body: T,
     ) -> Answer {
         self.moves()?;
         self.charge()?;
         self.resolve_amounts(&mut body, &name).await?;
         let intent = self.grant.read(&body.message(key.0, name));
-        self.respond(self.api.carry_out(intent, self.caller()).await?, false).await
+        self.respond(self.api.carry_out(intent, self.caller::<T::Message>()).await?, false).await
     }
 
     /// Checks each `amount` and moves it to `units_minor`. The resource `name` is read only if there is an `amount`.

@@ -249,7 +249,7 @@ pub(super) async fn submit(call: Call, room: Room, body: Body<Batch>) -> Answer 
         }
         message.and_then(|message| call.grant.read(&message)).map_err(Halt::Refused)
     });
-    let outcomes = call.api.carry_out_all(intents, call.caller()).await?;
+    let outcomes = call.api.carry_out_all(intents, call.caller::<v1::SubmitBatchRequest>()).await?;
     let shown =
         outcomes.into_iter().zip(methods).enumerate().map(|(at, (outcome, method))| {
             Outcome::shown(outcome, |field| place(at, method, field))

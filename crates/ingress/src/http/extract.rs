@@ -72,10 +72,11 @@ impl Call {
         Ok(self.grant.check_moves()?)
     }
 
-    /// What its caller is owed.
-    pub(super) fn caller(&self) -> Caller {
+    /// The caller of the method whose request type is `T`.
+    pub(super) fn caller<T>(&self) -> Caller {
         let (trace, proof) = (self.trace.clone(), self.proof.clone());
-        Caller { deadline: self.deadline, trace, proof }
+        let operator = self.grant.operator_write(std::any::type_name::<T>());
+        Caller { deadline: self.deadline, trace, proof, operator }
     }
 
     /// Counts one request, or one question, against the caller's rate.

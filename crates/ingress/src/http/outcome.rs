@@ -21,16 +21,16 @@ pub(super) type Answer = Result<HttpResponse, Problem>;
 
 impl Call {
     /// Has something done, and says what became of it.
-    pub(super) async fn carry_out(
+    pub(super) async fn carry_out<T: Wanted>(
         self,
         key: IdempotencyKey,
         name: String,
-        wanted: impl Wanted,
+        wanted: T,
     ) -> Answer {
         self.moves()?;
         self.charge()?;
         let intent = self.grant.read(&wanted.message(key.0, name));
-        self.respond(self.api.carry_out(intent, self.caller()).await?, false).await
+        self.respond(self.api.carry_out(intent, self.caller::<T::Message>()).await?, false).await
     }
 }
 

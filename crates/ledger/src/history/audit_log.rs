@@ -4,6 +4,9 @@
 //! decides from the command what is privileged, and writes the record in the entry that executes
 //! it. A caller therefore cannot avoid a record by leaving out the [`Attribution`].
 //!
+//! Only a gateway knows that the operator has sent an ordinary command for a tenant. It attaches the
+//! record of such a write, which the ledger completes and stores in the same way.
+//!
 //! Each action is a parent of its own. Millions of opening balances thus never slow a search for
 //! freezes, and the whole log is the merge of a few scans.
 
@@ -12,7 +15,7 @@ mod classify;
 use bincode::{Decode, Encode};
 
 use crate::codec;
-use crate::directory::LEVEL_2;
+use crate::directory::{LEVEL_2, LEVEL_3};
 use crate::history::children::{Family, Parent};
 use crate::history::days::Seal;
 use crate::history::fetched::Fetched;
@@ -53,11 +56,13 @@ pub enum AuditAction {
     Service,
     /// A lender decided on a credit line: its limit, a price, a freeze, a bounce or its arrears.
     Credit,
+    /// The operator made any other write for a tenant.
+    OperatorWrite,
 }
 
 impl AuditAction {
     /// Every action.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::OpeningBalance,
         Self::Freeze,
         Self::PasswordReset,
@@ -71,6 +76,7 @@ impl AuditAction {
         Self::Clock,
         Self::Service,
         Self::Credit,
+        Self::OperatorWrite,
     ];
 
     /// Its public name, which is sealed and so never changes.
@@ -90,6 +96,7 @@ impl AuditAction {
             Self::Clock => "clock",
             Self::Credit => "credit",
             Self::Service => "service",
+            Self::OperatorWrite => "operator_write",
         }
     }
 
@@ -151,6 +158,8 @@ pub enum AuditEntry {
         /// The hasher's state, which the ledger does not read.
         state: Vec<u8>,
     },
+    /// An operator's call for a tenant that is not a ledger command. Needs feature level 3.
+    OperatorWrite(AuditRecord),
 }
 
 impl AuditEntry {
@@ -164,13 +173,42 @@ impl AuditEntry {
 
 impl Ledger {
     /// Records a request that has just succeeded for the first time, if it is privileged.
-    pub(crate) fn audit_request(&mut self, request: &Request, fetched: &Fetched) {
+    pub(crate) fn audit_request(&mut self, position: u16, request: &Request, fetched: &Fetched) {
         let by = request.command.attachments().and_then(|it| it.attribution.as_ref());
-        if self.directory.level() >= LEVEL_2
-            && let Some((tenant, what)) = self.classify(request, by.is_some(), fetched)
-        {
-            self.record(&AuditRecord { tenant, what, by: by.cloned().unwrap_or_default() });
+        if self.directory.level() < LEVEL_2 {
+            return;
         }
+        let attached = request.command.operator_write();
+        if let Some((tenant, what)) = self.classify(request, by.is_some(), fetched) {
+            let by = by.or(attached.map(|it| &it.by)).cloned().unwrap_or_default();
+            self.record(&AuditRecord { tenant, what, by });
+        } else if let Some(attached) = attached {
+            self.record_operator_write(position, request.command.bare(), attached, fetched);
+        }
+    }
+
+    /// Adds what a gateway does not know: the request's id, and the account behind an order that has no public id.
+    #[cold]
+    fn record_operator_write(
+        &mut self,
+        position: u16,
+        command: &Command,
+        attached: &AuditRecord,
+        fetched: &Fetched,
+    ) {
+        let mut record = attached.clone();
+        if let Command::Make { order, .. } | Command::Act { order, .. } = command
+            && let Some(order) = self.any_order(order, fetched)
+            && let Some(owner) = self.products.owner(order)
+        {
+            record.what.subject = if owner.is_all() {
+                format!("tenants/{}", record.tenant.0)
+            } else {
+                owner.to_string()
+            };
+        }
+        record.what.detail = format!("{} ({})", record.what.detail, self.transfer_at(position));
+        self.record(&record);
     }
 
     #[cold]
@@ -186,6 +224,10 @@ impl Ledger {
             AuditEntry::Action(what, by) => self.record(&AuditRecord { tenant, what, by }),
             AuditEntry::Seal(seal) => self.keep_seal(&seal)?,
             AuditEntry::Progress { number, state } => self.keep_progress(number, state)?,
+            AuditEntry::OperatorWrite(_) if self.directory.level() < LEVEL_3 => {
+                return Err(Rejection::InvalidCommand);
+            }
+            AuditEntry::OperatorWrite(record) => self.record(&record),
         }
         Ok(())
     }

@@ -26,7 +26,7 @@ use crate::accounts::account::{AccountKind, Authority, FreezeScope};
 use crate::accounts::extend::LEVEL_EXTEND;
 use crate::codec;
 use crate::cross_shard::channels::Message;
-use crate::directory::{LEVEL_2, LEVEL_FIRST, Name, Record};
+use crate::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST, Name, Record};
 use crate::hash;
 use crate::history::audit_log::AuditEntry;
 use crate::history::backfill::BackfillStep;
@@ -343,7 +343,9 @@ impl Command {
             | Self::Deliver { .. }
             | Self::Report { .. }
             | Self::Backfill { .. } => true,
-            Self::Audit { entry, .. } => !matches!(**entry, AuditEntry::Action(..)),
+            Self::Audit { entry, .. } => {
+                !matches!(**entry, AuditEntry::Action(..) | AuditEntry::OperatorWrite(_))
+            }
             Self::Open { .. }
             | Self::Freeze { .. }
             | Self::Unfreeze { .. }
@@ -384,6 +386,7 @@ impl Command {
             Self::Attached(attached) => {
                 attached.command.level(products).max(attached.attachments.level())
             }
+            Self::Audit { entry, .. } if matches!(**entry, AuditEntry::OperatorWrite(_)) => LEVEL_3,
             Self::OperatorFreeze { .. }
             | Self::Backfill { .. }
             | Self::Audit { .. }

@@ -155,6 +155,11 @@ pub trait Products: EventRules + Debug + Send + Sync {
         None
     }
 
+    /// The account under which the API and the audit log show an order that has no public id.
+    fn owner(&self, _order: &Order) -> Option<AccountId> {
+        None
+    }
+
     /// The product of an order. The one for unclaimed money is built in.
     fn of(&self, order: OrderId) -> Option<&dyn Product> {
         let kind = order.product()?;

@@ -11,9 +11,10 @@ use bincode::error::DecodeError;
 use bincode::{Decode, Encode};
 
 use crate::directory::{LEVEL_2, LEVEL_FIRST};
-use crate::history::audit_log::Attribution;
+use crate::history::audit_log::{Attribution, AuditRecord};
 use crate::model::annotation::Annotation;
 use crate::model::batch::{Command, Request};
+use crate::model::extended::extended;
 use crate::model::id::AccountId;
 use crate::model::key::Operation;
 use crate::{codec, hash};
@@ -22,7 +23,7 @@ use crate::{codec, hash};
 pub(super) const ATTACHED: [u8; 4] = 23_u32.to_le_bytes();
 
 /// What a request may carry beside its command.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Attachments {
     /// The caller's memo and metadata.
     pub annotation: Annotation,
@@ -32,15 +33,20 @@ pub struct Attachments {
     pub protected: Option<bool>,
     /// The actor and reason of a privileged request.
     pub attribution: Option<Attribution>,
+    /// The audit record of a write that the operator makes for a tenant, from feature level 3 on.
+    pub operator_write: Option<Box<AuditRecord>>,
 }
+
+extended!(codec Attachments { annotation, batch, protected; attribution + operator_write });
 
 impl Attachments {
     /// The feature level that a shard needs for them.
     ///
     /// A batch name or an attribution must not fail a request while the level is being raised. Gateways
     /// attach them only once the cluster is at level 2, and a shard that has not heard of that ignores them.
+    /// Likewise, they attach an operator's write only at level 3, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
-        let others = Self { batch: None, attribution: None, ..self.clone() };
+        let others = Self { batch: None, attribution: None, operator_write: None, ..self.clone() };
         if others == Self::default() && *self != others { LEVEL_FIRST } else { LEVEL_2 }
     }
 }
@@ -80,6 +86,11 @@ impl Command {
     #[must_use]
     pub const fn attachments(&self) -> Option<&Attachments> {
         if let Self::Attached(attached) = self { Some(&attached.attachments) } else { None }
+    }
+
+    /// [`Attachments::operator_write`].
+    pub(crate) fn operator_write(&self) -> Option<&AuditRecord> {
+        self.attachments()?.operator_write.as_deref()
     }
 
     /// The command without its attachments, but with its risk verdict.

@@ -94,6 +94,7 @@ fn attached(command: Command) -> Command {
             batch: Some("january".into()),
             protected: Some(true),
             attribution: Some(attribution()),
+            operator_write: None,
         };
     });
     request.command

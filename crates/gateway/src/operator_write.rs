@@ -1,0 +1,157 @@
+//! Audit records for the writes that the operator makes for a tenant.
+//!
+//! An [`OperatorWrite`] travels in the [`crate::Caller`], so a method needs no code for it. The request
+//! that is sent with the caller gets the record. Steps that only prepare it are sent with a bare deadline.
+
+use ledger::directory::{LEVEL_3, Name};
+use ledger::{
+    AccountId, Attribution, AuditAction, AuditEntry, AuditRecord, Command, Slot, TenantId,
+};
+use runtime::Instant;
+use tonic::Status;
+use wire::Failure;
+use wire::convert::{Intent, counter_name, untimed_key};
+use wire::status::Said;
+
+use crate::api::Api;
+use crate::auth::{Grant, is_privileged};
+use crate::reads::Reads;
+use crate::risk::{Part, parts};
+use crate::router::Halt;
+
+/// A call whose writes go into the audit log.
+#[derive(Clone, Debug)]
+pub struct OperatorWrite {
+    tenant: TenantId,
+    by: Attribution,
+    message_type: &'static str,
+}
+
+impl Grant {
+    /// `Some` if the operator acts for another tenant. `message_type` is the name of the call's request type.
+    #[inline]
+    #[must_use]
+    pub fn operator_write(&self, message_type: &'static str) -> Option<Box<OperatorWrite>> {
+        let is_for_tenant = self.tenant != TenantId(0) && self.check_operates().is_ok();
+        is_for_tenant.then(|| Box::new(OperatorWrite::new(self, message_type)))
+    }
+}
+
+impl OperatorWrite {
+    #[cold]
+    pub(crate) fn new(grant: &Grant, message_type: &'static str) -> Self {
+        Self { tenant: grant.tenant, by: grant.attribution(), message_type }
+    }
+
+    /// Attaches its record to the only request of a call.
+    pub(crate) async fn attach(
+        &self,
+        intent: &mut Intent,
+        reads: &Reads,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        // The ledger records a privileged command by itself.
+        if !is_privileged(intent.request.command.bare())
+            && reads.has_level(LEVEL_3, &[slot(intent)], deadline).await?
+        {
+            self.attach_as(self.method(), intent);
+        }
+        Ok(())
+    }
+
+    /// Attaches its record to each request of a batch.
+    pub(crate) async fn attach_all(
+        &self,
+        requests: &mut [Result<Intent, Halt>],
+        reads: &Reads,
+        deadline: Instant,
+    ) {
+        let slots: Vec<Slot> = requests.iter().flatten().map(slot).collect();
+        let is_recorded = reads.has_level(LEVEL_3, &slots, deadline).await;
+        let is_recorded =
+            is_recorded.map_err(|why| Said::read(&why).failure().unwrap_or(Failure::NoLeader));
+        let method = self.method();
+        for request in requests {
+            let Ok(intent) = request else { continue };
+            match is_recorded {
+                Ok(true) => {
+                    let operation = intent.request.command.operation();
+                    self.attach_as(format!("{method}/{operation:?}"), intent);
+                }
+                Ok(false) => {}
+                Err(failure) => *request = Err(Halt::Failed(failure)),
+            }
+        }
+    }
+
+    /// Records a call that sends no request, in the meta group.
+    pub(crate) async fn record_alone(
+        &self,
+        api: &Api,
+        account: AccountId,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        if !api.reads.has_level(LEVEL_3, &[account.slot()], deadline).await? {
+            return Ok(());
+        }
+        let entry = AuditEntry::OperatorWrite(self.record(account.to_string(), self.method()));
+        api.record(entry.request(untimed_key()), deadline).await
+    }
+
+    fn attach_as(&self, method: String, intent: &mut Intent) {
+        let detail = match parts(intent).as_slice() {
+            [] => method,
+            [only] => format!("{method}{}", payment(only)),
+            many => format!("{method} from {} payers", many.len()),
+        };
+        let record = self.record(subject(intent.request.command.bare()), detail);
+        intent.request.attach(|it| it.operator_write = Some(Box::new(record)));
+    }
+
+    fn record(&self, subject: String, detail: String) -> AuditRecord {
+        let what = AuditAction::OperatorWrite.on(subject, detail);
+        AuditRecord { tenant: self.tenant, what, by: self.by.clone() }
+    }
+
+    /// The gRPC method's name, which its request type repeats.
+    fn method(&self) -> String {
+        let message = self.message_type.rsplit("::").next().unwrap_or_default();
+        message.trim_end_matches("Request").to_owned()
+    }
+}
+
+fn slot(intent: &Intent) -> Slot {
+    Slot::of(intent.request.command.subject())
+}
+
+fn subject(command: &Command) -> String {
+    if let Command::Direct { name: Name::Alias(_, alias), .. } = command {
+        format!("aliases/acc_{alias}")
+    } else if let Command::Post { hold, .. } | Command::Void { hold } = command {
+        hold.to_string()
+    } else if let Command::Make { order, .. } | Command::Act { order, .. } = command {
+        public_id(order.payee())
+    } else {
+        AccountId::from_u128(command.subject()).to_string()
+    }
+}
+
+/// Such as ` of 9.00 CNY to acc_…`. Many payees are only counted, which bounds the record.
+fn payment(part: &Part) -> String {
+    let amount = match (part.minor, part.currency) {
+        (Some(minor), Some(currency)) => {
+            format!(" of {} {}", currency.display(minor.into()), currency.code())
+        }
+        (Some(minor), None) => format!(" of {minor} minor units"),
+        (None, _) => String::new(),
+    };
+    match part.payees.as_slice() {
+        [] => amount,
+        [payee] => format!("{amount} to {}", public_id(*payee)),
+        many => format!("{amount} to {} payees", many.len()),
+    }
+}
+
+fn public_id(payee: AccountId) -> String {
+    counter_name(payee).rsplit('/').next().unwrap_or_default().to_owned()
+}
