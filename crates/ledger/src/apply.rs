@@ -352,7 +352,8 @@ impl Ledger {
                 return self.make_order((position, *tenant), order, (terms, seed), fetched);
             }
             Command::Act { order, action } => {
-                return self.run_action(position, *tenant, (*order, action), fetched);
+                let is_operator = request.command.operator_write().is_some();
+                return self.run_action(position, *tenant, is_operator, (*order, action), fetched);
             }
             Command::Backfill { .. } => return Err(Rejection::InvalidCommand),
             Command::Audit { entry, .. } => self.write_audit_entry(*tenant, entry)?,

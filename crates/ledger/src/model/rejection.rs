@@ -724,5 +724,9 @@ generate::rejections! {
         #[error("the repayment has bounced already")]
         #[action("Treat it as done.")]
         AlreadyBounced,
+        #[code("OPERATOR_DECIDES", 262, PRECONDITION)]
+        #[error("the operator blacklisted this customer, so only the operator decides the appeal")]
+        #[action("Ask the operator to decide the appeal, with a new idempotency key.")]
+        OperatorDecides,
     }
 }

@@ -345,6 +345,8 @@ pub struct Present<'a> {
     pub now: Time,
     /// The tables that the operator has published, as far as the shard was told.
     pub directory: &'a Directory,
+    /// Whether the operator sends the action for the order's tenant. Never below feature level 3.
+    pub is_operator: bool,
     pub(crate) ledger: &'a Ledger,
     pub(crate) position: u16,
     pub(crate) children: &'a [(Parent, &'a [u8])],

@@ -97,10 +97,10 @@ impl Body {
         self.incidents.iter().any(Incident::blacklists)
     }
 
-    /// Whether all benefits are refused. Only its own appeal pauses a blacklisting.
+    /// Whether all benefits are refused. Only its own appeal pauses a blacklisting, and none the operator's.
     #[must_use]
     pub fn is_suspended(&self, now: Time) -> bool {
-        self.incidents.iter().any(|incident| incident.blacklists() && !incident.is_contested())
+        self.incidents.iter().any(|it| it.blacklists() && (it.is_operators() || !it.is_contested()))
             || (self.sanctions.at(now).frozen_until.is_some() && !self.is_under_appeal())
     }
 

@@ -48,6 +48,8 @@ pub enum Cause {
     Complaint(String),
     /// A blacklisting, with the id of a person's decision.
     Blacklist(String),
+    /// A blacklisting by the operator, which a tenant can neither pause nor lift.
+    OperatorBlacklist(String),
 }
 
 /// An appeal.
@@ -106,7 +108,11 @@ impl Incident {
     }
 
     pub(super) fn blacklists(&self) -> bool {
-        self.stands() && matches!(self.cause, Cause::Blacklist(_))
+        self.stands() && matches!(self.cause, Cause::Blacklist(_) | Cause::OperatorBlacklist(_))
+    }
+
+    pub(super) const fn is_operators(&self) -> bool {
+        matches!(self.cause, Cause::OperatorBlacklist(_))
     }
 
     /// Whether it stays in the record, however old it is.

@@ -138,6 +138,9 @@ impl<'a> Update<'a> {
             Action::Blacklist { .. } if self.body.is_blacklisted() => {
                 return Err(Rejection::AlreadyBlacklisted);
             }
+            Action::Blacklist { decision } if self.present.is_operator => {
+                self.add_incident(Cause::OperatorBlacklist(decision), now);
+            }
             Action::Blacklist { decision } => self.add_incident(Cause::Blacklist(decision), now),
             Action::Appeal { incident, statement } => {
                 self.change_appeal(incident, |it| it.submit(statement, now))?;
@@ -148,6 +151,10 @@ impl<'a> Update<'a> {
             }
             Action::Review { incident } => self.change_appeal(incident, Incident::review)?,
             Action::Decide { incident, is_upheld, decision } => {
+                let is_operators = |it: &Incident| it.number == incident && it.is_operators();
+                if !self.present.is_operator && self.body.incidents.iter().any(is_operators) {
+                    return Err(Rejection::OperatorDecides);
+                }
                 self.change_appeal(incident, |it| it.decide(is_upheld, decision))?;
                 if is_upheld {
                     self.report(ScoreEvent::Reversed(incident));
@@ -177,7 +184,9 @@ impl<'a> Update<'a> {
                 (ScoreEvent::Defaulted(number, amount), Reason::Default(number))
             }
             Cause::Complaint(_) => (ScoreEvent::Complained(number), Reason::Complaint(number)),
-            Cause::Blacklist(_) => (ScoreEvent::Blacklisted(number), Reason::Blacklist(number)),
+            Cause::Blacklist(_) | Cause::OperatorBlacklist(_) => {
+                (ScoreEvent::Blacklisted(number), Reason::Blacklist(number))
+            }
         };
         let incidents = &mut self.body.incidents;
         if incidents.len() >= INCIDENTS_MAX {

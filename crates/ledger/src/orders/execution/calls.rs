@@ -106,12 +106,13 @@ impl Ledger {
         &mut self,
         position: u16,
         tenant: TenantId,
+        is_operator: bool,
         (id, action): (OrderId, &[u8]),
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
         let order = self.any_order(&id, fetched).filter(|order| order.tenant == tenant);
         let order = order.ok_or(Rejection::OrderNotFound)?.clone();
-        let step = self.decide_action(position, &order, action, fetched)?;
+        let step = self.decide_action(position, &order, action, is_operator, fetched)?;
         if let Some(Effect::Post(movement)) = step.exclusive() {
             self.check_movement(&order, movement)?;
         }
@@ -129,10 +130,11 @@ impl Ledger {
         position: u16,
         order: &Order,
         action: &[u8],
+        is_operator: bool,
         fetched: &Fetched,
     ) -> Result<Step, Rejection> {
         let children = &self.read_children(order.id, Input::Action(action), fetched);
-        let present = Present { position, children, ..self.present() };
+        let present = Present { position, children, is_operator, ..self.present() };
         self.decide_in(present, order, Trigger::Asked(self.action_in_force(order.id, action)))
     }
 
@@ -149,7 +151,7 @@ impl Ledger {
         if !self.reads(order.id, Input::Action(action)).is_empty() {
             return None;
         }
-        self.decide_action(0, order, action, &self.begin_fetch()).err()
+        self.decide_action(0, order, action, false, &self.begin_fetch()).err()
     }
 
     /// A share is not stored with its key's outcome, so a retry asks the order again.
@@ -160,7 +162,7 @@ impl Ledger {
         fetched: &Fetched,
     ) {
         if let Some(order) = self.any_order(&id, fetched)
-            && let Ok(step) = self.decide_action(position, order, action, fetched)
+            && let Ok(step) = self.decide_action(position, order, action, false, fetched)
         {
             self.record_share(position, &step);
         }

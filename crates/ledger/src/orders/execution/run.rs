@@ -21,6 +21,7 @@ impl Ledger {
         Present {
             now: self.now,
             directory: &self.directory,
+            is_operator: false,
             ledger: self,
             position: 0,
             children: &[],

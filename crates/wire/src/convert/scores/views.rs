@@ -64,7 +64,9 @@ fn incident(account: AccountId, incident: &Incident) -> v1::ScoreIncident {
             (IncidentKind::Default, counter_name(source.payee()), Some(*amount))
         }
         Cause::Complaint(case) => (IncidentKind::Complaint, case.clone(), None),
-        Cause::Blacklist(decision) => (IncidentKind::Blacklist, decision.clone(), None),
+        Cause::Blacklist(decision) | Cause::OperatorBlacklist(decision) => {
+            (IncidentKind::Blacklist, decision.clone(), None)
+        }
     };
     v1::ScoreIncident {
         name: incident_name(account, incident.number),
