@@ -59,6 +59,7 @@ mod wallets;
 mod watched;
 mod webhooks;
 mod wechatpay;
+mod writes;
 
 #[expect(dead_code, reason = "tests read the table, not each name")]
 #[path = "../../../server/src/admin/series.rs"]

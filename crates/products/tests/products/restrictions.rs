@@ -8,9 +8,10 @@
     reason = "a test that panics has failed"
 )]
 
-use ledger::directory::{LEVEL_2, LEVEL_FIRST, Name, Record};
+use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST, Name, Record};
 use ledger::{
-    AccountId, AccountKind, Authority, Command, EventPlace, FreezeScope, Rejection, Request,
+    AccountId, AccountKind, Authority, Command, EventPlace, FreezeScope, OrderId, Rejection,
+    Request, unclaimed,
 };
 use products::bank::Word;
 use products::repayment::Kind;
@@ -332,5 +333,35 @@ fn the_operator_pays_any_tenant_but_is_hidden_from_the_first_entry_on() {
         let (payer, operator) = (scene.payer, scene.payee);
         scene.ask(payer.tenant, op::pays(payer, operator.account, 1)).unwrap_err();
         scene.ask(OPERATOR, op::pays(operator, payer.account, 1)).unwrap();
+    }
+}
+
+#[test]
+fn a_closed_accounts_freeze_holds_its_unclaimed_money_from_level_3_on() {
+    for (layout, is_raised) in [Layout::SameShard, Layout::CrossShard]
+        .into_iter()
+        .flat_map(|layout| [(layout, false), (layout, true)])
+    {
+        let mut scene = Scene::new(LEVEL_2, layout, 1);
+        let Step::Ask(tenant, claim) = op::claim_envelope(&mut scene) else { panic!("a request") };
+        let (owner, heir) = (scene.payee, scene.payer.account);
+        let (account, authority) = (owner.account, Authority::Judicial);
+        let balance = u64::try_from(scene.balance(owner)).unwrap();
+        scene.ask(tenant, op::pays(owner, heir, balance)).unwrap();
+        scene.freeze(owner, Some(authority), FreezeScope::Debit);
+        scene.ask(tenant, Command::Close { account }).unwrap();
+        scene.ask(tenant, claim).unwrap();
+
+        let order = scene.groups[0].ledger.unclaimed(OrderId::from_u128(0)).next().unwrap().id;
+        let release = Command::Act { order, action: unclaimed::Action::Release(heir).encode() };
+        let lift = Command::Unfreeze { account, authority };
+        assert_eq!(scene.ask(tenant, lift.clone()), Err(Rejection::AccountClosed));
+        if is_raised {
+            scene.raise_level_to(LEVEL_3);
+            scene.restart();
+            assert_eq!(scene.ask(OPERATOR, release.clone()), Err(Rejection::AccountFrozen));
+            scene.ask(tenant, lift).unwrap();
+        }
+        scene.ask(OPERATOR, release).unwrap();
     }
 }
