@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { dialog } from './actions/action.svelte';
+  import { dialog } from './actions/dialog.svelte';
   import type { Caller } from './api/resources';
   import { pagesOf } from './pages';
   import { aliases, loadAliases } from './state/aliases.svelte';
@@ -10,15 +10,17 @@
   import Brand from './ui/Brand.svelte';
   import CallerMenu from './ui/CallerMenu.svelte';
   import Preferences from './ui/Preferences.svelte';
+  import Unfinished from './ui/Unfinished.svelte';
 
-  const MESSAGE_MS = 5000;
+  const MESSAGE_MS = 10_000;
+  const ALIASES_EVERY_MS = 60_000;
 
   let { caller }: { caller: Caller } = $props();
   let main: HTMLElement;
 
   const pages = $derived(pagesOf(caller));
   const page = $derived(pages.find(({ path }) => path === route.page) ?? pages[0]);
-  const names = new Query(() => 'aliases', loadAliases);
+  const names = new Query(() => 'aliases', loadAliases, ALIASES_EVERY_MS);
 
   $effect.pre(() => {
     aliases.all = names.data ?? [];
@@ -31,7 +33,9 @@
     const timer = setTimeout(() => (dialog.message = ''), MESSAGE_MS);
     return () => clearTimeout(timer);
   });
-  $effect(() => () => Object.assign(dialog, { action: undefined, message: '' }));
+  // A dialog's command line names accounts by alias, and an alias can be moved.
+  $effect(() => dialog.intent && names.reload());
+  $effect(() => () => dialog.reset());
 
   /** As after a page load, the keyboard continues at the top of the new content. */
   function startOver() {
@@ -55,6 +59,7 @@
     </nav>
   </header>
   <main class="stack" tabindex="-1" bind:this={main}>
+    <Unfinished />
     {#if page}
       {#key route.id}<page.component title={page.title} id={route.id} />{/key}
     {/if}
@@ -65,8 +70,8 @@
   </footer>
 </div>
 
-{#if dialog.action}
-  {#key dialog.action}<ActionDialog action={dialog.action} />{/key}
+{#if dialog.intent}
+  {#key dialog.intent}<ActionDialog intent={dialog.intent} />{/key}
 {/if}
 <div class="message" role="status">{#if dialog.message}<p>{dialog.message}</p>{/if}</div>
 <datalist id="accounts">

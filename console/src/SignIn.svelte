@@ -13,7 +13,7 @@
     event.preventDefault();
     // A header cannot carry every character, so a mistyped key would not even reach the gateway.
     if (/^[!-~]*$/.test(apiKey.trim())) await session.signIn(apiKey.trim());
-    else session.problem = new Problem({ code: 'UNAUTHENTICATED', detail: t('An API key starts with pk_.', 'API 密钥以 pk_ 开头。') });
+    else session.problem = new Problem({ code: '', detail: t('An API key starts with pk_.', 'API 密钥以 pk_ 开头。') });
     wasSent = true;
   }
 </script>

@@ -11,6 +11,9 @@ import './pages/credit.js';
 import './pages/score.js';
 import './pages/webhooks.js';
 import './pages/keys.js';
+import './pages/interrupted.js';
+import './pages/results.js';
+import './pages/busy.js';
 import './pages/faults.js';
 
 after(async () => {

@@ -18,7 +18,7 @@ export interface Field {
 /** What to tell the user afterwards. A secret keeps the dialog open, so that it can be copied. */
 export interface Outcome {
   message?: string;
-  secret?: string;
+  secrets?: [title: string, text: string][];
 }
 
 export interface Action<Name extends string = string> {
@@ -27,7 +27,10 @@ export interface Action<Name extends string = string> {
   fields: Record<Name, Field>;
   /** The command line and the request have the same idempotency key, so doing both does it once. */
   command(values: Record<Name, string>, key: string): string;
-  run(values: Record<Name, string>, key: string): Promise<unknown>;
+  /** Reads that can refuse the values. They are skipped on a retry, when the request may have changed what they find. */
+  check?(values: Record<Name, string>): Promise<void>;
+  /** Makes at most one write, as its last call, so that a final error means that nothing happened. Anything more is a `NextStep`. */
+  run(values: Record<Name, string>, key: string, mayBeApplied: boolean): Promise<unknown>;
 }
 
 /** Infers the names of an action's fields. */
@@ -38,10 +41,12 @@ export class Report {
   constructor(readonly outcome: Outcome) {}
 }
 
-/** The action whose dialog is open, and the last one's message. */
-export const dialog = $state<{ action?: Action; message: string }>({ message: '' });
+/** The result of `run` when another action completes it. That one starts at once, and only it is repeated if it fails. */
+export class NextStep {
+  constructor(readonly action: Action) {}
+}
 
-/** A mistake in the form, found before anything is sent. */
+/** An error in the console's own words, such as a mistake in the form. */
 export class InputError extends Error {}
 
 export function amountOf(text: string, currency: string): Money {
@@ -64,14 +69,14 @@ export function newKey(): string {
 
 export const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
-type Flags = Record<string, string | number | boolean | undefined>;
+type Flags = Record<string, string | string[] | number | boolean | undefined>;
 
 /** A line for a POSIX shell. Flags without a value are left out. */
 export function commandLine(command: string, operands: (string | number)[], flags: Flags = {}): string {
   const options = Object.entries(flags).flatMap(([name, value]) => {
     if (value === true) return [`--${name}`];
     if (!value && value !== 0) return [];
-    return [`--${name}${String(value).startsWith('-') ? '=' : ' '}${quote(String(value))}`];
+    return [value].flat().map((one) => `--${name}${String(one).startsWith('-') ? '=' : ' '}${quote(String(one))}`);
   });
   return ['paycore', command, ...operands.map((word) => quote(String(word) || '…')), ...options].join(' ');
 }

@@ -1,10 +1,10 @@
 import { idOf, post } from '../api/http';
-import type { Card, CardBill } from '../api/resources';
+import type { Card, CardBill, Posted } from '../api/resources';
 import { aliases } from '../state/aliases.svelte';
 import { t } from '../state/preferences.svelte';
 import { session } from '../state/session.svelte';
-import { decimal } from '../text/money';
-import { action, amountOf, paycore, quote } from './action.svelte';
+import { decimal, money } from '../text/money';
+import { Report, action, amountOf, paycore, quote } from './action.svelte';
 
 export function bindCard(account: string) {
   const isDemo = session.caller?.is_demo;
@@ -28,6 +28,12 @@ export function repayCard(account: string, card: Card, bill: CardBill) {
     title: t('Repay the card', '信用卡还款'),
     fields: { amount: { label: t('Amount', '金额'), kind: 'amount', value: decimal(bill.amount) } },
     command: ({ amount }, key) => paycore('repayment send', [aliases.of(account), idOf(card.name), amount], { currency }, key),
-    run: ({ amount }, key) => post('repayments', { payer_account: account, card: card.name, amount: amountOf(amount, currency) }, key),
+    async run({ amount }, key) {
+      const { repayment } = await post<Posted>('repayments', { payer_account: account, card: card.name, amount: amountOf(amount, currency) }, key);
+      if (repayment?.state === 'refunded') return new Report({ message: t('The bank did not take the repayment. The money is back.', '银行未受理还款，资金已退回。') });
+      const state = repayment?.state === 'done' ? t('The bank has confirmed the repayment.', '银行已确认还款。') : t('The repayment awaits the bank’s answer.', '还款已提交，等待银行结果。');
+      const fee = repayment?.fee.amount ? t(` The fee is ${money(repayment.fee)}.`, `手续费 ${money(repayment.fee)}。`) : '';
+      return new Report({ message: state + fee });
+    },
   });
 }

@@ -1,5 +1,5 @@
-import { get, getText, idOf, withQuery } from '../api/http';
-import type { Page, Posting } from '../api/resources';
+import { getText, idOf, scan, withQuery } from '../api/http';
+import type { Posting } from '../api/resources';
 import { aliases } from '../state/aliases.svelte';
 import { t } from '../state/preferences.svelte';
 import { decimal } from '../text/money';
@@ -9,7 +9,6 @@ import { InputError, action, paycore } from './action.svelte';
 
 /** An export is built in the browser's memory. A daily bill has no such limit. */
 const PAGES_MAX = 10;
-const PAGE_SIZE = 1000;
 
 function save(file: string, csv: string) {
   const link = document.createElement('a');
@@ -24,14 +23,13 @@ const cell = (text: string) => `"${text.replace(/^[=+\-@\t\r]/, "'$&").replaceAl
 
 function row(posting: Posting): string {
   const amounts = ['debit', 'credit'].map((side) => (posting.side === side ? decimal(posting.amount) : ''));
-  const { post_time, transfer, kind, balance, counter_account, memo = '' } = posting;
-  return [post_time, idOf(transfer), kind, ...amounts, decimal(balance), balance.currency, counter_account, cell(memo)].join(',');
+  const { post_time, transfer, kind, exact_kind, balance, counter_account, memo = '' } = posting;
+  return [post_time, idOf(transfer), exact_kind || kind, ...amounts, decimal(balance), balance.currency, counter_account, cell(memo)].join(',');
 }
 
 const bounds = ({ from, to }: Record<'from' | 'to', string>) => ({
   since: from && startOf(from),
   until: Date.parse(to) ? startOf(plusDays(to, 1)) : '',
-  limit: PAGE_SIZE,
 });
 
 export const exportStatement = (account: string, today: string) =>
@@ -42,18 +40,13 @@ export const exportStatement = (account: string, today: string) =>
       from: { label: t('First day', '开始日期'), kind: 'date', value: `${today.slice(0, 7)}-01` },
       to: { label: t('Last day', '结束日期'), kind: 'date', value: today },
     },
-    command: (values) => paycore('statement', [aliases.of(account)], bounds(values)),
+    command: (values) => paycore('statement', [aliases.of(account)], { ...bounds(values), limit: 1000 }),
     async run(values) {
-      const rows = ['time,transfer,kind,debit,credit,balance,currency,counterparty,memo'];
-      let cursor: string | null = '';
-      for (let pages = 0; cursor !== null; pages++) {
-        if (pages === PAGES_MAX) {
-          throw new InputError(t('These days have more than 10,000 postings. Choose fewer, or download daily bills.', '所选日期的明细超过 10,000 条。请缩小范围，或下载日账单。'));
-        }
-        const page: Page<Posting> = await get(withQuery(`${account}/postings`, { ...bounds(values), cursor }));
-        rows.push(...page.data.map(row));
-        cursor = page.next_cursor;
+      const { rows: postings, isCut } = await scan<Posting>(withQuery(`${account}/postings`, bounds(values)), PAGES_MAX);
+      if (isCut) {
+        throw new InputError(t('These days have more than 10,000 postings. Choose fewer, or download daily bills.', '所选日期的明细超过 10,000 条。请缩小范围，或下载日账单。'));
       }
+      const rows = ['time,transfer,kind,debit,credit,balance,currency,counterparty,memo', ...postings.map(row)];
       // The byte order mark makes spreadsheets read Chinese memos as UTF-8.
       save(`${aliases.of(account)}-${values.from}-${values.to}.csv`, `\ufeff${rows.join('\r\n')}\r\n`);
     },

@@ -1,12 +1,23 @@
-import { nameOf, post } from '../api/http';
+import { Problem, nameOf, post } from '../api/http';
 import type { ApiKey } from '../api/resources';
 import { t } from '../state/preferences.svelte';
 import { choicesOf } from './accounts';
-import { Report, action, commandLine } from './action.svelte';
+import { InputError, Report, action, commandLine } from './action.svelte';
 
-async function create(api_key: ApiKey) {
-  const { secret } = await post<{ secret: string }>('api-keys', { api_key });
-  return new Report({ message: t('Copy the key now. It is not shown again.', '请立即复制，密钥不会再次显示。'), secret });
+/** The cluster keeps no secret, so this request cannot be replayed. */
+async function create(api_key: ApiKey, mayBeApplied: boolean) {
+  try {
+    const { secret } = await post<{ secret: string }>('api-keys', { api_key });
+    return new Report({ message: t('Copy the key now. It is not shown again.', '请立即复制，密钥不会再次显示。'), secrets: [[t('Secret', '密钥'), secret]] });
+  } catch (error) {
+    if (!(mayBeApplied && error instanceof Problem && error.code === 'NAME_TAKEN')) throw error;
+    throw new InputError(
+      t(
+        `The key ${api_key.name} exists. If the first attempt created it, its secret is lost: revoke it, and use another name.`,
+        `密钥 ${api_key.name} 已存在。若它由上一次尝试创建，其内容已丢失：请吊销它，并换一个名称。`,
+      ),
+    );
+  }
 }
 
 export const createKey = () =>
@@ -18,7 +29,7 @@ export const createKey = () =>
       scope: { label: t('Scope', '权限'), choices: choicesOf(['tenant', 'read', 'admin']) },
     },
     command: (values) => commandLine('keys new', [], values),
-    run: (values) => create({ ...values, tenant: Number(values.tenant) }),
+    run: (values, _, mayBeApplied) => create({ ...values, tenant: Number(values.tenant) }, mayBeApplied),
   });
 
 export const rotateKey = ({ name: old, tenant, scope, expire_time }: ApiKey) =>
@@ -27,7 +38,7 @@ export const rotateKey = ({ name: old, tenant, scope, expire_time }: ApiKey) =>
     hint: t(`This creates a key with the same rights and expiry. Deploy it, and then revoke ${old}.`, `将创建权限和有效期相同的新密钥。部署后再吊销 ${old}。`),
     fields: { name: { label: t('New name', '新名称'), value: `${old}-next` } },
     command: ({ name }) => commandLine('keys new', [], { name, tenant, scope, expires: expire_time }),
-    run: ({ name }) => create({ name, tenant, scope, expire_time }),
+    run: ({ name }, _, mayBeApplied) => create({ name, tenant, scope, expire_time }, mayBeApplied),
   });
 
 export const revokeKey = ({ name }: ApiKey) =>

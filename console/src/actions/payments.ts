@@ -5,13 +5,13 @@ import { go } from '../state/route.svelte';
 import { decimal } from '../text/money';
 import { action, amountOf, paycore } from './action.svelte';
 
-export const reverse = ({ name }: Transfer) =>
+export const reverse = ({ name, legs }: Transfer) =>
   action({
     title: t('Reverse the transfer', '冲正转账'),
     hint: t('The payee pays the whole amount back. A transfer can be reversed once.', '收款方全额退回。每笔转账只能冲正一次。'),
     fields: {},
     command: (_, key) => paycore('reverse', [idOf(name)], {}, key),
-    run: (_, key) => post(`${name}:reverse`, {}, key),
+    run: (_, key) => post(`${name}:reverse`, {}, key, legs[0]?.amount.currency),
   });
 
 export const createCharge = () =>

@@ -1,8 +1,9 @@
 import { idOf, post } from '../api/http';
-import type { Incident, Service, ServiceOrder } from '../api/resources';
+import type { Incident, Posted, Service, ServiceOrder } from '../api/resources';
 import { aliases } from '../state/aliases.svelte';
 import { t } from '../state/preferences.svelte';
-import { action, amountOf, newKey, paycore } from './action.svelte';
+import { money } from '../text/money';
+import { Report, action, amountOf, newKey, paycore } from './action.svelte';
 
 export const createOrder = (services: Service[]) =>
   action({
@@ -19,30 +20,38 @@ export const createOrder = (services: Service[]) =>
     },
   });
 
-export const confirmOrder = ({ name }: ServiceOrder, customer: string) =>
+// The list of orders moves while it is read, so each dialog names its order.
+
+export const confirmOrder = ({ name, out_order_no, risk_fund }: ServiceOrder, customer: string) =>
   action({
-    title: t('Confirm the order', '确认订单'),
+    title: t(`Confirm order ${out_order_no}`, `确认订单 ${out_order_no}`),
     hint: t('The customer’s score decides whether the deposit is waived.', '是否免押金由用户的支付分决定。'),
     fields: { customer: { label: t('Customer', '用户账户'), kind: 'account', value: customer } },
     command: (values, key) => paycore('service-order confirm', [idOf(name), values.customer], {}, key),
-    run: (values, key) => post(`${name}:confirm`, { customer_account: values.customer }, key),
-  });
-
-export const completeOrder = ({ name, risk_fund: { currency } }: ServiceOrder) =>
-  action({
-    title: t('Complete the order', '完结订单'),
-    hint: t('The total is then collected from the customer.', '随后将自动向用户收款。'),
-    fields: { item: { label: t('Item', '收费项目') }, amount: { label: t('Amount', '金额'), kind: 'amount' } },
-    command: ({ item, amount }, key) => paycore('service-order complete', [idOf(name)], { item: `${item}=${amount}` }, key),
-    run({ item, amount }, key) {
-      const total_minor = amountOf(amount, currency).amount;
-      return post(`${name}:complete`, { items: [{ name: item, amount_minor: total_minor }], total_minor }, key);
+    async run(values, key) {
+      const { service_order } = await post<Posted>(`${name}:confirm`, { customer_account: values.customer }, key, risk_fund.currency);
+      const message = t(`Confirmed. The customer paid a deposit of ${money(risk_fund)}.`, `已确认，用户已支付押金 ${money(risk_fund)}。`);
+      return service_order?.deposit_paid && new Report({ message });
     },
   });
 
-export const cancelOrder = ({ name }: ServiceOrder) =>
+export const completeOrder = ({ name, out_order_no, risk_fund: { currency } }: ServiceOrder) =>
   action({
-    title: t('Cancel the order', '取消订单'),
+    title: t(`Complete order ${out_order_no}`, `完结订单 ${out_order_no}`),
+    hint: t('The total is then collected from the customer.', '随后将自动向用户收款。'),
+    fields: { item: { label: t('Item', '收费项目') }, amount: { label: t('Amount', '金额'), kind: 'amount' } },
+    command: ({ item, amount }, key) => paycore('service-order complete', [idOf(name)], { item: `${item}=${amount}` }, key),
+    async run({ item, amount }, key) {
+      const total_minor = amountOf(amount, currency).amount;
+      const { service_order } = await post<Posted>(`${name}:complete`, { items: [{ name: item, amount_minor: total_minor }], total_minor }, key, currency);
+      const isPaid = service_order?.state === 'done';
+      return new Report({ message: isPaid ? t('Completed and paid.', '已完结并收款。') : t('Completed. The total is still to be collected.', '已完结，款项待收取。') });
+    },
+  });
+
+export const cancelOrder = ({ name, out_order_no }: ServiceOrder) =>
+  action({
+    title: t(`Cancel order ${out_order_no}`, `取消订单 ${out_order_no}`),
     fields: {},
     command: (_, key) => paycore('service-order cancel', [idOf(name)], {}, key),
     run: (_, key) => post(`${name}:cancel`, {}, key),

@@ -1,22 +1,27 @@
 // The actions on an account's endpoint, or on the whole tenant's if the account is empty.
 
 import { get, nameOf, post } from '../api/http';
+import type { Endpoint } from '../api/resources';
 import { t } from '../state/preferences.svelte';
 import { startOf } from '../text/time';
-import { Report, action, paycore } from './action.svelte';
+import { NextStep, Report, action, paycore } from './action.svelte';
 
 export const endpointPath = (account: string) => (account ? `${nameOf('accounts', account)}/endpoint` : 'endpoint');
 
-const command = (account: string, verb: string, key?: string, ...operands: string[]) =>
-  account ? paycore(`webhook ${verb}`, [account, ...operands], {}, key) : paycore(`feed webhook ${verb}`, operands, {}, key);
+const command = (account: string, verb: string, key?: string, operands: string[] = [], flags = {}) =>
+  account ? paycore(`webhook ${verb}`, [account, ...operands], flags, key) : paycore(`feed webhook ${verb}`, operands, flags, key);
 
-export const setEndpoint = (account: string, url = '') =>
+/** The API replaces all settings, so the filter is sent again. A header's value cannot be read, and has to be typed. */
+export const setEndpoint = (account: string, { url, types, without_postings, header_name: name }: Partial<Endpoint> = {}) =>
   action({
     title: t('Set the endpoint', '设置回调地址'),
-    hint: t('This replaces all its settings, including a filter or a header.', '将替换全部设置，包括过滤条件和自定义请求头。'),
-    fields: { url: { label: 'URL', kind: 'url', value: url } },
-    command: (values, key) => command(account, 'set', key, values.url),
-    run: (values, key) => post(`${endpointPath(account)}:set`, values, key),
+    fields: {
+      url: { label: 'URL', kind: 'url', value: url },
+      header: { label: t(`Value of the ${name} header`, `请求头 ${name} 的值`), isHidden: !name },
+    },
+    command: ({ url, header }, key) =>
+      command(account, 'set', key, [url], { type: types, 'without-postings': without_postings, header: name && `${name}: ${header}` }),
+    run: ({ url, header }, key) => post(`${endpointPath(account)}:set`, { url, types, without_postings, header: name && { name, value: header } }, key),
   });
 
 export const stopEndpoint = (account: string) =>
@@ -29,13 +34,26 @@ export const stopEndpoint = (account: string) =>
   });
 
 async function secret(account: string) {
-  const { signing_secrets } = await get<{ signing_secrets: string[] }>(`${endpointPath(account)}/secret`);
-  return new Report({ message: t('Signing secrets in use:', '当前使用的签名密钥：'), secret: signing_secrets.join('\n') });
+  const keys = await get<Record<'signing_secrets' | 'sealing_keys', string[]>>(`${endpointPath(account)}/secret`);
+  const all: [string, string | undefined][] = [
+    [t('Signing secret', '签名密钥'), keys.signing_secrets[0]],
+    [t('Encryption key', '加密密钥'), keys.sealing_keys[0]],
+    [t('Previous signing secret', '旧签名密钥'), keys.signing_secrets[1]],
+    [t('Previous encryption key', '旧加密密钥'), keys.sealing_keys[1]],
+  ];
+  const message = keys.sealing_keys[1]
+    ? t(
+        'Install both new keys within 24 hours of the rotation. The previous key encrypts until then, so the receiver must try both encryption keys.',
+        '请在轮换后 24 小时内部署两个新密钥。在此之前仍用旧密钥加密，接收方须尝试新旧两个加密密钥。',
+      )
+    : t('The receiver needs both: one to verify events, and one to decrypt them.', '接收方需要这两个密钥，分别用于验签和解密。');
+  return new Report({ message, secrets: all.filter((entry): entry is [string, string] => Boolean(entry[1])) });
 }
 
-export const showSecret = (account: string) =>
+export const showSecret = (account: string, hint?: string) =>
   action({
-    title: t('Show the secret', '查看签名密钥'),
+    title: t('Show the keys', '查看密钥'),
+    hint,
     fields: {},
     command: () => command(account, 'secret'),
     run: () => secret(account),
@@ -43,11 +61,17 @@ export const showSecret = (account: string) =>
 
 export const rotateSecret = (account: string) =>
   action({
-    title: t('Rotate the secret', '轮换签名密钥'),
-    hint: t('The previous secret also signs for 24 more hours.', '旧密钥在 24 小时内仍会同时签名。'),
+    title: t('Rotate the keys', '轮换密钥'),
+    hint: t(
+      'This replaces the signing secret and the encryption key. The previous ones last for 24 hours, or until the next rotation.',
+      '将同时更换签名密钥和加密密钥。旧密钥保留 24 小时，再次轮换则立即失效。',
+    ),
     fields: {},
     command: (_, key) => command(account, 'rotate', key),
-    run: (_, key) => post(`${endpointPath(account)}:rotate`, {}, key).then(() => secret(account)),
+    async run(_, key) {
+      await post(`${endpointPath(account)}:rotate`, {}, key);
+      return new NextStep(showSecret(account, t('The keys have been rotated.', '密钥已轮换。')));
+    },
   });
 
 export const replayAccount = (account: string) =>

@@ -1,24 +1,37 @@
 // Calls to the gateway that served the page.
 
 import { parse, stringify } from './json';
+import type { Money, Page } from './resources';
+
+export interface InvalidField { detail: string; pointer?: string; parameter?: string; header?: string }
 
 interface ProblemDocument {
   code: string;
   detail: string;
   outcome?: string;
   retryable?: boolean;
+  metadata?: Record<string, string>;
+  errors?: InvalidField[];
 }
 
 /** An error of the API, or `UNREACHABLE` if no answer came from it. */
 export class Problem extends Error {
   readonly code: string;
+  /** Whether the request may have been applied. */
+  readonly isUnknown: boolean;
   /** Whether the request must be sent again under the same idempotency key. */
   readonly isOpen: boolean;
+  readonly metadata: Record<string, string>;
+  readonly fields: InvalidField[];
 
-  constructor(document: ProblemDocument) {
+  /** The amounts in `metadata` are minor units of the request's `currency`. */
+  constructor(document: ProblemDocument, readonly currency?: string) {
     super(document.detail);
     this.code = document.code;
-    this.isOpen = document.retryable === true || document.outcome === 'unknown';
+    this.isUnknown = document.outcome === 'unknown';
+    this.isOpen = document.retryable === true || this.isUnknown;
+    this.metadata = document.metadata ?? {};
+    this.fields = document.errors ?? [];
   }
 }
 
@@ -27,7 +40,10 @@ export const credentials = { apiKey: '', tenant: '', onRefused: () => {} };
 
 const unreachable = (detail: string) => new Problem({ code: 'UNREACHABLE', detail, outcome: 'unknown' });
 
-async function call(path: string, init: RequestInit, headers: Record<string, string> = {}): Promise<string> {
+/** A little over the gateway's longest deadline. Without it, a silent connection would block a dialog for good. */
+const WAIT_MS = 70_000;
+
+async function call(path: string, init: RequestInit, headers: Record<string, string> = {}, currency?: string): Promise<string> {
   if (credentials.apiKey) headers['Authorization'] = `Bearer ${credentials.apiKey}`;
   if (credentials.tenant) headers['Paycore-Tenant'] = credentials.tenant;
   let response: Response;
@@ -41,18 +57,36 @@ async function call(path: string, init: RequestInit, headers: Record<string, str
   if (response.ok) return text;
   if (!response.headers.get('Content-Type')?.includes('problem+json')) throw unreachable(`HTTP ${response.status}`);
   if (response.status === 401) credentials.onRefused();
-  throw new Problem(JSON.parse(text));
+  throw new Problem(JSON.parse(text), currency);
 }
 
+/** A download, which takes as long as it needs. */
 export const getText = (path: string) => call(path, {});
 
-export async function get<T>(path: string): Promise<T> {
-  return parse(await getText(path)) as T;
+export async function get<T>(path: string, headers?: Record<string, string>): Promise<T> {
+  const currency = /[?&]currency_code=(\w+)/.exec(path)?.[1];
+  return parse(await call(path, { signal: AbortSignal.timeout(WAIT_MS) }, headers, currency)) as T;
 }
 
-export async function post<T>(path: string, body: unknown, key?: string): Promise<T> {
+const currencyOf = (body: object) => Object.values(body).map((value?: Partial<Money>) => value?.currency).find(Boolean);
+
+/** Name the `currency` of a request that moves money but has no amount in its body. */
+export async function post<T>(path: string, body: object, key?: string, currency = currencyOf(body)): Promise<T> {
   const headers = { 'Content-Type': 'application/json', ...(key && { 'Idempotency-Key': key }) };
-  return parse(await call(path, { method: 'POST', body: stringify(body) }, headers)) as T;
+  return parse(await call(path, { method: 'POST', body: stringify(body), signal: AbortSignal.timeout(WAIT_MS) }, headers, currency)) as T;
+}
+
+/** Reads a list, 1,000 rows at a time, until it ends or has given enough. It `isCut` if `pagesMax` stopped it first. */
+export async function scan<T>(path: string, pagesMax: number, isEnough?: (rows: T[]) => boolean): Promise<{ rows: T[]; isCut: boolean }> {
+  const rows: T[] = [];
+  let cursor: string | null = null;
+  for (let pages = 0; pages < pagesMax; pages++) {
+    const page: Page<T> = await get(withQuery(path, { limit: 1000, cursor }));
+    rows.push(...page.data);
+    if (!page.has_more || isEnough?.(rows)) return { rows, isCut: false };
+    cursor = page.next_cursor;
+  }
+  return { rows, isCut: true };
 }
 
 /** A path with those of the parameters that have a value. */

@@ -2,7 +2,11 @@
 
 export interface Money { amount: bigint; currency: string }
 export interface Page<T> { data: T[]; next_cursor: string | null; has_more: boolean }
-export interface Posted { transfer: string; resource?: string; share_minor?: bigint }
+/** The changed resource comes with the outcome, if the gateway could read it. */
+export interface Posted {
+  transfer: string; resource?: string; share_minor?: bigint; credit_activity?: CreditActivity; service_order?: ServiceOrder;
+  repayment?: Repayment;
+}
 export interface Caller { tenant: number; scope: 'read' | 'tenant' | 'admin'; key_name: string; is_demo: boolean }
 export interface Clock { time: string; is_test_clock: boolean }
 export interface Alias { alias: string; account: string }
@@ -44,12 +48,12 @@ export interface Security {
   cards: Card[]; risk_decisions: { verdict: string; decide_time: string }[];
 }
 
-export interface Leg { debit_account: string; credit_account: string; amount: Money }
+export interface Leg { debit_account: string; credit_account: string; amount: Money; state?: string }
 export interface Transfer extends Annotated {
   kind: string; exact_kind?: string; state: string; legs: Leg[]; create_time: string; reverses?: string; reversed_by?: string;
 }
 export interface Charge extends Annotated {
-  merchant_account: string; payer_account?: string; amount: Money; refunded: Money; fee: Money; state: string;
+  merchant_account: string; payer_account?: string; amount: Money; refunded: Money; shared: Money; fee: Money; state: string;
   out_trade_no?: string; create_time?: string; pay_time?: string;
 }
 export interface Refund { name: string; amount: Money; returned_fee: Money; reason?: string; transfer: string; create_time: string }
@@ -61,13 +65,15 @@ export interface Envelope {
 
 export interface CardBill { amount: Money; minimum: Money; due_date: string }
 export interface Repayment {
-  name: string; card: string; amount: Money; kind: string; state: string; progress: { stage: string; reach_time: string }[];
+  name: string; card: string; amount: Money; fee: Money; kind: string; state: string; progress: { stage: string; reach_time: string }[];
 }
 export interface CreditBill { number: number; state: string; due_date: string; unpaid: Money; unpaid_minimum: Money; total?: Money }
 export interface CreditLine {
   name: string; state: string; limit: Money; available: Money; owed: Money; past_due: Money; next_bill_date?: string;
   open_bills: CreditBill[]; open_plans: number[];
 }
+export interface CreditDebt { line: string; kind: string; number?: number; amount: Money }
+export interface CreditActivity { amount: Money; receipt?: { excess: Money } }
 export interface Period { number: number; due_date: string; principal: Money; interest: Money; fee: Money; payment: Money }
 export interface Schedule { periods: Period[]; total_cost: Money; apr_simple_percent: string }
 export interface CreditPlan { name: string; schedule: Schedule; unbilled_periods: Period[] }
@@ -82,8 +88,11 @@ export interface ServiceOrder {
   risk_fund: Money; total?: Money; deposit_paid: boolean; confirm_time?: string;
 }
 
-export interface Event { id: string; type: string; subject: string; source: string; time: string; data: { amount?: Money; counter_account?: string } }
+export interface Event { id: string; type: string; subject: string; source: string; time: string; data: { refund?: string } }
 export interface Delivery { event: string; time: string; tries: number; status: number; is_given_up: boolean; failure?: string }
-export interface Endpoint { url: string; state: string; deliveries: Delivery[]; retries: { event: string; next_time: string }[] }
+export interface Endpoint {
+  url: string; state: string; deliveries: Delivery[]; retries: { event: string; next_time: string }[];
+  types?: string[]; without_postings?: boolean; header_name?: string; resume_time?: string; is_incomplete?: boolean;
+}
 export interface ApiKey { name: string; tenant: number; scope: string; expire_time?: string }
 export interface AuditRecord { id: string; create_time: string; action: string; subject: string; detail: string; actor: string; reason: string }

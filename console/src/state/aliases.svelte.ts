@@ -1,7 +1,7 @@
 // The tenant's aliases, so that accounts can be shown by name.
 
-import { get, idOf, withQuery } from '../api/http';
-import type { Alias, Page } from '../api/resources';
+import { idOf, scan } from '../api/http';
+import type { Alias } from '../api/resources';
 import { session } from './session.svelte';
 
 /** Accounts whose aliases are on later pages are shown by id. */
@@ -24,13 +24,4 @@ class Aliases {
 
 export const aliases = new Aliases();
 
-export async function loadAliases(): Promise<Alias[]> {
-  const all: Alias[] = [];
-  let cursor: string | null = '';
-  for (let pages = 0; cursor !== null && pages < PAGES_MAX; pages++) {
-    const page: Page<Alias> = await get(withQuery('aliases', { limit: 1000, cursor }));
-    all.push(...page.data);
-    cursor = page.next_cursor;
-  }
-  return all;
-}
+export const loadAliases = async () => (await scan<Alias>('aliases', PAGES_MAX)).rows;

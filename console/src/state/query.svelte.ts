@@ -12,6 +12,7 @@ export class Query<T> {
   data = $state.raw<T>();
   problem = $state.raw<Problem>();
   loadedAt = $state(0);
+  #reloads = $state(0);
 
   /** Call it while a component is created. An empty key loads nothing. */
   constructor(keyOf: () => string, load: (key: string) => Promise<T>, everyMs?: number) {
@@ -21,7 +22,7 @@ export class Query<T> {
       this.data = this.problem = undefined;
     });
     $effect(() => {
-      void session.revision;
+      void [session.revision, this.#reloads];
       const current = key;
       if (!current) return;
       let timer: number | undefined;
@@ -46,6 +47,10 @@ export class Query<T> {
         clearTimeout(timer);
       };
     });
+  }
+
+  reload() {
+    untrack(() => this.#reloads++);
   }
 }
 

@@ -1,6 +1,7 @@
 <!-- A button that opens an action's dialog. A read-only key gets none, unless the action only reads. -->
 <script lang="ts">
-  import { type Action, dialog } from '../actions/action.svelte';
+  import type { Action } from '../actions/action.svelte';
+  import { dialog } from '../actions/dialog.svelte';
   import { session } from '../state/session.svelte';
 
   interface Props { action: Action; text?: string; look?: 'primary' | 'small' | ''; disabled?: boolean; onlyReads?: boolean }
@@ -8,5 +9,5 @@
 </script>
 
 {#if session.canWrite || onlyReads}
-  <button class={look} {disabled} onclick={() => (dialog.action = action)}>{text ?? action.title}</button>
+  <button class={look} {disabled} onclick={() => dialog.open(action)}>{text ?? action.title}</button>
 {/if}

@@ -4,11 +4,9 @@
   import Pager from './Pager.svelte';
   import Table from './Table.svelte';
 
-  const SIZE = 8;
-
-  let { title, headings, rows, row }: { title: string; headings: string[]; rows: T[]; row: Snippet<[T]> } = $props();
+  let { title, headings, rows, row, size = 8 }: { title: string; headings: string[]; rows: T[]; row: Snippet<[T]>; size?: number } = $props();
   let index = $state(0);
 </script>
 
-<Table {title} {headings} rows={rows.slice(index * SIZE, (index + 1) * SIZE)} {row} />
-<Pager {title} {index} hasNext={rows.length > (index + 1) * SIZE} onturn={(to) => (index = to)} />
+<Table {title} {headings} rows={rows.slice(index * size, (index + 1) * size)} {row} />
+<Pager {title} {index} hasNext={rows.length > (index + 1) * size} onturn={(to) => (index = to)} />

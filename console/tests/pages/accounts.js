@@ -27,7 +27,7 @@ test('Accounts: open, transfer, freeze, export and search', () =>
     await user.act('Lift the freeze');
 
     const download = user.page.waitForEvent('download');
-    assert.match(await user.act('Export'), /491\.12/);
+    assert.match(await user.act('Export', {}, { onlyReads: true }), /491\.12/);
     const rows = (await readFile(await (await download).path(), 'utf8')).trim().split('\r\n');
     assert.equal(rows.length, 3);
     assert(rows[1].includes(',transfer,8.88,,491.12,CNY,') && rows[1].endsWith(`"'=${MARKUP}"`), rows[1]);

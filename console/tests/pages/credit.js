@@ -6,7 +6,7 @@ test('Cards and credit: repay a card, buy in instalments, and pay the first bill
   visit('credit', {}, async (user) => {
     await user.act('Bind a card', { label: MARKUP });
     await user.sees(MARKUP);
-    await user.act('Repay the card', { amount: '600' });
+    await user.act('Repay the card', { amount: '600' }, { message: /confirmed the repayment|awaits the bank/ });
     await user.row('¥600.00', 'Under way', 'Done').waitFor();
 
     await user.act('Grant a credit line', { decision: 'app-1' });
@@ -19,12 +19,16 @@ test('Cards and credit: repay a card, buy in instalments, and pay the first bill
 
     await user.act('Advance the test clock', { day: '2027-02-02' });
     await user.row('2027-02-09', 'Billed', '¥107.50').waitFor();
+    await user.row('1 / 12', '2027-02-09').waitFor({ state: 'detached' });
+    await user.row('2 / 12', '2027-03-09').waitFor();
     await user.audit('credit');
     await user.act('Repay the line');
     await user.sees('¥3,900.00');
+    await user.act('Settle early', {}, { message: 'Repaid ¥1,100.00.' });
+    await user.sees('¥5,000.00 available');
 
     await user.page.evaluate(() => (location.hash = '#/accounts/acc_lin'));
     const download = user.page.waitForEvent('download');
-    assert.match(await user.act('Daily bill', { day: '2027-01-15' }), /600\.00/);
+    assert.match(await user.act('Daily bill', { day: '2027-01-15' }, { onlyReads: true }), /600\.00/);
     assert.equal((await download).suggestedFilename(), 'acc_lin-2027-01-15-funds.csv');
   }));

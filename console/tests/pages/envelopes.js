@@ -10,6 +10,7 @@ test('Red envelopes: send one, open it, and watch the others take the rest', () 
     await user.page.getByRole('img', { name: 'QR code' }).waitFor();
     await user.act('Open', { receiver: 'acc_wang' });
     await user.sees('1 of 3 opened');
+    await user.isRefused('Open', { receiver: 'acc_wang' }, 'already opened');
 
     const name = user.page.url().split('#/')[1];
     for (const receiver_account of ['acc_shop', 'acc_lin']) await api(`${name}:claim`, { receiver_account });

@@ -17,7 +17,7 @@ test('Keys: sign in, see only the tenant’s data, rotate and revoke', async () 
     await operator.audit('sign-in');
     await signIn(operator, rootKey);
     const create = await operator.fill('Create an API key', { name: 'shop', tenant: '7' });
-    const shopKey = await operator.submitForSecret();
+    const { Secret: shopKey } = await operator.submitForSecrets();
     const readKey = await shell(create.replace('shop', 'reader').replace('scope tenant', 'scope read'), env);
     assert.equal(await operator.page.getByRole('link', { name: 'Faults' }).count(), 0);
 
@@ -34,7 +34,7 @@ test('Keys: sign in, see only the tenant’s data, rotate and revoke', async () 
       assert.equal(await tenant.row().count(), 1);
 
       const rotate = await operator.fill(operator.button('Rotate', operator.row('shop', 'Never')));
-      assert.match(await operator.submitForSecret(), /^pk_/);
+      assert.match((await operator.submitForSecrets()).Secret, /^pk_/);
       await assert.rejects(operator.run(rotate), /NAME_TAKEN/);
       await operator.act(operator.button('Revoke', operator.row('shop', 'Never').filter({ hasNotText: 'next' })));
       await operator.row('keys/shop', 'key:root').first().waitFor();
@@ -46,6 +46,12 @@ test('Keys: sign in, see only the tenant’s data, rotate and revoke', async () 
       await tenant.sees('Nothing here.');
       assert.equal(await tenant.button('Send a red envelope').count(), 0);
     });
+
+    await operator.fill('Create an API key', { name: 'lost' });
+    await operator.submitAndLoseAnswer();
+    await operator.submit();
+    await operator.sees('its secret is lost', operator.dialog);
+    await operator.button('Cancel').click();
 
     await operator.follow('Accounts');
     await operator.page.getByLabel('Acting for tenant').fill('7');

@@ -9,8 +9,6 @@ const BATCH = 5000;
 
 const refusals = [/\/endpoint$/];
 
-const cellsOf = (user, caption) => user.page.getByRole('table', { name: caption }).locator('td').allInnerTexts();
-
 test('Transfers and charges: reverse a transfer, and refund a charge', () =>
   visit('payments', { refusals }, async (user) => {
     await user.act('New transfer', { from: 'acc_lin', to: 'acc_wang', amount: '25', memo: MARKUP });
@@ -18,7 +16,7 @@ test('Transfers and charges: reverse a transfer, and refund a charge', () =>
     await user.audit('payments');
     await user.row('¥25.00').getByRole('link').first().click();
     await user.row('account.credited', 'acc_wang').waitFor();
-    assert.deepEqual([await cellsOf(user, 'acc_lin'), await cellsOf(user, 'acc_wang')], [['¥25.00', ''], ['', '¥25.00']]);
+    assert.deepEqual([await user.cellsOf('acc_lin'), await user.cellsOf('acc_wang')], [['¥25.00', ''], ['', '¥25.00']]);
     await user.act('Reverse');
     await user.sees('Reversed by');
 
@@ -29,7 +27,7 @@ test('Transfers and charges: reverse a transfer, and refund a charge', () =>
     await user.row('¥40.00', MARKUP).waitFor();
     await user.row('charge.refunded').waitFor();
     await user.sees('¥40.00', user.page.getByRole('table', { name: 'acc_lin' }));
-    assert.deepEqual(await cellsOf(user, 'acc_lin'), ['¥100.00', '', '', '¥40.00']);
+    assert.deepEqual(await user.cellsOf('acc_lin'), ['¥100.00', '', '', '¥40.00']);
     await user.audit('charge');
 
     await user.follow('← Transfers and charges');

@@ -9,10 +9,10 @@ test('Pay Score: run an order, and appeal against a complaint', () =>
     const service = (await api('services?account=acc_powerbank')).data[0].name.split('/')[1];
     await user.act('Create a service order', { service, number: 'R-1' });
     await user.act(user.button('Confirm', user.row('R-1')));
-    await user.act(user.button('Complete', user.row('R-1', 'waived')), { item: 'Rental', amount: '4.50' });
+    await user.act(user.button('Complete', user.row('R-1', 'waived')), { item: 'Rental', amount: '4.50' }, { message: /and paid|still to be collected/ });
     await user.row('R-1', 'Done', '¥4.50').waitFor();
     await user.act('Create a service order', { service, number: 'R-2' });
-    await user.act(user.button('Cancel', user.row('R-2')));
+    await user.act(user.button('Cancel', user.row('R-2')), {}, { message: 'Cancel order R-2' });
     await user.row('R-2', 'Revoked').waitFor();
 
     await user.act('Record a complaint', { id: 'C-1' });

@@ -23,11 +23,16 @@ for (const account of ['acc_hooked', '']) {
       await user.row('Delivered', 'HTTP 204').first().waitFor();
 
       const show = await user.fill('Secret');
-      const before = await user.submitForSecret();
-      assert((await user.run(show)).includes(before));
+      const before = await user.submitForSecrets();
       const rotate = await user.fill('Rotate');
-      const after = (await user.submitForSecret()).split('\n');
-      assert(after.length === 2 && after.includes(before), 'both secrets sign after a rotation');
+      await user.submitAndLoseAnswer();
+      const after = await user.submitForSecrets();
+      const path = account ? `accounts/${account}/endpoint` : 'endpoint';
+      const { signing_secrets, sealing_keys } = await api(`${path}/secret`);
+      assert.deepEqual([after['Encryption key'], after['Previous encryption key']], sealing_keys);
+      assert.deepEqual([after['Signing secret'], after['Previous signing secret']], signing_secrets);
+      assert.deepEqual(before, { 'Signing secret': signing_secrets[1], 'Encryption key': sealing_keys[1] });
+      assert((await user.run(show)).includes(sealing_keys[0]));
       await user.run(rotate);
 
       if (account) {
@@ -37,6 +42,14 @@ for (const account of ['acc_hooked', '']) {
         await user.row('account.credited', 'Delivered').waitFor();
         await user.page.goBack();
       }
+
+      const { url } = await api(path);
+      const filter = account ? { without_postings: true } : { types: ['charge.*', 'hold.expired'] };
+      await api(`${path}:set`, { url: `${url}old`, header: { name: 'X-Token', value: 'a' }, ...filter });
+      await user.sees(`${url}old`);
+      await user.act('Set URL', { url, header: 'b' });
+      const endpoint = await api(path);
+      assert.deepEqual(endpoint, { ...endpoint, url, header_name: 'X-Token', ...filter });
       await user.act('Stop');
       await user.sees('Off', user.panel('Webhook endpoint'));
     });

@@ -36,18 +36,21 @@ export async function visit(address, { origin = demo.origin, env, refusals = [] 
   context.setDefaultTimeout(Number(process.env.CONSOLE_WAIT_MS ?? WAIT_MS));
   const page = await context.newPage();
   const faults = [];
+  // The console asks whether an alias is free.
+  const expected = [...refusals, /\/aliases\/acc_\w+$/];
+  const user = new Visit(page, env);
   page.on('pageerror', (error) => faults.push(error.stack));
   page.on('dialog', (dialog) => faults.push(`a script ran: ${dialog.message()}`) && dialog.dismiss());
   page.on('request', (request) => new URL(request.url()).origin !== origin && faults.push(`another origin: ${request.url()}`));
   page.on('console', (message) => {
     const { url } = message.location();
-    const isExpected = message.text().startsWith('Failed to load resource') && refusals.some((refusal) => refusal.test(url));
+    const isExpected = message.text().startsWith('Failed to load resource') && (user.lost.has(url) || expected.some((refusal) => refusal.test(url)));
     if (['error', 'warning'].includes(message.type()) && !isExpected) faults.push(`${message.text()} (${url})`);
   });
   try {
     await useFreshBuild(page);
     await page.goto(`${origin}/#/${address}`);
-    await path(new Visit(page, env));
+    await path(user);
     assert.deepEqual(faults, []);
   } catch (error) {
     process.stderr.write(`${[...faults, await page.locator('body').innerText()].join('\n')}\n`);
@@ -59,7 +62,7 @@ export async function visit(address, { origin = demo.origin, env, refusals = [] 
 
 class Visit {
   constructor(page, env) {
-    Object.assign(this, { page, env, dialog: page.getByRole('dialog') });
+    Object.assign(this, { page, env, lost: new Set(), dialog: page.getByRole('dialog') });
   }
 
   button(name, within = this.page) {
@@ -73,6 +76,15 @@ class Visit {
   /** The table rows that contain all these texts. */
   row(...texts) {
     return texts.reduce((rows, hasText) => rows.filter({ hasText }), this.page.locator('tbody tr'));
+  }
+
+  /** The cells of an account's T-account, row by row. */
+  cellsOf(name) {
+    return this.page.getByRole('table', { name, exact: true }).locator('td').allInnerTexts();
+  }
+
+  goTo(address) {
+    return this.page.evaluate((hash) => (location.hash = hash), `#/${address}`);
   }
 
   follow(name) {
@@ -91,27 +103,63 @@ class Visit {
       const field = this.dialog.locator(`[name=${name}]`);
       await ((await field.evaluate((element) => element.tagName)) === 'SELECT' ? field.selectOption(value) : field.fill(value));
     }
-    return this.dialog.getByRole('group', { name: 'Command line' }).locator('pre').innerText();
+    return this.dialog.getByRole('group', { name: /Command line|命令行/ }).locator('pre').innerText();
   }
 
   submit() {
     return this.dialog.locator('button.primary').click();
   }
 
-  /** Submits the dialog, and returns the secret that it then shows. */
-  async submitForSecret() {
+  /** Submits the dialog, and returns the secrets that it then shows, by title. */
+  async submitForSecrets() {
     await this.submit();
-    const secret = await this.dialog.getByRole('group', { name: 'Secret' }).locator('pre').innerText();
+    await this.dialog.getByRole('group', { name: 'secret' }).first().waitFor();
+    const secrets = await this.dialog.getByRole('group').evaluateAll((groups) => groups.map((group) => [group.ariaLabel, group.querySelector('pre').textContent]));
     await this.button('Close').click();
-    return secret;
+    return Object.fromEntries(secrets);
   }
 
-  /** Carries an action out, and then runs its command line. */
-  async act(button, values) {
-    const line = await this.fill(button, values);
+  /** Submits the dialog. Its first write is carried out, but the answer is lost. */
+  async submitAndLoseAnswer() {
+    let isLost = false;
+    const lose = async (route, request) => {
+      if (isLost || request.method() !== 'POST' || request.url().endsWith('audit:run')) return route.fallback();
+      isLost = true;
+      this.lost.add(request.url());
+      await route.fetch();
+      await route.abort();
+    };
+    await this.page.route('**/v1/**', lose);
     await this.submit();
+    await this.button('Retry').waitFor();
+    await this.page.unroute('**/v1/**', lose);
+  }
+
+  /** Carries an action out, and then runs its command line. A write loses its first answer, and is retried with the same key. */
+  async act(button, values, { onlyReads, message } = {}) {
+    const line = await this.fill(button, values);
+    if (!onlyReads) {
+      await this.submitAndLoseAnswer();
+      await this.sees(/--idempotency-key \S+/.exec(line)?.[0] ?? line, this.dialog);
+    }
+    await Promise.all([message && this.sees(message, this.page.getByRole('status')), this.submit()]);
     await this.dialog.waitFor({ state: 'detached' });
     return this.run(line);
+  }
+
+  /** Answers the next such request with a final error, in the gateway's place. */
+  refuseOnce(url, code) {
+    const answer = { status: 422, contentType: 'application/problem+json', json: { code, detail: 'refused by the test' } };
+    return this.page.route(url, (route) => route.fulfill(answer), { times: 1 });
+  }
+
+  /** Submits an action, waits for its error, and closes it. */
+  async isRefused(button, values, error) {
+    await this.fill(button, values);
+    await this.submit();
+    await this.sees(error, this.dialog);
+    await this.page.keyboard.press('Escape');
+    await this.dialog.waitFor({ state: 'detached' });
   }
 
   /** Under the same idempotency key, only the same request is replayed. So a replay shows that the line does what the form did. */
@@ -127,7 +175,6 @@ class Visit {
   async audit(name) {
     const { page } = this;
     await page.locator('main [aria-busy=true]').first().waitFor({ state: 'detached' });
-    await page.evaluate(axe.source);
     await this.checkLook(`${name}-desktop`);
     await this.button('Dark').click();
     await this.button('中文').click();
@@ -141,6 +188,7 @@ class Visit {
   }
 
   async checkLook(name) {
+    if (!(await this.page.evaluate(() => 'axe' in window))) await this.page.evaluate(axe.source);
     const { violations } = await this.page.evaluate(() => window.axe.run({ resultTypes: ['violations'] }));
     const serious = violations.filter(({ impact }) => ['serious', 'critical'].includes(impact));
     assert.deepEqual(serious.map(({ id, nodes }) => `${id}: ${nodes.map((node) => node.html).join(' ')}`), [], name);

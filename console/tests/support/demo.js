@@ -66,10 +66,11 @@ export async function api(path, body) {
 
 export const fen = (amount) => ({ amount, currency: 'CNY' });
 
-/** Opens an account with an alias. */
+/** Opens an account with an alias, and returns its name. */
 export async function open(alias, opening) {
   const { resource } = await api('accounts', { currency_code: 'CNY', opening_balance: opening && fen(opening) });
   await api('aliases', { alias, account: resource });
+  return resource;
 }
 
 async function freeAddress() {

@@ -2,7 +2,7 @@
   import { get, withQuery } from '../../api/http';
   import type { Account, Money, Summary } from '../../api/resources';
   import { preferences, t } from '../../state/preferences.svelte';
-  import { Query, query } from '../../state/query.svelte';
+  import { Query } from '../../state/query.svelte';
   import { decimal, money, sum } from '../../text/money';
   import { date, monthOf, plusDays } from '../../text/time';
   import Chart from '../../ui/Chart.svelte';
@@ -20,8 +20,9 @@
     return (await get<{ balance: Money }>(withQuery(`${account.name}/balance`, { at }))).balance;
   }
 
-  const balances = new Query(() => month, () => Promise.all(days.map(closingBalance)));
-  const summary = query<Summary>(() => withQuery(`${account.name}/summary`, { since, until }));
+  const balances = new Query(() => `${account.name} ${month}`, () => Promise.all(days.map(closingBalance)));
+  // A summary reads every posting of the month, so it gets the longest deadline.
+  const summary = new Query(() => withQuery(`${account.name}/summary`, { since, until }), (path) => get<Summary>(path, { 'Grpc-Timeout': '60S' }));
 
   const total = ({ lines, closing }: Summary, side: string) =>
     money(sum(lines.filter((line) => line.side === side).map((line) => line.amount), closing.currency));

@@ -1,22 +1,42 @@
-<!-- The API lists repayments oldest first. The statement has the newest first, and names each one. -->
+<!-- The API lists repayments oldest first, and a statement buries them in other postings. So the newest are found by their events. -->
 <script lang="ts">
-  import type { Posting } from '../../api/resources';
+  import { Problem, scan, withQuery } from '../../api/http';
+  import type { Event, Repayment } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
-  import { money } from '../../text/money';
-  import { date } from '../../text/time';
-  import Paged from '../../ui/Paged.svelte';
+  import { Query } from '../../state/query.svelte';
+  import Loaded from '../../ui/Loaded.svelte';
   import Panel from '../../ui/Panel.svelte';
+  import Sliced from '../../ui/Sliced.svelte';
   import Progress from './Progress.svelte';
+
+  const PAGES_MAX = 10;
 
   let { account }: { account: string } = $props();
   const title = $derived(t('Repayment progress', '还款进度'));
+
+  async function load() {
+    try {
+      const { rows, isCut } = await scan<Event>(withQuery('events', { account, without_postings: true }), PAGES_MAX);
+      const subjects = rows.filter(({ type }) => !type.startsWith('paycore.risk.')).map(({ subject }) => subject);
+      return { names: [...new Set(subjects.filter((name) => name.startsWith('repayments/')))], isCut };
+    } catch (error) {
+      // Feature level 1 cannot list events newest first.
+      if (!(error instanceof Problem && error.code === 'LEVEL_TOO_LOW')) throw error;
+      const { rows, isCut } = await scan<Repayment>(`${account}/repayments`, PAGES_MAX);
+      return { names: rows.map(({ name }) => name).toReversed(), isCut };
+    }
+  }
+
+  const found = new Query(() => account, load);
 </script>
 
 <Panel {title}>
-  <Paged {title} path="{account}/postings?kind=repayment" size={4} headings={[t('Amount', '金额'), t('Progress', '进度')]}>
-    {#snippet row({ amount, post_time, counter_account }: Posting)}
-      <th scope="row">{money(amount)}<br /><span class="note">{date(post_time)}</span></th>
-      <td><Progress name={counter_account} /></td>
+  <Loaded query={found}>
+    {#snippet children({ names, isCut })}
+      <Sliced {title} rows={names} size={4} headings={[t('Amount', '金额'), t('Progress', '进度')]}>
+        {#snippet row(name)}<Progress {name} />{/snippet}
+      </Sliced>
+      {#if isCut}<p class="note">{t('Only 10,000 events were searched. For all repayments, run', '仅搜索了 10,000 个事件。查看全部还款请运行')} <code>paycore repayment list</code></p>{/if}
     {/snippet}
-  </Paged>
+  </Loaded>
 </Panel>

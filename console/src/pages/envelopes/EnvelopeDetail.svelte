@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { dialog } from '../../actions/action.svelte';
+  import { dialog } from '../../actions/dialog.svelte';
   import { claim } from '../../actions/envelopes';
   import { nameOf } from '../../api/http';
   import type { Envelope } from '../../api/resources';
@@ -35,7 +35,7 @@
           <p>{t('From', '来自')} {shortId(aliases.of(envelope.sender_account))}</p>
           <p class="greeting">{envelope.greeting}</p>
         </div>
-        <button disabled={envelope.state !== 'open' || !session.canWrite} onclick={() => (dialog.action = claim(envelope))}>{t('Open', '開')}</button>
+        <button disabled={envelope.state !== 'open' || !session.canWrite} onclick={() => dialog.open(claim(envelope))}>{t('Open', '開')}</button>
         <p class="figure">{money(envelope.remaining)}</p>
         <p>{t(`left of ${money(envelope.amount)}`, `剩余，共 ${money(envelope.amount)}`)}</p>
       </div>

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { payCharge, refund } from '../../actions/payments';
-  import { nameOf, withQuery } from '../../api/http';
-  import type { Charge, Refund } from '../../api/resources';
+  import { get, nameOf, withQuery } from '../../api/http';
+  import type { Charge, Page, Refund } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
   import { Query, query } from '../../state/query.svelte';
   import { shortId } from '../../text/labels';
@@ -12,19 +12,20 @@
   import Heading from '../../ui/Heading.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Name from '../../ui/Name.svelte';
-  import Paged from '../../ui/Paged.svelte';
   import Panel from '../../ui/Panel.svelte';
+  import Sliced from '../../ui/Sliced.svelte';
   import Annotations from './Annotations.svelte';
   import PaymentEvents from './PaymentEvents.svelte';
   import TAccounts from './TAccounts.svelte';
   import { chargeLegs } from './chargeLegs';
+  import { chargeEvents } from './eventSearch';
 
   let { id, back }: { id: string; back: string } = $props();
   const found = query<Charge>(() => nameOf('charges', id), 2000);
-  const postings = new Query(
-    () => (found.data ? `${found.data.state} ${found.data.refunded.amount}` : ''),
-    () => chargeLegs(found.data as Charge),
-    5000,
+  // A charge has at most 50 refunds, which fit one page.
+  const refunds = new Query(
+    () => (found.data ? String(found.data.refunded.amount) : ''),
+    async () => (await get<Page<Refund>>(withQuery('refunds', { charge: found.data?.name, oldest_first: true }))).data,
   );
 </script>
 
@@ -47,30 +48,34 @@
       {#if charge.out_trade_no}<dt>{t('Order number', '商户订单号')}</dt><dd>{charge.out_trade_no}</dd>{/if}
       <Annotations memo={charge.memo} metadata={charge.metadata} />
     </dl>
-    <Panel title={t('Postings', '分录')}>
-      <Loaded query={postings}>
-        {#snippet children({ legs, isPartial })}
-          <TAccounts {legs} />
-          {#if charge.fee.amount}<p class="note">{t('The fee goes to the operator’s own account, which is not shown.', '手续费记入运营方账户，此处未列出。')}</p>{/if}
-          {#if isPartial}<p class="note">{t('Later postings may be missing; see the statements.', '较晚的分录可能未列出，请查看账户明细。')}</p>{/if}
+    <Panel title={t('Flow of money', '资金流向')}>
+      <TAccounts legs={chargeLegs(charge, refunds.data ?? [])} />
+      {#if charge.payer_account}
+        <p class="note">
+          {t('The payer stands for its balance, card or credit line. The merchant is paid at settlement, and is shown net of refunds.', '付款方含其余额、银行卡或信用额度。商户在结算时入账，所示金额已扣除退款。')}
+        </p>
+      {/if}
+    </Panel>
+    <Panel title={t('Refunds', '退款记录')}>
+      <Loaded query={refunds}>
+        {#snippet children(rows)}
+          <Sliced
+            title={t('Refunds', '退款记录')}
+            rows={rows.toReversed()}
+            size={20}
+            headings={[t('Time', '时间'), t('Transfer', '流水号'), t('Reason', '原因'), t('#Amount', '#金额'), t('#Returned fee', '#退还手续费')]}
+          >
+            {#snippet row(refunded)}
+              <td class="muted">{time(refunded.create_time)}</td>
+              <td><Name name={refunded.transfer} /></td>
+              <td class="prose">{refunded.reason}</td>
+              <td class="number">{money(refunded.amount)}</td>
+              <td class="number">{money(refunded.returned_fee)}</td>
+            {/snippet}
+          </Sliced>
         {/snippet}
       </Loaded>
     </Panel>
-    <Panel title={t('Refunds', '退款记录')}>
-      <Paged
-        title={t('Refunds', '退款记录')}
-        path={withQuery('refunds', { charge: charge.name })}
-        headings={[t('Time', '时间'), t('Transfer', '流水号'), t('Reason', '原因'), t('#Amount', '#金额'), t('#Returned fee', '#退还手续费')]}
-      >
-        {#snippet row(refunded: Refund)}
-          <td class="muted">{time(refunded.create_time)}</td>
-          <td><Name name={refunded.transfer} /></td>
-          <td class="prose">{refunded.reason}</td>
-          <td class="number">{money(refunded.amount)}</td>
-          <td class="number">{money(refunded.returned_fee)}</td>
-        {/snippet}
-      </Paged>
-    </Panel>
-    {#if charge.create_time}<PaymentEvents subject={charge.name} accounts={[charge.merchant_account]} since={charge.create_time} />{/if}
+    <PaymentEvents subject={charge.name} expected={chargeEvents(charge, refunds.data ?? [])} />
   {/snippet}
 </Loaded>

@@ -1,7 +1,7 @@
 <!-- The events of one payment, and what the endpoints remember of their delivery. -->
 <script lang="ts">
-  import { get, getOptional, idOf, withQuery } from '../../api/http';
-  import type { Endpoint, Event, Page } from '../../api/resources';
+  import { getOptional, idOf } from '../../api/http';
+  import type { Endpoint } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
   import { Query } from '../../state/query.svelte';
   import { time } from '../../text/time';
@@ -10,29 +10,25 @@
   import Panel from '../../ui/Panel.svelte';
   import Table from '../../ui/Table.svelte';
   import DeliveryResult from '../webhooks/DeliveryResult.svelte';
+  import { EventSearch, type Expected } from './eventSearch';
 
-  /** The API has no index by subject, so this many events of each account are searched. */
-  const EVENTS_MAX = 200;
-  const ACCOUNTS_MAX = 4;
-
-  let { subject, accounts, since }: { subject: string; accounts: string[]; since: string } = $props();
+  let { subject, expected }: { subject: string; expected: Expected[] } = $props();
+  // svelte-ignore state_referenced_locally (each payment gets a page of its own)
+  const search = new EventSearch(subject);
   const title = $derived(t('Events and webhooks', '事件与回调'));
 
   async function load() {
-    const parties = [...new Set(accounts)].filter((name) => name.startsWith('accounts/')).slice(0, ACCOUNTS_MAX);
-    const [pages, endpoints] = await Promise.all([
-      Promise.all(parties.map((account) => get<Page<Event>>(withQuery('events', { account, since, oldest_first: true, limit: EVENTS_MAX })))),
-      Promise.all(['endpoint', ...parties.map((account) => `${account}/endpoint`)].map(getOptional<Endpoint>)),
-    ]);
-    const events = pages.flatMap((page) => page.data).filter((event) => event.subject === subject);
+    const { events, isPartial } = await search.run(expected);
+    const paths = new Set(['endpoint', ...events.map(({ source }) => `${source}/endpoint`)]);
+    const endpoints = await Promise.all([...paths].map(getOptional<Endpoint>));
     const rows = events.map((event) => ({
       event,
       deliveries: endpoints.flatMap((endpoint) => endpoint?.deliveries.findLast((delivery) => delivery.event === event.id) ?? []),
     }));
-    return { rows, isPartial: pages.some((page) => page.has_more) };
+    return { rows, isPartial };
   }
 
-  const found = new Query(() => subject, load, 5000);
+  const found = new Query(() => JSON.stringify(expected), load, 5000);
 </script>
 
 <Panel {title}>
@@ -44,10 +40,10 @@
           <td><code>{event.type.replace(/^paycore\.|\.v1$/g, '')}</code></td>
           <td><Name name={event.source} /></td>
           <td class="muted">{idOf(event.id)}</td>
-          <td>{#each deliveries as delivery, index (index)}<DeliveryResult {delivery} />{:else}<span class="muted">{t('None on record', '无记录')}</span>{/each}</td>
+          <td>{#each deliveries as delivery, index (index)}<DeliveryResult {delivery} />{:else}<span class="muted">{t('Not among the latest attempts', '不在最近的投递记录中')}</span>{/each}</td>
         {/snippet}
       </Table>
-      {#if isPartial}<p class="note">{t('Later events may be missing.', '较晚的事件可能未列出。')}</p>{/if}
+      {#if isPartial}<p class="note">{t('Some events are not shown: they were not among the 10,000 that were searched.', '部分事件未列出：已搜索的 10,000 个事件中没有找到。')}</p>{/if}
     {/snippet}
   </Loaded>
 </Panel>

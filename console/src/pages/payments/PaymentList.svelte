@@ -9,6 +9,7 @@
   import Badge from '../../ui/Badge.svelte';
   import Name from '../../ui/Name.svelte';
   import Paged from '../../ui/Paged.svelte';
+  import TransferState from './TransferState.svelte';
 
   let { isCharges }: { isCharges: boolean } = $props();
   const form = $state({ account: '', state: '', from: '', to: '', metadata: '' });
@@ -61,13 +62,14 @@
     </Paged>
   {:else}
     <Paged title={t('Transfers', '转账')} path={withQuery('transfers', filter)} {headings}>
-      {#snippet row({ name, create_time, legs, state, reversed_by, memo }: Transfer)}
+      {#snippet row(transfer: Transfer)}
+        {const { name, create_time, legs, memo } = $derived(transfer)}
         <th scope="row"><Name {name} /></th>
         <td class="muted">{time(create_time)}</td>
         <td><Name name={legs[0]?.debit_account} /></td>
         <td><Name name={legs[0]?.credit_account} />{legs.length > 1 ? ` +${legs.length - 1}` : ''}</td>
         <td class="number">{legs[0] && money(sum(legs.map((leg) => leg.amount), legs[0].amount.currency))}</td>
-        <td><Badge value={reversed_by ? 'reversed' : state} /></td>
+        <td><TransferState {transfer} /></td>
         <td class="prose">{memo}</td>
       {/snippet}
     </Paged>

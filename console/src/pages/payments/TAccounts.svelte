@@ -1,8 +1,9 @@
-<!-- Legs as T-accounts: each account's debits on the left, and its credits on the right. -->
+<!-- Legs as T-accounts: each account's debits on the left, and its credits on the right. Only a posted leg credits its payee. -->
 <script lang="ts">
   import type { Leg } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
   import { money } from '../../text/money';
+  import Badge from '../../ui/Badge.svelte';
   import Name from '../../ui/Name.svelte';
 
   let { legs }: { legs: Leg[] } = $props();
@@ -15,12 +16,12 @@
       <caption><Name name={account} /></caption>
       <thead><tr><th scope="col">{t('Debit', '借')}</th><th scope="col">{t('Credit', '贷')}</th></tr></thead>
       <tbody>
-        {#each legs as { debit_account, credit_account, amount }, index (index)}
-          {#if debit_account === account || credit_account === account}
-            <tr>
-              <td>{debit_account === account ? money(amount) : ''}</td>
-              <td>{credit_account === account ? money(amount) : ''}</td>
-            </tr>
+        {#each legs as { debit_account, credit_account, amount, state = 'posted' }, index (index)}
+          {#if debit_account === account}
+            <tr><td>{money(amount)}</td><td></td></tr>
+            {#if state === 'returned'}<tr><td></td><td>{money(amount)}<br /><Badge value={state} /></td></tr>{/if}
+          {:else if credit_account === account}
+            <tr><td></td><td>{#if state === 'posted'}{money(amount)}{:else}<Badge value={state} />{/if}</td></tr>
           {/if}
         {/each}
       </tbody>

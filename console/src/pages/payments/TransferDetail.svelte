@@ -7,7 +7,6 @@
   import { label } from '../../text/labels';
   import { time } from '../../text/time';
   import Act from '../../ui/Act.svelte';
-  import Badge from '../../ui/Badge.svelte';
   import Heading from '../../ui/Heading.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Name from '../../ui/Name.svelte';
@@ -15,12 +14,14 @@
   import Annotations from './Annotations.svelte';
   import PaymentEvents from './PaymentEvents.svelte';
   import TAccounts from './TAccounts.svelte';
+  import TransferState from './TransferState.svelte';
+  import { transferEvents } from './eventSearch';
 
   let { id, back }: { id: string; back: string } = $props();
   const found = query<Transfer>(() => nameOf('transfers', id), 3000);
 
-  const isReversible = ({ kind, state, legs, reversed_by }: Transfer) =>
-    kind === 'transfer' && state === 'posted' && legs.length === 1 && !reversed_by;
+  const isReversible = ({ kind, exact_kind, state, legs, reversed_by }: Transfer) =>
+    kind === 'transfer' && !exact_kind && state === 'posted' && legs.length === 1 && !reversed_by;
 </script>
 
 <Heading title={id} back={['payments', back]}>
@@ -28,9 +29,8 @@
 </Heading>
 <Loaded query={found}>
   {#snippet children(transfer)}
-    {const accounts = $derived(transfer.legs.flatMap((leg) => [leg.debit_account, leg.credit_account]))}
     <dl class="box facts">
-      <dt>{t('State', '状态')}</dt><dd><Badge value={transfer.reversed_by ? 'reversed' : transfer.state} /></dd>
+      <dt>{t('State', '状态')}</dt><dd><TransferState {transfer} /></dd>
       <dt>{t('Kind', '类型')}</dt><dd>{label(transfer.exact_kind || transfer.kind)}</dd>
       <dt>{t('Time', '时间')}</dt><dd>{time(transfer.create_time)}</dd>
       {#if transfer.reverses}<dt>{t('Reverses', '冲正对象')}</dt><dd><Name name={transfer.reverses} /></dd>{/if}
@@ -38,6 +38,6 @@
       <Annotations memo={transfer.memo} metadata={transfer.metadata} />
     </dl>
     <Panel title={t('Postings', '分录')}><TAccounts legs={transfer.legs} /></Panel>
-    <PaymentEvents subject={transfer.name} {accounts} since={transfer.create_time} />
+    <PaymentEvents subject={transfer.name} expected={transferEvents(transfer)} />
   {/snippet}
 </Loaded>

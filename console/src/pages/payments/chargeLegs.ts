@@ -1,33 +1,25 @@
-// The postings of a charge. The API has no index by charge, so they are picked from the events of its two parties.
+// Where a charge's money went. The API has no index of postings by charge, so the legs follow from its totals and refunds.
 
-import { get, withQuery } from '../../api/http';
-import type { Charge, Event, Leg, Page, Refund } from '../../api/resources';
+import type { Charge, Leg, Refund } from '../../api/resources';
+import { t } from '../../state/preferences.svelte';
+import { sum } from '../../text/money';
 
-/** How many events of each party are read from the charge's creation on, and again around each refund. */
-const EVENTS_MAX = 200;
-const REFUNDS_MAX = 5;
-
-/** Shards stamp their own times, so a posting can seem a little older than its cause. */
-const SKEW_MS = 1000;
-
-function legOf({ type, source, data: { amount, counter_account = '' } }: Event): Leg[] {
-  if (amount && type === 'paycore.account.debited.v1') return [{ debit_account: source, credit_account: counter_account, amount }];
-  if (amount && type === 'paycore.account.credited.v1') return [{ debit_account: counter_account, credit_account: source, amount }];
-  return [];
-}
-
-export async function chargeLegs(charge: Charge): Promise<{ legs: Leg[]; isPartial: boolean }> {
-  if (!charge.payer_account) return { legs: [], isPartial: false };
-  const refunds = await get<Page<Refund>>(withQuery('refunds', { charge: charge.name, limit: REFUNDS_MAX }));
-  const times = [charge.pay_time ?? charge.create_time, ...refunds.data.map((refund) => refund.create_time)];
-  const reads = times.flatMap((time) => {
-    const since = time && new Date(Date.parse(time) - SKEW_MS).toISOString();
-    const read = (account?: string) => get<Page<Event>>(withQuery('events', { account, since, oldest_first: true, limit: EVENTS_MAX }));
-    return [read(charge.payer_account), read(charge.merchant_account)];
-  });
-  const pages = await Promise.all(reads);
-  const events = new Map(pages.flatMap((page) => page.data).map((event) => [event.id, event]));
-  const own = [...events.values()].filter((event) => event.data.counter_account === charge.name);
-  own.sort((one, other) => Date.parse(one.time) - Date.parse(other.time));
-  return { legs: own.flatMap(legOf), isPartial: pages.some((page) => page.has_more) };
+export function chargeLegs({ name, payer_account, merchant_account, state, amount, refunded, shared, fee }: Charge, refunds: Refund[]): Leg[] {
+  if (!payer_account) return [];
+  const { currency } = amount;
+  /** A negative amount is paid into the charge. */
+  function payout(party: string, minor: bigint): Leg[] {
+    if (minor < 0n) return [{ debit_account: party, credit_account: name, amount: { amount: -minor, currency } }];
+    return minor ? [{ debit_account: name, credit_account: party, amount: { amount: minor, currency } }] : [];
+  }
+  // The list lacks the refunds of feature level 1, and can be newer than the charge.
+  const listed = refunds.map((refund) => refund.amount);
+  const returns = sum(listed, currency).amount === refunded.amount ? listed : [refunded];
+  return [
+    ...payout(payer_account, -amount.amount),
+    ...returns.flatMap((refund) => payout(payer_account, refund.amount)),
+    ...payout(t('Partners', '分账接收方'), shared.amount),
+    ...payout(merchant_account, state === 'settled' ? amount.amount - refunded.amount - shared.amount - fee.amount : 0n),
+    ...payout(t('Fees', '手续费'), fee.amount),
+  ];
 }

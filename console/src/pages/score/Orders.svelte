@@ -1,9 +1,10 @@
 <!-- The tenant's service orders. A new order has no customer yet, so the list is not filtered by the one on the page. -->
 <script lang="ts">
   import { cancelOrder, completeOrder, confirmOrder, createOrder } from '../../actions/score';
-  import type { Page, Service, ServiceOrder } from '../../api/resources';
+  import { scan } from '../../api/http';
+  import type { Service, ServiceOrder } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
-  import { query } from '../../state/query.svelte';
+  import { Query } from '../../state/query.svelte';
   import { money } from '../../text/money';
   import Act from '../../ui/Act.svelte';
   import Badge from '../../ui/Badge.svelte';
@@ -11,10 +12,12 @@
   import Paged from '../../ui/Paged.svelte';
   import Panel from '../../ui/Panel.svelte';
 
+  const SERVICE_PAGES_MAX = 5;
+
   let { customer }: { customer: string } = $props();
   const title = $derived(t('Service orders', '服务订单'));
-  const services = query<Page<Service>>(() => 'services');
-  const offered = $derived(services.data?.data.filter(({ stage }) => ['sandbox', 'gray', 'live'].includes(stage)) ?? []);
+  const services = new Query(() => 'services', (path) => scan<Service>(path, SERVICE_PAGES_MAX));
+  const offered = $derived(services.data?.rows.filter(({ stage }) => ['sandbox', 'gray', 'live'].includes(stage)) ?? []);
 </script>
 
 <Panel {title}>
@@ -27,7 +30,7 @@
     headings={[t('Order', '订单号'), t('Service', '服务'), t('Customer', '用户'), t('State', '状态'), t('Deposit or estimate', '押金或预估金额'), t('#Total', '#总额'), '']}
   >
     {#snippet row(order: ServiceOrder)}
-      {const service = $derived(services.data?.data.find(({ name }) => name === order.service))}
+      {const service = $derived(services.data?.rows.find(({ name }) => name === order.service))}
       <th scope="row">{order.out_order_no}</th>
       <td>{#if service?.title}{service.title}{:else}<Name name={order.merchant_account} />{/if}</td>
       <td><Name name={order.customer_account} /></td>

@@ -18,17 +18,19 @@
 
 <Panel title={account ? t(`Webhook endpoint of ${account}`, `${account} 的回调地址`) : t('Webhook endpoint of the tenant', '租户的回调地址')}>
   {#snippet tools()}
-    <Act action={setEndpoint(account, found.data?.url)} text={t('Set URL', '设置地址')} />
+    <Act action={setEndpoint(account, found.data)} text={t('Set URL', '设置地址')} disabled={!found.data && found.problem?.isOpen !== false} />
     {#if found.data && clock.data}
       <Act action={account ? replayAccount(account) : replayTenant(date(clock.data.time))} text={t('Replay', '重放')} />
-      <Act action={showSecret(account)} text={t('Secret', '签名密钥')} />
+      <Act action={showSecret(account)} text={t('Secret', '密钥')} />
       <Act action={rotateSecret(account)} text={t('Rotate', '轮换')} />
       <Act action={stopEndpoint(account)} text={t('Stop', '停止')} disabled={found.data.state !== 'on'} />
     {/if}
   {/snippet}
   <Loaded query={found} absent={['ORDER_NOT_FOUND', t('No endpoint is set.', '尚未设置回调地址。')]}>
-    {#snippet children({ url, state, deliveries, retries })}
+    {#snippet children({ url, state, deliveries, retries, resume_time, is_incomplete })}
       <p class="row"><Badge value={state} /><code>{url}</code></p>
+      {#if is_incomplete}<p role="alert">{t('The last change has not reached every shard. Repeat it.', '上一次更改尚未到达所有分片，请重复该操作。')}</p>{/if}
+      {#if resume_time}<p>{t(`The receiver asked for a pause until ${time(resume_time)}.`, `接收方要求暂停投递至 ${time(resume_time)}。`)}</p>{/if}
       <Sliced
         title={t('Deliveries', '投递记录')}
         rows={deliveries.toReversed()}

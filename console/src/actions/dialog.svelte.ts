@@ -1,0 +1,108 @@
+// One idempotency key stands for one intent. While its outcome is open, the values are locked and the same key is sent again,
+// also after the dialog was closed. After a final error, the next attempt gets a new key.
+
+import { Problem } from '../api/http';
+import { session } from '../state/session.svelte';
+import { type Action, InputError, NextStep, type Outcome, Report, newKey } from './action.svelte';
+
+/** The gateway gives these without asking the ledger, so they say nothing about an earlier attempt. */
+const INCONCLUSIVE = ['ALIAS_NOT_FOUND', 'LEVEL_TOO_LOW', 'NOT_CONFIGURED', 'PERMISSION_DENIED', 'RISK_CHALLENGED'];
+
+const defaultsOf = ({ fields }: Action) =>
+  Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, field.value ?? field.choices?.[0]?.[0] ?? '']));
+
+export class Intent {
+  action: Action;
+  typed = $state<Record<string, string>>({});
+  values = $derived(Object.fromEntries(Object.entries(this.typed).map(([name, value]) => [name, String(value ?? '').trim()])));
+  key = $state(newKey());
+  isSending = $state(false);
+  /** Whether the request was sent and has no final outcome. */
+  isOpen = $state(false);
+  /** Whether an earlier step has taken effect. */
+  isPartlyDone = $state(false);
+  problem = $state<Problem>();
+  outcome = $state<Outcome>();
+  #mayBeApplied = false;
+
+  constructor(action: Action) {
+    this.action = $state.raw(action);
+    this.typed = defaultsOf(action);
+  }
+
+  async send() {
+    this.isSending = true;
+    this.problem = undefined;
+    try {
+      let result = await this.#runStep();
+      while (result instanceof NextStep) {
+        [this.action, this.typed, this.isPartlyDone] = [result.action, defaultsOf(result.action), true];
+        result = await this.#runStep();
+      }
+      this.outcome = result instanceof Report ? result.outcome : {};
+    } catch (error) {
+      if (error instanceof InputError) this.problem = new Problem({ code: '', detail: error.message });
+      else if (error instanceof Problem) this.problem = error;
+      else throw error;
+    } finally {
+      this.isSending = false;
+      session.revision++;
+    }
+  }
+
+  async #runStep(): Promise<unknown> {
+    if (!this.isOpen) await this.action.check?.(this.values);
+    this.isOpen = true;
+    try {
+      const result = await this.action.run(this.values, this.key, this.#mayBeApplied);
+      this.#renewKey();
+      return result;
+    } catch (error) {
+      if (error instanceof Problem && error.isUnknown) this.#mayBeApplied = true;
+      if (error instanceof InputError || (error instanceof Problem && this.#isFinal(error))) this.#renewKey();
+      throw error;
+    }
+  }
+
+  #isFinal({ code, isOpen }: Problem) {
+    // A challenge is answered under the same key, with a proof.
+    return !isOpen && code !== 'RISK_CHALLENGED' && !(this.#mayBeApplied && INCONCLUSIVE.includes(code));
+  }
+
+  #renewKey() {
+    this.key = newKey();
+    this.isOpen = this.#mayBeApplied = false;
+  }
+}
+
+class Dialog {
+  intent = $state<Intent>();
+  /** The intents whose dialog was closed before they had an outcome. */
+  unfinished = $state.raw<Intent[]>([]);
+  /** What the last action did. */
+  message = $state('');
+
+  open(action: Action) {
+    this.resume(new Intent(action));
+  }
+
+  resume(intent: Intent) {
+    this.forget(intent);
+    [this.intent, this.message] = [intent, ''];
+  }
+
+  close(intent: Intent) {
+    if (this.intent === intent) this.intent = undefined;
+    if (intent.isOpen || intent.isSending) this.unfinished = [...this.unfinished, intent];
+  }
+
+  forget(intent: Intent) {
+    this.unfinished = this.unfinished.filter((other) => other !== intent);
+  }
+
+  reset() {
+    [this.intent, this.unfinished, this.message] = [undefined, [], ''];
+  }
+}
+
+export const dialog = new Dialog();
