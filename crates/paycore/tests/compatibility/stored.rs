@@ -133,6 +133,24 @@ fn the_data_directory_refuses_another_shard_count_and_the_memory_store() {
     assert_checkpoints_loaded(&fixture.start(Source::DataDirectory), &fixture);
 }
 
+#[test]
+fn a_password_in_a_request_works_on_both_sides_of_the_raise_to_level_3() {
+    let mut fixture = Fixture::unpack(Release::V0_2);
+    fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
+    let deployment = fixture.start(Source::DataDirectory);
+    let (api, recording) = (&deployment.api, &fixture.manifest.recording);
+    recording.await_directory(api);
+    let wallet = &recording.rounds[0].names["protected wallet"];
+    let prefer = |source: &str| {
+        let body = serde_json::json!({ "sources": [source], "password": "161803" });
+        api.post(&format!("{wallet}/funding-order"), body);
+        api.expect(&format!("{wallet}/security"), "/funding_order/0", source);
+    };
+    prefer("credit");
+    deployment.raise_to_newest_level();
+    prefer("wallet");
+}
+
 fn continue_on_the_same_day(release: Release, source: Source) {
     let mut fixture = Fixture::unpack(release);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));

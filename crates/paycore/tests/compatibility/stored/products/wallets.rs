@@ -35,11 +35,6 @@ pub(super) fn fill(round: &mut RoundWriter<'_>) {
         "payment_max": cny(300), "day_max": cny(1_000),
     });
     round.api().post(&format!("{wallet}/standing-authorizations"), standing);
-    // A password in a request is a check at level 2, and a consent from level 3.
-    round.api().post(
-        &format!("{wallet}/funding-order"),
-        json!({ "sources": ["wallet"], "password": PASSWORD }),
-    );
     round.watch(&format!("{wallet}/protection"));
     round.watch(&format!("{wallet}/customer"));
 }
