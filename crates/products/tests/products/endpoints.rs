@@ -78,7 +78,8 @@ impl Run {
 
     fn decide(&mut self, command: Command) -> Decided {
         self.asked += 1;
-        self.world.decide(vec![request(self.asked, command)])
+        // A key's version replaces bits 12 to 15 of this number.
+        self.world.decide(vec![request(self.asked << 16, command)])
     }
 
     fn ask(&mut self, command: Command) -> Outcome {

@@ -137,32 +137,31 @@ fn refused_events_delay_no_others_across_a_leaders_death() {
 }
 
 #[test]
-fn a_hanging_retry_delays_no_new_event_and_a_new_leader_resumes_at_once() {
-    let mut cluster = cluster(|_| "private = true\ntimeout_ms = 60000".to_owned());
-    let receiver = MockServer::start(None, |request, before| match request.target.as_str() {
-        "/retried" if before == 0 => head("500 No"),
-        _ => Reply::Stall,
-    });
-    let arrives = |path: &str, count: usize| {
-        until(&format!("request {count} to {path}"), || {
-            let requests = receiver.requests().into_iter();
-            (requests.filter(|request| request.target == path).count() >= count).then_some(())
-        });
-    };
-    let shop = Shop::sending_to(&cluster, &format!("http://{}/retried", receiver.address));
+fn a_hanging_retry_delays_no_new_event() {
+    let cluster = cluster(|_| "private = true\ntimeout_ms = 60000".to_owned());
+    let receiver = MockServer::start(
+        None,
+        |_, before| if before == 0 { head("500 No") } else { Reply::Stall },
+    );
+    let shop = Shop::sending_to(&cluster, &format!("http://{}/", receiver.address));
     shop.after(1);
     cluster.json("clock advance 20s");
-    arrives("/retried", 2);
+    until("the retry arrives", || receiver.requests().into_iter().nth(1));
     shop.cause_event();
-    arrives("/retried", 3);
+    until("the new event arrives", || receiver.requests().into_iter().nth(2));
     assert_eq!(shop.after(1)["deliveries"].as_array().unwrap().len(), 1, "the retry still hangs");
+}
 
-    // This endpoint has no retry, so its timer is five minutes away.
-    Shop::sending_to(&cluster, &format!("http://{}/unsent", receiver.address));
-    arrives("/unsent", 1);
+/// The endpoint has no retry, so its timer is five minutes away.
+#[test]
+fn a_new_leader_sends_what_the_old_one_left() {
+    let mut cluster = private_cluster();
+    let receiver = MockServer::start(None, |_, _| Reply::Stall);
+    Shop::sending_to(&cluster, &format!("http://{}/", receiver.address));
+    until("the event arrives", || receiver.requests().pop());
     cluster.kill_node(1);
     cluster.start_node(1);
-    arrives("/unsent", 2);
+    until("it arrives again", || receiver.requests().into_iter().nth(1));
 }
 
 #[test]
