@@ -195,9 +195,14 @@ fn the_log_names_the_key_or_certificate_and_the_reason() {
     for reason in ["first", "retry"] {
         cluster.json(&format!("{freeze} --reason {reason} --api-key {shop}"));
     }
-    let of_tenant = ["opening_balance key:root 迁移", "api_key key:root ", "freeze key:shop first"];
+    let of_tenant = [
+        "opening_balance key:root 迁移",
+        "operator_write key:root 迁移",
+        "api_key key:root ",
+        "freeze key:shop first",
+    ];
     assert_eq!(log("--tenant 7"), of_tenant);
-    assert_eq!(log("--subject acc_lin --actor key:shop"), of_tenant[2..]);
+    assert_eq!(log("--subject acc_lin --actor key:shop"), of_tenant[3..]);
     assert!(cluster.run(&format!("audit log --api-key {shop}")).2.contains("PERMISSION_DENIED"));
 
     let heir = cluster.leader() % 3 + 1;
