@@ -4,7 +4,7 @@ import { scan, withQuery } from '../../api/http';
 import type { Charge, Event, Refund, Transfer } from '../../api/resources';
 import { date, plusDays, startOf } from '../../text/time';
 
-/** How many pages are read in search of one event. */
+/** How many pages are read in search of one event, in each direction. */
 const PAGES_MAX = 10;
 
 /** Shards stamp their own times, so an event can seem a little older than its cause. */
@@ -54,14 +54,19 @@ export class EventSearch {
     return events.some((event) => event.subject === this.subject && isIt(event));
   }
 
+  async #search(one: Expected, range: Record<string, string | boolean>) {
+    const path = withQuery('events', { account: one.account, without_postings: one.type.startsWith('charge.'), ...range });
+    const { rows, isCut } = await scan<Event>(path, PAGES_MAX, (events) => this.#has(one, events));
+    for (const event of rows) if (event.subject === this.subject) this.#found.set(event.id, event);
+    if (isCut) this.#abandoned.add(JSON.stringify(one));
+  }
+
   async run(expected: Expected[]): Promise<{ events: Event[]; isPartial: boolean }> {
     for (const one of expected) {
       if (this.#has(one) || this.#abandoned.has(JSON.stringify(one))) continue;
-      const since = new Date(Date.parse(one.since) - SKEW_MS).toISOString();
-      const path = withQuery('events', { account: one.account, since, oldest_first: true, without_postings: one.type.startsWith('charge.') });
-      const { rows, isCut } = await scan<Event>(path, PAGES_MAX, (events) => this.#has(one, events));
-      for (const event of rows) if (event.subject === this.subject) this.#found.set(event.id, event);
-      if (isCut) this.#abandoned.add(JSON.stringify(one));
+      const before = { since: new Date(Date.parse(one.since) - SKEW_MS).toISOString(), until: one.since };
+      await this.#search(one, { since: one.since, oldest_first: true });
+      if (!this.#has(one)) await this.#search(one, before);
     }
     return {
       events: [...this.#found.values()].sort((one, other) => Date.parse(one.time) - Date.parse(other.time)),
