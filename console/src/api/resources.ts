@@ -39,13 +39,15 @@ export interface Account extends Annotated {
 }
 export interface Posting {
   transfer: string; side: 'debit' | 'credit'; amount: Money; balance: Money; counter_account: string; post_time: string;
-  kind: string; exact_kind?: string; memo?: string;
+  kind: string; exact_kind?: string; counter_resource?: string; memo?: string;
 }
 export interface Summary { opening: Money; closing: Money; lines: { side: string; amount: Money }[] }
 export interface Card { name: string; bank: string; brand: string; last_four: string; label: string }
 export interface Security {
   password: { is_set: boolean; attempts_left: number; unlock_time?: string }; protection: { is_protected: boolean };
   cards: Card[]; risk_decisions: { verdict: string; decide_time: string }[];
+  service_authorizations?: { service: string; day_max?: Money; expire_time?: string }[]; has_more_service_authorizations?: boolean;
+  credit_autopays?: { line: string; autopay: string }[];
 }
 
 export interface Leg { debit_account: string; credit_account: string; amount: Money; state?: string }
@@ -93,6 +95,7 @@ export interface Delivery { event: string; time: string; tries: number; status: 
 export interface Endpoint {
   url: string; state: string; deliveries: Delivery[]; retries: { event: string; next_time: string }[];
   types?: string[]; without_postings?: boolean; header_name?: string; resume_time?: string; is_incomplete?: boolean;
+  retry_count?: number; given_up_count?: number;
 }
 export interface ApiKey { name: string; tenant: number; scope: string; expire_time?: string }
 export interface AuditRecord { id: string; create_time: string; action: string; subject: string; detail: string; actor: string; reason: string }

@@ -16,6 +16,12 @@ test('Results: a repayment says what it paid, and a plan is settled instead', as
     await user.isRefused('Settle early', { most: '1000' }, 'costs ¥1,200.00');
     await user.act('Settle early', {}, { message: 'Repaid ¥1,200.00.' });
     assert.equal((await api(line)).owed.amount, 0);
+
+    await api(`${line}:set-autopay`, { autopay: 'full' });
+    await shell('paycore service-order authorize acc_planner acc_hospital/visit --daily 300');
+    await user.goTo('accounts/acc_planner');
+    await user.row('pay-later', '−¥1,200.00').waitFor();
+    for (const text of ['pay-later · Full', '¥300.00 a day']) await user.sees(text, user.panel('Security'));
   });
 });
 

@@ -18,6 +18,7 @@ for (const account of ['acc_hooked', '']) {
       await user.act('Set URL', { url: `http://127.0.0.1:${receiver.address().port}/` });
       const { transfer } = await api('transfers', { debit_account: 'acc_lin', credit_account: account || 'acc_wang', amount: fen(100) });
       await user.row('Failed', 'HTTP 503').first().waitFor();
+      await user.sees('Awaiting a retry');
       status = 204;
       await user.act('Replay');
       await user.row('Delivered', 'HTTP 204').first().waitFor();

@@ -58,7 +58,7 @@
           <td class="muted">{time(posting.post_time)}</td>
           <td><Name name={posting.transfer} /></td>
           <td>{label(posting.exact_kind || posting.kind)}</td>
-          <td><Name name={posting.kind === 'opening' ? '' : posting.counter_account} /></td>
+          <td><Name name={posting.kind === 'opening' ? '' : posting.counter_resource || posting.counter_account} /></td>
           <td class="prose">{posting.memo}</td>
           <td class={['number', { gain: posting.side === 'credit' }]}>{posting.side === 'credit' ? '+' : '−'}{money(posting.amount)}</td>
           <td class="number">{money(posting.balance)}</td>

@@ -1,13 +1,16 @@
 <script lang="ts">
   import { freeze, unfreeze } from '../../actions/accounts';
+  import { idOf } from '../../api/http';
   import type { Account, Security } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
   import { query } from '../../state/query.svelte';
   import { label } from '../../text/labels';
+  import { money } from '../../text/money';
   import { time } from '../../text/time';
   import Act from '../../ui/Act.svelte';
   import Badge from '../../ui/Badge.svelte';
   import Loaded from '../../ui/Loaded.svelte';
+  import Name from '../../ui/Name.svelte';
   import Panel from '../../ui/Panel.svelte';
 
   let { account }: { account: Account } = $props();
@@ -22,7 +25,7 @@
 <Panel title={t('Security', '安全状态')}>
   {#snippet tools()}<Act action={freeze(account)} text={t('Freeze', '冻结')} />{/snippet}
   <Loaded query={security}>
-    {#snippet children({ password, protection, cards, risk_decisions: [decision] })}
+    {#snippet children({ password, protection, cards, risk_decisions: [decision], service_authorizations = [], has_more_service_authorizations, credit_autopays = [] })}
       <dl class="facts">
         <dt>{t('State', '状态')}</dt>
         <dd class="stack tight">
@@ -41,6 +44,21 @@
         <dd>{passwordText(password)}</dd>
         <dt>{t('Cards', '银行卡')}</dt>
         <dd>{cards.map((card) => `${card.label || card.brand} •••• ${card.last_four}`).join(', ') || t('None', '无')}</dd>
+        <dt>{t('Services that collect', '可扣款的服务')}</dt>
+        <dd>
+          {#each service_authorizations as { service, day_max, expire_time } (service)}
+            <p>
+              <Name name={service} />
+              {#if day_max}· {t(`${money(day_max)} a day`, `每日 ${money(day_max)}`)}{/if}
+              {#if expire_time}· {t('until', '有效期至')} {time(expire_time)}{/if}
+            </p>
+          {:else}
+            {has_more_service_authorizations ? '' : t('None', '无')}
+          {/each}
+          {#if has_more_service_authorizations}<p class="note">{t('There may be more.', '可能还有更多。')}</p>{/if}
+        </dd>
+        <dt>{t('Credit autopay', '信用自动还款')}</dt>
+        <dd>{credit_autopays.map(({ line, autopay }) => `${idOf(line)} · ${label(autopay)}`).join(', ') || t('None', '无')}</dd>
         <dt>{t('Last risk decision', '最近风控结果')}</dt>
         <dd>{decision ? `${label(decision.verdict)} · ${time(decision.decide_time)}` : t('None', '无')}</dd>
       </dl>

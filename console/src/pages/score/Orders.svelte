@@ -40,7 +40,7 @@
       <td class="number">
         {#if order.state === 'created'}<Act action={confirmOrder(order, customer)} text={t('Confirm', '确认')} />{/if}
         {#if order.state === 'confirmed'}<Act action={completeOrder(order)} text={t('Complete', '完结')} />{/if}
-        {#if order.state === 'created' || order.state === 'confirmed' || order.state === 'completed'}<Act action={cancelOrder(order)} text={t('Cancel', '取消')} />{/if}
+        {#if ['created', 'confirmed', 'completed'].includes(order.state) || order.state === 'completed'}<Act action={cancelOrder(order)} text={t('Cancel', '取消')} />{/if}
       </td>
     {/snippet}
   </Paged>

@@ -3,6 +3,7 @@
   import type { Clock, Endpoint } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
   import { query } from '../../state/query.svelte';
+  import { count } from '../../text/labels';
   import { date, time } from '../../text/time';
   import Act from '../../ui/Act.svelte';
   import Badge from '../../ui/Badge.svelte';
@@ -27,8 +28,12 @@
     {/if}
   {/snippet}
   <Loaded query={found} absent={['ORDER_NOT_FOUND', t('No endpoint is set.', '尚未设置回调地址。')]}>
-    {#snippet children({ url, state, deliveries, retries, resume_time, is_incomplete })}
-      <p class="row"><Badge value={state} /><code>{url}</code></p>
+    {#snippet children({ url, state, deliveries, retries, resume_time, is_incomplete, retry_count, given_up_count })}
+      <p class="row">
+        <Badge value={state} /><code>{url}</code>
+        {#if retry_count}<Badge tone="warn" text="{t('Awaiting a retry', '等待重试')}: {count(retry_count)}" />{/if}
+        {#if given_up_count}<Badge tone="bad" text="{t('Given up', '已放弃')}: {count(given_up_count)}" />{/if}
+      </p>
       {#if is_incomplete}<p role="alert">{t('The last change has not reached every shard. Repeat it.', '上一次更改尚未到达所有分片，请重复该操作。')}</p>{/if}
       {#if resume_time}<p>{t(`The receiver asked for a pause until ${time(resume_time)}.`, `接收方要求暂停投递至 ${time(resume_time)}。`)}</p>{/if}
       <Sliced
