@@ -94,10 +94,7 @@ impl Import {
         // Keys that are in use show that this `identity` is not new.
         let is_accepted = is_begun || is_unchanged || self.job.has_new_identity;
         if !is_accepted {
-            self.check_keying(history, &run).await?;
-            if self.map.has_identity() && run.is_begun(history, self.periods, false).await? {
-                return Err(self.rekeyed(NO_IDENTITY, "one"));
-            }
+            self.check_new_keying(history, &mut run).await?;
         }
         if !is_unchanged {
             self.check_names(history, &mut run, is_begun).await?;
@@ -113,6 +110,19 @@ impl Import {
         self.record_keying(history, &run, is_accepted).await?;
         self.record(history, &mut run, &fingerprint, is_unchanged).await?;
         Ok(run)
+    }
+
+    /// Refuses a map that would give new keys to rows that were paid.
+    async fn check_new_keying(
+        &self,
+        history: &impl History,
+        run: &mut Admitted,
+    ) -> Result<(), Failure> {
+        self.check_keying(history, run).await?;
+        if self.map.has_identity() && run.is_begun(history, self.periods, false).await? {
+            return Err(self.rekeyed(NO_IDENTITY, "one"));
+        }
+        Ok(())
     }
 
     /// Returns all accounts that are there, and the existing ones by placeholder.

@@ -308,7 +308,7 @@ fn ask(
         }
         Action::Limit(day_max) => body.day_max = day_max,
         Action::Autopay(card, schedule) => {
-            reschedule(&mut body, card, schedule, order.id, present)?
+            reschedule(&mut body, card, schedule, order.id, present)?;
         }
         Action::Move(wanted) => return moved(body, (wanted, None), (order, present)),
         Action::Repay(wanted, portion) => {
