@@ -3,10 +3,13 @@
 //! An [`OperatorWrite`] travels in the [`crate::Caller`], so a method needs no code for it. The request
 //! that is sent with the caller gets the record. Steps that only prepare it are sent with a bare deadline.
 
-use ledger::directory::{LEVEL_3, Name};
+use ledger::codec::get_hot;
+use ledger::directory::{LEVEL_3, Name, Record};
 use ledger::{
-    AccountId, Attribution, AuditAction, AuditEntry, AuditRecord, Command, Slot, TenantId,
+    AccountId, AccountKind, Attribution, AuditAction, AuditEntry, AuditRecord, Command, OrderKind,
+    Slot, SubKind, TenantId,
 };
+use products::{closure, customer, merchant};
 use runtime::Instant;
 use tonic::Status;
 use wire::Failure;
@@ -104,7 +107,9 @@ impl OperatorWrite {
             [only] => format!("{method}{}", payment(only)),
             many => format!("{method} from {} payers", many.len()),
         };
-        let record = self.record(subject(intent.request.command.bare()), detail);
+        let command = intent.request.command.bare();
+        let detail = format!("{detail}{}", particulars(command).unwrap_or_default());
+        let record = self.record(subject(command), detail);
         intent.request.attach(|it| it.operator_write = Some(Box::new(record)));
     }
 
@@ -150,6 +155,31 @@ fn payment(part: &Part) -> String {
         [payee] => format!("{amount} to {}", public_id(*payee)),
         many => format!("{amount} to {} payees", many.len()),
     }
+}
+
+/// What [`payment`] does not know: a card, a refund's amount, or an alias's account.
+fn particulars(command: &Command) -> Option<String> {
+    if let Command::Direct { record: Record::Alias(account), .. } = command {
+        return Some(format!(" to {account}"));
+    }
+    let Command::Act { order, action } = command else { return None };
+    let card = match order.product()? {
+        OrderKind::Sub(SubKind::Closure) => get_hot::<closure::Action>(action).ok()?.payout()?.card,
+        OrderKind::Main(AccountKind::Customer) => match get_hot(action).ok()? {
+            customer::Action::Move(wanted) | customer::Action::Repay(wanted, _) => wanted.card,
+            _ => return None,
+        },
+        OrderKind::Main(AccountKind::Charge) => {
+            let amount = match get_hot(action).ok()? {
+                merchant::Action::Refund(amount) => amount,
+                merchant::Action::RefundWith(request) => request.amount,
+                _ => return None,
+            };
+            return Some(format!(" of {} minor units", amount.minor()));
+        }
+        _ => return None,
+    };
+    Some(format!(" with {card}"))
 }
 
 fn public_id(payee: AccountId) -> String {

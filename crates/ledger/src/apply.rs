@@ -270,7 +270,10 @@ impl Ledger {
                         return Said::Later { replayed: false };
                     }
                     Ok(None) => Ok(Posted { transfer: self.transfer_at(position), at: self.now }),
-                    Err(rejection) => Err(rejection),
+                    Err(rejection) => {
+                        self.audit_rejection(position, request, rejection, fetched);
+                        Err(rejection)
+                    }
                 };
                 if outcome.is_ok() || !Plant::ForgetRejections.is_on() {
                     let kept = KeptOutcome { fingerprint, outcome, at: self.now };

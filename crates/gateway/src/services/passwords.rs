@@ -183,7 +183,9 @@ impl Api {
         let now = self.now(deadline).await?;
         let consent =
             Action::Wallet(WalletAction::Consent(proof, RequestDigest::new(*order, action)));
-        let mut result = self.ask_once(owner.asks(&consent, now), deadline.into()).await;
+        let operator = grant.operator_write("CheckPasswordRequest");
+        let caller = Caller { operator, ..Caller::from(deadline) };
+        let mut result = self.ask_once(owner.asks(&consent, now), caller).await;
         // The customer's shard decides which rule holds, whatever level this gateway has heard of.
         if result.as_ref().is_err_and(is_level_too_low) {
             result = self.ask_once(owner.asks(&Action::Prove(proof), now), deadline.into()).await;

@@ -179,11 +179,33 @@ impl Ledger {
             return;
         }
         let attached = request.command.operator_write();
-        if let Some((tenant, what)) = self.classify(request, by.is_some(), fetched) {
+        if let Some((tenant, mut what)) = self.classify(request, by.is_some(), fetched) {
+            // Such a record is of a payment, whose amount and payee the gateway has described.
+            if let Some(attached) = attached.filter(|_| what.action == AuditAction::Suspense) {
+                let id = self.transfer_at(position);
+                what.detail = format!("{}; {} ({id})", what.detail, attached.what.detail);
+            }
             let by = by.or(attached.map(|it| &it.by)).cloned().unwrap_or_default();
             self.record(&AuditRecord { tenant, what, by });
         } else if let Some(attached) = attached {
-            self.record_operator_write(position, request.command.bare(), attached, fetched);
+            self.record_operator_write(position, request.command.bare(), attached.clone(), fetched);
+        }
+    }
+
+    /// Records a wrong password from the operator. Unlike other rejections it changes something: five of them lock the wallet.
+    #[cold]
+    pub(crate) fn audit_rejection(
+        &mut self,
+        position: u16,
+        request: &Request,
+        why: Rejection,
+        fetched: &Fetched,
+    ) {
+        if matches!(why, Rejection::PasswordWrong { .. } | Rejection::PasswordLocked { .. })
+            && let Some(mut record) = request.command.operator_write().cloned()
+        {
+            record.what.detail = format!("{}, rejected with {}", record.what.detail, why.code());
+            self.record_operator_write(position, request.command.bare(), record, fetched);
         }
     }
 
@@ -193,10 +215,9 @@ impl Ledger {
         &mut self,
         position: u16,
         command: &Command,
-        attached: &AuditRecord,
+        mut record: AuditRecord,
         fetched: &Fetched,
     ) {
-        let mut record = attached.clone();
         if let Command::Make { order, .. } | Command::Act { order, .. } = command
             && let Some(order) = self.any_order(order, fetched)
             && let Some(owner) = self.products.owner(order)
