@@ -84,7 +84,9 @@ impl SplitOutcome {
         let message = if paid.is_empty() {
             format!("every leg was returned, so nothing is paid: {cause}")
         } else {
-            format!("returned legs, counted from 0: {returned} ({cause}); all other legs stay paid")
+            format!(
+                "returned legs, counted from 0: {returned} (first refusal: {cause}); all other legs stay paid"
+            )
         };
         let details = [
             (RETURNED_LEGS, Some(returned)),

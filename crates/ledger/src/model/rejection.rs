@@ -330,13 +330,13 @@ generate::rejections! {
         #[action("Send the owner that the account was opened with. If the owner already has the maximum of 16 accounts in this currency, use one of those.")]
         OwnerConflict,
         #[code("PASSWORD_NEEDED", 62, PRECONDITION)]
-        #[error("this request needs the customer's payment password")]
+        #[error("this request needs the payment password, in its own `password` field if it has one")]
         #[action("Send it again with a new idempotency key, and with the password in its password field (--password). If it has no such field, check the password first: a check is good for one request within five minutes. Close a protected wallet with SweepWallet (paycore closure sweep).")]
         PasswordNeeded,
     }
     added {
         #[code("AUTHORIZATION_NEEDED", 145, PRECONDITION)]
-        #[error("the wallet is protected, and has no authorization for this payee and amount")]
+        #[error("the wallet is protected, and has no authorization for this payee, amount and any credit terms")]
         #[action("Authorize this payee and amount (CreateAuthorization, or paycore wallet authorize), then send the payment with a new idempotency key. For a payment with credit, also name the line and the instalments.")]
         AuthorizationNeeded,
         #[code("AUTHORIZATION_NOT_FOUND", 146, NOT_FOUND)]
