@@ -390,7 +390,13 @@ impl<'a> Survey<'a> {
         if let Some(sum) = above.sum.filter(|_| is_total && !is_sum) {
             let cause =
                 format!("the totals row says {value}, but the rows above it add up to {sum}");
-            return Err(source.error_at(record.row, cause, "correct the amounts or the total"));
+            let remedy = match self.hidden_rows {
+                0 => "correct the amounts or the total",
+                _ => {
+                    "hidden rows were skipped; leave them out of the total, as SUBTOTAL(109, …) does"
+                }
+            };
+            return Err(source.error_at(record.row, cause, remedy));
         }
         Ok(is_total)
     }

@@ -27,7 +27,7 @@ use app::Invocation;
 use app::exit::{self, Failure};
 use app::options::Connection;
 use app::output::Screen;
-use spreadsheet::{Options, plain, shown};
+use spreadsheet::{HiddenRows, Options, plain, shown};
 
 /// Pay many wallets from one account, as a named batch
 ///
@@ -172,6 +172,7 @@ impl Batch<'_> {
         if let Some(trail) = trail.as_ref().filter(|_| plan.to_pay() > 0) {
             self.check_former_payers(&history, trail, &rows).await?;
         }
+        self.check_hidden_matches(&plan)?;
         self.check_total(&plan, &journal)?;
         self.check_payer(&client, plan.to_pay()).await?;
         self.check_ids(&history, &plan, &outcomes).await?;
@@ -263,6 +264,22 @@ impl Batch<'_> {
             &self.file.columns[1],
             failure,
         )
+    }
+
+    /// A row that looks like a paid one under a new id may be a second payment, whose twin is only hidden.
+    fn check_hidden_matches(&self, plan: &Plan<'_>) -> Result<(), Failure> {
+        if self.args.format.hidden_rows == Some(HiddenRows::Skip)
+            && let Some(Step { row, id, .. }) =
+                plan.steps.iter().find(|step| plain(step.id) != plain(&step.row.id))
+        {
+            let message = format!(
+                "`{}` has the account and amount of the earlier row `{id}`, which may be hidden; nothing was paid now",
+                row.id
+            );
+            return Err(Failure::usage(message)
+                .with_hint("keep the batch's earlier rows visible, with their ids"));
+        }
+        Ok(())
     }
 
     fn check_total(&self, plan: &Plan<'_>, journal: &Journal) -> Result<(), Failure> {

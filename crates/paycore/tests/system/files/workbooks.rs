@@ -63,6 +63,17 @@ fn a_hidden_row_needs_a_decision() {
 }
 
 #[test]
+fn a_row_is_not_taken_for_a_hidden_one_that_was_paid() {
+    let wages = Wages::start();
+    let both = sheet(&[HEADER, "#1,acc_a,#10", "#2,acc_a,#10"]);
+    let hide =
+        |id| [both.replace(&format!("<row><c><v>{id}"), &format!("<row hidden=\"1\"><c><v>{id}"))];
+    let pay = "payroll acc_firm wages --batch b --currency CNY --total 10 --hidden-rows skip";
+    wages.save(&hide(2)).0.json(pay);
+    wages.save(&hide(1)).0.fails(pay, 64, &["the earlier row `1`, which may be hidden"]);
+}
+
+#[test]
 fn the_currency_of_a_number_format_counts() {
     let wages = Wages::start();
     let styled = |style| [sheet(&[HEADER, &format!(r#"1,acc_a,<c s="{style}"><v>10</v></c>"#)])];
