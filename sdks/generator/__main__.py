@@ -11,9 +11,11 @@ from pathlib import Path
 from harness.cluster import BINARY, Cluster
 
 from . import python, typescript
-from .api import Api, read_rejections
+from .api import Api
+from .catalogue import read_catalogue
 
 SDKS = Path(__file__).resolve().parent.parent
+EVENT_TYPES = SDKS.parent / "crates/cli/src/commands/feed/event_types.rs"
 
 
 def main() -> int:
@@ -25,9 +27,11 @@ def main() -> int:
         api = Api(json.load(urllib.request.urlopen(f"{cluster.urls[0]}/openapi.json", timeout=30)))
     with tempfile.TemporaryDirectory() as directory:
         subprocess.run([BINARY, "reference", "--quiet", "--out", directory], check=True, stdout=subprocess.DEVNULL)
-        rejections = read_rejections(Path(directory, "errors.md").read_text())
+        catalogue = read_catalogue(Path(directory, "errors.md").read_text(), EVENT_TYPES.read_text())
 
-    files = python.files(api, rejections) | typescript.files(api, rejections)
+    files = python.files(api, catalogue) | typescript.files(api, catalogue)
+    # A package takes files only from its own folder, and npm skips links.
+    files |= dict.fromkeys(["python/LICENSE", "typescript/LICENSE"], (SDKS.parent / "LICENSE").read_text())
     stale = [name for name, text in files.items() if not (SDKS / name).exists() or (SDKS / name).read_text() != text]
     for name in stale:
         if check:

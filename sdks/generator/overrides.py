@@ -60,3 +60,6 @@ SAFETY = {
     # Each row's key is derived from the batch's name and the row's id.
     "submit_payroll": "batch",
 }
+
+# The path parameters of resources whose names include their parents' ids, as `accounts/acc_…/cards/card_…` does.
+NESTED_IDS = {"activitie", "authorization", "card", "credit_line", "plan", "score_incident"}

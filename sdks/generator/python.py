@@ -7,45 +7,80 @@ import sys
 import textwrap
 
 from .api import NOTICE, Api, Method
+from .catalogue import Catalogue
 
 MODELS = (
     "--input-file-type openapi --output-model-type typing.TypedDict --target-python-version 3.11"
     " --enum-field-as-literal all --no-use-closed-typed-dict --strict-nullable --use-double-quotes --formatters builtin"
+    " --use-schema-description --use-field-description --use-single-line-docstring"
 )
 
-OPERATIONS = f'''# {NOTICE}
+OPERATIONS = '''# {notice}
 # mypy: disable-error-code="no-any-return"
-from collections.abc import Generator, Iterator
+from collections.abc import {prefix}Generator, {prefix}Iterator
 from typing import Any, Unpack
 
 from . import models as m
+from ._call import Options, StreamOptions, WriteOptions
 from ._request import Request
 from ._sse import Message
-from ._transport import Options, StreamOptions, Transport, WriteOptions
+from .{transport} import {prefix}Transport
 
 
-class Operations:
+class {prefix}Operations:
     """A method for each operation of the HTTP API."""
 
-    def __init__(self, transport: Transport) -> None:
+    def __init__(self, transport: {prefix}Transport) -> None:
         self._transport = transport
 '''
 
+CATALOGUE = '''# {notice}
+from enum import StrEnum
 
-def files(api: Api, rejections: list[str]) -> dict[str, str]:
+
+class ErrorCode(StrEnum):
+    """The values of `CallError.code`. A later release may add others."""
+
+{codes}
+
+class EventType(StrEnum):
+    """The values of an event's `type`. A later release may add others."""
+
+{types}
+
+# The codes that are final for an idempotency key.
+REJECTIONS = frozenset({{
+{rejections}
+}})
+'''
+
+
+def files(api: Api, catalogue: Catalogue) -> dict[str, str]:
     """The text of each file, by its path below sdks/."""
-    codes = textwrap.fill(" ".join(f'"{code}",' for code in rejections), 116)
-    methods = "".join(_method(method) for method in api.methods)
-    # What the methods do not use must not be imported.
-    header = OPERATIONS if "[Any]" in methods else OPERATIONS.replace("Any, ", "")
     return {
         "python/src/paycore/models.py": _models(api),
-        "python/src/paycore/_operations.py": header + methods,
-        "python/src/paycore/_catalogue.py": (
-            f"# {NOTICE}\n\n# The codes that are final for an idempotency key.\n"
-            f"REJECTIONS = frozenset({{\n{textwrap.indent(codes, '    ')}\n}})\n"
-        ),
+        "python/src/paycore/_operations.py": _operations(api, is_async=False),
+        "python/src/paycore/_async_operations.py": _operations(api, is_async=True),
+        "python/src/paycore/_catalogue.py": _catalogue(catalogue),
     }
+
+
+def _catalogue(catalogue: Catalogue) -> str:
+    rejections = textwrap.fill(" ".join(f'"{code}",' for code in catalogue.rejections), 116)
+    return CATALOGUE.format(
+        notice=NOTICE,
+        codes="".join(f'    {code} = "{code}"\n    {_docstring(text)}\n' for code, text in catalogue.advice.items()),
+        types="".join(f'    {name} = "{value}"\n' for name, value in catalogue.event_types.items()),
+        rejections=textwrap.indent(rejections, "    "),
+    )
+
+
+def _operations(api: Api, is_async: bool) -> str:
+    prefix, transport = ("Async", "_async_transport") if is_async else ("", "_transport")
+    header = OPERATIONS.format(notice=NOTICE, prefix=prefix, transport=transport)
+    methods = "".join(_method(method, is_async) for method in api.methods)
+    # What the methods do not use must not be imported.
+    return (header if "[Any]" in methods else header.replace("Any, ", "")) + methods
 
 
 def _models(api: Api) -> str:
@@ -54,9 +89,9 @@ def _models(api: Api) -> str:
     return subprocess.run(command, input=document, stdout=subprocess.PIPE, text=True, check=True).stdout.rstrip() + "\n"
 
 
-def _method(method: Method) -> str:
+def _method(method: Method, is_async: bool) -> str:
     ids = [_identifier(name) for name in method.ids]
-    parameters = ["self", *(f"{name}: str" for name in ids)]
+    parameters = ["self", *(f"{name}: str" + (' = ""' if method.is_optional(name) else "") for name in ids)]
     request = [f'"{method.verb}"', f'"{method.route}"', f'"{method.safety}"']
     if ids:
         request.append(f"[{', '.join(ids)}]")
@@ -69,18 +104,24 @@ def _method(method: Method) -> str:
     options = "StreamOptions" if is_stream else "WriteOptions" if method.safety == "keyed" else "Options"
     resumes = f", resumes={method.resumes}" if is_stream else ""
     result = " | ".join(f"m.{name}" for name in method.results) or "Any"
+    message = f"Message[{result}]"
     returned = {
         "json": result,
         "download": "bytes",
-        "rows": f"Iterator[{result}]",
-        "stream": f"Generator[Message[{result}], None, None]",
+        "rows": f"AsyncIterator[{result}]" if is_async else f"Iterator[{result}]",
+        "stream": f"AsyncGenerator[{message}, None]" if is_async else f"Generator[{message}, None, None]",
     }[method.kind]
-    summary = method.summary.replace("\\", "\\\\").replace('"""', "'''")
+    define, wait = ("async def", "await ") if is_async and method.kind in ("json", "download") else ("def", "")
+    parameters.append(f"**options: Unpack[{options}]")
     return (
-        f"\n    def {_identifier(method.name)}({', '.join(parameters)}, **options: Unpack[{options}]) -> {returned}:\n"
-        f'        """{summary}."""\n'
-        f"        return self._transport.{method.kind}(Request({', '.join(request)}), options{resumes})\n"
+        f"\n    {define} {_identifier(method.name)}({', '.join(parameters)}) -> {returned}:\n"
+        f"        {_docstring(method.summary + '.')}\n"
+        f"        return {wait}self._transport.{method.kind}(Request({', '.join(request)}), options{resumes})\n"
     )
+
+
+def _docstring(text: str) -> str:
+    return f'""{json.dumps(text, ensure_ascii=False)}""'
 
 
 def _identifier(name: str) -> str:

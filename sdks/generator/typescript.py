@@ -7,6 +7,7 @@ import textwrap
 from pathlib import Path
 
 from .api import NOTICE, Api, Method
+from .catalogue import Catalogue
 
 SCHEMAS = Path(__file__).resolve().parent.parent / "typescript" / "generate-schemas.mjs"
 
@@ -26,24 +27,40 @@ export class Operations {{
 """
 
 
-def files(api: Api, rejections: list[str]) -> dict[str, str]:
+def files(api: Api, catalogue: Catalogue) -> dict[str, str]:
     """The text of each file, by its path below sdks/."""
     document = json.dumps(api.types_document())
     schemas = subprocess.run(["node", SCHEMAS], input=document, stdout=subprocess.PIPE, text=True, check=True).stdout
-    codes = textwrap.fill(" ".join(f'"{code}",' for code in rejections), 118)
+    codes = textwrap.fill(" ".join(f'"{code}",' for code in catalogue.rejections), 118)
+    errors = [f'  {_comment(text)}\n  {code}: "{code}",\n' for code, text in catalogue.advice.items()]
+    events = [f'  {name}: "{value}",\n' for name, value in catalogue.event_types.items()]
     return {
         "typescript/src/generated/schemas.ts": f"// {NOTICE}\n{schemas}",
         "typescript/src/generated/operations.ts": OPERATIONS + "".join(map(_method, api.methods)) + "}\n",
         "typescript/src/generated/catalogue.ts": (
             f"// {NOTICE}\n\n/** The codes that are final for an idempotency key. */\n"
             f"export const REJECTIONS: ReadonlySet<string> = new Set([\n{textwrap.indent(codes, '  ')}\n]);\n"
+            + _constants("ErrorCode", "`CallError.code`", errors)
+            + _constants("EventType", "an event's `type`", events)
         ),
     }
 
 
+def _constants(name: str, field: str, members: list[str]) -> str:
+    return (
+        f"\n/** The values of {field}. A later release may add others. */\n"
+        f"export const {name} = {{\n{''.join(members)}}} as const;\n"
+        f"export type {name} = (typeof {name})[keyof typeof {name}];\n"
+    )
+
+
+def _comment(text: str) -> str:
+    return "/** " + text.replace("*/", "*\\/") + " */"
+
+
 def _method(method: Method) -> str:
     ids = [_camel_case(name) for name in method.ids]
-    parameters = [f"{name}: string" for name in ids]
+    parameters = [_camel_case(name) + (' = ""' if method.is_optional(name) else ": string") for name in method.ids]
     request = [f'method: "{method.verb}"', f'route: "{method.route}"', f'safety: "{method.safety}"']
     if ids:
         request.append(f"ids: [{', '.join(ids)}]")
@@ -64,11 +81,11 @@ def _method(method: Method) -> str:
         "rows": f"AsyncGenerator<{result}, void>",
         "stream": f"AsyncGenerator<Message<{result}>, void>",
     }[method.kind]
-    summary = method.summary.replace("*/", "*\\/")
+    summary = _comment(f"{method.summary}.")
     if method.kind in ("rows", "stream"):
         summary = re.sub(r"`list_\w+`", lambda name: _camel_case(name[0]), summary)
     return (
-        f"\n  /** {summary}. */\n"
+        f"\n  {summary}\n"
         f"  {_camel_case(method.name)}({', '.join(parameters)}): {returned} {{\n"
         f"    return this.#transport.{method.kind}({{ {', '.join(request)} }}, options{resumes});\n"
         "  }\n"

@@ -4,6 +4,7 @@ import inspect
 import json
 import re
 from collections.abc import Callable, Iterator
+from enum import Enum
 from typing import Any, Literal, Union, Unpack, get_args, get_origin, is_typeddict
 
 import paycore
@@ -12,7 +13,7 @@ from .pins import Declaration, Member
 
 Declarations = Iterator[tuple[str, Declaration]]
 
-SPECIAL_METHODS = ("__init__", "__enter__", "__exit__")
+SPECIAL_METHODS = ("__init__", "__enter__", "__exit__", "__aenter__", "__aexit__")
 
 
 def type_text(annotation: object) -> str:
@@ -76,6 +77,8 @@ def describe(name: str, value: Any) -> Declarations:
         yield from describe_dictionary(name, value)
     elif inspect.isfunction(value):
         yield from describe_function(name, value)
+    elif inspect.isclass(value) and issubclass(value, Enum):
+        yield name, {"facts": [f"{member.name} {member.value}" for member in value]}
     elif inspect.isclass(value) and value.__module__.startswith("paycore"):
         yield from describe_class(name, value)
     else:

@@ -19,11 +19,9 @@ WEALTH = 10**16 + 1
 OPENING, PRICE, REFUND, ORDERS = 100_000, 8_800, 1_000, 3
 
 
-class Outside:
-    """The tests that both SDKs pass."""
+class Shop:
+    """The test that every client passes."""
 
-    page: str
-    language: str
     shop: tuple[str, ...]
 
     def run_program(self, command, **environment):
@@ -81,6 +79,13 @@ class Outside:
             self.assertEqual(seen["streamed"], listed[: len(seen["streamed"])])
             cluster.output("audit")
 
+
+class Outside(Shop):
+    """The tests that both SDKs pass."""
+
+    page: str
+    language: str
+
     def test_the_quick_start_prints_what_its_page_shows(self):
         blocks = re.findall(r"^```(\w+)\n(.*?)^```", (ROOT / self.page).read_text(), re.MULTILINE | re.DOTALL)
         programs = [text for language, text in blocks if language == self.language]
@@ -106,6 +111,10 @@ class Python(Outside, unittest.TestCase):
         mypy = [tools / "bin/mypy", "--cache-dir", tools / "mypy"]
         self.run_program([*mypy, "--strict", "--python-executable", "venv/bin/python", "page.py"])
         return ["venv/bin/python", "quickstart.py"]
+
+
+class AsyncPython(Shop, unittest.TestCase):
+    shop = ("venv/bin/python", "async_shop.py")
 
 
 class TypeScript(Outside, unittest.TestCase):

@@ -8,9 +8,10 @@ const program = ts.createProgram([entry], { module: ts.ModuleKind.NodeNext, noLi
 const checker = program.getTypeChecker();
 const declarations = {};
 
-/** A type on one line. Semicolons go because they separate the facts of a pin. */
+/** A type on one line, without comments. Semicolons go because they separate the facts of a pin. */
 function text(node) {
-  const line = node.getText().replace(/\s+/g, " ").replaceAll("; }", " }").replaceAll(";", ",");
+  const code = node.getText().replace(/\/\*.*?\*\//gs, "");
+  const line = code.replace(/\s+/g, " ").replaceAll("; }", " }").replaceAll(";", ",");
   return line.replace(/Schemas\["(\w+)"\]/g, "Schemas.$1");
 }
 

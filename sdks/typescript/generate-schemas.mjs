@@ -19,5 +19,8 @@ const components = nodes.find((node) => node.name?.text === "components");
 const { members } = components.members.find((member) => member.name.text === "schemas").type;
 const exported = [ts.factory.createModifier(ts.SyntaxKind.ExportKeyword)];
 const schemas = ts.factory.createInterfaceDeclaration(exported, "Schemas", undefined, undefined, members);
-const text = astToString([schemas], { formatOptions: { removeComments: true } });
+const text = astToString([schemas])
+  // Editors show plain text best, and the other tags only repeat the type.
+  .replaceAll("@description ", "")
+  .replace(/^ *(\/\*)?\* @(enum|constant)\b.*\n/gm, "");
 process.stdout.write(text.replaceAll('components["schemas"]', "Schemas").replaceAll("    ", "  "));

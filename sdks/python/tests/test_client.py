@@ -4,6 +4,9 @@ import json
 import os
 import select
 import socket
+import ssl
+import subprocess
+import tempfile
 import threading
 import time
 import unittest
@@ -15,6 +18,7 @@ from itertools import islice
 import paycore
 
 TRANSFER = {"debit_account": "acc_a", "credit_account": "acc_b", "amount": {"amount": 1, "currency": "CNY"}}
+SELF_SIGN = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=gateway -addext subjectAltName=IP:127.0.0.1"
 
 
 def reply(status, body, content_type="application/json", **headers):
@@ -78,6 +82,8 @@ UNKNOWN = problem(504, "OUTCOME_UNKNOWN", outcome="unknown")
 class Gateway(ThreadingHTTPServer):
     """Gives the answers in turn, and then repeats the last."""
 
+    request_queue_size = 128
+
     def __init__(self, answers):
         super().__init__(("127.0.0.1", 0), Handler)
         self.answers, self.requests = answers, []
@@ -97,8 +103,13 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class ClientTest(unittest.TestCase):
-    def gateway(self, *answers):
+    client = paycore.Client
+
+    def gateway(self, *answers, tls=None):
         gateway = Gateway(answers)
+        if tls:
+            gateway.socket = tls.wrap_socket(gateway.socket, server_side=True)
+            gateway.url = gateway.url.replace("http:", "https:")
         threading.Thread(target=gateway.serve_forever, args=[0.01], daemon=True).start()
         self.addCleanup(gateway.server_close)
         self.addCleanup(gateway.shutdown)
@@ -106,7 +117,9 @@ class ClientTest(unittest.TestCase):
 
     def script(self, *answers, **options):
         gateway = self.gateway(*answers)
-        return self.enterContext(paycore.Client(gateway.url, **options)), gateway.requests
+        # By default a client loads all public CAs, which is slow.
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        return self.enterContext(self.client(gateway.url, tls=tls, **options)), gateway.requests
 
     def dead_url(self):
         """A port that is taken, and on which nothing listens."""
@@ -176,14 +189,30 @@ class ClientTest(unittest.TestCase):
 
     def test_the_client_moves_to_a_working_gateway_and_stays(self):
         draining, working = self.gateway(problem(503, "DRAINING")), self.gateway(problem(429, "RATE_LIMITED"), POSTED)
-        with paycore.Client([self.dead_url(), draining.url, working.url]) as client:
+        with self.client([self.dead_url(), draining.url, working.url]) as client:
             client.transfer(TRANSFER)
             client.transfer(TRANSFER)
         self.assertEqual((len(draining.requests), len(working.requests)), (1, 3))
 
     def test_a_call_that_never_connects_applied_nothing(self):
-        with paycore.Client(self.dead_url(), timeout=0.3) as client, self.assertRaises(paycore.UnavailableError):
+        with self.client(self.dead_url(), timeout=0.3) as client, self.assertRaises(paycore.UnavailableError):
             client.transfer(TRANSFER)
+
+    def test_an_untrusted_certificate_is_tried_once_on_each_gateway(self):
+        pem = self.enterContext(tempfile.NamedTemporaryFile()).name
+        subprocess.run([*SELF_SIGN.split(), "-keyout", pem, "-out", pem], check=True, capture_output=True)
+        tls, handshakes = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), []
+        tls.load_cert_chain(pem)
+        tls.sni_callback = lambda *_: handshakes.append(1)
+        urls = [self.gateway(POSTED, tls=tls).url for _ in range(2)]
+        with self.client(urls) as client, self.assertRaises(paycore.UnavailableError) as caught:
+            client.transfer(TRANSFER)
+        self.assertEqual(len(handshakes), 2)
+        self.assertRegex(str(caught.exception), "CERTIFICATE_VERIFY_FAILED.*`tls`")
+        with self.client([*urls, self.gateway(NO_LEADER, POSTED).url]) as client:
+            self.assertEqual(client.transfer(TRANSFER), {"replayed": False})
+        with self.client(urls, tls=ssl.create_default_context(cafile=pem)) as client:
+            self.assertEqual(client.transfer(TRANSFER), {"replayed": False})
 
     def test_retry_after_is_honoured(self):
         client, requests = self.script(problem(429, "RATE_LIMITED", {"Retry-After": "1"}), POSTED)
@@ -272,6 +301,29 @@ class ClientTest(unittest.TestCase):
             ["/v1/charges/chg_1", "/v1/charges/holds%2Fhold_1", "/v1/charges/chg_1%3Apay%3Fa%23b"],
         )
 
+    def test_a_nested_name_supplies_all_its_ids(self):
+        client, requests = self.script(reply(200, {}))
+        line, card = "accounts/acc_a/credit-lines/pay-later", "accounts/acc_a/cards/card_1"
+        for method, name, suffix in [
+            (client.get_credit_line, line, ""),
+            (client.list_credit_bills, line, "/bills"),
+            (client.get_credit_plan, f"{line}/plans/1", ""),
+            (client.get_credit_activity, f"{line}/activities/7", ""),
+            (client.unbind_card, card, ":unbind"),
+            (client.revoke_authorization, "accounts/acc_a/authorizations/auth_1", ":revoke"),
+            (client.review_appeal, "accounts/acc_a/score/incidents/1", ":review"),
+            (client.get_score, "accounts/acc_a/score", ""),
+            (lambda name: client.get_credit_plan(name, plan="1"), line, "/plans/1"),
+            (lambda name: client.draw_credit(name, name, {}), line, ":draw"),
+            (lambda name: client.draw_credit("acc_a", name, {}), line, ":draw"),
+        ]:
+            method(name)
+            self.assertEqual(requests[-1].path, f"/v1/{name}{suffix}")
+        client.close_account(card)
+        self.assertEqual(requests[-1].path, "/v1/accounts/accounts%2Facc_a%2Fcards%2Fcard_1:close")
+        for name in ["acc_a", card, "accounts/../credit-lines/pay-later"]:
+            self.assertRaisesRegex(ValueError, "is not an id", client.get_credit_line, name)
+
     def test_a_bad_argument_fails_before_anything_is_sent(self):
         client, requests = self.script(POSTED)
         for field, call in [
@@ -281,7 +333,7 @@ class ClientTest(unittest.TestCase):
             ("idempotency_key", lambda: client.transfer(TRANSFER, headers={"idempotency-key": "rent"})),
             ("Paycore-Proof", lambda: client.transfer(TRANSFER, headers={"Paycore-Proof": "a\nb"})),
             ("timeout", lambda: client.transfer(TRANSFER, timeout=0)),
-            ("urls", lambda: paycore.Client("localhost:7200")),
+            ("urls", lambda: self.client("localhost:7200")),
         ]:
             self.assertRaisesRegex(ValueError, field, call)
         self.assertEqual(requests, [])

@@ -5,6 +5,15 @@ import type { Schemas } from "./generated/schemas.js";
 /** The base of all the SDK's errors. */
 export class PaycoreError extends Error {
   override name = "PaycoreError";
+
+  /** For `JSON.stringify`, which would omit the message and throw on a `bigint`. One above 2^53 becomes a string. */
+  toJSON(): unknown {
+    const plain = (_: string, value: unknown) => {
+      if (typeof value !== "bigint") return value;
+      return Number.isSafeInteger(Number(value)) ? Number(value) : value.toString();
+    };
+    return JSON.parse(JSON.stringify({ ...this, message: this.message }, plain));
+  }
 }
 
 /** A call failed. */
@@ -53,12 +62,12 @@ function items({ problem }: CallError, field: string): string[] {
   return text ? text.split(",") : [];
 }
 
-/** The request is invalid, is not allowed, or names something that does not exist. Its key is not used up. */
+/** The request is invalid, is not allowed, or names an unknown alias, table or outcome. Its key is not used up. */
 export class RefusedError extends CallError {
   override name = "RefusedError";
 }
 
-/** The time ran out, and this call applied nothing. Send it again later, with the same key. */
+/** The time ran out or TLS failed, and this call applied nothing. Send it again later, with the same key. */
 export class UnavailableError extends CallError {
   override name = "UnavailableError";
 }

@@ -11,8 +11,9 @@ export {
   UnavailableError,
   WebhookError,
 } from "./errors.js";
+export { ErrorCode, EventType } from "./generated/catalogue.js";
 export type { Schemas } from "./generated/schemas.js";
-export type { Input } from "./json.js";
+export { type Input, stringify } from "./json.js";
 export { newIdempotencyKey } from "./keys.js";
 export type { Message } from "./sse.js";
 export type { ClientOptions, Options, StreamOptions, WriteOptions } from "./transport.js";

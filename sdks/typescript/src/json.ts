@@ -1,6 +1,6 @@
 /** JSON with exact integers. A balance can reach 10^18, and `JSON.parse` rounds above 2^53. */
 
-import { parse, parseNumberAndBigInt } from "lossless-json";
+import { parse, parseNumberAndBigInt, stringify as stringifyExactly } from "lossless-json";
 
 /** A type as it is sent: an integer may be a `bigint`, or a `number` below 2^53. */
 export type Input<T> = T extends bigint
@@ -14,6 +14,11 @@ export type Input<T> = T extends bigint
 /** Every integer becomes a `bigint`, whatever its size, so that a field has one type. */
 export function decode(text: string): unknown {
   return parse(text, null, parseNumberAndBigInt);
+}
+
+/** `JSON.stringify` for responses and events: it writes a `bigint` as a number, with all its digits. */
+export function stringify(value: unknown, indent?: number): string {
+  return stringifyExactly(value, null, indent) ?? "null";
 }
 
 /** `field` names the value in an error. */

@@ -23,23 +23,33 @@ const OWNER_FILTER = /^(account|actor|card|charge|plan|subject|tenant|metadata\[
 
 /** The path and the query string. */
 export function target(request: Request): string {
-  const ids = [...(request.ids ?? [])];
-  const path = request.route.replace(/([^/]*)\/\{(\w+)\}/g, (_, collection: string, parameter: string) =>
-    segment(collection, parameter, ids.shift() ?? ""),
-  );
+  const path = fill(request.route, [...(request.ids ?? [])]);
   const pairs = Object.entries(request.query ?? {}).flatMap(([name, value]) => flatten(name, value));
   return pairs.length > 0 ? `${path}?${new URLSearchParams(pairs).toString()}` : path;
 }
 
 /** Responses give resource names, such as `charges/chg_…`, so those are accepted in place of ids. */
-function segment(collection: string, parameter: string, value: string): string {
-  const parts = value.split("/");
-  const id = parts.at(-2) === collection ? (parts.at(-1) ?? "") : value;
-  // These would turn the path into that of another route.
-  if (["", ".", ".."].includes(id)) {
-    throw new RangeError(`${parameter}: ${JSON.stringify(value)} is not an id; pass an id or a resource name`);
-  }
-  return `${collection}/${encodeURIComponent(id)}`;
+function fill(route: string, ids: string[]): string {
+  let named = new Map<string, string>();
+  return route.replace(/([^/]*)\/\{(\w+)\}/g, (_, collection: string, parameter: string) => {
+    const value = ids.shift() ?? "";
+    if (value !== "") named = idsInName(route, value);
+    const parts = value.split("/");
+    const id = named.get(`{${parameter}}`) ?? (parts.at(-2) === collection ? (parts.at(-1) ?? "") : value);
+    // These would turn the path into that of another route.
+    if (["", ".", ".."].includes(id)) {
+      throw new RangeError(`${parameter}: ${JSON.stringify(value)} is not an id; pass an id or a resource name`);
+    }
+    return `${collection}/${encodeURIComponent(id)}`;
+  });
+}
+
+/** The ids by `{parameter}`, if the route starts with the name. A card's name thus cannot close its account. */
+function idsInName(route: string, name: string): Map<string, string> {
+  const steps = route.replace(/:.*/, "").split("/").slice(2);
+  const pairs = name.split("/").map((part, index) => [steps[index] ?? "", part] as const);
+  const fits = pairs.length <= steps.length && pairs.every(([step, part]) => step === part || step.startsWith("{"));
+  return new Map(fits ? pairs : []);
 }
 
 function flatten(name: string, value: unknown): [string, string][] {

@@ -38,7 +38,9 @@ const STREAM_IDLE_TIMEOUT_MS = 45_000;
 
 const EVENT_STREAM = "text/event-stream";
 /** Node's codes for a connection that was never made. A browser gives no reason, so there any request may have arrived. */
-const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
+const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$/;
+/** Node's codes for a handshake that waiting cannot repair: one side rejects a certificate, or the port has no TLS. */
+const TLS_MISMATCH = /CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE|UNKNOWN_CA|WRONG_VERSION_NUMBER/;
 
 interface Timeouts {
   /** Bounds a call with all its retries. 30 s by default. */
@@ -84,6 +86,7 @@ interface Failure {
   message: string;
   mayHaveApplied: boolean;
   problem?: Schemas["Problem"];
+  isTlsMismatch?: boolean;
   waitMs?: number;
   cause?: unknown;
 }
@@ -159,6 +162,7 @@ export class Transport {
 
     signal?.throwIfAborted();
     let isUnknown = false;
+    const tlsMismatches = new Set<number>();
     for (let failures = 0; ; failures++) {
       const gateway = this.#current;
       const leftMs = Math.max(1, Math.min(attemptTimeoutMs, deadline - performance.now()));
@@ -167,7 +171,8 @@ export class Transport {
 
       const { problem } = result;
       isUnknown ||= result.mayHaveApplied && request.safety !== "read";
-      const isRetryable = problem?.retryable ?? true;
+      if (result.isTlsMismatch) tlsMismatches.add(gateway);
+      const isRetryable = problem?.retryable ?? tlsMismatches.size < this.#urls.length;
       // The rate limit is the tenant's, so it says nothing against this gateway. Nor does a cancellation.
       if (isRetryable && problem?.code !== "RATE_LIMITED" && !signal?.aborted) {
         this.#current = (gateway + 1) % this.#urls.length;
@@ -200,6 +205,11 @@ export class Transport {
     } catch (cause) {
       connection.abort();
       const code = (cause as { cause?: { code?: string } } | undefined)?.cause?.code ?? "";
+      if (TLS_MISMATCH.test(code)) {
+        const advice = "check the URL and any client certificate, and name the cluster's CA in NODE_EXTRA_CA_CERTS";
+        const message = `the TLS handshake with ${host} failed: ${describe(cause)}; ${advice}`;
+        return { message, mayHaveApplied: false, isTlsMismatch: true, cause };
+      }
       const message = `no readable response from ${host}: ${describe(cause)}`;
       return { message, mayHaveApplied: !NOT_SENT.test(code), cause };
     } finally {

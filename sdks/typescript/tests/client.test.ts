@@ -1,13 +1,16 @@
 /** The client against a scripted gateway, for what a real cluster does not do on demand. */
 
 import assert from "node:assert/strict";
+import { execSync } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { createServer, type IncomingHttpHeaders, type ServerResponse } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
 
-import { type CallError, Client, type ClientOptions, PartlyPaidError, RejectedError } from "paycore";
+import { type CallError, Client, type ClientOptions, ErrorCode, EventType, PartlyPaidError, RejectedError, stringify } from "paycore";
 
 type Answer = (response: ServerResponse) => void;
 
@@ -258,4 +261,59 @@ test("a bad argument fails before anything is sent", async () => {
   }
   assert.throws(() => new Client("localhost:7200"), /urls/);
   assert.deepEqual(requests, []);
+});
+
+test("a nested name supplies all its ids", async () => {
+  const { client, requests } = await script([reply(200, {})]);
+  const [line, card] = ["accounts/acc_a/credit-lines/pay-later", "accounts/acc_a/cards/card_1"];
+  await client.getCreditLine(line);
+  await client.getCreditPlan(`${line}/plans/1`);
+  await client.drawCredit(line, line, { amount: TRANSFER.amount });
+  await client.unbindCard(card);
+  await client.getCard("acc_a", card);
+  await client.getScore("accounts/acc_a/score");
+  await client.closeAccount(card);
+  const notTheAccount = `accounts/${encodeURIComponent(card)}:close`;
+  assert.deepEqual(
+    requests.map(({ path }) => path?.replace("/v1/", "")),
+    [line, `${line}/plans/1`, `${line}:draw`, `${card}:unbind`, card, "accounts/acc_a/score", notTheAccount],
+  );
+  for (const name of ["acc_a", card, "accounts/../credit-lines/pay-later"]) {
+    await assert.rejects(client.getCreditLine(name), /is not an id/);
+  }
+});
+
+test("an untrusted certificate or a port without TLS is tried once", async () => {
+  const pem = execSync("openssl req -x509 -newkey ed25519 -nodes -subj /CN=gateway -keyout -", { stdio: "pipe" });
+  let connections = 0;
+  const server = createTlsServer({ key: pem, cert: pem }).on("connection", () => connections++);
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  const untrusted = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { url } = await gateway(NO_LEADER, POSTED);
+  const call = new Client([untrusted, url.replace("http:", "https:")]).transfer(TRANSFER);
+  await assert.rejects(call, { name: "UnavailableError", message: /NODE_EXTRA_CA_CERTS/ });
+  assert.equal(connections, 1);
+  assert.deepEqual(await new Client([untrusted, url]).transfer(TRANSFER), { replayed: false });
+});
+
+test("errors and responses can be written as JSON", async () => {
+  const balance = '{"balance":{"amount":9007199254740993}}';
+  const { client } = await script([problem(422, "INSUFFICIENT", { status: 422, large: 1e18 }), reply(200, balance)]);
+  const error = await client.transfer(TRANSFER, { idempotencyKey: "rent" }).catch((thrown: unknown) => thrown);
+  assert.deepEqual(JSON.parse(JSON.stringify(error)), {
+    name: "RejectedError",
+    message: "INSUFFICIENT: as scripted",
+    code: ErrorCode.INSUFFICIENT,
+    idempotencyKey: "rent",
+    problem: { code: "INSUFFICIENT", detail: "as scripted", retryable: false, status: 422, large: "1000000000000000000" },
+  });
+  assert.equal(stringify(await client.getBalance("acc_a")), balance);
+});
+
+test("the package has a README, a licence, field comments and event types", () => {
+  const read = (file: string) => readFileSync(`node_modules/paycore/${file}`, "utf8");
+  assert.match(read("README.md"), /from "paycore"/);
+  assert.match(read("LICENSE"), /Apache License/);
+  assert.match(read("dist/generated/schemas.d.ts"), /\*\/\s+retryable: boolean/);
+  assert.equal(EventType.CHARGE_PAID satisfies EventType, "paycore.charge.paid.v1");
 });

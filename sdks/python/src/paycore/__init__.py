@@ -1,10 +1,14 @@
 """The Python SDK for paycore's HTTP API.
 
-`Client` has a method for each operation. Requests and responses are dictionaries, whose types are in `paycore.models`.
+`Client` and `AsyncClient` have a method for each operation. Requests and responses are dictionaries, whose
+types are in `paycore.models`.
 """
 
+from pkgutil import extend_path
+
 from . import models
-from ._client import Client
+from ._catalogue import ErrorCode, EventType
+from ._client import AsyncClient, Client
 from ._errors import (
     CallError,
     OutcomeUnknownError,
@@ -19,9 +23,15 @@ from ._keys import new_idempotency_key
 from ._sse import Message
 from ._webhooks import Webhook
 
+# protoc writes the gRPC stubs to a folder `paycore/v1` of the user's, which this package would otherwise hide.
+__path__ = extend_path(__path__, __name__)
+
 __all__ = [
+    "AsyncClient",
     "CallError",
     "Client",
+    "ErrorCode",
+    "EventType",
     "Message",
     "OutcomeUnknownError",
     "PartlyPaidError",

@@ -1,10 +1,13 @@
-"""The client: the generated operations on a configured transport."""
+"""The clients: the generated operations on a configured transport."""
 
 import ssl
 from collections.abc import Sequence
 from typing import Self
 
-from ._connections import Connections
+from ._async_operations import AsyncOperations
+from ._async_transport import AsyncTransport
+from ._call import Gateways
+from ._connections import AsyncConnections, Connections
 from ._operations import Operations
 from ._transport import Transport
 
@@ -32,14 +35,8 @@ class Client(Operations):
         attempt_timeout: float = ATTEMPT_TIMEOUT,
         tls: ssl.SSLContext | None = None,
     ) -> None:
-        headers = {}
-        if api_key is not None:
-            headers["Authorization"] = f"Bearer {api_key}"
-        if tenant is not None:
-            headers["Paycore-Tenant"] = str(tenant)
         self._connections = Connections(tls)
-        gateways = [urls] if isinstance(urls, str) else urls
-        super().__init__(Transport(self._connections, gateways, headers, timeout, attempt_timeout))
+        super().__init__(Transport(self._connections, Gateways(urls, api_key, tenant, timeout, attempt_timeout)))
 
     def close(self) -> None:
         """Close this process's connections."""
@@ -50,3 +47,33 @@ class Client(Operations):
 
     def __exit__(self, *exception: object) -> None:
         self.close()
+
+
+class AsyncClient(AsyncOperations):
+    """`Client` for asyncio, with the same settings, methods, retries and errors. Tasks may share it.
+
+    A cancelled write may have been applied. Pass your own `idempotency_key`, so that you can send it again.
+    """
+
+    def __init__(
+        self,
+        urls: str | Sequence[str],
+        *,
+        api_key: str | None = None,
+        tenant: int | None = None,
+        timeout: float = TIMEOUT,
+        attempt_timeout: float = ATTEMPT_TIMEOUT,
+        tls: ssl.SSLContext | None = None,
+    ) -> None:
+        self._connections = AsyncConnections(tls)
+        super().__init__(AsyncTransport(self._connections, Gateways(urls, api_key, tenant, timeout, attempt_timeout)))
+
+    async def aclose(self) -> None:
+        """Close the running event loop's connections."""
+        await self._connections.pool().http.aclose()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.aclose()

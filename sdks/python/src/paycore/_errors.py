@@ -51,11 +51,11 @@ def _items(text: str | None) -> list[str]:
 
 
 class RefusedError(CallError):
-    """The request is invalid, is not allowed, or names something that does not exist. Its key is not used up."""
+    """The request is invalid, is not allowed, or names an unknown alias, table or outcome. Its key is not used up."""
 
 
 class UnavailableError(CallError):
-    """The time ran out, and this call applied nothing. Send it again later, with the same key."""
+    """The time ran out or TLS failed, and this call applied nothing. Send it again later, with the same key."""
 
 
 class OutcomeUnknownError(CallError):

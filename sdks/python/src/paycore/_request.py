@@ -4,8 +4,8 @@ import inspect
 import re
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from typing import Literal
+from dataclasses import dataclass, replace
+from typing import Any, Literal, Self
 from urllib.parse import quote, urlencode
 
 # How a second copy of a request is made harmless. A `read` changes nothing, a `keyed` request carries an
@@ -29,20 +29,39 @@ class Request:
 
     def target(self) -> str:
         """The path and the query string."""
-        ids = iter(self.ids)
-        path = re.sub(r"([^/]*)/\{(\w+)\}", lambda part: _segment(part[1], part[2], next(ids)), self.route)
+        path = _path(self.route, self.ids)
         query = urlencode(list(_pairs(self.query or {})))
         return f"{path}?{query}" if query else path
 
+    def after(self, page: Mapping[str, Any]) -> Self | None:
+        """The request for the next page, if there is one. A page can be empty although more follow."""
+        if not (page["has_more"] and page["next_cursor"]):
+            return None
+        return replace(self, query={**(self.query or {}), "cursor": page["next_cursor"]})
 
-def _segment(collection: str, parameter: str, value: str) -> str:
+
+def _path(route: str, ids: Sequence[str]) -> str:
     """Responses give resource names, such as `charges/chg_…`, so those are accepted in place of ids."""
-    *parents, last = value.split("/")
-    identifier = last if parents[-1:] == [collection] else value
-    # These would turn the path into that of another route.
-    if identifier in ("", ".", ".."):
-        raise ValueError(f"{parameter}: {value!r} is not an id; pass an id or a resource name")
-    return f"{collection}/{quote(identifier, safe='')}"
+    path = route
+    named: dict[str, str] = {}
+    for (collection, parameter), value in zip(re.findall(r"([^/]*)/(\{\w+\})", route), ids, strict=True):
+        if value != "":
+            named = _ids_in_name(route, value)
+        *parents, last = value.split("/")
+        identifier = named.get(parameter, last if parents[-1:] == [collection] else value)
+        # These would turn the path into that of another route.
+        if identifier in ("", ".", ".."):
+            raise ValueError(f"{parameter[1:-1]}: {value!r} is not an id; pass an id or a resource name")
+        path = path.replace(parameter, quote(identifier, safe=""), 1)
+    return path
+
+
+def _ids_in_name(route: str, name: str) -> dict[str, str]:
+    """The ids by `{parameter}`, if the route starts with the name. A card's name thus cannot close its account."""
+    steps, parts = route.partition(":")[0].split("/")[2:], name.split("/")
+    pairs = list(zip(steps, parts, strict=False))
+    fits = len(parts) <= len(steps) and all(step == part or step.startswith("{") for step, part in pairs)
+    return dict(pairs) if fits else {}
 
 
 def _pairs(query: Mapping[str, object]) -> Iterator[tuple[str, str]]:

@@ -1,6 +1,6 @@
 """Server-sent events."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
@@ -16,21 +16,25 @@ class Message(Generic[T]):
     data: T
 
 
-def read_messages(chunks: Iterable[bytes]) -> Iterator[Message[str]]:
-    """The complete messages of a stream. One without data may still carry an id."""
-    rest = b""
-    fields: dict[str, str] = {}
-    data: list[str] = []
-    for chunk in chunks:
+class Parser:
+    """Splits the bytes of one connection into messages."""
+
+    def __init__(self) -> None:
+        self._rest = b""
+        self._fields: dict[str, str] = {}
+        self._data: list[str] = []
+
+    def feed(self, chunk: bytes) -> Iterator[Message[str]]:
+        """The messages that this chunk completes. One without data may still carry an id."""
         # Split as bytes: a chunk can end inside a character, and `str.splitlines` also splits at U+2028.
-        *lines, rest = (rest + chunk).split(b"\n")
+        *lines, self._rest = (self._rest + chunk).split(b"\n")
         for line in lines:
             text = line.removesuffix(b"\r").decode()
             name, _, value = text.partition(":")
             if not text:
-                yield Message(fields.get("id"), fields.get("event", "message"), "\n".join(data))
-                fields, data = {}, []
+                yield Message(self._fields.get("id"), self._fields.get("event", "message"), "\n".join(self._data))
+                self._fields, self._data = {}, []
             elif name == "data":
-                data.append(value.removeprefix(" "))
+                self._data.append(value.removeprefix(" "))
             else:
-                fields[name] = value.removeprefix(" ")
+                self._fields[name] = value.removeprefix(" ")

@@ -1,0 +1,206 @@
+"""The rules of a call: keys, retries, failover and deadlines. There is no IO here, so both clients use them.
+
+Every attempt of a call has the same key and the same bytes. Once an attempt may have been applied, only a success or a
+rejection settles the call. Any other error is about a later attempt alone, so the call ends as `OutcomeUnknownError`.
+"""
+
+import json
+import math
+import random
+import re
+import ssl
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, TypedDict, cast
+
+import httpx
+
+from ._catalogue import REJECTIONS
+from ._errors import CallError, OutcomeUnknownError, PartlyPaidError, RefusedError, RejectedError, UnavailableError
+from ._keys import new_idempotency_key, quote_key
+from ._request import Request
+from .models import Problem
+
+# The gateway retries by itself before it answers, so short pauses suffice. Jitter lengthens each by up to its length.
+PAUSE_FIRST = 0.02
+PAUSE_MAX = 1.0
+# The gateway gets this part of an attempt's time, so that its verdict arrives before the client gives up.
+GATEWAY_SHARE = 0.9
+# The gateway's longest deadline.
+GATEWAY_TIMEOUT_MAX = 60.0
+
+NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout)
+# OpenSSL's reasons for a handshake that waiting cannot repair: one side rejects a certificate, or the port has no TLS.
+TLS_MISMATCH = re.compile(r"\[SSL: \w*(CERTIFICATE|UNKNOWN_CA|WRONG_VERSION_NUMBER)")
+
+
+class Options(TypedDict, total=False):
+    """Settings of one call. The timeouts replace the client's."""
+
+    timeout: float
+    attempt_timeout: float
+    headers: Mapping[str, str]
+
+
+class WriteOptions(Options, total=False):
+    """Without `idempotency_key`, the call gets a new one."""
+
+    idempotency_key: str
+
+
+class StreamOptions(Options, total=False):
+    """The stream starts after `last_event_id`. The timeouts apply to each connection until it is open."""
+
+    last_event_id: str
+
+
+class FailedAttempt(Exception):
+    """One attempt failed. Without a `problem`, the gateway's answer is missing or unreadable."""
+
+    def __init__(self, message: str, *, may_have_applied: bool, problem: Problem | None = None, wait: float = 0):
+        super().__init__(message)
+        self.may_have_applied = may_have_applied
+        self.problem = problem
+        self.wait = wait
+
+
+# What an attempt can fail with. httpx's asynchronous connections let an `SSLError` through.
+NETWORK_ERRORS = (httpx.RequestError, ssl.SSLError)
+ATTEMPT_ERRORS = (FailedAttempt, json.JSONDecodeError, UnicodeDecodeError, *NETWORK_ERRORS)
+
+
+class Gateways:
+    """The gateways of one cluster, the one in use, and the settings that all calls share."""
+
+    def __init__(
+        self, urls: str | Sequence[str], api_key: str | None, tenant: int | None, timeout: float, attempt_timeout: float
+    ) -> None:
+        urls = [urls] if isinstance(urls, str) else urls
+        if not urls:
+            raise ValueError("urls: the list is empty; pass the URL of at least one gateway")
+        for url in urls:
+            if not re.fullmatch(r"https?://[^/?#\s]+(/[^?#\s]*)?", url):
+                raise ValueError(f"urls: {url!r} is not a gateway's URL; write it as https://HOST:PORT")
+        self.urls = [url.rstrip("/") for url in urls]
+        self.current = 0
+        self.timeout = timeout
+        self.attempt_timeout = attempt_timeout
+        self.headers: dict[str, str] = {}
+        if api_key is not None:
+            self.headers["Authorization"] = f"Bearer {api_key}"
+        if tenant is not None:
+            self.headers["Paycore-Tenant"] = str(tenant)
+
+
+class Call:
+    """One call. A transport sends `next_attempt`, and after a failure sleeps for `pause_after` and repeats."""
+
+    def __init__(
+        self, gateways: Gateways, request: Request, options: Options, headers: Mapping[str, str] | None = None
+    ) -> None:
+        self.deadline = time.monotonic() + _seconds("timeout", options.get("timeout", gateways.timeout))
+        self._attempt_timeout = _seconds("attempt_timeout", options.get("attempt_timeout", gateways.attempt_timeout))
+        self._headers = _encode_headers(gateways.headers, options.get("headers", {}), headers or {})
+        self._key = None
+        if request.safety == "keyed":
+            if "Idempotency-Key" in self._headers:
+                raise ValueError("headers: Idempotency-Key is set by the client; pass idempotency_key instead")
+            key = cast(WriteOptions, options).get("idempotency_key")
+            self._key = new_idempotency_key() if key is None else key
+            self._headers.update(_encode_headers({"Idempotency-Key": quote_key(self._key)}))
+        self._target = request.target()
+        self._body = None
+        if request.body is not None:
+            self._body = json.dumps(request.body, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+            self._headers["Content-Type"] = "application/json"
+        self._request = request
+        self._gateways = gateways
+        self._gateway = gateways.current
+        self._pauses = pauses()
+        self._is_unknown = False
+        self._tls_mismatches: set[int] = set()
+
+    def next_attempt(self, http: httpx.Client | httpx.AsyncClient) -> tuple[httpx.Request, float]:
+        """The request to send, and the monotonic time by which its response must be complete."""
+        self._gateway = self._gateways.current
+        now = time.monotonic()
+        left = max(min(self.deadline - now, self._attempt_timeout), 0.001)
+        self._headers["Grpc-Timeout"] = f"{math.ceil(min(left * GATEWAY_SHARE, GATEWAY_TIMEOUT_MAX) * 1000)}m"
+        url = self._gateways.urls[self._gateway] + self._target
+        sent = http.build_request(self._request.method, url, headers=self._headers, content=self._body, timeout=left)
+        return sent, now + left
+
+    def pause_after(self, error: Exception) -> float:
+        """The seconds until the next attempt. Raises the call's `CallError` if there is to be none."""
+        failure = error if isinstance(error, FailedAttempt) else self._without_response(error)
+        problem, count = failure.problem, len(self._gateways.urls)
+        self._is_unknown |= failure.may_have_applied and self._request.safety != "read"
+        is_retryable = problem["retryable"] if problem else len(self._tls_mismatches) < count
+        # The rate limit is the tenant's, so it says nothing against this gateway.
+        if is_retryable and not (problem and problem["code"] == "RATE_LIMITED"):
+            self._gateways.current = (self._gateway + 1) % count
+        pause = failure.wait + next(self._pauses)
+        could_apply_twice = self._is_unknown and self._request.safety == "unkeyed"
+        if not is_retryable or could_apply_twice or time.monotonic() + pause >= self.deadline:
+            raise _verdict(failure, self._is_unknown, self._key) from (None if failure is error else error)
+        return pause
+
+    def _without_response(self, error: Exception) -> FailedAttempt:
+        host = httpx.URL(self._gateways.urls[self._gateway]).netloc.decode()
+        if TLS_MISMATCH.match(str(error)):
+            self._tls_mismatches.add(self._gateway)
+            advice = "check the URL, and pass the cluster's CA and any client certificate as `tls`"
+            return FailedAttempt(f"the TLS handshake with {host} failed: {error}; {advice}", may_have_applied=False)
+        message = f"no readable response from {host}: {error!r}"
+        return FailedAttempt(message, may_have_applied=not isinstance(error, NOT_SENT))
+
+
+def failure_of(response: httpx.Response, body: bytes) -> FailedAttempt:
+    retry_after = response.headers.get("Retry-After", "")
+    wait = int(retry_after) if retry_after.isdecimal() else 0
+    if response.headers.get("Content-Type", "").startswith("application/problem+json"):
+        problem: Any = json.loads(body)
+        if isinstance(problem, dict) and {"code", "detail", "retryable"} <= problem.keys():
+            message, is_unknown = f"{problem['code']}: {problem['detail']}", problem.get("outcome") == "unknown"
+            return FailedAttempt(message, may_have_applied=is_unknown, problem=cast(Problem, problem), wait=wait)
+    # A proxy's own error does not say whether the gateway got the request.
+    message = f"HTTP {response.status_code} from {response.url.netloc.decode()}, without an error code"
+    return FailedAttempt(message, may_have_applied=True, wait=wait)
+
+
+def _verdict(last: FailedAttempt, is_unknown: bool, key: str | None) -> CallError:
+    problem = last.problem
+    if problem and problem["code"] == "RETURNED" and problem.get("metadata", {}).get("paid_legs"):
+        return PartlyPaidError(str(last), problem, key)
+    if problem and problem["code"] in REJECTIONS:
+        return RejectedError(str(last), problem, key)
+    if is_unknown:
+        return OutcomeUnknownError(f"the request may have been applied; the last attempt got {last}", problem, key)
+    if problem and not problem["retryable"]:
+        return RefusedError(str(last), problem, key)
+    return UnavailableError(str(last), problem, key)
+
+
+def pauses() -> Iterator[float]:
+    least = PAUSE_FIRST
+    while True:
+        yield random.uniform(least, 2 * least)
+        least = min(2 * least, PAUSE_MAX)
+
+
+def _seconds(name: str, value: float) -> float:
+    if not 0 < value < math.inf:
+        raise ValueError(f"{name}: {value} is not a time limit; pass a positive number of seconds")
+    return value
+
+
+def _encode_headers(*layers: Mapping[str, str]) -> httpx.Headers:
+    """A bad header must fail here. On the connection it would look like a network fault, and be retried."""
+    headers = httpx.Headers(encoding="utf-8")
+    for layer in layers:
+        for name, value in layer.items():
+            if not re.fullmatch(r"[\w-]+", name, re.ASCII) or re.search(r"[\x00-\x1f\x7f]", value):
+                # The value may be a secret.
+                raise ValueError(f"header {name!r} has an invalid name or a control character; remove it")
+            headers[name] = value.strip(" ")
+    return headers

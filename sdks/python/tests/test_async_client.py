@@ -1,0 +1,88 @@
+"""`AsyncClient` passes the tests of `Client`, and those of concurrency."""
+
+import asyncio
+import inspect
+import threading
+
+import test_client
+from test_client import POSTED, TRANSFER, hang, keep_alive
+
+import paycore
+
+
+class Blocking:
+    """An `AsyncClient` behind the interface of `Client`."""
+
+    def __init__(self, urls, **options):
+        self.inner = paycore.AsyncClient(urls, **options)
+        self.runner = asyncio.Runner()
+
+    def __getattr__(self, name):
+        def call(*arguments, **options):
+            result = getattr(self.inner, name)(*arguments, **options)
+            return self.runner.run(result) if inspect.iscoroutine(result) else self.iterate(result)
+
+        return call
+
+    def iterate(self, items):
+        async def step():
+            return await anext(items, None)
+
+        return iter(lambda: self.runner.run(step()), None)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.aclose()
+        self.runner.close()
+
+
+class AsyncClientTest(test_client.ClientTest):
+    client = Blocking
+
+    # An event loop does not survive a fork.
+    test_a_forked_process_neither_uses_nor_closes_its_parents_connection = None
+    test_a_forked_process_resumes_a_stream_on_its_own_connection = None
+
+    def test_an_owner_filter_of_none_is_warned_of(self):
+        async def run():
+            await client.inner.list_charges({"account": None})
+
+        client, _ = self.script(POSTED)
+        with self.assertWarnsRegex(UserWarning, "account") as caught:
+            client.runner.run(run())
+        self.assertEqual(caught.filename, __file__)
+
+    def test_each_event_loop_has_its_own_connections(self):
+        async def run():
+            async with client.inner as inner:
+                return await inner.transfer(TRANSFER)
+
+        client, _ = self.script(keep_alive)
+        port = client.transfer(TRANSFER)
+        self.assertNotEqual(asyncio.run(run()), port)
+        self.assertEqual(client.transfer(TRANSFER), port)
+
+    def test_a_call_waits_for_a_slot_and_a_cancelled_one_frees_its_own(self):
+        arrivals = threading.Semaphore(0)
+
+        def held(handler):
+            arrivals.release()
+            hang(handler)
+
+        async def run():
+            calls = [asyncio.create_task(client.inner.transfer(TRANSFER)) for _ in range(100)]
+            self.assertTrue(await asyncio.to_thread(lambda: all(arrivals.acquire(timeout=60) for _ in calls)))
+            with self.assertRaisesRegex(paycore.UnavailableError, "100 requests in flight"):
+                await client.inner.transfer(TRANSFER, timeout=0.1)
+            calls[0].cancel()
+            self.assertEqual(await client.inner.transfer(TRANSFER), {"replayed": False})
+            self.assertTrue(calls[0].cancelled())
+            for call in calls:
+                call.cancel()
+            await asyncio.wait(calls)
+
+        client, requests = self.script(*[held] * 100, POSTED, timeout=90, attempt_timeout=90)
+        client.runner.run(run())
+        self.assertEqual(len(requests), 101)
